@@ -21,6 +21,7 @@ from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.card import KEY, UNKNOWN_LICENCE, VERSION, ModelCard, check_kind, is_pickle, read_card
 from scenivid.styles.lite.first_release import OldLite, OldLiteParams
 from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.pyramid.network import Pyramid, PyramidParams
 from scenivid.styles.redraw.network import Redraw, RedrawParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
@@ -55,6 +56,7 @@ Build = Callable[[Mapping[str, Any]], nn.Module]
 def architectures() -> dict[str, Build]:
     """Networks that a card can name."""
     return {
+        "pyramid": lambda params: Pyramid(PyramidParams(**params)),
         "abstraction": lambda params: Abstraction(AbstractionParams(**params)),
         "lite": _lite,
         "redraw": lambda params: Redraw(RedrawParams(**params)),

@@ -25,6 +25,7 @@ from scenivid.styles.lite.graph import LiteWeights, lite_graph, read_lite
 from scenivid.styles.lite.painter import LitePainter
 from scenivid.styles.lite.shape import GENTLEST, MULTIPLE, PAINTED_AT
 from scenivid.styles.openvino_import import core, cpu_settings
+from scenivid.styles.pyramid.painter import PyramidPainter, PyramidWeights, pyramid_graph, read_pyramid
 from scenivid.styles.redraw.painter import (
     RedrawPainter,
     RedrawWeights,
@@ -41,10 +42,10 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, eq=False)
 class GraphStyle:
-    """An abstraction, lite or redraw style, not yet made for a size."""
+    """An abstraction, lite, pyramid or redraw style, not yet made for a size."""
 
     card: ModelCard
-    weights: AbstractionWeights | LiteWeights | RedrawWeights
+    weights: AbstractionWeights | LiteWeights | PyramidWeights | RedrawWeights
     strength: float
     """What it paints at; the rest is blended with the source."""
     precision: str
@@ -69,7 +70,7 @@ class GraphStyle:
 
     def painter(
         self, size: tuple[int, int], threads: Threads, tile: int | None = None
-    ) -> AbstractionPainter | LitePainter | RedrawPainter:
+    ) -> AbstractionPainter | LitePainter | PyramidPainter | RedrawPainter:
         """Compile the network.
 
         Args:
@@ -83,7 +84,10 @@ class GraphStyle:
         """
         settings = cpu_settings(self.precision == "bf16", threads)
         int8 = self.precision == "int8"
-        if isinstance(self.weights, AbstractionWeights):  # a small picture needs no tiles
+        if isinstance(self.weights, PyramidWeights):  # a small picture needs no tiles
+            network = core().compile_model(pyramid_graph(self.weights, size, int8), "CPU", settings)
+            return PyramidPainter(self.card.name, network, self.weights.params)
+        if isinstance(self.weights, AbstractionWeights):
             graph = abstraction_graph(self.weights, size, int8)
             network = core().compile_model(graph, "CPU", settings)
             return AbstractionPainter(self.card.name, size, network, self.weights.params)
@@ -113,8 +117,8 @@ def graph_style(path: Path, precision: str, strength: float) -> GraphStyle | Non
     if precision not in ("auto", "fp32", "bf16", "int8") or not _usable():
         return None
     card = read_card(path)
-    read = {"abstraction": read_abstraction, "redraw": read_redraw}.get(card.architecture, read_lite)
-    weights = read(path, card)
+    readers = {"pyramid": read_pyramid, "abstraction": read_abstraction, "redraw": read_redraw}
+    weights = readers.get(card.architecture, read_lite)(path, card)
     if weights is None:
         return None
     painted_at = max(strength, GENTLEST) if weights.params.dial else 1.0

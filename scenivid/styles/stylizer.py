@@ -19,6 +19,7 @@ from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.lite.first_release import OldLite
 from scenivid.styles.lite.network import Lite
 from scenivid.styles.lite.shape import GENTLEST, PAINTED_AT
+from scenivid.styles.pyramid.network import Pyramid
 from scenivid.styles.redraw.network import Redraw
 from scenivid.styles.tiling import check_tile, run_tiled
 from scenivid.styles.translator.layerwise import translate_tiled, translate_whole
@@ -81,10 +82,10 @@ class Stylizer(Protocol):
 
 @dataclass(frozen=True, eq=False)
 class LiteStylizer:
-    """An Abstraction, Lite or Redraw network: no state, exact tiles."""
+    """An Abstraction, Lite, Pyramid or Redraw network: no state, exact tiles."""
 
     card: ModelCard
-    network: Abstraction | Lite | OldLite | Redraw
+    network: Abstraction | Lite | OldLite | Pyramid | Redraw
     dtype: torch.dtype
     strength: float = 1.0
     """Strength at which the network paints: below 1 only if it has a dial that was turned down."""
@@ -248,12 +249,12 @@ def stylizer_for(
         raise ConfigError(f"strength must lie in [0, 1], got {strength}")
     dtype = choose_dtype(precision, device)
     painted_at = 1.0
-    if isinstance(network, Abstraction | Lite | OldLite | Redraw) and network.params.dial:
+    if isinstance(network, Abstraction | Lite | OldLite | Pyramid | Redraw) and network.params.dial:
         painted_at = max(strength, GENTLEST)
         network = network.at(painted_at)
     network = network.eval().requires_grad_(False).to(device, dtype)
     network = network.to(memory_format=torch.channels_last)
-    if isinstance(network, Abstraction | Lite | OldLite | Redraw):
+    if isinstance(network, Abstraction | Lite | OldLite | Pyramid | Redraw):
         return LiteStylizer(card, network, dtype, painted_at)
     if isinstance(network, Translator):
         network.model[-2].float()  # the last convolution decides the colours: 1 % of the work, no banding

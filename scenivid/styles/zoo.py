@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from scenivid.styles.stylizer import Stylizer
 
-STYLES = ("abstraction", "redraw", "lite", "translator")
+STYLES = ("pyramid", "abstraction", "redraw", "lite", "translator")
 """Architectures that are styles; other embedded networks aren't."""
 SMOOTHING = 4.0
 """Default time constant of the translator's normalisation moments, in frames.

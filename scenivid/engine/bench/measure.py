@@ -274,7 +274,7 @@ def _share(settings: StylizeSettings, sticks: list[Yardstick], timings: list[Tim
     from scenivid.styles.checkpoint import load_checkpoint
 
     network, card = load_checkpoint(find(settings.style))
-    if card.architecture not in ("abstraction", "lite", "redraw"):
+    if card.architecture not in ("pyramid", "abstraction", "lite", "redraw"):
         return None
     with torch.inference_mode(), FlopCounterMode(display=False) as counter:
         network.eval()(torch.rand(1, 3, 544, 960))

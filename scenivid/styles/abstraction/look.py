@@ -1,8 +1,4 @@
-"""What the embedded styles make of light and colour: a smooth function of a pixel, kept as a table.
-
-The function works in Oklab, where equal steps look alike; a table of 33 values a side holds it well enough
-for 8 bits, and costs the same however much thought a look takes.
-"""
+"""What the fourth editions make of light and colour: a smooth function of a pixel, in Oklab."""
 
 from __future__ import annotations
 
@@ -16,11 +12,11 @@ from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.oklab import linear_to_srgb, off_hue, oklab_to_linear, pulled, rgb_to_oklab
+from scenivid.styles.colour_table import NODES as NODES
+from scenivid.styles.colour_table import tabulate
 from scenivid.styles.redraw.look import rise
 
 Array = NDArray[np.float32]
-NODES = 33
-"""Values of red, of green and of blue in a table."""
 _GREEN, _AZURE, _SKIN = (128, 30), (248, 34), (50, 44)
 """Hue in Oklab and half-width, in degrees."""
 _GREY, _COLOURED = 0.010, 0.100
@@ -117,10 +113,7 @@ LOOKS: Mapping[str, ColourLook] = {
 
 def colour_table(look: ColourLook) -> Array:
     """sRGB of the look for every colour: [blue, green, red, 3], `NODES` of each from 0 to 1."""
-    nodes = np.linspace(0, 1, NODES, dtype=np.float32)
-    blue, green, red = np.meshgrid(nodes, nodes, nodes, indexing="ij")
-    rgb = np.stack([red, green, blue]).reshape(3, NODES, NODES * NODES)
-    return np.ascontiguousarray(coloured(rgb, look).reshape(3, NODES, NODES, NODES).transpose(1, 2, 3, 0))
+    return tabulate(lambda rgb: coloured(rgb, look))
 
 
 def coloured(rgb: Array, look: ColourLook) -> Array:

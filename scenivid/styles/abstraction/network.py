@@ -20,8 +20,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.styles.abstraction.look import NODES, colour_table
+from scenivid.styles.abstraction.look import colour_table
 from scenivid.styles.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
+from scenivid.styles.colour_table import apply_to_tensor, table_tensor
 from scenivid.styles.lite.shape import SLOPE
 
 __all__ = ["Abstraction", "AbstractionParams"]
@@ -44,10 +45,8 @@ class Abstraction(nn.Module):
             stride, pad = (2, 1) if side == 4 else (1, side // 2)
             rows.append(nn.Conv2d(into * groups, out, side, stride, pad, groups=groups))
         self.convolutions = nn.ModuleList(rows)
-        # Blue slices side by side: two look-ups in a plane, which every engine has.
-        table = torch.from_numpy(colour_table(params.look)).permute(3, 1, 0, 2).reshape(1, 3, NODES, NODES**2)
         self.table: Tensor
-        self.register_buffer("table", table, persistent=False)
+        self.register_buffer("table", table_tensor(colour_table(params.look)), persistent=False)
 
     @property
     def radius(self) -> int:
@@ -66,7 +65,7 @@ class Abstraction(nn.Module):
         flat = drawn[:, :3].clamp(0, 1)
         if self.params.kept:
             flat = flat + self.params.kept * (x - flat)
-        return torch.cat([self._coloured(flat), drawn[:, 3:4].clamp(0, 1)], 1)
+        return torch.cat([apply_to_tensor(self.table, flat), drawn[:, 3:4].clamp(0, 1)], 1)
 
     def draw(self, x: Tensor) -> Tensor:
         """Flat RGB, the line field and, with `AbstractionParams.fine`, the share of the frame's own detail.
@@ -95,21 +94,6 @@ class Abstraction(nn.Module):
             return torch.cat([flat, planes[:, 3:]], 1)
         share = _enlarged(drawn[:, DRAWN:])
         return torch.cat([flat + share * (x - flat), planes[:, 3:], share], 1)
-
-    def _coloured(self, flat: Tensor) -> Tensor:
-        """What the look makes of each colour."""
-        red, green, blue = ((NODES - 1) * flat).unbind(1)
-        below = blue.floor().clamp(max=NODES - 2)
-        rows = 2 / (NODES - 1) * green - 1
-        first, second = (
-            F.grid_sample(
-                self.table.float().expand(flat.shape[0], -1, -1, -1),
-                torch.stack([2 / (NODES**2 - 1) * (red + NODES * slice_) - 1, rows], -1),
-                align_corners=True,
-            )
-            for slice_ in (below, below + 1)
-        )
-        return torch.lerp(first, second, (blue - below)[:, None])
 
 
 def _enlarged(image: Tensor) -> Tensor:

@@ -14,16 +14,15 @@ from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.pixels import Picture
-from scenivid.styles.abstraction.look import NODES, colour_table
+from scenivid.styles.abstraction.look import colour_table
 from scenivid.styles.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.card import ModelCard
+from scenivid.styles.colour_table import apply_to_planes, table_image
 from scenivid.styles.lite.graph import fits, read_arrays
 from scenivid.styles.lite.shape import SLOPE
 from scenivid.styles.redraw.painter import quantized
 
 Array = NDArray[np.float32]
-_SLICES = 4 * (NODES - 1) + 1
-"""Values of blue for which there is a slice of the table: so many that the nearest will do."""
 _PLANES = 4
 """Red, green, blue and the line field."""
 
@@ -64,7 +63,7 @@ class AbstractionPainter:
         network: `abstraction_graph`, compiled for that size.
         """
         self.name, self._size, self._network, self._kept = name, size, network, params.kept
-        self._table = _sliced(colour_table(params.look))
+        self._table = table_image(colour_table(params.look))
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
@@ -92,7 +91,7 @@ class AbstractionPainter:
                 np.clip(plane, 0, 1, out=plane)
                 cv2.addWeighted(plane, 1 - self._kept, source, self._kept, 0, dst=plane)
         np.clip(painted, 0, 1, out=painted)
-        self._colour(painted[:3])
+        apply_to_planes(self._table, painted[:3])
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
     def _drawn(self, rgb: Picture) -> list[Array]:
@@ -103,24 +102,6 @@ class AbstractionPainter:
         np.copyto(request.input_tensors[0].data[0], rgb)
         request.infer()
         return [output.data[0] for output in request.output_tensors]
-
-    def _colour(self, flat: Array) -> None:
-        """Look every colour up in the table, in place."""
-        red, green, blue = flat
-        slices = cv2.addWeighted(blue, _SLICES - 1, blue, 0, 0, dtype=cv2.CV_8U)
-        across = cv2.addWeighted(slices, NODES, red, NODES - 1, 0, dtype=cv2.CV_32F)
-        cv2.split(cv2.remap(self._table, across, green * np.float32(NODES - 1), cv2.INTER_LINEAR), list(flat))
-
-
-def _sliced(table: Array) -> Array:
-    """[green, slices of blue side by side, 3], of a table as `colour_table` gives it."""
-    flat = table.reshape(NODES, -1)
-    places = np.linspace(0, NODES - 1, _SLICES)
-    below = np.minimum(places.astype(int), NODES - 2)
-    share = (places - below).astype(np.float32)[:, None]
-    large = (1 - share) * flat[below] + share * flat[below + 1]
-    slices = large.reshape(_SLICES, NODES, NODES, 3).transpose(1, 0, 2, 3)
-    return np.ascontiguousarray(slices.reshape(NODES, _SLICES * NODES, 3), np.float32)
 
 
 def abstraction_graph(weights: AbstractionWeights, size: tuple[int, int], int8: bool = False) -> Any:

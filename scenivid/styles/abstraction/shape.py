@@ -55,7 +55,7 @@ class AbstractionParams:
             raise ConfigError("abstraction: before, far and after must be at least 1")
         if not 0 <= self.kept <= 1:
             raise ConfigError("abstraction: kept must lie between 0 and 1")
-        object.__setattr__(self, "spans", checked(self.spans, len(self.layers()), "abstraction"))
+        object.__setattr__(self, "spans", checked(self.spans, len(self.layers()) - 1, "abstraction"))
 
     def at(self, strength: float) -> AbstractionParams:
         """The same with less change of colour and light, and more of the frame itself."""

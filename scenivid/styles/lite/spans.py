@@ -1,4 +1,4 @@
-"""Spans: the least and the greatest value that each convolution but the first sees, for int8."""
+"""Spans: the least and the greatest value that each quantized convolution sees, for int8."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ def checked(spans: Iterable[tuple[float, float]], convolutions: int, network: st
     """Spans as a card holds them; none are right, too.
 
     Args:
-        convolutions: of the network, the first included.
+        convolutions: how many are quantized.
 
     Raises:
         ConfigError: there are too few or too many, or one has no width.
     """
     found = tuple((float(low), float(high)) for low, high in spans)
-    if found and (len(found) != convolutions - 1 or not all(low < high for low, high in found)):
+    if found and (len(found) != convolutions or not all(low < high for low, high in found)):
         raise ConfigError(
-            f"{network}: spans takes the least and greatest value of each convolution but the first"
+            f"{network}: spans takes the least and greatest value of each of {convolutions} convolutions"
         )
     return found

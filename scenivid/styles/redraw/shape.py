@@ -55,7 +55,7 @@ class RedrawParams:
             raise ConfigError("redraw: width must be a multiple of 8, layers at least 0")
         if not 0 <= self.detail <= 1:
             raise ConfigError("redraw: detail must lie between 0 and 1")
-        object.__setattr__(self, "spans", checked(self.spans, len(self.shapes()) // 2, "redraw"))
+        object.__setattr__(self, "spans", checked(self.spans, len(self.shapes()) // 2 - 1, "redraw"))
 
     def at(self, strength: float) -> RedrawParams:
         """The same with less change of colour and light, and more of the frame's own detail."""

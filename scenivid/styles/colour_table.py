@@ -1,0 +1,70 @@
+"""A look's light and colours as a 3D look-up table, which costs the same for every look."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.machine.lazy import torch
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+Array = NDArray[np.float32]
+NODES = 33
+"""Values of red, of green and of blue in a table: enough for 8 bits."""
+_SLICES = 4 * (NODES - 1) + 1
+"""Values of blue for which `table_image` has a slice: so many that the nearest will do."""
+
+
+def tabulate(look: Callable[[Array], Array]) -> Array:
+    """What a function of sRGB pictures, [3, h, w], makes of every colour: [blue, green, red, 3]."""
+    nodes = np.linspace(0, 1, NODES, dtype=np.float32)
+    blue, green, red = np.meshgrid(nodes, nodes, nodes, indexing="ij")
+    rgb = np.stack([red, green, blue]).reshape(3, NODES, NODES * NODES)
+    return np.ascontiguousarray(look(rgb).reshape(3, NODES, NODES, NODES).transpose(1, 2, 3, 0))
+
+
+def table_image(table: Array) -> Array:
+    """[green, slices of blue side by side, 3], of a table as `tabulate` gives it."""
+    flat = table.reshape(NODES, -1)
+    places = np.linspace(0, NODES - 1, _SLICES)
+    below = np.minimum(places.astype(int), NODES - 2)
+    share = (places - below).astype(np.float32)[:, None]
+    large = (1 - share) * flat[below] + share * flat[below + 1]
+    slices = large.reshape(_SLICES, NODES, NODES, 3).transpose(1, 0, 2, 3)
+    return np.ascontiguousarray(slices.reshape(NODES, _SLICES * NODES, 3), np.float32)
+
+
+def apply_to_planes(table: Array, flat: Array) -> None:
+    """Look every colour of [3, H, W] in [0, 1] up in a `table_image`, in place."""
+    red, green, blue = flat
+    slices = cv2.addWeighted(blue, _SLICES - 1, blue, 0, 0, dtype=cv2.CV_8U)
+    across = cv2.addWeighted(slices, NODES, red, NODES - 1, 0, dtype=cv2.CV_32F)
+    cv2.split(cv2.remap(table, across, green * np.float32(NODES - 1), cv2.INTER_LINEAR), list(flat))
+
+
+def table_tensor(table: Array) -> Tensor:
+    """Blue slices side by side, [1, 3, green, blue · red]: every engine can look up in a plane."""
+    return torch.from_numpy(table).permute(3, 1, 0, 2).reshape(1, 3, NODES, NODES**2)
+
+
+def apply_to_tensor(table: Tensor, flat: Tensor) -> Tensor:
+    """What a `table_tensor` makes of each colour of [N, 3, H, W] in [0, 1]."""
+    red, green, blue = ((NODES - 1) * flat).unbind(1)
+    below = blue.floor().clamp(max=NODES - 2)
+    rows = 2 / (NODES - 1) * green - 1
+    first, second = (
+        torch.nn.functional.grid_sample(
+            table.float().expand(flat.shape[0], -1, -1, -1),
+            torch.stack([2 / (NODES**2 - 1) * (red + NODES * slice_) - 1, rows], -1),
+            align_corners=True,
+        )
+        for slice_ in (below, below + 1)
+    )
+    result: Tensor = torch.lerp(first, second, (blue - below)[:, None])
+    return result

@@ -1,0 +1,173 @@
+"""A Pyramid network (see `styles.pyramid.network`) without torch: in OpenVINO and OpenCV."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+
+from scenivid.errors import ConfigError
+from scenivid.oklab import exp
+from scenivid.pixels import Picture
+from scenivid.styles.card import ModelCard
+from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
+from scenivid.styles.lite.graph import fits, read_arrays
+from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
+from scenivid.styles.redraw.enlarged import resampled
+from scenivid.styles.redraw.painter import quantized
+
+_BAND = 48
+"""Rows that are finished at once, an even number: their planes stay in the processor's cache."""
+
+
+@dataclass(frozen=True)
+class PyramidWeights:
+    """What a weights file of a Pyramid network holds."""
+
+    params: PyramidParams
+    arrays: Mapping[str, Array]
+    """By the names of `Pyramid.state_dict`."""
+
+    def at(self, strength: float) -> PyramidWeights:
+        """As `Pyramid.at`."""
+        return replace(self, params=self.params.at(strength))
+
+
+def read_pyramid(path: Path, card: ModelCard) -> PyramidWeights | None:
+    """The weights of a Pyramid network; None if the file holds anything else.
+
+    Raises:
+        CheckpointError: the file is damaged.
+    """
+    try:
+        params = PyramidParams(**card.params)
+    except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
+        return None
+    arrays = read_arrays(path)
+    return PyramidWeights(params, arrays) if fits(params.shapes(), arrays) else None
+
+
+class PyramidPainter:
+    """See `Painter`; safe to call from several threads."""
+
+    def __init__(self, name: str, network: Any, params: PyramidParams) -> None:
+        """Args:
+        network: `pyramid_graph`, compiled for the size of the frames.
+        """
+        self.name, self._network, self._kept = name, network, params.kept
+        self._table = table_image(tabulate(params.look))
+        self._local = threading.local()
+
+    def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
+        """See `Painter`; nothing is remembered."""
+        _, height, width = rgb.shape
+        below, beside = -height % MULTIPLE, -width % MULTIPLE
+        if below or beside:
+            mode: Any = "reflect" if below < height and beside < width else "edge"
+            rgb = np.pad(rgb, ((0, 0), (0, below), (0, beside)), mode)
+        sizes = [rgb]
+        for _ in range(LEVELS):
+            sizes.append(_scaled(sizes[-1], 0.5))
+        fine, coarse = self._heads([rgb, *sizes[2:]])
+        flat = sizes[3]
+        for size, head in ((sizes[2], coarse), (sizes[1], fine)):
+            flat = _scaled(flat, 2)
+            _lerp(flat, size, head[0])
+            flat += head[1:4]
+        fields = fine[4:]
+        offset, shares = fields[:2], fields[3:5]
+        offset[:] = offset.clip(-REACH, REACH) / 2  # in pixels of the half
+        shares[:] = 1 / (1 + exp(-shares.clip(-30, 30)))
+        share, ink = shares
+        ink *= 1 - share
+        if self._kept:
+            share += self._kept * (1 - share)
+        half, painted = cv2.merge(list(flat)), np.empty((4, *rgb.shape[1:]), np.float32)
+        for top in range(0, height, _BAND):
+            self._finish(painted[:, top : top + _BAND], rgb[:, top : top + _BAND], top, half, fields)
+        return np.ascontiguousarray(painted[:, :height, :width]), None
+
+    def _heads(self, pictures: list[Array]) -> list[Array]:
+        """What `unet` says; overwritten by this thread's next call."""
+        if not hasattr(self._local, "request"):
+            self._local.request = self._network.create_infer_request()
+        request = self._local.request
+        for picture, tensor in zip(pictures, request.input_tensors, strict=True):
+            seen = tensor.data[0]
+            np.subtract(picture, MID_GREY, out=seen[:, 1:-1, 1:-1])
+            seen[:, [0, -1]] = seen[:, [1, -2]]
+            seen[:, :, [0, -1]] = seen[:, :, [1, -2]]
+        request.infer()
+        return [output.data[0] for output in request.output_tensors]
+
+    def _finish(self, band: Array, frame: Array, top: int, half: Any, fields: Array) -> None:
+        """Fill the rows of the painting that begin at `top`.
+
+        Args:
+            frame: the same rows of the frame.
+            half: the whole flat picture at half the size, [h, w, 3].
+            fields: offset (x, y), side, share, ink and distance, [6, h, w].
+        """
+        _, rows, columns = band.shape
+        first = max(top // 2 - 1, 0)
+        enlarged = _scaled(fields[:, first : (top + rows) // 2 + 1], 2)
+        x, y, side, share, ink, distance = enlarged[:, top - 2 * first :][:, :rows]
+        side /= 1 + np.abs(side)
+        x = x * side + (np.arange(columns, dtype=np.float32) / 2 - 0.25)
+        y = y * side + (np.arange(top, top + rows, dtype=np.float32)[:, None] / 2 - 0.25)
+        flat = band[:3]
+        cv2.split(cv2.remap(half, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), list(flat))
+        _lerp(flat, frame, share)
+        apply_to_planes(self._table, np.clip(flat, 0, 1, out=flat))
+        np.divide(ink, np.square(1 + np.square(distance)), out=band[3])
+
+
+def _scaled(planes: Array, times: float) -> Array:
+    """Planes doubled or halved; halving bilinearly averages."""
+    return resampled(planes, (int(times * planes.shape[1]), int(times * planes.shape[2])))
+
+
+def _lerp(planes: Array, towards: Array, share: Array) -> None:
+    for plane, other in zip(planes, towards, strict=True):
+        cv2.accumulateProduct(other - plane, share, plane)
+
+
+def pyramid_graph(weights: PyramidWeights, size: tuple[int, int], int8: bool = False) -> Any:
+    """`unet` as an openvino.Model.
+
+    Args:
+        size: height and width of the frames.
+        int8: whether the residual convolutions multiply whole numbers; needs `PyramidParams.spans`.
+    """
+    import openvino
+    from openvino import opset13 as op
+
+    blocks = list(weights.params.blocks())
+
+    class Graph:
+        relu, softsign = staticmethod(op.relu), staticmethod(op.softsign)
+
+        def convolve(self, name: str, x: Any) -> Any:
+            weight, bias = (weights.arrays[f"convolutions.{name}.{kind}"] for kind in ("weight", "bias"))
+            kernel, pad = op.constant(weight), [int(name in blocks)] * 2
+            if int8 and name in blocks:
+                x, kernel = quantized(x, weight, weights.params.spans[blocks.index(name)])
+            x = op.convolution(x, kernel, [2 - weight.shape[2] % 2] * 2, pad, pad, [1, 1])
+            return x + op.constant(bias.reshape(1, -1, 1, 1))
+
+        def enlarge(self, x: Any) -> Any:
+            return op.interpolate(
+                x, np.full(2, 2, np.float32), "linear_onnx", "scales", axes=np.array([2, 3])
+            )
+
+    padded = [-(-side // MULTIPLE) * MULTIPLE for side in size]
+    pictures = [
+        op.parameter([1, 3, *(side // 2**level + 2 for side in padded)], np.float32)
+        for level in (0, *range(2, LEVELS + 1))
+    ]
+    return openvino.Model(list(unet(Graph(), pictures)), pictures, "pyramid")

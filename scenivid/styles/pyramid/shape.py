@@ -1,0 +1,115 @@
+"""What a Pyramid network is made of, for torch and OpenVINO alike: its sizes, its layers and their wiring."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, ClassVar, Protocol
+
+from scenivid.errors import ConfigError
+from scenivid.styles.lite.spans import Spans, checked
+from scenivid.styles.pyramid.grade import Grade
+
+LEVELS = 4
+"""Sizes at which the network works: a half of the frame's, down to a sixteenth."""
+MULTIPLE = 2**LEVELS
+REACH = 8.0
+"""Farthest that a pixel fetches its colour from, each way, in pixels."""
+MID_GREY = 0.45
+"""Taken off what the network sees."""
+Shape = tuple[int, ...]
+
+
+@dataclass(frozen=True)
+class PyramidParams:
+    """Size and look of a Pyramid network."""
+
+    look: Grade = Grade()
+    """What flat colours are made into."""
+    kept: float = 0.0
+    """Share of the frame itself in the flat picture, 0..1."""
+    widths: tuple[int, ...] = (16, 24, 32, 32)
+    """Channels of each level."""
+    spans: Spans = ()
+    """The least and the greatest value that each of `blocks` sees on photographs, for int8. Empty for
+    networks that run in floating point only."""
+
+    dial: ClassVar[bool] = True
+    line: ClassVar[bool] = True
+    radius: ClassVar[int] = 10 * MULTIPLE
+    """Farthest pixel, in rows or columns, that an output pixel depends on, amply."""
+
+    def __post_init__(self) -> None:
+        look: Any = self.look
+        if isinstance(look, Mapping):  # as a card holds it
+            object.__setattr__(self, "look", Grade(**look))
+        object.__setattr__(self, "widths", tuple(self.widths))
+        if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):
+            raise ConfigError(f"pyramid: widths must be {LEVELS} multiples of 8")
+        if not 0 <= self.kept <= 1:
+            raise ConfigError("pyramid: kept must lie between 0 and 1")
+        object.__setattr__(self, "spans", checked(self.spans, len(self.blocks()), "pyramid"))
+
+    def at(self, strength: float) -> PyramidParams:
+        """The same with less change of colour and light, and more of the frame itself."""
+        return replace(self, look=self.look.softened(strength), kept=1 - (1 - self.kept) * strength)
+
+    def blocks(self) -> dict[str, Shape]:
+        """The residual convolutions, which are most of the work; only they pad what they see."""
+        return {
+            f"{way}{level}": (width, width, 3, 3)
+            for level, width in enumerate(self.widths)
+            for way in ("decode", "encode", "refine")[: level + 1]
+        }
+
+    def layers(self) -> dict[str, Shape]:
+        """Shapes of all convolutions' kernels, by name. Those with an even side have a stride of 2."""
+        widths = self.widths
+        layers = self.blocks() | {"stem0": (widths[0], 3, 4, 4)}
+        for level in range(1, LEVELS):
+            layers[f"stem{level}"] = widths[level], 3, 3, 3
+            layers[f"down{level}"] = widths[level], widths[level - 1], 2, 2
+            layers[f"up{level}"] = widths[level - 1], widths[level], 1, 1
+        return layers | {"head1": (4, widths[1], 1, 1), "head0": (10, widths[0], 1, 1)}
+
+    def shapes(self) -> dict[str, Shape]:
+        """Of the weights, by name."""
+        return {
+            f"convolutions.{name}.{kind}": shape if kind == "weight" else shape[:1]
+            for name, shape in self.layers().items()
+            for kind in ("weight", "bias")
+        }
+
+
+class Operations(Protocol):
+    """What `unet` needs of an engine, whose tensors can be added."""
+
+    def convolve(self, name: str, x: Any) -> Any: ...
+    def enlarge(self, x: Any) -> Any: ...
+    def relu(self, x: Any) -> Any: ...
+    def softsign(self, x: Any) -> Any: ...
+
+
+def unet(ops: Operations, pictures: Sequence[Any]) -> tuple[Any, Any]:
+    """What the heads say at a half and at a quarter of the frame's size; see `pyramid.network`.
+
+    Args:
+        pictures: the frame, and a quarter, an eighth and a sixteenth of it: less `MID_GREY`, with their
+            outermost pixels repeated once.
+    """
+
+    def block(name: str, x: Any) -> Any:
+        return x + ops.relu(ops.convolve(name, x))
+
+    # Softsign: a faint border counts nearly as much as a strong one.
+    maps = [ops.softsign(ops.convolve(f"stem{level}", picture)) for level, picture in enumerate(pictures)]
+    for level in range(1, LEVELS):
+        finer = ops.convolve(f"down{level}", ops.relu(maps[level - 1]))
+        maps[level] = block(f"encode{level}", maps[level] + finer)
+    for level in reversed(range(LEVELS)):
+        maps[level] = block(f"decode{level}", maps[level])
+        if level > 1:  # where pixels are few, depth is cheap
+            maps[level] = block(f"refine{level}", maps[level])
+        if level:
+            maps[level - 1] = maps[level - 1] + ops.enlarge(ops.convolve(f"up{level}", maps[level]))
+    return ops.convolve("head0", maps[0]), ops.convolve("head1", maps[1])
