@@ -2,7 +2,8 @@
 
     python train/evaluate_steadied.py --styles aozora,cel --clips flower.mp4,friday.mp4 --out steadied.json
 
-E_warp is over the source's, `sharpness` over that of the frame-by-frame result.
+E_warp, between neighbours and over 8 frames, is over the source's,
+`sharpness` over that of the frame-by-frame result.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ def main() -> None:
     parser.add_argument("--out", type=Path, required=True)
     args = parser.parse_args()
     measure = FlickerSettings(flow="dis", long_side=960, perceptual=False, download=False)
-    figures: dict[str, dict[str, dict[str, float]]] = {}
+    figures: dict[str, dict[str, dict[str, float | None]]] = {}
     for clip in map(Path, args.clips.split(",")):
         with tempfile.TemporaryDirectory() as folder:
             source, steady, alone = (Path(folder, f"{name}.mkv") for name in ("source", "steady", "alone"))
@@ -38,16 +39,14 @@ def main() -> None:
                 scenivid.stylize(source, steady, replace(lossless, style=style))
                 scenivid.stylize(source, alone, replace(lossless, style=style, consistency=0.0))
                 report = scenivid.evaluate_flicker(source, steady, alone, measure)
-                warp = {
-                    column: report.value("e_warp", column) or 0.0
-                    for column in ("source", "per_frame", "output")
-                }
-                sharp = {
-                    column: report.value("sharpness", column) or 0.0 for column in ("per_frame", "output")
-                }
+                warp, far, sharp = (
+                    {column: report.value(row, column) or 0.0 for column in ("source", "per_frame", "output")}
+                    for row in ("e_warp", "e_warp_8", "sharpness")
+                )
                 figures.setdefault(clip.stem, {})[style] = {
                     "per_frame": round(warp["per_frame"] / warp["source"], 3),
                     "steadied": round(warp["output"] / warp["source"], 3),
+                    "over_8_frames": round(far["output"] / far["source"], 3) if far["source"] else None,
                     "sharpness": round(sharp["output"] / sharp["per_frame"], 3),
                 }
                 print(clip.stem, style, figures[clip.stem][style], flush=True)

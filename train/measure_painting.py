@@ -8,7 +8,8 @@
   quiet as the source.
 - edges: the strongest 5 % of gradients over the photograph's, the median over the same photographs.
 - faces: how many of 24, 32, 48 and 64 px are found again (portraits, shrunk), and how many in photographs as
-  they are, from 24 px on. Without --detector they are left out.
+  they are, from 24 px on; and of those from 40 px on, how many have eyes and mouth in place.
+  Without --detector they are left out.
 - letters: share of the characters of 12 px height that are read back, beside what is read in the photograph.
 
 Photographs for `moved` and `edges` are those whose shorter side has 1000 px or more.
@@ -27,7 +28,7 @@ from typing import Any
 
 import numpy as np
 import torch
-from measure.faces import Detector, Pixels, crowd, kept, open_detector, portraits
+from measure.faces import Detector, Pixels, crowd, drift, open_detector, portraits
 from measure.figures import strongest_edges
 from measure.moved import TEXTURES, VIEW, change, views
 from measure.pictures import Apply, load_photos, stylised
@@ -37,6 +38,8 @@ from scenivid.pixels import to_float, to_pixels
 
 FACES = 24, 32, 48, 64
 """Widths of the shrunk portraits' faces, in pixels."""
+FEATURED, IN_PLACE = 40, 0.1
+"""Width in pixels from which on eyes and mouths have to stay, and within which share of it."""
 LETTERS = 12
 """Height of capitals, in pixels."""
 
@@ -72,14 +75,18 @@ def faces_kept(paint: Apply, detect: Detector, people: list[Pixels], photos: lis
     """`faces`, as 'kept of all'."""
     pictures = {f"faces: {width} px": [crowd(people, width)] for width in FACES} if people else {}
     row: Column = {}
+    moved: list[float] = []
     for name, shown in (pictures | {"faces: photos": photos}).items():
         found, all_of_them = 0, 0
         least = FACES[0] if name == "faces: photos" else 0
         for picture in shown:
             before = [face for face in detect(picture) if face.width >= least]
-            found += kept(detect, before, _pixels(paint(_image(picture)))) if before else 0
+            after = detect(_pixels(paint(_image(picture)))) if before else []
+            found += len(drift(before, after))
+            moved += drift([face for face in before if face.width >= FEATURED], after)
             all_of_them += len(before)
         row[name] = f"{found} of {all_of_them}"
+    row["faces: in place"] = f"{sum(far <= IN_PLACE for far in moved)} of {len(moved)}"
     return row
 
 

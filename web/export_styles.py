@@ -20,11 +20,11 @@ from torch import Tensor, nn
 from scenivid import StylizeSettings, frames, ink
 from scenivid.stages.finish import planes as finish_planes
 from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY, MOVING_PX, OLDEST, rates
-from scenivid.styles.abstraction.look import NODES, colour_table
-from scenivid.styles.abstraction.network import Abstraction
 from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.colour_table import NODES, tabulate
 from scenivid.styles.lite.shape import GENTLEST
 from scenivid.styles.onnx.export import export_onnx, trace
+from scenivid.styles.pyramid.network import Drawing, Pyramid
 from scenivid.styles.zoo import find
 
 STYLES = "aozora", "cel", "gouache"
@@ -56,7 +56,7 @@ def export_style(name: str, folder: Path) -> dict[str, object]:
         export_onnx(name, draft)
         said = {entry.key: entry.value for entry in onnx.load(str(draft)).metadata_props}
         network, _ = load_checkpoint(find(name))
-        look = export_look(network, folder / f"{name}.look.gz") if isinstance(network, Abstraction) else None
+        look = export_look(network, folder / f"{name}.look.gz") if isinstance(network, Pyramid) else None
         if look is not None:
             trace(Flat(network).eval(), network.multiple, draft)
         pack(draft.read_bytes(), folder / f"{name}.onnx.gz")
@@ -70,21 +70,21 @@ def export_style(name: str, folder: Path) -> dict[str, object]:
 
 
 class Flat(nn.Module):
-    """What an Abstraction network draws, in the frame's own colours: the page colours it."""
+    """What a Pyramid network draws, in the frame's own colours: the page colours it."""
 
-    def __init__(self, network: Abstraction) -> None:
+    def __init__(self, network: Pyramid) -> None:
         super().__init__()
         self.network = network
 
     def forward(self, image: Tensor) -> Tensor:
         """[N, 3, H, W] to flat RGB and the line field, [N, 4, H, W]."""
-        return self.network.draw(image).clamp(0, 1)
+        return Drawing.forward(self.network, image)[:, :4].clamp(0, 1)
 
 
-def export_look(network: Abstraction, path: Path) -> dict[str, object]:
+def export_look(network: Pyramid, path: Path) -> dict[str, object]:
     """Write the tables of a look, one for each of `STRENGTHS`, and give what the page has to know of them."""
     looks = [network.params.at(strength).look for strength in STRENGTHS]
-    tables = np.stack([colour_table(look) for look in looks])
+    tables = np.stack([tabulate(look) for look in looks])
     colours = np.rint(255 * tables.clip(0, 1)).astype(np.uint8).reshape(-1, 3)
     steps = np.diff(colours, axis=0, prepend=np.uint8(0))  # modulo 256; packed, a third of the colours' size
     pack(steps.tobytes(), path)

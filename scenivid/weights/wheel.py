@@ -61,7 +61,7 @@ REDRAW = Wheel(
         ),
     },
     licence="BSD-3-Clause (Real-ESRGAN, Wang et al. 2021)",
-    about="redraws photographs as illustrations: what the third embedded styles learnt from",
+    about="redraws photographs as illustrations: what the embedded styles learnt from",
     commercial=True,  # the licence of the package and of Real-ESRGAN, whose releases hold the files
 )
 

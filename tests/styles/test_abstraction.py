@@ -1,4 +1,4 @@
-"""The Abstraction network: how far it sees, its dial, and what the embedded ones leave and draw."""
+"""The Abstraction network: how far it sees, its dial, and what the fourth editions leave and draw."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from scenivid.errors import ConfigError
 from scenivid.styles.abstraction.look import LOOKS
 from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.places import embedded_dir
+from scenivid.styles.places import earlier_dir
 
 SMALL = AbstractionParams(width=8, wide=8, far=2, after=1)
 
 
 @pytest.fixture(params=sorted(LOOKS))
 def embedded(request):
-    return load_checkpoint(embedded_dir() / f"{request.param}.safetensors")[0].float().eval()
+    return load_checkpoint(earlier_dir() / f"{request.param}-4.safetensors")[0].float().eval()
 
 
 @torch.no_grad()

@@ -14,7 +14,7 @@ from scenivid.styles.abstraction.look import ColourLook
 from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.graph_style import graph_style
-from scenivid.styles.places import embedded_dir
+from scenivid.styles.places import earlier_dir
 from scenivid.styles.zoo import load_style
 
 ONE = Threads(1, 1, 1)
@@ -50,7 +50,7 @@ def test_tiles_do_not_show(style):
 
 
 def test_int8_paints_nearly_the_same(monkeypatch):
-    path = embedded_dir() / "aozora.safetensors"
+    path = earlier_dir() / "aozora-4.safetensors"
     assert load_checkpoint(path)[0].params.spans
     random = np.random.default_rng(3)
     frame = np.kron(random.random((3, 12, 20), np.float32), np.ones((16, 16), np.float32))

@@ -1,22 +1,38 @@
-"""The lessons of the embedded styles, and the network that all looks share."""
+"""The lessons of the embedded styles, and how they are learnt."""
 
 from __future__ import annotations
 
-import itertools
+import sys
 
 import cv2
 import numpy as np
 import pytest
 import torch
-from flattening import examples, ground, heads, patterns, teacher
-from flattening.shared import Shared
+from flattening import animation, heads, lessons, patterns, teacher
+from flattening.examples import Examples
+from flattening.looks import LOOKS
+from flattening.losses import losses
+from scripts import load_script
 
-from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
+from scenivid.errors import CheckpointError
+from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.places import embedded_dir
 
 
 @pytest.fixture(autouse=True)
-def nothing_is_ground(monkeypatch):
-    monkeypatch.setattr(teacher, "ground", lambda rgb: np.zeros(rgb.shape[:2], np.float32))
+def nothing_is_downloaded(monkeypatch):
+    monkeypatch.setattr(teacher, "redrawn", lambda rgb: rgb.clip(0, 1))
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """A folder with one photograph, and a lesson of each kind."""
+    for name, value in (("SIDE", 128), ("PATTERNS", 1), ("HEADS", 1)):
+        monkeypatch.setattr(lessons, name, value)
+    (tmp_path / "photos").mkdir()
+    cv2.imwrite(str(tmp_path / "photos" / "disc.png"), disc(side=300, radius=80))
+    lessons.write_lessons(tmp_path / "photos", tmp_path / "lessons")
+    return tmp_path
 
 
 def disc(side=160, radius=50):
@@ -29,7 +45,7 @@ def disc(side=160, radius=50):
 
 def test_a_lesson_has_flat_surfaces_a_crisp_border_and_a_whole_line():
     made = teacher.lesson(disc())
-    assert made.targets.shape == (len(teacher.DRAWN), 160, 160, 5)
+    assert made.targets.shape == (len(LOOKS), 160, 160, 4)
     for target in made.targets:
         assert target[70:90, 70:90, :3].std((0, 1)).max() < 1.5
         assert abs(int(target[80, 20, 0]) - int(target[80, 40, 0])) > 80
@@ -48,81 +64,70 @@ def test_small_strong_things_come_back():
         assert target[80, 78, 0] < 80
 
 
-def test_eyes_stay_on_skin_and_grains_vanish_in_sand(monkeypatch):
-    skin = np.full((160, 160, 3), (205, 160, 130), np.uint8)
-    for row, column in itertools.product(range(40, 120, 16), repeat=2):
-        skin[row : row + 3, column : column + 3] = (170, 130, 105)
-    face = teacher.lesson(skin).targets
-    monkeypatch.setattr(teacher, "ground", lambda rgb: np.ones(rgb.shape[:2], np.float32))
-    for drawn, flat in zip(face, teacher.lesson(skin).targets, strict=True):
-        assert drawn[..., :3].std((0, 1)).mean() > 1.3 * flat[..., :3].std((0, 1)).mean()
-
-
-def test_ground_ends_where_things_do(monkeypatch):
-    class Encoder:
-        def maps(self, x):
-            """Ground below the seventh row of patches; the border of things lies half a patch lower."""
-            towards = torch.from_numpy(np.load(ground._WEIGHTS)[:-1])[:, None, None]
-            side = torch.ones(1, 16, 16)
-            side[:, :8] = -1
-            return [(towards * side)[None]]
-
-    monkeypatch.setattr(ground, "_encoder", Encoder)
-    picture = np.full((224, 224, 3), 0.9, np.float32)
-    picture[119:] = 0.2
-    share = ground.ground(picture)
-    assert share[:100].max() < 0.1 and share[140:].min() > 0.9
-    assert share[121:].min() - share[:117].max() > 0.1
-
-
 def test_the_finer_a_pattern_is_the_flatter_it_becomes(monkeypatch):
     left = []
-    for length in (12, 70):
+    for length in (6, 35):
         monkeypatch.setattr(patterns, "_LENGTHS", (length, length + 0.01))
         made = patterns.pattern(np.random.default_rng(1), 160)
-        left.append(made.targets[0][..., :3].std((0, 1)).mean() / made.photo.std((0, 1)).mean())
+        drawn, seen = (np.diff(one[..., 1].astype(float)).std() for one in (made.targets[0], made.photo))
+        left.append(drawn / seen)
     assert left[0] < 0.3 < left[1]
 
 
-def test_small_heads_keep_their_faces():
-    made = heads.heads(np.random.default_rng(1), 160)
-    for target in made.targets:
-        apart = target[..., :3].astype(float) - made.photo
-        assert np.abs(apart).mean() < 6 and made.photo.std() > 30
+def test_shading_and_gravel_get_no_lines():
+    gravel = np.random.default_rng(0).integers(30, 200, (160, 160, 1), np.uint8).repeat(3, 2)
+    for photo in (cv2.GaussianBlur(disc(), (0, 0), 14), cv2.GaussianBlur(gravel, (0, 0), 1)):
+        assert teacher.lesson(photo).targets[:, 16:-16, 16:-16, 3].mean() < 3
 
 
-def test_lessons_are_made_once_and_give_crops(tmp_path, monkeypatch):
-    monkeypatch.setattr(examples, "SIDE", 160)
-    monkeypatch.setattr(examples, "PATTERNS", 1)
-    monkeypatch.setattr(examples, "HEADS", 1)
-    (tmp_path / "photos").mkdir()
-    cv2.imwrite(str(tmp_path / "photos" / "disc.png"), disc(side=300, radius=80))
-    folder = tmp_path / "lessons"
-    folder.mkdir()
-    examples.write_lessons(tmp_path / "photos", folder)
-    written = {path: path.stat().st_mtime_ns for path in folder.iterdir()}
-    (folder / "cut.npz").write_bytes(b"PK")
-    examples.write_lessons(tmp_path / "photos", folder)
-    assert len(written) == 4 and all(path.stat().st_mtime_ns == at for path, at in written.items())
-    held = examples.Examples(folder)
-    held.look_again()
-    assert len(held) == 4 and not (folder / "cut.npz").exists()
-    seen, painted = held.batch(np.random.default_rng(0), 3, 64, 1)
-    assert seen.shape == (3, 3, 64, 64) and painted.shape == (3, 5, 64, 64)
-    assert (seen - painted[:, :3]).abs().mean() < 0.1
+def test_a_portrait_is_cut_around_its_face():
+    made = heads.portrait(np.random.default_rng(1), 96, disc(300, 25)[:, 80:], (70, 150, 50))
+    for picture in (made.photo, *made.targets):
+        assert picture[40:56, 40:56, 1].mean() < 0.6 * picture[:12, :, 1].mean()
 
 
-def test_what_a_look_changes_can_be_written_into_its_weights():
-    torch.manual_seed(0)
-    shared = Shared(Abstraction(AbstractionParams(width=8, wide=8, far=1, after=1)), 2)
-    with torch.no_grad():
-        for own in (*shared.scales, *shared.shifts):
-            own.add_(0.3 * torch.randn_like(own))
-    photo = torch.rand(1, 3, 32, 32)
-    alone = Abstraction(shared.network.params)
-    drawn = []
-    for look in range(2):
-        alone.load_state_dict(shared.weights(look))
-        drawn.append(shared(photo, look))
-        assert torch.allclose(alone.draw(photo), drawn[-1], atol=1e-5)
-    assert not torch.allclose(*drawn, atol=1e-2)
+def test_lessons_are_made_once_and_give_crops(run):
+    written = {path: path.stat().st_mtime_ns for path in (run / "lessons").iterdir()}
+    lessons.write_lessons(run / "photos", run / "lessons")
+    assert len(written) == 3 and all(path.stat().st_mtime_ns == at for path, at in written.items())
+    seen, wanted = Examples(run / "lessons", 1).batch(np.random.default_rng(0), 40, 64, (2, 5))
+    assert seen.shape == (41, 3, 64, 64) and wanted.shape == (41, 5, 64, 64)
+    assert (seen - wanted[:, :3]).abs().mean() < 0.05 and 0 < wanted[:, 4].mean() < 0.5
+    assert losses(wanted, wanted, (2, 5))["shift"] < 1e-3 < losses(wanted, wanted, (5, 2))["shift"]
+
+
+def test_a_crisp_border_beside_its_place_has_a_better_finish_than_a_blur():
+    def border(place, width):
+        return (0.3 + 0.4 * torch.sigmoid((torch.arange(48) - place) / width)).expand(2, 5, 48, 48)
+
+    crisp, blurred = (losses(drawn, border(18, 0.3), (0, 0)) for drawn in (border(20, 0.3), border(18, 1.5)))
+    assert crisp["finish"] < 0.2 * blurred["finish"] and crisp["slopes"] > blurred["slopes"]
+
+
+def test_a_run_that_goes_on_learns_what_an_unbroken_one_does(run, monkeypatch):
+    script = load_script("train/learn_looks.py")
+    monkeypatch.setattr(script, "SIDE", 48)
+    monkeypatch.setattr(torch, "set_flush_denormal", lambda _: None)
+
+    def learnt(steps):
+        words = ["--photos", run / "photos", "--out", run, "--looks", "cel", "--steps", steps]
+        monkeypatch.setattr(sys, "argv", ["learn_looks.py", *map(str, words)])
+        script.main()
+        return torch.nn.utils.parameters_to_vector(load_checkpoint(run / "cel.safetensors")[0].parameters())
+
+    begun, resumed = learnt(3), learnt(6)
+    (run / "cel.pt").unlink()
+    assert torch.equal(resumed, learnt(6)) and not torch.equal(resumed, begun)
+
+
+@pytest.mark.parametrize("name", LOOKS)
+def test_the_embedded_styles_have_the_grades_and_inks_of_their_looks(name):
+    network, card = load_checkpoint(embedded_dir() / f"{name}.safetensors")
+    assert (network.params.look, card.ink) == (LOOKS[name].grade, LOOKS[name].ink)
+
+
+def test_weights_that_are_cut_off_are_refused(tmp_path):
+    (tmp_path / "net.param").write_text("7767517\n1 1\nPReLU bend 1 1 in out 0=4\n")
+    (tmp_path / "net.bin").write_bytes(bytes(12))
+    with pytest.raises(CheckpointError, match="damaged"):
+        animation.read_layers(tmp_path / "net")

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
-from measure.faces import Face, Pixels, crowd, kept, portraits
+from measure.faces import Face, crowd, drift, portraits
 from measure.moved import change, lanczos, linear, moved, views
 from PIL import Image
 from scripts import load_script
@@ -36,10 +36,16 @@ def test_what_follows_the_picture_is_as_quiet_and_what_snaps_to_pixels_is_not() 
 
 
 def test_a_face_is_kept_if_it_is_found_at_its_place() -> None:
-    here, moved_on = Face(10, 10, 40, 40, 0.9), Face(60, 10, 90, 40, 0.9)
-    nothing: Pixels = np.zeros((100, 100, 3), np.uint8)
-    assert kept(lambda _: [Face(12, 11, 42, 41, 0.7)], [here, moved_on], nothing) == 1
-    assert kept(lambda _: [], [here], nothing) == 0
+    here, moved_on = Face(10, 10, 40, 40, 0.9, (20 + 20j, 25 + 30j)), Face(60, 10, 90, 40, 0.9)
+    assert drift([here, moved_on], [Face(12, 11, 42, 41, 0.7, (21 + 20j, 25 + 33j))]) == [0.1]
+    assert drift([here], []) == []
+
+
+def test_a_judge_who_always_says_a_prefers_neither() -> None:
+    hidden = load_script("train/blind_pairs.py").sides(list("abcdefghij"), ["new", "old"], 7)
+    assert sorted((pair["A"], pair["B"]) for pair in hidden.values()) == 5 * [("new", "old")] + 5 * [
+        ("old", "new")
+    ]
 
 
 def test_portraits_become_a_crowd_with_faces_of_one_size() -> None:

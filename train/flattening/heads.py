@@ -1,41 +1,58 @@
-"""Lessons of small heads, which few free photographs show: eyes and mouths stay, however small.
+"""Lessons of heads, which few free photographs show: two portraits in many lights and shapes, and drawn ones.
 
-They are rough: a network that sees a few pixels at a time learns from them that dark spots on skin are kept.
+They are painted large, with eyes and mouths left whole; shrunk, they teach small faces (`examples`).
 """
 
 from __future__ import annotations
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from flattening.teacher import Lesson, lesson
+from flattening.filters import Array, blur, luma, warp
+from flattening.teacher import Lesson, Pixels, lesson
+from scenivid.styles.redraw.look import rise
 
-Array = NDArray[np.float32]
-_WIDTHS = 36, 150
-"""Of a face, in pixels of the lesson."""
+PORTRAITS = {"scikit-image-astronaut.jpg": (225, 120, 100), "matplotlib-grace_hopper.jpg": (266, 222, 190)}
+"""Pictures of the open data set: middle (x, y) and width of the face, in pixels."""
+ROOM = 2.0
+"""Side of a head's square, in widths of its face."""
 _SKIN = 0.92, 0.68, 0.54
 """RGB of light skin."""
-_ROOM = 1.9
-"""Side of a head's square, in widths of its face."""
 
 
-def heads(random: np.random.Generator, side: int) -> Lesson:
-    """Heads of one size, side by side."""
-    width = float(np.exp(random.uniform(*np.log(_WIDTHS))))
-    room = round(_ROOM * width)
+def portrait(random: np.random.Generator, side: int, photo: Pixels, face: tuple[int, int, int]) -> Lesson:
+    """The head of one of `PORTRAITS`."""
+    x, y, width = face
+    square = cv2.getRectSubPix(photo, (round(ROOM * width),) * 2, (x, y))
+    return _varied(random, cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC) / np.float32(255))
+
+
+def drawn_head(random: np.random.Generator, side: int) -> Lesson:
+    """A rough head of ellipses."""
     wall = cv2.resize(random.uniform(0.1, 0.9, (3, 3, 3)).astype(np.float32), (side, side))
-    for top in range(random.integers(room) - room, side, room):
-        for left in range(random.integers(room) - room, side, room):
-            part = wall[max(top, 0) : top + room, max(left, 0) : left + room]
-            if part.size:
-                drawn, share = _head(random, room, width)
-                cut = (slice(-min(top, 0), None), slice(-min(left, 0), None))
-                shape = part.shape[:2]
-                drawn, share = (image[cut][: shape[0], : shape[1]] for image in (drawn, share))
-                part += share * (drawn - part)
-    wall = cv2.GaussianBlur(wall, (0, 0), random.uniform(0.8, 1.4))
-    return lesson(np.asarray(255 * wall.clip(0, 1) + 0.5, np.uint8))
+    drawn, share = _head(random, side, side / ROOM)
+    return _varied(random, blur(wall + share * (drawn - wall), random.uniform(0.8, 1.8)))
+
+
+def oval(side: int, inner: float, outer: float) -> Array:
+    """1 within `inner` widths of a face from the middle of its square, 0 beyond `outer`; a little taller."""
+    y, x = (np.mgrid[:side, :side].astype(np.float32) + 0.5) * (ROOM / side) - ROOM / 2
+    return np.asarray(1 - rise(np.hypot(1.15 * x, y), inner, outer), np.float32)
+
+
+def _varied(random: np.random.Generator, rgb: Array) -> Lesson:
+    """The lesson of a head that is bent, lit from elsewhere, and has another skin."""
+    side = len(rgb)
+
+    def field(knots: int, channels: int, deviation: float) -> Array:
+        values = random.normal(0, deviation, (knots, knots, channels)).astype(np.float32)
+        return np.atleast_3d(cv2.resize(values, (side, side), interpolation=cv2.INTER_CUBIC))
+
+    rgb = warp(rgb, field(5, 2, 0.02 * side), cv2.INTER_CUBIC).clip(0, 1) ** random.uniform(0.7, 1.5)
+    rgb = (rgb * random.uniform(0.55, 1.05) * np.exp(field(4, 1, 0.18) + field(1, 3, 0.05))).clip(0, 1)
+    light = np.log(luma(rgb) + 0.05)
+    strong = rise(blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70), 0.05, 0.11)
+    return lesson(np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
 
 
 def _head(random: np.random.Generator, room: int, width: float) -> tuple[Array, Array]:

@@ -7,29 +7,26 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from flattening.teacher import Lesson, lesson
+from flattening.filters import blur
+from flattening.teacher import Lesson, Pixels, lesson
 
-Pixels = NDArray[np.uint8]
-Array = NDArray[np.float32]
-_LENGTHS = 10, 72
-"""Of a piece, in pixels of the lesson."""
-_FLAT, _DRAWN = 18, 60
+_LENGTHS = 5, 36
+"""Of a piece, in pixels."""
+_FLAT, _DRAWN = 9, 34
 """Length up to which nothing but the tone of a surface is left, and from which on each piece is drawn."""
 
 
 def pattern(random: np.random.Generator, side: int) -> Lesson:
     """A surface of equal pieces, seen from anywhere, and what is to be made of it."""
     length = float(np.exp(random.uniform(*np.log(_LENGTHS))))
-    photo = _surface(random, length, side)
+    photo = cv2.resize(_surface(random, 2 * length, 2 * side), (side, side), interpolation=cv2.INTER_AREA)
     made = lesson(photo)
     kept = np.clip((length - _FLAT) / (_DRAWN - _FLAT), 0, 1)
-    tone = cv2.GaussianBlur(photo.astype(np.float32), (0, 0), length)
+    tone = blur(photo.astype(np.float32), length / 2)
     targets = made.targets.astype(np.float32)
     targets[..., :3] = kept * targets[..., :3] + (1 - kept) * tone
-    targets[..., 3] *= kept
-    targets[..., 4] = 0
+    targets[..., 3] = 0
     return Lesson(photo, targets.round().astype(np.uint8))
 
 
@@ -50,7 +47,10 @@ def _surface(random: np.random.Generator, length: float, side: int) -> Pixels:
     )
     between = np.clip(joint * length - edge, 0, 1)
     light = 1 + tone + random.uniform(-0.3, 0.3) * (down % 1 - 0.5)
-    colour, gap = random.uniform(0.25, 0.8) * random.uniform(0.6, 1.2, 3), random.uniform(0.3, 1.3)
+    light -= random.uniform(0, 0.5) * random.integers(2) * (2 * (across % 1) - 1) ** 2  # curved tiles
+    colour, gap = random.uniform(0.25, 0.8) * random.uniform(0.45, 1.2, 3), random.uniform(0.3, 1.6)
+    if random.random() < 0.6:  # clay, which has the colours of skin
+        colour = np.sort(colour)[::-1]
     image = colour * (light * (1 + between * (gap - 1)))[..., None]
     image = cv2.GaussianBlur(image.clip(0, 1).astype(np.float32), (0, 0), random.uniform(0.8, 1.6))
     return np.asarray(255 * image + 0.5, np.uint8)

@@ -1,154 +1,133 @@
-"""What Abstraction networks learn: photographs drawn by the third `aozora`, and lines around things.
+"""What the embedded styles learn: a photograph as each look paints it, and its outlines.
 
-That network draws cleanly, but what it sees is shrunk to a quarter. Here it gets a picture of twice the size,
-so that letters and thin things stay whole; and one that was smoothed, so that surfaces become planes. Both
-take eyes and mouths from small faces: these come back.
-
-All is made at twice the size of the picture that the network sees. Halved from any pixel on, picture and
-target then move together by a half of a pixel: so the network learns where a border is, not which pixel it is
-drawn on, and what moves slowly doesn't jump.
+Filters lay out patches of colour, small strong things come back, and a network that knows only drawings
+draws the result cleanly. That takes seconds a picture, and flickers. Light and colours are left to the grade.
 """
 
 from __future__ import annotations
 
-import math
-from dataclasses import dataclass, replace
-from functools import cache
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
-import torch
 from numpy.typing import NDArray
 
-from flattening.ground import ground
-from scenivid.oklab import off_hue, rgb_to_oklab
-from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.places import earlier_dir
-from scenivid.styles.redraw.look import RedrawLook, rise
-from scenivid.styles.redraw.network import Redraw
+from flattening.animation import redrawn
+from flattening.filters import (
+    Array,
+    blur,
+    blur_along,
+    domain_transform,
+    kuwahara,
+    luma,
+    orientation,
+    shock,
+    warp,
+)
+from flattening.looks import LOOKS, Brush
+from scenivid.styles.redraw.look import rise
 
 Pixels = NDArray[np.uint8]
-Array = NDArray[np.float32]
-_PLAIN = RedrawLook(
-    gamma=1, black=0, white=1, contrast=0, chroma=1, limit=9, shadow=(0, 0), light=(0, 0), edges=0.6, fine=0
-)
-DRAWN = {
-    "aozora": replace(_PLAIN, tolerance=0.04, melted=2),
-    "cel": replace(_PLAIN, tolerance=0.04, melted=3, edges=0.8),
-    "gouache": replace(_PLAIN, tolerance=0.05, melted=3),
-}
-"""How much melts together before each look is drawn. Light and colours are left as they are."""
-_EVEN = {"aozora": 0.004, "cel": 0.002, "gouache": 0.010}
-"""λ of the smoothing before that: surfaces become planes, crisp where they end."""
-_FLATNESS = 0.018
-"""λ of the smoothing that lines are found in: how much contrast a border must have to stay."""
-_GROWTH, _LAST = 2.5, 1e4
-"""Factor by which β grows with each iteration, and where it ends."""
-_EDGE = 32
-"""Pixels by which a picture is extended on each side: the transform takes it as periodic."""
-_WIDE, _NEAR = 3.6, 1.1
-"""Standard deviations, in pixels, of the two blurs whose difference is the dark side of a border."""
-_FAINT, _FULL = 0.035, 0.09
-"""That difference where a line begins, and where it is full."""
-_SHORTEST = 24
-"""Pixels: shorter lines vanish, those of twice the length are whole."""
-_TANGLED = 12, 24
-"""Pixels of a line over its extent from which on it fades, and is none: the joints of tiles form nets."""
-_DENSE, _AROUND = (0.30, 0.48), 18.0
-"""Share of lines around a place from which on there are fewer, and none (leaves, gravel); and the standard
-deviation, in pixels, of what "around" means."""
-_SKIN, _WITHIN = (60, 34), 6.0
-"""Hue of skin in Oklab and its half-width, in degrees; and the standard deviation, in pixels, of the blur in
-which it is looked for: eyes and mouths lie within."""
-_FEATURES, DRAWN_OUT = (0.01, 0.04), 1.5
-"""What flattening takes from skin where it begins to be a feature, and where it is one, in [0, 1]; and how
-much of that comes back."""
+_GAMMA = 0.75
+"""Pictures are filtered about as light as grades show them: forms in the shade count as much as others."""
+_CLARITY_LIMIT = 0.06
+"""Contrast beyond which none is added: strong edges would get halos."""
+_ACCENT = 0.018, 0.05
+"""How much more than its surroundings a place must have lost to begin to come back, and to be whole."""
+_OUTLINE = 0.007, 0.022
+"""Slope of the photograph across a border, per pixel, at which a line begins, and at which it is full."""
 
 
 @dataclass(frozen=True, eq=False)
 class Lesson:
-    """A photograph and what is to be made of it; all [H, W, …] uint8, twice as large as it is learnt."""
+    """A photograph and what is to be made of it, uint8."""
 
     photo: Pixels
+    """[H, W, 3]."""
     targets: Pixels
-    """[looks, H, W, 5]: RGB, the line field, and where features are."""
+    """[looks, H, W, 4]: RGB and the line field."""
 
 
-def lesson(photo: Pixels) -> Lesson:
-    """The lesson of a photograph, [H, W, 3], whose sides are multiples of 4."""
-    rgb = photo.astype(np.float32) / 255
-    line = lines(smoothed(rgb, _FLATNESS))
-    skin, targets = _skin(rgb), []
-    for network, share in zip(_drawers(), _EVEN.values(), strict=True):
-        even = torch.from_numpy(smoothed(rgb, share)).permute(2, 0, 1)[None]
-        with torch.inference_mode():
-            flat = network(even)[0, :3].permute(1, 2, 0).numpy()
-        lost = rgb - flat
-        features = skin * rise(cv2.GaussianBlur(np.abs(_luma(lost)), (0, 0), 4), *_FEATURES)
-        drawn = flat + DRAWN_OUT * features[..., None] * lost
-        targets.append(np.dstack([drawn, line, features]))
+def lesson(photo: Pixels, features: Array | None = None) -> Lesson:
+    """The lesson of a photograph; see `paint`."""
+    targets = [paint(photo / np.float32(255), look.brush, features) for look in LOOKS.values()]
     return Lesson(photo, (np.stack(targets) * 255 + 0.5).clip(0, 255).astype(np.uint8))
 
 
-@cache
-def _drawers() -> list[Redraw]:
-    """The network of the third `aozora`, with each look's melting."""
-    known, _ = load_checkpoint(earlier_dir() / "aozora-3.safetensors")
-    networks = [Redraw(replace(known.params, look=look)).eval() for look in DRAWN.values()]
-    for network in networks:
-        network.load_state_dict(known.float().state_dict())
-    return networks
-
-
-def _skin(rgb: Array) -> Array:
-    """Where small strong things may be eyes and mouths. Straw and sand have the colour of skin, too."""
-    _, a, b = rgb_to_oklab(cv2.GaussianBlur(rgb, (0, 0), _WITHIN).transpose(2, 0, 1))
-    chroma = np.hypot(a, b) + 1e-6
-    near = np.exp(off_hue(a / chroma, b / chroma, *_SKIN))
-    return np.asarray(near * rise(chroma, 0.015, 0.04) * (1 - ground(rgb)), np.float32)
-
-
-def smoothed(rgb: Array, share: float) -> Array:
-    """L0 gradient minimisation, by half-quadratic splitting (Xu et al. 2011, algorithm 1).
+def paint(rgb: Array, brush: Brush, features: Array | None = None) -> Array:
+    """RGB and the line field, [H, W, 4], of a photograph, [H, W, 3], both in [0, 1].
 
     Args:
-        rgb: [H, W, 3] in [0, 1].
-        share: λ of the paper.
+        features: 1 at eyes and mouths, which no brush goes over, [H, W].
     """
-    height, width = rgb.shape[:2]
-    extended = cv2.copyMakeBorder(rgb, *(_EDGE,) * 4, cv2.BORDER_REFLECT)
-    more = [cv2.getOptimalDFTSize(side) - side for side in extended.shape[:2]]
-    extended = cv2.copyMakeBorder(extended, 0, more[0], 0, more[1], cv2.BORDER_REFLECT)
-    image = torch.from_numpy(np.ascontiguousarray(extended.transpose(2, 0, 1)))
-    sides = (image.shape[1], image.shape[2])
-    slopes = [2 - 2 * torch.cos(2 * math.pi * torch.arange(side) / side) for side in sides]
-    power = slopes[0][:, None] + slopes[1][None, : sides[1] // 2 + 1]
-    source, beta = torch.fft.rfft2(image), 2 * share
-    while beta < _LAST:
-        across, down = torch.roll(image, -1, 2) - image, torch.roll(image, -1, 1) - image
-        kept = ((across**2 + down**2).sum(0) >= share / beta).float()
-        across, down = across * kept, down * kept
-        spread = torch.roll(across, 1, 2) - across + torch.roll(down, 1, 1) - down
-        image = torch.fft.irfft2((source + beta * torch.fft.rfft2(spread)) / (1 + beta * power), s=sides)
-        beta *= _GROWTH
-    inner = image[:, _EDGE : _EDGE + height, _EDGE : _EDGE + width].clamp(0, 1)
-    return np.ascontiguousarray(inner.permute(1, 2, 0).numpy())
+    rgb = rgb**_GAMMA
+    clear = _clarified(rgb, brush.clarity)
+    patches = kuwahara(clear, brush.radius)
+    for _ in range(brush.melts):
+        patches = cv2.bilateralFilter(shock(patches, brush.radius / 2, 2), 17, 0.07, 6)
+    patches = kuwahara(shock(patches, 0.42 * brush.radius, 0.3 * brush.radius), brush.radius)
+    fine = blur_along(clear, orientation(clear, 1.5).tangent, 1)
+    share = _accents(fine, patches)
+    if features is not None:
+        share = np.maximum(share, features)
+    drawn = redrawn(patches + share[..., None] * (fine - patches))
+    flat = _tempered(drawn, rgb)
+    if brush.melts:
+        flat = domain_transform(flat, flat, 24, 0.05)
+    return np.dstack([flat ** (1 / _GAMMA), outlines(drawn, rgb)])
 
 
-def lines(flat: Array) -> Array:
-    """The line field of a smoothed picture, [H, W] in [0, 1]: the dark sides of its long borders."""
-    apart = cv2.GaussianBlur(flat, (0, 0), _WIDE) - cv2.GaussianBlur(flat, (0, 0), _NEAR)
-    # Borders between two colours of the same light count, too.
-    dark = 0.6 * _luma(apart) + 0.4 * apart.max(2)
-    _, parts, sizes, _ = cv2.connectedComponentsWithStats((dark > _FAINT).astype(np.uint8), connectivity=8)
-    length = np.hypot(sizes[:, cv2.CC_STAT_WIDTH], sizes[:, cv2.CC_STAT_HEIGHT])
-    length[0] = 0  # what is no line
-    tangle = sizes[:, cv2.CC_STAT_AREA] / length.clip(1)
-    whole = (length / _SHORTEST - 1).clip(0, 1) * (1 - rise(tangle, *_TANGLED))
-    crowd = cv2.GaussianBlur((dark > _FAINT).astype(np.float32), (0, 0), _AROUND)
-    line = rise(dark, _FAINT, _FULL) * whole[parts] * (1 - rise(crowd, *_DENSE))
-    return np.asarray(line, np.float32)
+def outlines(drawn: Array, photo: Array) -> Array:
+    """The line field, [H, W]: on the dark side of long borders of a drawing.
+
+    Only where the photograph has a sharp edge, too, and no tangle around it: not in shading or leaves.
+    """
+    forms = orientation(drawn, 2.2)
+    normal, soft = forms.normal, blur(drawn, 1)
+
+    def across(rgb: Array) -> Array:
+        return (warp(rgb, normal) - warp(rgb, -normal)) / 2
+
+    step = across(soft)
+    slope, sharp = (
+        np.sqrt(luma(one * one)) for one in (step, across(blur(photo, 0.8) - 0.7 * blur(photo, 3)))
+    )
+    beside = (warp(slope, 1.8 * normal) + warp(slope, -1.8 * normal)) / 2
+    ridge = rise((slope - beside) / (slope + 0.003), 0.08, 0.5)
+    tangle = blur(slope * (1 - orientation(drawn, 6).coherence), 9)
+    evidence = np.minimum(0.7 * slope, cv2.dilate(sharp, None)) * forms.coherence - 0.9 * tangle
+    line = ridge * rise(blur_along(evidence, forms.tangent, 7), *_OUTLINE)
+    line = warp(line, 0.7 * np.tanh(80 * luma(step))[..., None] * normal)
+    sky = rise(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7) * rise(
+        soft[..., 2] - soft[..., 0], -0.05, 0
+    )
+    return np.asarray(rise(blur_along(line * (1 - sky), forms.tangent, 2), 0.05, 0.85), np.float32)
 
 
-def _luma(rgb: Array) -> Array:
-    return np.asarray(rgb @ np.float32([0.299, 0.587, 0.114]))
+def _clarified(rgb: Array, amount: float) -> Array:
+    """More contrast between light and shade of each surface; none in its grain, or near black and white."""
+    guide = blur(rgb, 1.2)
+    light = luma(guide)
+    forms = luma(domain_transform(rgb, guide, 3, 0.2) - domain_transform(rgb, guide, 22, 0.25))
+    added = amount * _CLARITY_LIMIT * np.tanh(forms / _CLARITY_LIMIT) * rise(light, 0.03, 0.2)
+    added = np.where(added > 0, added * (1 - rise(light, 0.65, 1)), added)
+    colour = 0.5 + 0.5 * (rgb + 0.02) / (luma(rgb) + 0.02)[..., None]
+    return np.asarray((rgb + added[..., None] * colour).clip(0, 1), np.float32)
+
+
+def _tempered(drawn: Array, photo: Array) -> Array:
+    """Where contrast is strong anyway, a drawing has a little less than its photograph: more would burn
+    skin out beside dark hair, and flicker most."""
+    light, around = blur(luma(photo), 1.5), blur(luma(photo), 9)
+    strong = rise(np.sqrt(blur(np.square(light - around), 9)), 0.02, 0.07)[..., None]
+    added = domain_transform(drawn - photo + 0.12 * (light - around)[..., None], drawn, 10, 0.3)
+    return np.asarray((drawn - strong * added).clip(0, 1), np.float32)
+
+
+def _accents(fine: Array, patches: Array) -> Array:
+    """Where a small thing was painted over that stands alone: an eye, a wire. In gravel all is lost alike."""
+    lost = np.abs(luma(fine - patches))
+    alone = rise(blur(lost, 1.3) - 1.25 * blur(lost, 9), *_ACCENT)
+    forms = orientation(fine, 3)
+    wire = np.abs(blur_along(luma(fine - patches) * forms.coherence, forms.tangent, 6)) - 1.25 * blur(lost, 9)
+    return blur(cv2.dilate(np.maximum(alone, rise(wire, *_ACCENT)), np.ones((5, 5))), 1.2)

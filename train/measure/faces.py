@@ -38,6 +38,8 @@ class Face:
     right: float
     bottom: float
     score: float
+    landmarks: tuple[complex, ...] = ()
+    """Both eyes and the mouth, as x + iy."""
 
     @property
     def width(self) -> float:
@@ -83,27 +85,33 @@ def _begins(length: int, side: int) -> list[int]:
 
 
 def _boxes(network: cv2.dnn.Net, part: Pixels) -> NDArray[np.float64]:
-    """Left, top, right, bottom as shares of the part, and score, [N, 5]."""
+    """Left, top, right, bottom, score, then x and y of both eyes and the mouth, [N, 11], in parts."""
     small = cv2.resize(np.ascontiguousarray(part), (_SEEN, _SEEN), interpolation=cv2.INTER_AREA)
     network.setInput(cv2.dnn.blobFromImage(small, 1 / 127.5, mean=(127.5,) * 3))
     outputs = [out.reshape(48 * 48, -1) for out in network.forward(network.getUnconnectedOutLayersNames())]
     logits, boxes = sorted(outputs, key=lambda out: out.shape[1])
     scores = 1 / (1 + np.exp(-logits[:, 0].astype(np.float64).clip(-50, 50)))
     (sure,) = np.nonzero(scores > _SURE)
-    middle = boxes[sure, :2] / _SEEN + (np.stack([sure % 48, sure // 48], 1) + 0.5) / 48
+    anchor = (np.stack([sure % 48, sure // 48], 1) + 0.5) / 48
+    middle, *landmarks = (boxes[sure, at : at + 2] / _SEEN + anchor for at in (0, 4, 6, 10))
     half = boxes[sure, 2:4] / _SEEN / 2
-    return np.concatenate([middle - half, middle + half, scores[sure, None]], 1)
+    return np.concatenate([middle - half, middle + half, scores[sure, None], *landmarks], 1)
 
 
 def _in_frame(box: NDArray[np.float64], side: int, left: int, top: int) -> Face:
-    x, y, right, bottom, score = box.tolist()
-    return Face(left + side * x, top + side * y, left + side * right, top + side * bottom, score)
+    x, y, right, bottom, score = box[:5].tolist()
+    landmarks = tuple(complex(left, top) + side * (box[5::2] + 1j * box[6::2]))
+    return Face(left + side * x, top + side * y, left + side * right, top + side * bottom, score, landmarks)
 
 
-def kept(detect: Detector, before: list[Face], painted: Pixels) -> int:
-    """How many of these faces are found in the painting."""
-    after = detect(painted)
-    return sum(any(face.overlap(other) > _SAME for other in after) for face in before)
+def drift(before: list[Face], after: list[Face]) -> list[float]:
+    """For each face that is found again: the farthest that an eye or its mouth has moved, in its widths."""
+    pairs = [(face, max(after, key=face.overlap)) for face in before if after]
+    return [
+        float(np.abs(np.subtract(face.landmarks, other.landmarks)).max()) / face.width
+        for face, other in pairs
+        if face.overlap(other) > _SAME
+    ]
 
 
 def portraits(detect: Detector, photo: Pixels, least: int = 64) -> list[Pixels]:

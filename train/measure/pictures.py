@@ -9,8 +9,8 @@ from pathlib import Path
 
 import numpy as np
 import torch
-import torch.nn.functional as F
-from flattening.teacher import Lesson, lesson
+from flattening.looks import LOOKS
+from flattening.teacher import paint
 from PIL import Image
 from torch import Tensor
 
@@ -20,7 +20,6 @@ from scenivid.engine.still import stylize_frame
 from scenivid.evaluation.lockstep import Window, open_together
 from scenivid.ink import inked
 from scenivid.pixels import Clip, to_float, to_pixels
-from scenivid.styles.abstraction.look import LOOKS, coloured
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.stylizer import composed
 from scenivid.styles.zoo import load_style
@@ -72,22 +71,18 @@ def _short_side(entry: Entry) -> int:
 
 
 def teacher(card: ModelCard) -> Apply:
-    """What a style learnt from: the third `aozora` at twice the size, or the brushes of `train lite`."""
-    if card.architecture != "abstraction":
-        look = look_named(card.name)
-        return lambda photo: paint_composed(photo, look)
-    place, colours = list(LOOKS).index(card.name), LOOKS[card.name]
+    """What a style learnt from: `flattening.teacher`, or the brushes of `train lite`."""
+    if card.architecture != "pyramid":
+        brushes = look_named(card.name)
+        return lambda photo: paint_composed(photo, brushes)
+    look = LOOKS[card.name]
 
-    def paint(photo: Tensor) -> Tensor:
-        height, width = (side // 2 * 2 for side in photo.shape[-2:])
-        double = F.interpolate(photo[..., :height, :width], scale_factor=2, mode="bicubic", antialias=True)
-        made: Lesson = lesson(to_pixels(double)[0].permute(1, 2, 0).numpy())
-        wanted = to_float(torch.from_numpy(made.targets[place]).permute(2, 0, 1)[None])
-        wanted = F.interpolate(wanted, photo.shape[-2:], mode="bilinear", antialias=True)
-        flat = torch.from_numpy(coloured(wanted[0, :3].numpy(), colours))[None]
-        return inked(torch.cat([flat, wanted[:, 3:4]], 1), card.ink)
+    def graded(photo: Tensor) -> Tensor:
+        wanted = paint(photo[0].permute(1, 2, 0).contiguous().numpy(), look.brush).transpose(2, 0, 1).copy()
+        wanted[:3] = look.grade(wanted[:3])
+        return inked(torch.from_numpy(wanted)[None], card.ink)
 
-    return paint
+    return graded
 
 
 def paint_all(photos: list[tuple[str, Tensor]], paint: Apply, keep: Path | None) -> list[Tensor]:

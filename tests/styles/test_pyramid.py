@@ -1,0 +1,119 @@
+"""The Pyramid network: the same in every engine, and what the embedded ones leave and draw."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+from scenivid.errors import ConfigError
+from scenivid.machine.cores import Threads
+from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
+from scenivid.styles.graph_style import graph_style
+from scenivid.styles.places import embedded_dir
+from scenivid.styles.pyramid.grade import Grade
+from scenivid.styles.pyramid.network import Drawing, Pyramid, PyramidParams
+from scenivid.styles.zoo import load_style
+
+SMALL = PyramidParams(Grade(curve=(0, 0.6, 1)), widths=(8, 8, 16, 8))
+
+
+@pytest.fixture(params=["aozora", "cel", "gouache"])
+def embedded(request):
+    return embedded_dir() / f"{request.param}.safetensors"
+
+
+def painted(path, frame, precision="fp32", strength=1.0):
+    """Of [3, H, W], or of a grey [H, W]."""
+    frame = np.broadcast_to(frame, (3, *frame.shape[-2:])).astype(np.float32, order="C")
+    painter = graph_style(path, precision, strength).painter(frame.shape[1:], Threads(1, 1, 1))
+    return painter.paint(frame, False, None)[0]
+
+
+def patches(rows=8, columns=12):
+    return np.kron(
+        np.random.default_rng(3).random((3, rows, columns), np.float32), np.ones((19, 19), np.float32)
+    )
+
+
+@pytest.mark.parametrize("strength", [1.0, 0.5])
+@pytest.mark.parametrize("size", [(64, 96), (107, 201), (9, 2)])
+def test_both_engines_paint_the_same(tmp_path, size, strength):
+    torch.manual_seed(1)
+    path = tmp_path / "drawn.safetensors"
+    save_checkpoint(path, Pyramid(SMALL), ModelCard("drawn", "pyramid", asdict(SMALL), commercial_use=True))
+    frame = np.random.default_rng(0).random((3, *size), np.float32)
+    stylizer = load_style(str(path), torch.device("cpu"), "fp32", strength=strength)
+    expected, _ = stylizer.translate(torch.from_numpy(frame)[None], [False], None, None)
+    apart = np.abs(painted(path, frame, strength=strength) - expected[0].numpy())
+    assert apart.max() < 0.02 and apart.mean() < 0.002  # OpenCV takes the nearest of 129 values of blue
+
+
+def test_nothing_further_than_the_radius_is_seen():
+    torch.manual_seed(0)
+    net, image = Drawing(SMALL), torch.rand(1, 3, 16, 512, requires_grad=True)
+    net(image)[..., 256:272].sum().backward()
+    seen = image.grad.abs().sum((0, 1, 2)).nonzero()
+    assert 256 - net.radius <= seen.min() < 256 - net.radius / 2 and seen.max() < 272 + net.radius
+
+
+def test_tiles_do_not_show():
+    stylizer, frame = load_style("cel", torch.device("cpu"), "fp32"), torch.from_numpy(patches(4, 40))[None]
+    whole, tiled = (stylizer.translate(frame, [False], None, tile)[0] for tile in (None, 128))
+    assert (whole - tiled).abs().max() < 1e-3
+
+
+@torch.no_grad()
+def test_short_numbers_paint_nearly_the_same(embedded):
+    frame = patches()[:, :128, :192]
+    halved = load_checkpoint(embedded)[0].bfloat16()(torch.from_numpy(frame)[None])[0].numpy()
+    for short in (painted(embedded, frame, "int8"), halved):
+        assert 0 < np.square(painted(embedded, frame) - short)[:3].mean() < 10**-3.5  # 35 dB
+
+
+def test_less_strength_changes_less(embedded):
+    apart = [
+        np.abs(painted(embedded, patches(), strength=share)[:3] - patches()).mean() for share in (0.3, 0.6, 1)
+    ]
+    assert apart == sorted(apart) and apart[0] < 0.5 * apart[-1]
+
+
+def test_an_outline_has_no_gaps_and_a_plain_no_lines(embedded):
+    disc = cv2.circle(np.full((128, 128), 0.8), (64, 64), 40, 0.3, -1)
+    line = painted(embedded, cv2.GaussianBlur(disc, (0, 0), 0.8))[3]
+    rays = cv2.warpPolar(line, (60, 90), (64, 64), 60, cv2.INTER_LINEAR)
+    assert rays[:, 36:44].max(1).min() > 0.4
+    assert rays[:, :30].max() < 0.05 and rays[:, 50:].max() < 0.05
+
+
+def test_grain_goes_and_a_soft_border_becomes_crisp(embedded):
+    soft = cv2.GaussianBlur(np.tile(np.repeat([0.35, 0.55], 64), (96, 1)), (0, 0), 3)
+    green = painted(embedded, soft + np.random.default_rng(0).normal(0, 0.01, (3, 96, 128)))[1, 24:72]
+    assert np.diff(green[:, 16:40]).std() < 0.2 * 0.01
+    steepest = [np.diff(image).max(1).mean() / np.ptp(image.mean(0)) for image in (soft, green)]
+    assert steepest[1] > 1.5 * steepest[0]
+
+
+def test_a_wire_stays_whole(embedded):
+    sky = cv2.line(np.full((96, 160), 190, np.uint8), (0, 30), (159, 61), 70, 1, cv2.LINE_AA)
+    green = painted(embedded, sky / 255)[1, :, 8:-8]
+    assert (green[8] - green.min(0)).min() > 0.2
+
+
+def test_a_fade_begins_at_black_and_stays_even(embedded):
+    levels = (0, 2, 8, 16, 128, 255)
+    frames = [255 * painted(embedded, np.full((96, 96), level / 255))[:3] for level in levels]
+    means = [frame.mean() for frame in frames]
+    assert means == sorted(means) and means[0] < 1.5 and means[1] < 8 and means[-1] > 240
+    assert max(frame.std((1, 2)).max() for frame in frames) < 1.5
+
+
+@pytest.mark.parametrize(
+    "wrong", [{"widths": (8, 8)}, {"widths": (8, 8, 8, 12)}, {"kept": 2}, {"spans": ((0, 1),)}]
+)
+def test_sizes_without_sense_are_refused(wrong):
+    with pytest.raises(ConfigError, match="pyramid"):
+        PyramidParams(**wrong)

@@ -1,0 +1,91 @@
+"""The embedded looks: how each is painted, inked and graded. Only a new brush needs training."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.styles.pyramid.grade import Grade
+
+
+@dataclass(frozen=True)
+class Brush:
+    """How the teacher lays out patches of colour."""
+
+    radius: float
+    """Of a patch, in pixels."""
+    clarity: float
+    """Contrast added within surfaces, as a share of their own."""
+    melts: int = 0
+    """How often patches of like colour are joined."""
+
+
+@dataclass(frozen=True)
+class Emphasis:
+    """What a trained network's last layer is scaled by. Losses make it hedge where it can't foresee the
+    teacher; this takes some of that back, at the price of flicker."""
+
+    offset: float = 1.0
+    """Flatter patches."""
+    side: float = 1.0
+    """Crisper borders."""
+    line: float = 1.0
+    """Thinner lines, and fewer faint ones."""
+    detail: float = 0.0
+    """Added to the logit of `share`: what may be a small face is kept."""
+
+
+@dataclass(frozen=True)
+class Look:
+    """One embedded style."""
+
+    brush: Brush
+    emphasis: Emphasis
+    ink: float
+    """How dark its lines are by default, 0..1."""
+    grade: Grade
+
+
+LOOKS = {
+    "aozora": Look(
+        Brush(radius=6, clarity=1.0),
+        Emphasis(1.1, 1.5, 1.3, 1.5),
+        ink=0.3,
+        grade=Grade(
+            curve=(0, 0.145, 0.355, 0.485, 0.59, 0.68, 0.76, 0.83, 0.892, 0.948, 1),
+            gain=(1.6, 1.5, 1.8, 2.2, 2.3, 2.6, 2.8, 1.6),
+            limit=(0.2, 0.15, 0.17, 0.18, 0.175, 0.15, 0.17, 0.16),
+            turn_shade=(-8, -10, 12, 35, 25, 15, 2, -15),
+            turn_light=(4, 0, 2, 2, 0, 10, -12, 0),
+            tint_a=(-0.012, -0.008, -0.012, 0.0),
+            tint_b=(-0.045, -0.032, -0.022, 0.004),
+        ),
+    ),
+    "cel": Look(
+        Brush(radius=6, clarity=0.7, melts=2),
+        Emphasis(1.0, 1.0, 1.3, 1.5),
+        ink=0.7,
+        grade=Grade(
+            curve=(0, 0.145, 0.355, 0.485, 0.59, 0.677, 0.752, 0.82, 0.882, 0.942, 1),
+            gain=(1.4, 1.35, 1.35, 1.55, 1.55, 1.6, 1.7, 1.4),
+            limit=(0.16, 0.11, 0.115, 0.12, 0.11, 0.1, 0.11, 0.12),
+            turn_shade=(-4, -12, 0, 22, 15, 10, 10, -5),
+            turn_light=(8, 0, -4, 10, 5, 5, -3, 0),
+            tint_a=(0.012, 0.01, 0.002, 0.0),
+            tint_b=(-0.024, -0.012, -0.008, 0.0),
+        ),
+    ),
+    "gouache": Look(
+        Brush(radius=10, clarity=1.1),
+        Emphasis(1.25, 1.7, 1.3, 1.5),
+        ink=0.0,
+        grade=Grade(
+            curve=(0, 0.145, 0.345, 0.46, 0.555, 0.64, 0.72, 0.795, 0.865, 0.925, 0.985),
+            gain=(1.7, 1.6, 2.0, 1.9, 1.8, 2.2, 2.3, 1.6),
+            limit=(0.17, 0.14, 0.15, 0.145, 0.12, 0.11, 0.125, 0.12),
+            turn_shade=(-10, -12, -5, 25, 30, 15, 8, -10),
+            turn_light=(12, 5, -3, -8, -15, 0, -28, 15),
+            tint_a=(0.012, 0.006, 0.002, 0.002),
+            tint_b=(-0.045, -0.004, 0.02, 0.03),
+        ),
+    ),
+}

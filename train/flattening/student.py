@@ -1,0 +1,76 @@
+"""A Pyramid network's weights as they are learnt: a matrix for each convolution, all of like scale.
+
+The optimiser whitens the rows and columns of a matrix, so kernel and bias lie in one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import astuple
+
+import torch
+from torch import Tensor, nn
+from torch.func import functional_call
+
+from flattening.looks import Emphasis
+from scenivid.styles.pyramid.network import Drawing, PyramidParams
+
+_MIXING = (1.0, 0.05, 0.05, 0.05)
+_HEADS = {
+    "head1": (_MIXING, (0.7, 0, 0, 0)),
+    "head0": ((*_MIXING, 2.5, 2.5, 5, 3, 4, 3), (0.3, 0, 0, 0, 0, 0, 0, -3, -2, 0)),
+}
+"""Unit and first value of each thing that a head says, in the order in which `Drawing` reads them."""
+_SHARE = 7
+"""Place of `share` among them."""
+_STEM_GAIN = 14.0
+"""Neighbouring pixels differ by a small part of their range."""
+_FIRST_GAIN = {"stem": 1.0, "down": 1.0, "head": 0.08}
+"""Of random kernels; 0.5 for the others."""
+_COLOUR_KERNELS = 4
+"""Kernels of a stem that begin by seeing colours; the others see differences of brightness."""
+
+
+class Student(nn.Module):
+    """See `Drawing`; `matrices` are what is learnt."""
+
+    def __init__(self, params: PyramidParams) -> None:
+        super().__init__()
+        self.drawing = Drawing(params).requires_grad_(False)
+        self.matrices = nn.ParameterDict()
+        for name, shape in params.layers().items():
+            kernel = torch.randn(shape).flatten(2)
+            kernel *= _FIRST_GAIN.get(name[:-1], 0.5) / kernel[0].numel() ** 0.5
+            if name.startswith("stem"):
+                edges = (1.5 * kernel.mean(1, keepdim=True) + 0.3 * kernel)[_COLOUR_KERNELS:]
+                kernel = torch.cat([0.15 * kernel[:_COLOUR_KERNELS], edges - edges.mean(2, keepdim=True)])
+            self.matrices[name] = nn.functional.pad(kernel.flatten(1), (0, 1))
+
+    def weights(self) -> dict[str, Tensor]:
+        """By the names of `Pyramid.state_dict`."""
+        found = {}
+        for name, shape in self.drawing.params.layers().items():
+            kernel, bias = self.matrices[name][:, :-1], self.matrices[name][:, -1]
+            if name in _HEADS:
+                unit, first = torch.tensor(_HEADS[name])
+                kernel, bias = unit[:, None] * kernel, unit * bias + first
+            elif name.startswith("stem"):
+                kernel = _STEM_GAIN * kernel
+            found[f"convolutions.{name}.weight"] = kernel.reshape(shape).contiguous(
+                memory_format=torch.channels_last
+            )
+            found[f"convolutions.{name}.bias"] = bias.contiguous()
+        return found
+
+    @torch.no_grad()
+    def emphasised(self, emphasis: Emphasis) -> dict[str, Tensor]:
+        """`weights`, as a style holds them."""
+        found, (offset, side, line, detail) = self.weights(), astuple(emphasis)
+        gains = torch.tensor([1, 1, 1, 1, offset, offset, side, 1, line, line])
+        found["convolutions.head0.weight"] *= gains[:, None, None, None]
+        found["convolutions.head0.bias"] *= gains
+        found["convolutions.head0.bias"][_SHARE] += detail
+        return found
+
+    def forward(self, photo: Tensor) -> Tensor:
+        result: Tensor = functional_call(self.drawing, self.weights(), (photo,))
+        return result
