@@ -99,7 +99,7 @@ def _set_head(random: np.random.Generator, crop: Array, head: Pixels, width: flo
     turned = oval(side, 0, 0.85)[..., None] * np.float32(width * random.normal(0, (0.15, 0.07)))
     small = np.dstack([warp(part, turned, cv2.INTER_CUBIC) for part in np.dsplit(small, 2)])
     colours, skin = small[..., :_LINE], small[side // 2, side // 3 : -side // 3, :_LINE].mean(0)
-    colours += random.uniform(0, 0.55) * oval(side, 0.3, 0.8)[..., None] * (skin - colours)  # softer features
+    colours += random.uniform(0, 0.45) * oval(side, 0.3, 0.8)[..., None] * (skin - colours)  # softer features
     if random.random() < 0.5:  # long hair, which hides a part of the face
         hair = np.tile(np.float32((60, 42, 30)) * random.uniform(0.2, 3.5) * random.uniform(0.85, 1.15, 3), 2)
         strands = np.exp(cv2.resize(random.normal(0, 0.15, (3, side // 4)), (side, side)))[..., None]

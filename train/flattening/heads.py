@@ -52,7 +52,17 @@ def _varied(random: np.random.Generator, rgb: Array) -> Lesson:
     rgb = (rgb * random.uniform(0.55, 1.05) * np.exp(field(4, 1, 0.18) + field(1, 3, 0.05))).clip(0, 1)
     light = np.log(luma(rgb) + 0.05)
     strong = rise(blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70), 0.05, 0.11)
-    return lesson(np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
+    made = lesson(np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
+    for target in made.targets:
+        target[..., :3] = _made_up(target[..., :3].astype(np.float32))
+    return made
+
+
+def _made_up(painted: Array) -> Array:
+    """Darker eyes, brows and lips: the grades lift the shade, and would leave them pale."""
+    side, light = len(painted), luma(painted) + 8
+    skin = cv2.morphologyEx(light, cv2.MORPH_CLOSE, np.ones((side // 28 * 2 + 1,) * 2))
+    return painted * (1 - 0.6 * rise(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55))[..., None]
 
 
 def _head(random: np.random.Generator, room: int, width: float) -> tuple[Array, Array]:

@@ -89,9 +89,7 @@ def outlines(drawn: Array, photo: Array) -> Array:
         return (warp(rgb, normal) - warp(rgb, -normal)) / 2
 
     step = across(soft)
-    slope, sharp = (
-        np.sqrt(luma(one * one)) for one in (step, across(blur(photo, 0.8) - 0.7 * blur(photo, 3)))
-    )
+    slope, sharp = (np.sqrt(luma(one * one)) for one in (step, across(blur(photo, 0.8) - blur(photo, 3))))
     beside = (warp(slope, 1.8 * normal) + warp(slope, -1.8 * normal)) / 2
     ridge = rise((slope - beside) / (slope + 0.003), 0.08, 0.5)
     tangle = blur(slope * (1 - orientation(drawn, 6).coherence), 9)
@@ -101,7 +99,11 @@ def outlines(drawn: Array, photo: Array) -> Array:
     sky = rise(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7) * rise(
         soft[..., 2] - soft[..., 0], -0.05, 0
     )
-    return np.asarray(rise(blur_along(line * (1 - sky), forms.tangent, 2), 0.05, 0.85), np.float32)
+    green = soft[..., 1] - np.maximum(0.97 * soft[..., 0], soft[..., 2])
+    leaves = rise(cv2.erode(green, np.ones((7, 7))), 0, 0.03)  # on both sides of the border, as the sky
+    return np.asarray(
+        rise(blur_along(line * (1 - sky) * (1 - leaves), forms.tangent, 2), 0.05, 0.85), np.float32
+    )
 
 
 def _clarified(rgb: Array, amount: float) -> Array:
