@@ -31,10 +31,8 @@ def write_lessons(photos: Path, folder: Path) -> None:
     for entry in entries:
         if face := PORTRAITS.get(entry.path.name):
             sides = np.linspace(208, 352, HEADS).astype(int) // 2 * 2
-            heads += [
-                partial(portrait, side=int(side), photo=np.asarray(decode(entry)), face=face)
-                for side in sides
-            ]
+            photo = np.asarray(decode(entry))
+            heads += [partial(portrait, side=int(side), photo=photo, face=face) for side in sides]
     kinds: dict[str, list[Callable[[np.random.Generator], Lesson]]] = {
         "head": heads,
         "pattern": [partial(pattern, side=160)] * PATTERNS,
