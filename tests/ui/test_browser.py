@@ -10,7 +10,7 @@ import av
 import pytest
 from pages import Visit, bring, needs_browser, paint, saved, shot, sync_api, until
 from quick_server import QuickChild, QuickServer, quick_server
-from servers import h264_clip
+from servers import h264_clip, wait_for
 
 from scenivid.ui.studio import style_cards
 
@@ -54,6 +54,17 @@ def test_source_and_result_play_in_step(page: sync_api.Page, clip: Path) -> None
     times = page.locator(".sv-compare video").evaluate_all("all => all.map(video => video.currentTime)")
     assert abs(times[0] - times[1]) < 0.04  # a frame
     shot(page, "result")
+
+
+def test_a_film_that_is_done_before_the_page_sees_it_run_is_shown(page: sync_api.Page, clip: Path) -> None:
+    def when_done(route: sync_api.Route) -> None:
+        wait_for(lambda: all(job["state"] == "done" for job in route.fetch().json()))
+        route.continue_()
+
+    bring(page, clip)
+    page.route("**/api/jobs", lambda way: when_done(way) if way.request.method == "GET" else way.continue_())
+    paint(page)
+    expect(page.locator("video.sv-after")).to_be_visible()
 
 
 def test_a_preview_moves_while_it_is_painted_and_stops_at_any_frame(page: sync_api.Page, clip: Path) -> None:

@@ -18,6 +18,7 @@ const bar = make("progress", { max: 1, "aria-label": t("progress") });
 const far = make("span", { class: "sv-far" });
 const estimate = make("span", { class: "sv-quiet", id: "sv-estimate" });
 let drawn = "";
+let pressed = false; // a short job is done before the page has seen it run
 
 export function watchAct() {
   box.append(make("button", { type: "button", class: "sv-button", id: "sv-adjust-open", "aria-controls": "sv-adjust", onclick: () => open("#sv-adjust", part("#sv-adjust").hidden) }, t("adjust")),
@@ -63,7 +64,8 @@ function draw() {
   part(".sv-now").dataset.state = state;
   if (focused) part(".sv-now :is(button, a)")?.focus();
   mended(part("#sv-wrong"), state === "failed" ? wrongOf(found) : null, (settings) => again(clips, settings));
-  const ended = before === "running" && state === "done";
+  const ended = (before === "running" || pressed) && state === "done";
+  pressed &&= state === "coming";
   if (["done", "failed"].includes(state)) part("#sv-act > [role=status]").textContent = state === "done" ? t("is_done") : "";
   if (ended && found.length === 1 && now.clip === clips[0]) showJob(found[0]).catch((error) => mended(part("#sv-wrong"), error));
 }
@@ -92,6 +94,7 @@ function tell(found) {
 }
 
 async function each(found, does) {
+  pressed = does === "resume";
   for (const { id } of found) await post(`/api/jobs/${id}/${does}`).catch((error) => mended(part("#sv-wrong"), error));
   refresh();
 }
@@ -100,6 +103,7 @@ async function each(found, does) {
 async function go() {
   const settings = new Map(ticked().map((clip) => [clip, look(clip)]));
   stopMoving();
+  pressed = true;
   let wrong = null;
   const submit = (clip, more = {}) => post("/api/jobs", { source: clip.source.name, ...wanted(clip), ...settings.get(clip), ...more }).catch((error) => (wrong = error));
   for (const clip of ticked()) {
