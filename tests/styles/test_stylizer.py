@@ -65,12 +65,16 @@ def test_batch_size_is_invisible(make: type, precision: str) -> None:
 @pytest.mark.parametrize("precision", ["fp32", "bf16"])
 def test_tiles_are_invisible(make: type, precision: str) -> None:
     frames = torch.rand(2, 3, 100, 110)
+    with torch.random.fork_rng(devices=[]):
+        exact = run(make(), frames, [True, False], 2)
     stylizer = make(precision=precision)
     whole, tiled = (run(stylizer, frames, [True, False], 2, tile) for tile in (None, 64))
     # bf16 moments may round another way here and there, and the difference grows through the layers
     tolerance = {"fp32": 1e-3, "bf16": 1 / 255 if stylizer.radius else 6 / 255}[precision]
     assert (whole - tiled).abs().max() <= tolerance
-    assert (whole - tiled).abs().mean() <= 0.2 / 255
+    # With AVX-512, oneDNN adds up in an order that depends on the size: tiles then round otherwise, no more.
+    assert (whole - tiled).abs().mean() <= max(0.2 / 255, (whole - exact).abs().mean())
+    assert (whole - exact).abs().mean() < 2 / 255
 
 
 def test_the_first_frame_and_smoothing_off_are_the_plain_network() -> None:
