@@ -235,6 +235,16 @@ def pad(image: Tensor, multiple: int) -> tuple[Tensor, Padding]:
     return functional.pad(image, (0, padding.right, 0, padding.bottom), mode=mode), padding
 
 
+def pad_planes(planes: Picture, multiple: int) -> Picture:
+    """`pad` for [C, H, W]."""
+    _, height, width = planes.shape
+    below, beside = -height % multiple, -width % multiple
+    if not (below or beside):
+        return planes
+    mode: Any = "reflect" if below < height and beside < width else "edge"
+    return np.pad(planes, ((0, 0), (0, below), (0, beside)), mode)
+
+
 def unpad(image: Tensor, padding: Padding) -> Tensor:
     """Undo `pad`."""
     height, width = image.shape[-2:]

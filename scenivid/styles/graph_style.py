@@ -3,40 +3,43 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Any
 
 import cv2
 
 from scenivid.errors import ConfigError
 from scenivid.ink import DEFAULT_INK
 from scenivid.machine.cores import Threads
-from scenivid.styles.abstraction.painter import (
-    AbstractionPainter,
-    AbstractionWeights,
-    abstraction_graph,
-    read_abstraction,
-)
+from scenivid.styles.abstraction.painter import AbstractionPainter, abstraction_graph
+from scenivid.styles.abstraction.shape import AbstractionParams
 from scenivid.styles.card import ModelCard, read_card
+from scenivid.styles.graph_weights import Weights, read_weights
 from scenivid.styles.lite.extended_planes import extended_size
 from scenivid.styles.lite.graph import LiteWeights, lite_graph, read_lite
 from scenivid.styles.lite.painter import LitePainter
 from scenivid.styles.lite.shape import GENTLEST, MULTIPLE, PAINTED_AT
 from scenivid.styles.openvino_import import core, cpu_settings
-from scenivid.styles.pyramid.painter import PyramidPainter, PyramidWeights, pyramid_graph, read_pyramid
-from scenivid.styles.redraw.painter import (
-    RedrawPainter,
-    RedrawWeights,
-    read_redraw,
-    redraw_graph,
-)
+from scenivid.styles.painter import Painter
+from scenivid.styles.pyramid.painter import PyramidPainter, pyramid_graph
+from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.styles.redraw.painter import RedrawPainter, redraw_graph
+from scenivid.styles.redraw.shape import RedrawParams
 from scenivid.styles.tiling import SMALLEST, windows
 
 _ALIKE = 51 * MULTIPLE
 """Pixels in a line from which on OpenVINO adds up bfloat16 in one and the same order. Where a convolution of
 stride 2 gives 50 in a line or fewer, its kernel is another; the last such convolution gives a sixteenth."""
+_FAMILIES: dict[str, tuple[Callable[..., Any], Callable[..., Any], Callable[..., Painter]]] = {
+    "abstraction": (AbstractionParams, abstraction_graph, AbstractionPainter),
+    "pyramid": (PyramidParams, pyramid_graph, PyramidPainter),
+    "redraw": (RedrawParams, redraw_graph, RedrawPainter),
+}
+"""Params, graph and painter of each architecture but lite, which has tiles."""
 _log = logging.getLogger(__name__)
 
 
@@ -45,7 +48,7 @@ class GraphStyle:
     """An abstraction, lite, pyramid or redraw style, not yet made for a size."""
 
     card: ModelCard
-    weights: AbstractionWeights | LiteWeights | PyramidWeights | RedrawWeights
+    weights: Weights[Any] | LiteWeights
     strength: float
     """What it paints at; the rest is blended with the source."""
     precision: str
@@ -68,9 +71,7 @@ class GraphStyle:
         """Working memory of the network for each pixel of a frame, amply."""
         return 400.0
 
-    def painter(
-        self, size: tuple[int, int], threads: Threads, tile: int | None = None
-    ) -> AbstractionPainter | LitePainter | PyramidPainter | RedrawPainter:
+    def painter(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Painter:
         """Compile the network.
 
         Args:
@@ -83,17 +84,12 @@ class GraphStyle:
             ConfigError: a smaller tile.
         """
         settings = cpu_settings(self.precision == "bf16", threads)
-        int8 = self.precision == "int8"
-        if isinstance(self.weights, PyramidWeights):  # a small picture needs no tiles
-            network = core().compile_model(pyramid_graph(self.weights, size, int8), "CPU", settings)
-            return PyramidPainter(self.card.name, network, self.weights.params)
-        if isinstance(self.weights, AbstractionWeights):
-            graph = abstraction_graph(self.weights, size, int8)
-            network = core().compile_model(graph, "CPU", settings)
-            return AbstractionPainter(self.card.name, size, network, self.weights.params)
-        if isinstance(self.weights, RedrawWeights):
-            network = core().compile_model(redraw_graph(self.weights, size, int8), "CPU", settings)
-            return RedrawPainter(self.card.name, size, network, self.weights.params)
+        if not isinstance(self.weights, LiteWeights):  # a small picture needs no tiles
+            _, build, painter = _FAMILIES[self.card.architecture]
+            network = core().compile_model(
+                build(self.weights, size, self.precision == "int8"), "CPU", settings
+            )
+            return painter(self.card.name, size, network, self.weights.params)
         whole, reach = extended_size(size), _round_up(self.weights.radius)
         side = max(*whole, SMALLEST) if tile is None else tile
         tiles = list(windows(*whole, side, reach, MULTIPLE, _ALIKE))
@@ -117,8 +113,8 @@ def graph_style(path: Path, precision: str, strength: float) -> GraphStyle | Non
     if precision not in ("auto", "fp32", "bf16", "int8") or not _usable():
         return None
     card = read_card(path)
-    readers = {"pyramid": read_pyramid, "abstraction": read_abstraction, "redraw": read_redraw}
-    weights = readers.get(card.architecture, read_lite)(path, card)
+    family = _FAMILIES.get(card.architecture)
+    weights = read_weights(family[0], path, card) if family else read_lite(path, card)
     if weights is None:
         return None
     painted_at = max(strength, GENTLEST) if weights.params.dial else 1.0

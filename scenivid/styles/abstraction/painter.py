@@ -3,55 +3,23 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.errors import ConfigError
-from scenivid.pixels import Picture
+from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.abstraction.look import colour_table
 from scenivid.styles.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
-from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_table import apply_to_planes, table_image
-from scenivid.styles.lite.graph import fits, read_arrays
+from scenivid.styles.graph_weights import Weights
 from scenivid.styles.lite.shape import SLOPE
 from scenivid.styles.redraw.painter import quantized
 
 Array = NDArray[np.float32]
 _PLANES = 4
 """Red, green, blue and the line field."""
-
-
-@dataclass(frozen=True)
-class AbstractionWeights:
-    """What a weights file of an Abstraction network holds."""
-
-    params: AbstractionParams
-    arrays: Mapping[str, Array]
-    """By the names of `Abstraction.state_dict`."""
-
-    def at(self, strength: float) -> AbstractionWeights:
-        """As `Abstraction.at`."""
-        return replace(self, params=self.params.at(strength))
-
-
-def read_abstraction(path: Path, card: ModelCard) -> AbstractionWeights | None:
-    """The weights of an Abstraction network; None if the file holds anything else.
-
-    Raises:
-        CheckpointError: the file is damaged.
-    """
-    try:
-        params = AbstractionParams(**card.params)
-    except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
-        return None
-    arrays = read_arrays(path)
-    return AbstractionWeights(params, arrays) if fits(params.shapes(), arrays) else None
 
 
 class AbstractionPainter:
@@ -69,10 +37,7 @@ class AbstractionPainter:
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
         """See `Painter`; nothing is remembered."""
         height, width = self._size
-        below, beside = -height % COARSE, -width % COARSE
-        if below or beside:
-            mode: Any = "reflect" if below < height and beside < width else "edge"
-            rgb = np.pad(rgb, ((0, 0), (0, below), (0, beside)), mode)
+        rgb = pad_planes(rgb, COARSE)
         drawn, *share = self._drawn(rgb)
         rows, columns = drawn.shape[:2]
         painted = np.empty((_PLANES, rows * FINE, columns * FINE), np.float32)
@@ -104,7 +69,7 @@ class AbstractionPainter:
         return [output.data[0] for output in request.output_tensors]
 
 
-def abstraction_graph(weights: AbstractionWeights, size: tuple[int, int], int8: bool = False) -> Any:
+def abstraction_graph(weights: Weights[AbstractionParams], size: tuple[int, int], int8: bool = False) -> Any:
     """An openvino.Model: frames, [1, 3, H, W] with sides that are multiples of 4, to what is added to them
     halved and enlarged, [1, H/2, W/2, 16] in the order of `pixel_shuffle`; and, if the network says it, how
     much of the frame's own detail stays, [1, 1, H/2, W/2].

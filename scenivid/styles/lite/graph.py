@@ -15,10 +15,10 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from safetensors import SafetensorError, safe_open
 
-from scenivid.errors import CheckpointError, ConfigError
-from scenivid.styles.card import ModelCard, check_kind
+from scenivid.errors import ConfigError
+from scenivid.styles.card import ModelCard
+from scenivid.styles.graph_weights import fits, read_arrays
 from scenivid.styles.lite.shape import SLOPE, LiteParams, receptive_radius
 
 Array = NDArray[np.float32]
@@ -69,27 +69,6 @@ def read_lite(path: Path, card: ModelCard) -> LiteWeights | None:
         return None
     arrays = read_arrays(path)
     return LiteWeights(params, arrays) if fits(_shapes(params), arrays) else None
-
-
-def read_arrays(path: Path) -> dict[str, Array]:
-    """Every tensor of a weights file, as float32.
-
-    Raises:
-        CheckpointError: the file is damaged.
-    """
-    check_kind(path)
-    try:
-        with safe_open(str(path), framework="np") as file:
-            return {key: np.asarray(file.get_tensor(key), np.float32) for key in file.keys()}  # noqa: SIM118
-    except (SafetensorError, OSError) as exc:
-        raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
-
-
-def fits(shapes: Mapping[str, tuple[int, ...]], arrays: Mapping[str, Array]) -> bool:
-    """Whether the arrays have these names and shapes, and are all numbers."""
-    if {name: array.shape for name, array in arrays.items()} != shapes:
-        return False
-    return all(bool(np.isfinite(array).all()) for array in arrays.values())
 
 
 def lite_graph(weights: LiteWeights, size: tuple[int, int], short: bool) -> Any:

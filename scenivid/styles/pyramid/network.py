@@ -6,6 +6,7 @@ borders and lines crisp and smooth, by construction. With ↓ for averaging and 
     quarter = lerp(frame ↓ 8 ↑, frame ↓ 4, gain) + shift     how much of each octave of detail stays
     half    = lerp(quarter ↑, frame ↓ 2, gain) + shift
     flat    = half, fetched from  offset ↑ · softsign(side ↑)  away: slopes become steps where `side` is 0
+    flat    = flat in few tones                              if the look has `shading`
     flat    = lerp(flat, frame, share ↑)                     eyes, letters, wires
     line    = (ink · (1 − share)) ↑ / (1 + (distance ↑)²)²   along the curves on which `distance` is 0
     painted = the look's table, at each colour of `flat`
@@ -20,6 +21,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
+from scenivid.styles.pyramid.shading import shaded
 from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
 
 __all__ = ["Drawing", "Pyramid", "PyramidParams"]
@@ -32,12 +34,12 @@ class Drawing(nn.Module):
     """
 
     multiple = MULTIPLE
-    radius = PyramidParams.radius
     relu, softsign = staticmethod(torch.relu), staticmethod(F.softsign)
 
     def __init__(self, params: PyramidParams | None = None) -> None:
         super().__init__()
         self.params = params = params or PyramidParams()
+        self.radius = params.radius
         self.convolutions = nn.ModuleDict(
             {
                 name: nn.Conv2d(into, out, side, 2 - side % 2, int(name in params.blocks()))
@@ -67,9 +69,12 @@ class Drawing(nn.Module):
             flat = enlarge(flat)
             flat = flat + head[:, :1] * (size - flat) + head[:, 1:]
         side = enlarge(side)
-        flat = _fetched(flat, enlarge(offset.clamp(-REACH, REACH)) * (side / (1 + side.abs())))
+        half, flat = flat, _fetched(flat, enlarge(offset.clamp(-REACH, REACH)) * (side / (1 + side.abs())))
         share = share.sigmoid()
-        line = enlarge(ink.sigmoid() * (1 - share)) / (1 + enlarge(distance) ** 2) ** 2
+        ink = ink.sigmoid() * (1 - share)
+        if self.params.shading:
+            flat = shaded(flat, half, ink / (1 + distance**2) ** 2, self.params.shading)
+        line = enlarge(ink) / (1 + enlarge(distance) ** 2) ** 2
         share = enlarge(share)
         return torch.cat([flat + share * (frame - flat), line, share], 1)
 

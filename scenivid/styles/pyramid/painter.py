@@ -3,20 +3,16 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
 
-from scenivid.errors import ConfigError
 from scenivid.oklab import exp
-from scenivid.pixels import Picture
-from scenivid.styles.card import ModelCard
+from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
-from scenivid.styles.lite.graph import fits, read_arrays
+from scenivid.styles.graph_weights import Weights
+from scenivid.styles.pyramid.shading import Shading
 from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
 from scenivid.styles.redraw.enlarged import resampled
 from scenivid.styles.redraw.painter import quantized
@@ -25,51 +21,23 @@ _BAND = 48
 """Rows that are finished at once, an even number: their planes stay in the processor's cache."""
 
 
-@dataclass(frozen=True)
-class PyramidWeights:
-    """What a weights file of a Pyramid network holds."""
-
-    params: PyramidParams
-    arrays: Mapping[str, Array]
-    """By the names of `Pyramid.state_dict`."""
-
-    def at(self, strength: float) -> PyramidWeights:
-        """As `Pyramid.at`."""
-        return replace(self, params=self.params.at(strength))
-
-
-def read_pyramid(path: Path, card: ModelCard) -> PyramidWeights | None:
-    """The weights of a Pyramid network; None if the file holds anything else.
-
-    Raises:
-        CheckpointError: the file is damaged.
-    """
-    try:
-        params = PyramidParams(**card.params)
-    except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
-        return None
-    arrays = read_arrays(path)
-    return PyramidWeights(params, arrays) if fits(params.shapes(), arrays) else None
-
-
 class PyramidPainter:
     """See `Painter`; safe to call from several threads."""
 
-    def __init__(self, name: str, network: Any, params: PyramidParams) -> None:
+    def __init__(self, name: str, size: tuple[int, int], network: Any, params: PyramidParams) -> None:
         """Args:
-        network: `pyramid_graph`, compiled for the size of the frames.
+        size: height and width of the frames.
+        network: `pyramid_graph`, compiled for that size.
         """
-        self.name, self._network, self._kept = name, network, params.kept
+        self.name, self._size, self._network = name, size, network
+        self._kept, self._shading = params.kept, params.shading
         self._table = table_image(tabulate(params.look))
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
         """See `Painter`; nothing is remembered."""
-        _, height, width = rgb.shape
-        below, beside = -height % MULTIPLE, -width % MULTIPLE
-        if below or beside:
-            mode: Any = "reflect" if below < height and beside < width else "edge"
-            rgb = np.pad(rgb, ((0, 0), (0, below), (0, beside)), mode)
+        height, width = self._size
+        rgb = pad_planes(rgb, MULTIPLE)
         sizes = [rgb]
         for _ in range(LEVELS):
             sizes.append(_scaled(sizes[-1], 0.5))
@@ -87,9 +55,13 @@ class PyramidPainter:
         ink *= 1 - share
         if self._kept:
             share += self._kept * (1 - share)
+        shading = None
+        if self._shading:
+            shading = Shading(flat, ink / np.square(1 + np.square(fields[5])), self._shading)
         half, painted = cv2.merge(list(flat)), np.empty((4, *rgb.shape[1:]), np.float32)
         for top in range(0, height, _BAND):
-            self._finish(painted[:, top : top + _BAND], rgb[:, top : top + _BAND], top, half, fields)
+            rows = slice(top, top + _BAND)
+            self._finish(painted[:, rows], rgb[:, rows], top, half, fields, shading)
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
     def _heads(self, pictures: list[Array]) -> list[Array]:
@@ -105,7 +77,9 @@ class PyramidPainter:
         request.infer()
         return [output.data[0] for output in request.output_tensors]
 
-    def _finish(self, band: Array, frame: Array, top: int, half: Any, fields: Array) -> None:
+    def _finish(
+        self, band: Array, frame: Array, top: int, half: Any, fields: Array, shading: Shading | None
+    ) -> None:
         """Fill the rows of the painting that begin at `top`.
 
         Args:
@@ -114,14 +88,14 @@ class PyramidPainter:
             fields: offset (x, y), side, share, ink and distance, [6, h, w].
         """
         _, rows, columns = band.shape
-        first = max(top // 2 - 1, 0)
-        enlarged = _scaled(fields[:, first : (top + rows) // 2 + 1], 2)
-        x, y, side, share, ink, distance = enlarged[:, top - 2 * first :][:, :rows]
+        x, y, side, share, ink, distance = _doubled_rows(fields, top, rows)
         side /= 1 + np.abs(side)
         x = x * side + (np.arange(columns, dtype=np.float32) / 2 - 0.25)
         y = y * side + (np.arange(top, top + rows, dtype=np.float32)[:, None] / 2 - 0.25)
         flat = band[:3]
         cv2.split(cv2.remap(half, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), list(flat))
+        if shading:
+            shading.apply(flat, top, _doubled_rows(shading.fields, top, rows))
         _lerp(flat, frame, share)
         apply_to_planes(self._table, np.clip(flat, 0, 1, out=flat))
         np.divide(ink, np.square(1 + np.square(distance)), out=band[3])
@@ -132,12 +106,18 @@ def _scaled(planes: Array, times: float) -> Array:
     return resampled(planes, (int(times * planes.shape[1]), int(times * planes.shape[2])))
 
 
+def _doubled_rows(planes: Array, top: int, rows: int) -> Array:
+    """So many rows of the doubled planes, from `top` on."""
+    first = max(top // 2 - 1, 0)
+    return _scaled(planes[:, first : (top + rows) // 2 + 1], 2)[:, top - 2 * first :][:, :rows]
+
+
 def _lerp(planes: Array, towards: Array, share: Array) -> None:
     for plane, other in zip(planes, towards, strict=True):
         cv2.accumulateProduct(other - plane, share, plane)
 
 
-def pyramid_graph(weights: PyramidWeights, size: tuple[int, int], int8: bool = False) -> Any:
+def pyramid_graph(weights: Weights[PyramidParams], size: tuple[int, int], int8: bool = False) -> Any:
     """`unet` as an openvino.Model.
 
     Args:

@@ -3,19 +3,14 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.errors import ConfigError
-from scenivid.pixels import Picture
-from scenivid.styles.card import ModelCard
-from scenivid.styles.lite.graph import fits, read_arrays
+from scenivid.pixels import Picture, pad_planes
+from scenivid.styles.graph_weights import Weights
 from scenivid.styles.lite.shape import SLOPE
 from scenivid.styles.redraw.look import paint_small, rise
 from scenivid.styles.redraw.shape import (
@@ -42,33 +37,6 @@ _WEIGHT_STEPS = 127
 """7 bits: with 8, processors without VNNI overflow when they add two products, and pictures would differ."""
 
 
-@dataclass(frozen=True)
-class RedrawWeights:
-    """What a weights file of a Redraw network holds."""
-
-    params: RedrawParams
-    arrays: Mapping[str, Array]
-    """By the names of `Redraw.state_dict`."""
-
-    def at(self, strength: float) -> RedrawWeights:
-        """As `Redraw.at`."""
-        return replace(self, params=self.params.at(strength))
-
-
-def read_redraw(path: Path, card: ModelCard) -> RedrawWeights | None:
-    """The weights of a Redraw network; None if the file holds anything else.
-
-    Raises:
-        CheckpointError: the file is damaged.
-    """
-    try:
-        params = RedrawParams(**card.params)
-    except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
-        return None
-    arrays = read_arrays(path)
-    return RedrawWeights(params, arrays) if fits(params.shapes(), arrays) else None
-
-
 class RedrawPainter:
     """See `Painter`; safe to call from several threads."""
 
@@ -83,10 +51,7 @@ class RedrawPainter:
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
         """See `Painter`; nothing is remembered."""
         height, width = self._size
-        below, beside = -height % SHRUNK, -width % SHRUNK
-        if below or beside:
-            mode: Any = "reflect" if below < height and beside < width else "edge"
-            rgb = np.pad(rgb, ((0, 0), (0, below), (0, beside)), mode)
+        rgb = pad_planes(rgb, SHRUNK)
         rows, columns = rgb.shape[1] // SHRUNK, rgb.shape[2] // SHRUNK
         seen = [cv2.resize(plane, (columns, rows), interpolation=cv2.INTER_AREA) for plane in rgb]
         wide = np.stack([cv2.copyMakeBorder(plane, *(EDGE,) * 4, cv2.BORDER_REPLICATE) for plane in seen])
@@ -141,7 +106,7 @@ def _luma(rgb: Array) -> Array:
     return np.asarray(cv2.scaleAdd(rgb[2], 0.114, luma), np.float32)
 
 
-def redraw_graph(weights: RedrawWeights, size: tuple[int, int], int8: bool = False) -> Any:
+def redraw_graph(weights: Weights[RedrawParams], size: tuple[int, int], int8: bool = False) -> Any:
     """An openvino.Model: small pictures, [1, 3, h, w], to what is added to them enlarged, [1, h, w, 48] in
     the order of `pixel_shuffle`. Added in the graph, it would have to be put into another order first.
 

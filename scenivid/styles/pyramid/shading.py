@@ -1,0 +1,184 @@
+"""Cel shading: around outlines, the light of a surface falls into two or three flat tones.
+
+Fixed levels of lightness say where tones meet, but each tone is the mean of what lies in its band nearby: a
+bilateral grid (Chen et al. 2007), sliced in steps. So an even wall keeps its light at any exposure, and
+doesn't break into blots where it lies at a level. Far from ink, as in a sky, light stays a slope.
+
+    guide  = lightness, smoothed except at edges
+    place  = the band of `guide`, stepping to the next within a pixel or two
+    shaded = flat, brought to the lightness grid[place] along flat · (1 − flat)
+
+That last curve leaves black and white as they are, and makes shade richer in colour rather than grey.
+
+`Shading` is for planes, `shaded` the same for tensors.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import cv2
+import numpy as np
+
+from scenivid.machine.lazy import torch
+from scenivid.styles.colour_table import Array
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+CELL = 16
+"""Side of a cell of the grid, in pixels."""
+RADIUS = 7 * CELL
+"""Farthest pixel that the shading of one depends on."""
+_TONES = 6
+_LUMA, _FLARE = (0.299, 0.587, 0.114), 0.01
+"""Lightness is the root of luma plus flare, which keeps the noise of black small."""
+_DARKEST, _BAND = 0.225, 0.15
+"""Lightness in the middle of the first band, and the width of each."""
+_EDGE = 0.025
+"""Difference of lightness beyond which the guide isn't smoothed."""
+_WIDTH = 1.5
+"""Of a step, in pixels."""
+_SOFT = 0.012
+"""Added to that, in bands: on gentler slopes a crisp border would wander with the noise."""
+_BORDER = 0.08
+"""Slope, in bands a pixel, of a border between things: made steeper still, it would flicker."""
+_ACCENT, _FAINT = 1.5, 0.008
+"""Thin dark things are lightened less: by so many times their depth, beyond that of faint ones."""
+_INKED = 0.02
+"""Share of the surroundings under ink from which on shading is full."""
+_FINE, _WIDE = (3, 3), (5, 5)
+"""Sides of the box filters over the guide, in pixels of the half, and over the grid, in cells."""
+_EMPTY = 1e-4
+"""Weight of a band's own middle, which is its tone where nothing lies in it."""
+
+
+class Shading:
+    """The tones of one frame."""
+
+    def __init__(self, half: Array, line: Array, amount: float) -> None:
+        """Args:
+        half: the flat picture at half the size, [3, h, w]; h and w are multiples of 8.
+        line: the line field at that size.
+        amount: 0..1.
+        """
+        smooth = _blurred(_lightness(half), _FINE)
+        across, down = (
+            cv2.Sobel(smooth, -1, *way, ksize=1, scale=0.25 / _BAND, borderType=cv2.BORDER_REPLICATE)
+            for way in ((1, 0), (0, 1))
+        )
+        steepness = _steepness(across, down)
+        inked = np.minimum(_blurred(_pooled(line, CELL // 2), _WIDE) / _INKED, 1)
+        self.fields = np.stack([smooth, steepness, cv2.resize(amount * inked, smooth.shape[::-1])])
+        """What `apply` needs, to be enlarged: [3, h, w]."""
+        light, even = _pooled(smooth, 2), _pooled(steepness, 2)
+        place, tones = _stepped(_place(light), even, np), []
+        for tone in range(_TONES):
+            weight = np.maximum(1 - np.abs(place - tone), 0) * even
+            total, mass = (_blurred(_pooled(one, CELL // 4), _WIDE) for one in (weight * light, weight))
+            tones.append((total + _EMPTY * (_DARKEST + tone * _BAND)) / (mass + _EMPTY))
+        rows, columns = tones[0].shape
+        # With a row for each of the frame's rows and tones, the grid can be sliced as a picture.
+        self._grid = cv2.resize(np.hstack(tones), (_TONES * columns, CELL * rows)).reshape(-1, columns)
+
+    def apply(self, flat: Array, top: int, fields: Array) -> None:
+        """Shade rows of the flat picture, [3, rows, W], that begin at `top`, in place.
+
+        Args:
+            fields: the same rows of `self.fields`, enlarged.
+        """
+        (smooth, steepness, amount), (_, rows, columns) = fields, flat.shape
+        light = _lightness(flat)
+        place = _stepped(_place(_guide(light, smooth)), steepness, np)
+        place += _TONES * np.arange(rows, dtype=np.float32)[:, None]
+        across = np.tile((np.arange(columns, dtype=np.float32) + 0.5) / CELL - 0.5, (rows, 1))
+        grid = self._grid[_TONES * top : _TONES * (top + rows)]
+        tone = cv2.remap(grid, across, place, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+        room = np.maximum(flat * (1 - flat), 0)
+        flat += room * (_change(light, smooth, tone) * amount / _luma(room))
+
+
+def shaded(flat: Tensor, half: Tensor, line: Tensor, amount: float) -> Tensor:
+    """The flat picture, [N, 3, H, W], shaded; the others as for `Shading`, [N, C, H / 2, W / 2]."""
+    F = torch.nn.functional
+
+    def luma(rgb: Tensor) -> Tensor:
+        red, green, blue = torch.split(rgb, [1, 1, 1], 1)
+        return _LUMA[0] * red + _LUMA[1] * green + _LUMA[2] * blue + _FLARE
+
+    def lightness(rgb: Tensor) -> Tensor:
+        return luma(rgb).clip(_FLARE).sqrt()
+
+    def blurred(x: Tensor, sides: tuple[int, ...]) -> Tensor:
+        for side in sides:
+            x = F.avg_pool2d(F.pad(x, (side // 2,) * 4, mode="replicate"), side, 1)
+        return x
+
+    def enlarged(x: Tensor, *times: float) -> Tensor:
+        return F.interpolate(x, scale_factor=times, mode="bilinear", align_corners=False)
+
+    smooth = blurred(lightness(half), _FINE)
+    wider = F.pad(smooth, (1,) * 4, mode="replicate") * (0.25 / _BAND)
+    across, down = wider[..., 1:-1, 2:] - wider[..., 1:-1, :-2], wider[..., 2:, 1:-1] - wider[..., :-2, 1:-1]
+    steepness = _steepness(across, down)
+    inked = (blurred(F.avg_pool2d(line, CELL // 2), _WIDE) / _INKED).clip(max=1)
+    light, even = F.avg_pool2d(smooth, 2), F.avg_pool2d(steepness, 2)
+    tones = torch.arange(_TONES, device=flat.device)[:, None, None]
+    weight = (1 - (_stepped(_place(light), even, torch) - tones).abs()).clip(0) * even
+    total, mass = (blurred(F.avg_pool2d(one, CELL // 4), _WIDE) for one in (weight * light, weight))
+    grid = (total + _EMPTY * (_DARKEST + tones * _BAND)) / (mass + _EMPTY)
+    smooth, light = enlarged(smooth, 2, 2), lightness(flat)
+    place = _stepped(_place(_guide(light, smooth)), enlarged(steepness, 2, 2), torch)
+    tone = ((1 - (place - tones).abs()).clip(0) * enlarged(grid, CELL, CELL)).sum(1, keepdim=True)
+    room = (flat * (1 - flat)).clip(0)
+    change = _change(light, smooth, tone) * amount * enlarged(inked, CELL, CELL)
+    result: Tensor = flat + room * (change / luma(room))
+    return result
+
+
+def _steepness(across: Any, down: Any) -> Any:
+    """Of a step, over that of the slope which it replaces; slopes are in bands a pixel."""
+    slope = (across * across + down * down) ** 0.5
+    border = slope * (1 / _BORDER)
+    return 1 / (_SOFT + _WIDTH * slope + border * border * border).clip(0, 1)
+
+
+def _guide(light: Any, smooth: Any) -> Any:
+    apart = smooth - light
+    return light + apart * (_EDGE**2 / (_EDGE**2 + apart * apart))
+
+
+def _place(light: Any) -> Any:
+    """Among the tones, 0 to the last."""
+    return ((light - _DARKEST) * (1 / _BAND)).clip(0, _TONES - 1)
+
+
+def _stepped(place: Any, steepness: Any, library: Any) -> Any:
+    middle = library.floor(place) + 0.5
+    return middle + ((place - middle) * steepness).clip(-0.5, 0.5)
+
+
+def _change(light: Any, smooth: Any, tone: Any) -> Any:
+    """Of luma, from a lightness to its tone."""
+    accent = (_ACCENT * (smooth - light - _FAINT)).clip(0, 1)
+    tone = tone - accent.clip(max=(tone - light).clip(0, 1))
+    return tone * tone - light * light
+
+
+def _luma(rgb: Any) -> Any:
+    """With flare."""
+    return cv2.scaleAdd(rgb[2], _LUMA[2], cv2.addWeighted(rgb[0], _LUMA[0], rgb[1], _LUMA[1], _FLARE))
+
+
+def _lightness(rgb: Array) -> Any:
+    return np.sqrt(np.maximum(_luma(rgb), _FLARE))
+
+
+def _blurred(plane: Any, sides: tuple[int, ...]) -> Any:
+    for side in sides:
+        plane = cv2.blur(plane, (side, side), borderType=cv2.BORDER_REPLICATE)
+    return plane
+
+
+def _pooled(plane: Any, side: int) -> Any:
+    return cv2.resize(plane, None, fx=1 / side, fy=1 / side, interpolation=cv2.INTER_AREA)

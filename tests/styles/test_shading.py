@@ -1,0 +1,64 @@
+"""Cel shading: where light falls into tones, and where it stays as it is."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+from scenivid.styles.pyramid.shading import Shading, shaded
+
+SIZE = 64, 256
+
+
+def halved(planes):
+    return np.stack([cv2.resize(plane, None, fx=0.5, fy=0.5) for plane in planes])
+
+
+def on_planes(flat, line):
+    shading, flat = Shading(halved(flat), line, 1.0), flat.copy()
+    shading.apply(flat, 0, np.stack([cv2.resize(field, SIZE[::-1]) for field in shading.fields]))
+    return flat
+
+
+def on_tensors(flat, line):
+    return shaded(*(torch.from_numpy(one)[None] for one in (flat, halved(flat), line[None])), 1.0)[0].numpy()
+
+
+@pytest.fixture(params=[on_planes, on_tensors])
+def shade(request):
+    def shade(grey, ink=0.05):
+        flat = np.broadcast_to(grey, (3, *SIZE)).astype(np.float32, order="C")
+        return request.param(flat, np.full((SIZE[0] // 2, SIZE[1] // 2), ink, np.float32))[1]
+
+    return shade
+
+
+def test_a_slope_near_ink_becomes_steps(shade):
+    slopes = np.diff(shade(np.linspace(0.1, 0.9, 256))[32])
+    assert np.sort(slopes)[-12:].sum() > 0.4 * slopes.sum() and slopes.min() > -1e-3
+
+
+def test_a_slope_far_from_ink_stays(shade):
+    slope = np.linspace(0.1, 0.9, 256)
+    assert np.abs(shade(slope, ink=0) - slope).max() < 1e-6
+
+
+def test_an_even_wall_keeps_its_light_and_its_calm_at_any_exposure(shade):
+    blots = cv2.resize(np.random.default_rng(0).normal(0, 0.002, (8, 32)), SIZE[::-1])
+    for level in np.linspace(0.02, 0.98, 97):
+        wall = shade(level + blots)
+        assert abs(wall.mean() - level) < 0.004 and wall.std() < 1.2 * blots.std()
+
+
+def test_black_stays_black_and_white_white_beside_each_other(shade):
+    stripes = np.arange(256) // 32 % 2
+    inner = np.abs(np.arange(256) % 32 - 16) < 8
+    assert np.abs(shade(stripes) - stripes)[:, inner].max() < 0.01
+
+
+def test_a_thin_dark_thing_stays_within_a_tone(shade):
+    skin = np.full(SIZE, 0.75)
+    skin[30:32] = 0.58
+    assert shade(skin)[30, 128] < shade(skin)[10, 128] - 0.04
