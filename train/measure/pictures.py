@@ -17,6 +17,7 @@ from torch import Tensor
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
+from scenivid.errors import ConfigError
 from scenivid.evaluation.lockstep import Window, open_together
 from scenivid.ink import inked
 from scenivid.pixels import Clip, to_float, to_pixels
@@ -71,10 +72,16 @@ def _short_side(entry: Entry) -> int:
 
 
 def teacher(card: ModelCard) -> Apply:
-    """What a style learnt from: `flattening.teacher`, or the brushes of `train lite`."""
-    if card.architecture != "pyramid":
+    """What a style learnt from: `flattening.teacher`, or the brushes of `train lite`.
+
+    Raises:
+        ConfigError: an earlier edition, whose teacher is gone.
+    """
+    if card.architecture == "lite":
         brushes = look_named(card.name)
         return lambda photo: paint_composed(photo, brushes)
+    if card.architecture != "pyramid":
+        raise ConfigError(f"{card.architecture} networks have no teacher here: take measure_painting.py")
     look = LOOKS[card.name]
 
     def graded(photo: Tensor) -> Tensor:
