@@ -97,4 +97,4 @@ def test_small_dropped_and_duplicate_images_stay_out(tmp_path: Path) -> None:
 def test_every_source_names_its_kind_and_patterns() -> None:
     for source in SOURCES:
         assert source.keep
-        assert source.kind in ("photos", "paintings")
+        assert source.kind in ("photos", "paintings", "portraits")

@@ -69,7 +69,8 @@ def pictures(path: Path, frames: int) -> Iterator[tuple[str, Image.Image]]:
     with Image.open(path) as opened:
         if min(opened.size) < MIN_SIDE:
             return
-        image = opened.convert("RGB")
+        image = Image.alpha_composite(Image.new("RGBA", opened.size, "grey"), opened.convert("RGBA"))
+    image = image.convert("RGB")
     image.thumbnail((MAX_SIDE, MAX_SIDE), Image.Resampling.LANCZOS)
     yield "", image
 
@@ -91,7 +92,7 @@ def _fits(original: str, patterns: tuple[str, ...]) -> bool:
 
 
 def collect(source: Source, unpacked: Path, out: Path, seen: list[int]) -> list[Kept]:
-    """Filter one source's files into OUT/{photos,heldout,paintings}."""
+    """Filter one source's files into the folders of `KINDS`."""
     folder = unpacked / source.folder
     stated = sorted((unpacked / "usr/share/doc" / source.package).glob("copyright*"))
     text = stated[0].read_text("utf-8", "replace") if stated else ""

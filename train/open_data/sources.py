@@ -27,6 +27,8 @@ class Source:
     """Whether `package` is a wheel from PyPI, such as "scikit-image==0.26.0"."""
 
 
+KINDS = "photos", "heldout", "paintings", "portraits"
+"""Folders of the data set."""
 _WESNOTH = "usr/share/games/wesnoth/1.16/data"
 SOURCES = (
     Source(
@@ -118,6 +120,23 @@ SOURCES = (
         ("campaigns/*/images/story/trow_*.jpg",),
         kind="paintings",
         fallback="GPL-2+",
+    ),
+    Source(
+        "wesnoth-1.16-data",
+        _WESNOTH,
+        tuple(f"core/images/portraits/{folk}/*.png" for folk in ("humans", "elves", "dunefolk", "dwarves")),
+        kind="portraits",
+        fallback="GPL-2+",
+    ),
+    *(
+        Source(
+            f"wesnoth-1.16-{campaign}",
+            _WESNOTH,
+            ("campaigns/*/images/portraits/*.png",),
+            kind="portraits",
+            fallback="GPL-2+",
+        )
+        for campaign in ("did", "httt", "trow")
     ),
     Source(
         "renpy-thequestion",
