@@ -1,6 +1,6 @@
 """Teach the networks of the embedded styles, and write the styles.
 
-python train/learn_looks.py --photos data/open/photos --out runs/looks
+python train/learn_looks.py --photos data/open/photos --portraits data/open/portraits --out runs/looks
 
 Lessons are painted first, then one look after the other is learnt. The same command goes on with a run that
 was stopped. `--steps 0` writes changed grades with the weights that are there; a new look
@@ -33,7 +33,7 @@ from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoi
 from scenivid.styles.lite.spans import Spans
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams
-from scenivid.styles.zoo import embedded
+from scenivid.styles.zoo import embedded, find
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.program import set_learning_rate, update_ema
 from scenivid.weights.torch_file import read_torch
@@ -55,11 +55,13 @@ _KEEP = 500
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--photos", type=Path, default=Path("data/open/photos"))
+    parser.add_argument("--portraits", type=Path, help="the open data set's painted heads")
     parser.add_argument("--out", type=Path, default=Path("runs/looks"))
     parser.add_argument("--looks", nargs="+", choices=list(LOOKS), default=list(LOOKS))
     parser.add_argument("--steps", type=int, default=30000, help="of each look")
     parser.add_argument("--batch", type=int, default=4, help="crops a step")
     parser.add_argument("--learning-rate", type=float, default=2e-3)
+    parser.add_argument("--begin", help="name or file of one of the looks, whose weights are learnt further")
     args = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
     args.out.mkdir(parents=True, exist_ok=True)
@@ -69,7 +71,7 @@ def main() -> None:
             network, card = load_checkpoint(embedded_dir() / f"{drawn}.safetensors")
             write_style(args.out, name, network.state_dict(), network.params, card.recipe)
         return
-    write_lessons(args.photos, args.out / "lessons")
+    write_lessons(args.photos, args.out / "lessons", args.portraits)
     torch.set_flush_denormal(True)  # saturated sigmoids leave gradients that processors multiply slowly
     for name in args.looks:
         learn(name, Examples(args.out / "lessons", list(LOOKS).index(name)), args)
@@ -79,6 +81,9 @@ def learn(name: str, examples: Examples, args: argparse.Namespace) -> None:
     """Train a look, or go on training it; the style is written beside each checkpoint."""
     torch.manual_seed(0)
     net = Student(PyramidParams())
+    if args.begin:
+        begun, card = load_checkpoint(find(args.begin))
+        net.begin_with(begun.state_dict(), LOOKS[card.name].emphasis)
     average = copy.deepcopy(net).requires_grad_(False)
     optimizer = SOAP(net.matrices.values(), betas=(0.95, 0.99), weight_decay=0.01, precondition_frequency=40)
     critic = Critic()
@@ -94,7 +99,8 @@ def learn(name: str, examples: Examples, args: argparse.Namespace) -> None:
     def write(steps: int) -> None:
         weights = average.emphasised(LOOKS[name].emphasis)
         params = PyramidParams(spans=measured_spans(average, examples))
-        write_style(args.out, name, weights, params, f"train/learn_looks.py, {steps} steps")
+        begin = f" from the weights of {card.name}" if args.begin else ""
+        write_style(args.out, name, weights, params, f"train/learn_looks.py, {steps} steps{begin}")
 
     if first >= args.steps:  # a finished run, perhaps with another emphasis
         write(first)
@@ -130,7 +136,7 @@ def write_style(
     folder: Path, name: str, weights: dict[str, Tensor], params: PyramidParams, recipe: str
 ) -> None:
     """One style, with what is known of it."""
-    network = Pyramid(replace(params, look=LOOKS[name].grade))
+    network = Pyramid(replace(params, look=LOOKS[name].grade, shading=LOOKS[name].shading))
     network.load_state_dict(weights)
     words = load_recipe(Words, Path(__file__).parent / "cards" / f"{name}.toml")
     written = {key: value for key, value in asdict(words).items() if value}

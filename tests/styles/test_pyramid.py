@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 import cv2
 import numpy as np
@@ -39,12 +39,12 @@ def patches(rows=8, columns=12):
     )
 
 
-@pytest.mark.parametrize("strength", [1.0, 0.5])
+@pytest.mark.parametrize(("strength", "shading"), [(1.0, 0.0), (0.5, 0.0), (1.0, 0.9)])
 @pytest.mark.parametrize("size", [(64, 96), (107, 201), (9, 2)])
-def test_both_engines_paint_the_same(tmp_path, size, strength):
+def test_both_engines_paint_the_same(tmp_path, size, strength, shading):
     torch.manual_seed(1)
-    path = tmp_path / "drawn.safetensors"
-    save_checkpoint(path, Pyramid(SMALL), ModelCard("drawn", "pyramid", asdict(SMALL), commercial_use=True))
+    path, params = tmp_path / "drawn.safetensors", replace(SMALL, shading=shading)
+    save_checkpoint(path, Pyramid(params), ModelCard("drawn", "pyramid", asdict(params), commercial_use=True))
     frame = np.random.default_rng(0).random((3, *size), np.float32)
     stylizer = load_style(str(path), torch.device("cpu"), "fp32", strength=strength)
     expected, _ = stylizer.translate(torch.from_numpy(frame)[None], [False], None, None)
@@ -52,16 +52,17 @@ def test_both_engines_paint_the_same(tmp_path, size, strength):
     assert apart.max() < 0.02 and apart.mean() < 0.002  # OpenCV takes the nearest of 129 values of blue
 
 
-def test_nothing_further_than_the_radius_is_seen():
+@pytest.mark.parametrize("shading", [0.0, 1.0])
+def test_nothing_further_than_the_radius_is_seen(shading):
     torch.manual_seed(0)
-    net, image = Drawing(SMALL), torch.rand(1, 3, 16, 512, requires_grad=True)
-    net(image)[..., 256:272].sum().backward()
+    net, image = Drawing(replace(SMALL, shading=shading)), torch.rand(1, 3, 16, 768, requires_grad=True)
+    net(image)[..., 384:400].sum().backward()
     seen = image.grad.abs().sum((0, 1, 2)).nonzero()
-    assert 256 - net.radius <= seen.min() < 256 - net.radius / 2 and seen.max() < 272 + net.radius
+    assert 384 - net.radius <= seen.min() < 384 - net.radius / 2 and seen.max() < 400 + net.radius
 
 
 def test_tiles_do_not_show():
-    stylizer, frame = load_style("cel", torch.device("cpu"), "fp32"), torch.from_numpy(patches(4, 40))[None]
+    stylizer, frame = load_style("cel", torch.device("cpu"), "fp32"), torch.from_numpy(patches(4, 56))[None]
     whole, tiled = (stylizer.translate(frame, [False], None, tile)[0] for tile in (None, 128))
     assert (whole - tiled).abs().max() < 1e-3
 
@@ -89,6 +90,27 @@ def test_an_outline_has_no_gaps_and_a_plain_no_lines(embedded):
     assert rays[:, :30].max() < 0.05 and rays[:, 50:].max() < 0.05
 
 
+def test_leaves_and_gravel_get_no_ink(embedded):
+    random = np.random.default_rng(0)
+    for colour in ((0.42, 0.56, 0.2), (0.5, 0.5, 0.5)):
+        heap = np.full((256, 256, 3), 0.1)
+        for x, y, length, angle in random.integers((0, 0, 3, 0), (256, 256, 9, 180), (3000, 4)).tolist():
+            tone = (np.array(colour) * random.uniform(0.25, 1.4)).tolist()
+            cv2.ellipse(heap, (x, y), (length, length // 2), angle, 0, 360, tone, -1)
+        line = painted(embedded, cv2.GaussianBlur(heap, (0, 0), 0.7).transpose(2, 0, 1))[3]
+        assert (line > 0.3).mean() < 0.002
+
+
+def test_cel_paints_a_round_arm_in_two_or_three_tones():
+    across = np.linspace(-1, 1, 96)
+    arm = np.full((3, 192, 192), 0.12)
+    arm[..., 48:144] = np.array((0.95, 0.72, 0.6))[:, None, None] * (0.66 + 0.26 * np.sin(1.3 * across))
+    green = painted(embedded_dir() / "cel.safetensors", arm)[1, 96, 54:138]
+    slopes = np.abs(np.diff(green)) / np.ptp(green)
+    steps = slopes > 3 / len(green)
+    assert np.count_nonzero(np.diff(steps.astype(int)) == 1) in (1, 2) and slopes[steps].sum() > 0.5
+
+
 def test_grain_goes_and_a_soft_border_becomes_crisp(embedded):
     soft = cv2.GaussianBlur(np.tile(np.repeat([0.35, 0.55], 64), (96, 1)), (0, 0), 3)
     green = painted(embedded, soft + np.random.default_rng(0).normal(0, 0.01, (3, 96, 128)))[1, 24:72]
@@ -112,7 +134,8 @@ def test_a_fade_begins_at_black_and_stays_even(embedded):
 
 
 @pytest.mark.parametrize(
-    "wrong", [{"widths": (8, 8)}, {"widths": (8, 8, 8, 12)}, {"kept": 2}, {"spans": ((0, 1),)}]
+    "wrong",
+    [{"widths": (8, 8)}, {"widths": (8, 8, 8, 12)}, {"kept": 2}, {"shading": -1}, {"spans": ((0, 1),)}],
 )
 def test_sizes_without_sense_are_refused(wrong):
     with pytest.raises(ConfigError, match="pyramid"):

@@ -58,6 +58,12 @@ def test_black_stays_black_and_white_white_beside_each_other(shade):
     assert np.abs(shade(stripes) - stripes)[:, inner].max() < 0.01
 
 
+def test_a_pale_hand_stays_apart_from_a_pale_wall(shade):
+    wall = np.full(SIZE, 0.86)
+    wall[20:44, 110:146] = 0.98
+    assert shade(wall)[32, 128] > shade(wall)[32, 90] + 0.06
+
+
 def test_a_thin_dark_thing_stays_within_a_tone(shade):
     skin = np.full(SIZE, 0.75)
     skin[30:32] = 0.58

@@ -10,13 +10,15 @@ import pytest
 import torch
 from flattening import animation, heads, lessons, patterns, teacher
 from flattening.examples import Examples
-from flattening.looks import LOOKS
+from flattening.looks import LOOKS, Emphasis
 from flattening.losses import losses
+from flattening.student import Student
 from scripts import load_script
 
 from scenivid.errors import CheckpointError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.places import embedded_dir
+from scenivid.styles.pyramid.shape import PyramidParams
 
 
 @pytest.fixture(autouse=True)
@@ -27,7 +29,7 @@ def nothing_is_downloaded(monkeypatch):
 @pytest.fixture
 def run(tmp_path, monkeypatch):
     """A folder with one photograph, and a lesson of each kind."""
-    for name, value in (("SIDE", 128), ("PATTERNS", 1), ("HEADS", 1)):
+    for name, value in (("SIDE", 128), ("PATTERNS", 1), ("HEAPS", 1), ("HEADS", 1)):
         monkeypatch.setattr(lessons, name, value)
     (tmp_path / "photos").mkdir()
     cv2.imwrite(str(tmp_path / "photos" / "disc.png"), disc(side=300, radius=80))
@@ -80,6 +82,39 @@ def test_shading_and_gravel_get_no_lines():
         assert teacher.lesson(photo).targets[:, 16:-16, 16:-16, 3].mean() < 3
 
 
+def test_short_strokes_go_and_long_ones_stay():
+    photo = disc()
+    photo[12:18, 20:34] = 60
+    line = teacher.lesson(photo).targets[0, ..., 3]
+    assert line[4:26, 10:44].max() < 25 and line[80, 22:38].max() > 200
+
+
+def test_a_damaged_lesson_is_painted_again(run):
+    path = run / "lessons" / "photo-00000.npz"
+    before = lessons.read_lessons(path.parent, "photo", 0)
+    path.write_bytes(path.read_bytes()[:1000])
+    lessons.write_lessons(run / "photos", run / "lessons")
+    assert np.array_equal(lessons.read_lessons(path.parent, "photo", 0), before)
+
+
+def test_painted_heads_whose_faces_are_known_become_lessons(run):
+    (run / "portraits").mkdir()
+    for name in (next(iter(heads.known_faces("portraits"))), "stranger.jpg"):
+        cv2.imwrite(str(run / "portraits" / name), disc(side=400))
+    lessons.write_lessons(run / "photos", run / "lessons", run / "portraits")
+    assert len(lessons.read_lessons(run / "lessons", "head", 0)) == 2
+
+
+def test_a_student_begins_as_the_style_that_it_refines():
+    weights, emphasis = (
+        load_checkpoint(embedded_dir() / "cel.safetensors")[0].state_dict(),
+        Emphasis(2, 3, 4, 5),
+    )
+    student = Student(PyramidParams())
+    student.begin_with(weights, emphasis)
+    torch.testing.assert_close(student.emphasised(emphasis), weights)
+
+
 def test_a_portrait_is_cut_around_its_face():
     made = heads.portrait(np.random.default_rng(1), 96, disc(300, 25)[:, 80:], (70, 150, 50))
     for picture in (made.photo, *made.targets):
@@ -89,7 +124,7 @@ def test_a_portrait_is_cut_around_its_face():
 def test_lessons_are_made_once_and_give_crops(run):
     written = {path: path.stat().st_mtime_ns for path in (run / "lessons").iterdir()}
     lessons.write_lessons(run / "photos", run / "lessons")
-    assert len(written) == 3 and all(path.stat().st_mtime_ns == at for path, at in written.items())
+    assert len(written) == 4 and all(path.stat().st_mtime_ns == at for path, at in written.items())
     seen, wanted = Examples(run / "lessons", 1).batch(np.random.default_rng(0), 40, 64, (2, 5))
     assert seen.shape == (41, 3, 64, 64) and wanted.shape == (41, 5, 64, 64)
     assert (seen - wanted[:, :3]).abs().mean() < 0.05 and 0 < wanted[:, 4].mean() < 0.5
@@ -123,7 +158,8 @@ def test_a_run_that_goes_on_learns_what_an_unbroken_one_does(run, monkeypatch):
 @pytest.mark.parametrize("name", LOOKS)
 def test_the_embedded_styles_have_the_grades_and_inks_of_their_looks(name):
     network, card = load_checkpoint(embedded_dir() / f"{name}.safetensors")
-    assert (network.params.look, card.ink) == (LOOKS[name].grade, LOOKS[name].ink)
+    look = LOOKS[name]
+    assert (network.params.look, network.params.shading, card.ink) == (look.grade, look.shading, look.ink)
 
 
 def test_weights_that_are_cut_off_are_refused(tmp_path):

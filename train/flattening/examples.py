@@ -19,7 +19,7 @@ from flattening.teacher import Pixels
 
 _PHOTO, _PAINT, _LINE, _DETAIL = slice(0, 3), slice(3, 6), 6, 7
 """Channels of a crop; the last is 1 where the photograph's own detail has to stay."""
-_KINDS = {"photo": 0.77, "head": 0.19, "pattern": 0.04}
+_KINDS = {"photo": 0.73, "head": 0.19, "pattern": 0.08}
 """Share of the crops that each kind of lesson gives."""
 _PEOPLED = {"photo": 0.25, "head": 0.5, "pattern": 0.0}
 """Share of those into which heads are set: among skin and hair they are hardest to find."""
@@ -109,7 +109,7 @@ def _set_head(random: np.random.Generator, crop: Array, head: Pixels, width: flo
         colours += hidden[..., None] * (hair * strands - colours)
         small[..., _LINE] *= 1 - hidden
     colours *= np.exp(cv2.resize(random.normal(0, 0.2, (4, 4)), (side, side)))[..., None]
-    small[..., _DETAIL] *= np.interp(width, (34, 90), (1, 0.1))
+    small[..., _DETAIL] *= np.interp(width, (36, 70), (1, 0))
     photo = small[..., _PHOTO]
     accented = photo + 0.8 * luma(photo - blur(photo, width / 8))[..., None]
     small[..., _PAINT] += small[..., _DETAIL, None] * (accented - small[..., _PAINT])

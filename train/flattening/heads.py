@@ -1,9 +1,12 @@
-"""Lessons of heads, which few free photographs show: two portraits in many lights and shapes, and drawn ones.
+"""Lessons of heads, which few free photographs show: two in many lights and shapes, painted and drawn ones.
 
 They are painted large, with eyes and mouths left whole; shrunk, they teach small faces (`examples`).
 """
 
 from __future__ import annotations
+
+import tomllib
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -12,16 +15,20 @@ from flattening.filters import Array, blur, luma, warp
 from flattening.teacher import Lesson, Pixels, lesson
 from scenivid.styles.redraw.look import rise
 
-PORTRAITS = {"scikit-image-astronaut.jpg": (225, 120, 100), "matplotlib-grace_hopper.jpg": (266, 222, 190)}
-"""Pictures of the open data set: middle (x, y) and width of the face, in pixels."""
 ROOM = 2.0
 """Side of a head's square, in widths of its face."""
 _SKIN = 0.92, 0.68, 0.54
 """RGB of light skin."""
 
 
+def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
+    """Middle (x, y) and width of a face, by the name of a picture in that folder of the open data set."""
+    listed = tomllib.loads(Path(__file__).with_name("portraits.toml").read_text("utf-8"))
+    return {name: tuple(face) for name, face in listed[folder].items()}
+
+
 def portrait(random: np.random.Generator, side: int, photo: Pixels, face: tuple[int, int, int]) -> Lesson:
-    """The head of one of `PORTRAITS`."""
+    """The head of one of `known_faces`."""
     x, y, width = face
     square = cv2.getRectSubPix(photo, (round(ROOM * width),) * 2, (x, y))
     return _varied(random, cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC) / np.float32(255))

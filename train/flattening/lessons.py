@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import logging
+import zipfile
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 
@@ -10,39 +12,44 @@ import cv2
 import numpy as np
 from rich.progress import track
 
-from flattening.heads import PORTRAITS, drawn_head, portrait
-from flattening.patterns import pattern
+from flattening.heads import drawn_head, known_faces, portrait
+from flattening.patterns import heap, pattern
 from flattening.teacher import Lesson, Pixels, lesson
 from scenivid.machine.atomic import whole
 from scenivid.training.data.images import Entry, decode, scan
 
+_log = logging.getLogger(__name__)
+
 SIDE = 304
 """Of a photograph's lesson, in pixels."""
-PATTERNS, HEADS = 48, 24
-"""Lessons of tiles and bricks; of drawn heads, and of each portrait."""
+PATTERNS, HEAPS, HEADS = 48, 32, 24
+"""Lessons of tiles and bricks; of leaves and pebbles; of drawn heads, and of each photographed one."""
 _SHORTER = 320, 760
 """Shorter sides to which photographs are brought, but enlarged at most twice."""
+Maker = Callable[[np.random.Generator], Lesson]
 
 
-def write_lessons(photos: Path, folder: Path) -> None:
-    """Write KIND-NUMBER.npz; those that are there stay."""
+def write_lessons(photos: Path, folder: Path, portraits: Path | None = None) -> None:
+    """Write KIND-NUMBER.npz; those that are there, and whole, stay.
+
+    Args:
+        portraits: the open data set's folder of painted heads.
+    """
     entries = scan(photos, smallest=SIDE // 2 + 1)
     heads = [partial(drawn_head, side=192)] * HEADS
-    for entry in entries:
-        if face := PORTRAITS.get(entry.path.name):
-            sides = np.linspace(208, 352, HEADS).astype(int) // 2 * 2
-            photo = np.asarray(decode(entry))
-            heads += [partial(portrait, side=int(side), photo=photo, face=face) for side in sides]
-    kinds: dict[str, list[Callable[[np.random.Generator], Lesson]]] = {
+    heads += _portraits(entries, "photos", np.linspace(208, 352, HEADS).astype(int) // 2 * 2)
+    if portraits is not None:
+        heads += _portraits(scan(portraits), "portraits", [208])
+    kinds: dict[str, list[Maker]] = {
         "head": heads,
-        "pattern": [partial(pattern, side=160)] * PATTERNS,
+        "pattern": [partial(pattern, side=160)] * PATTERNS + [partial(heap, side=160)] * HEAPS,
         "photo": [partial(_photograph, entry) for entry in entries],
     }
     folder.mkdir(parents=True, exist_ok=True)
     for kind, makers in kinds.items():
         for number, make in enumerate(track(makers, f"{kind} lessons")):
             path = folder / f"{kind}-{number:05d}.npz"
-            if not path.exists():
+            if not _is_whole(path):
                 made = make(np.random.default_rng((0, number)))
                 with whole(path) as part, part.open("wb") as file:
                     np.savez(file, photo=made.photo, targets=made.targets)
@@ -55,6 +62,29 @@ def read_lessons(folder: Path, kind: str, look: int) -> list[Pixels]:
         with np.load(path) as held:
             found.append(np.dstack([held["photo"], held["targets"][look]]))
     return found
+
+
+def _is_whole(path: Path) -> bool:
+    if not path.exists():
+        return False
+    try:
+        with zipfile.ZipFile(path) as held:
+            if held.testzip() is None:
+                return True
+    except zipfile.BadZipFile:
+        pass
+    _log.warning("%s is damaged, and is painted again", path)
+    return False
+
+
+def _portraits(entries: list[Entry], folder: str, sides: Iterable[int]) -> list[Maker]:
+    """A lesson of each side for each picture whose face is known."""
+    faces, makers = known_faces(folder), list[Maker]()
+    for entry in entries:
+        if face := faces.get(entry.path.name):
+            photo = np.asarray(decode(entry))
+            makers += [partial(portrait, side=int(side), photo=photo, face=face) for side in sides]
+    return makers
 
 
 def _photograph(entry: Entry, random: np.random.Generator) -> Lesson:

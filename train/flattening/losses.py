@@ -17,6 +17,7 @@ WEIGHTS = {
     "finish": 2.0,
     "lines": 0.05,
     "overlap": 0.025,
+    "stray": 0.5,
     "detail": 0.06,
     "shift": 0.7,
     "critic": 0.04,
@@ -43,6 +44,7 @@ def losses(drawn: Tensor, wanted: Tensor, shift: tuple[int, int]) -> dict[str, T
         "detail": F.binary_cross_entropy(0.998 * share + 0.001, 0.9 * detail, weight),
         # Dice's measure: a line is drawn or left out, where cross-entropy alone would make it faint.
         "overlap": 1 - 2 * torch.minimum(line, inked).mean() / (line.mean() + inked.mean() + 0.005),
+        "stray": (line * (1 - _near(inked))).mean(),
         "shift": _shifted(drawn[0], drawn[-1], *shift),
     }
 
@@ -51,6 +53,12 @@ def slopes(rgb: Tensor) -> Tensor:
     """Of brightness, across and down, [N, 2, H - 1, W - 1]."""
     light = rgb.mean(1)
     return torch.stack([light.diff(dim=2)[:, 1:], light.diff(dim=1)[..., 1:]], 1)
+
+
+def _near(inked: Tensor) -> Tensor:
+    """1 within about ten pixels of a line."""
+    cells = F.max_pool2d(F.max_pool2d(inked, 4, ceil_mode=True), 5, 1, 2)
+    return F.interpolate((3 * cells).clamp(max=1), inked.shape[-2:])
 
 
 def _finish(gradient: Tensor) -> Tensor:
@@ -75,4 +83,4 @@ def _finish(gradient: Tensor) -> Tensor:
 def _shifted(first: Tensor, second: Tensor, down: int, right: int) -> Tensor:
     """A shifted crop is to be painted as the shifted painting (Zhang 2019): the RMS difference."""
     apart = (first.roll((-down, -right), (1, 2)) - second)[:, _MARGIN:-_MARGIN, _MARGIN:-_MARGIN].square()
-    return (apart[:3].mean() + 0.04 * apart[3].mean() + 1e-7).sqrt()
+    return (apart[:3].mean() + 0.08 * apart[3].mean() + 1e-7).sqrt()

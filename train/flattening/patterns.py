@@ -1,6 +1,6 @@
 """Lessons of tiles, bricks and shingles, which few photographs show: the finer, the flatter they become.
 
-What is fine and regular flickers most when a camera moves.
+What is fine and regular flickers most when a camera moves. Leaves and pebbles teach where no ink goes.
 """
 
 from __future__ import annotations
@@ -28,6 +28,22 @@ def pattern(random: np.random.Generator, side: int) -> Lesson:
     targets[..., :3] = kept * targets[..., :3] + (1 - kept) * tone
     targets[..., 3] = 0
     return Lesson(photo, targets.round().astype(np.uint8))
+
+
+def heap(random: np.random.Generator, side: int) -> Lesson:
+    """Leaves or pebbles over each other, which get no lines."""
+    length, narrow = random.uniform(3, 10), random.uniform(0.3, 0.9)
+    colour = random.uniform(0.3, 0.7) * np.exp(random.normal((0, 0, -0.4), 0.3) * random.random())
+    image = np.full((2 * side, 2 * side, 3), 0.2 * colour, np.float32)
+    for _ in range(int(1.5 * side**2 / (narrow * length**2))):
+        size, angle = length * random.uniform(0.7, 2), random.uniform(0, 180)
+        tone = colour * random.uniform(0.15, 1.6) * random.uniform(0.92, 1.08, 3)
+        place, axes = random.integers(2 * side, size=2).tolist(), (round(size), round(narrow * size))
+        cv2.ellipse(image, place, axes, angle, 0, 360, tone.tolist(), -1)
+    seen = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
+    made = lesson(np.asarray(255 * seen.clip(0, 1) + 0.5, np.uint8))
+    made.targets[..., 3] = 0
+    return made
 
 
 def _surface(random: np.random.Generator, length: float, side: int) -> Pixels:

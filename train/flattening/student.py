@@ -20,8 +20,6 @@ _HEADS = {
     "head0": ((*_MIXING, 2.5, 2.5, 5, 3, 4, 3), (0.3, 0, 0, 0, 0, 0, 0, -3, -2, 0)),
 }
 """Unit and first value of each thing that a head says, in the order in which `Drawing` reads them."""
-_SHARE = 7
-"""Place of `share` among them."""
 _STEM_GAIN = 14.0
 """Neighbouring pixels differ by a small part of their range."""
 _FIRST_GAIN = {"stem": 1.0, "down": 1.0, "head": 0.08}
@@ -64,13 +62,33 @@ class Student(nn.Module):
     @torch.no_grad()
     def emphasised(self, emphasis: Emphasis) -> dict[str, Tensor]:
         """`weights`, as a style holds them."""
-        found, (offset, side, line, detail) = self.weights(), astuple(emphasis)
-        gains = torch.tensor([1, 1, 1, 1, offset, offset, side, 1, line, line])
+        found, (gains, added) = self.weights(), _emphasis(emphasis)
         found["convolutions.head0.weight"] *= gains[:, None, None, None]
-        found["convolutions.head0.bias"] *= gains
-        found["convolutions.head0.bias"][_SHARE] += detail
+        found["convolutions.head0.bias"] = gains * found["convolutions.head0.bias"] + added
         return found
+
+    @torch.no_grad()
+    def begin_with(self, weights: dict[str, Tensor], emphasis: Emphasis) -> None:
+        """Take the weights of a style: the inverse of `emphasised`."""
+        for name, matrix in self.matrices.items():
+            kernel, bias = (weights[f"convolutions.{name}.{kind}"].float() for kind in ("weight", "bias"))
+            kernel = kernel.flatten(1)
+            if name == "head0":
+                gains, added = _emphasis(emphasis)
+                kernel, bias = kernel / gains[:, None], (bias - added) / gains
+            if name in _HEADS:
+                unit, first = torch.tensor(_HEADS[name])
+                kernel, bias = kernel / unit[:, None], (bias - first) / unit
+            elif name.startswith("stem"):
+                kernel = kernel / _STEM_GAIN
+            matrix.copy_(torch.cat([kernel, bias[:, None]], 1))
 
     def forward(self, photo: Tensor) -> Tensor:
         result: Tensor = functional_call(self.drawing, self.weights(), (photo,))
         return result
+
+
+def _emphasis(emphasis: Emphasis) -> Tensor:
+    """Gain and summand of each thing that the finer head says, [2, 10]."""
+    offset, side, line, detail = astuple(emphasis)
+    return torch.tensor([[1, 1, 1, 1, offset, offset, side, 1, line, line], [0] * 7 + [detail, 0, 0]])

@@ -34,8 +34,12 @@ _CLARITY_LIMIT = 0.06
 """Contrast beyond which none is added: strong edges would get halos."""
 _ACCENT = 0.018, 0.05
 """How much more than its surroundings a place must have lost to begin to come back, and to be whole."""
-_OUTLINE = 0.007, 0.022
+_OUTLINE = 0.004, 0.014
 """Slope of the photograph across a border, per pixel, at which a line begins, and at which it is full."""
+_LENGTH = 22, 44
+"""Pixels from end to end of a stroke at which it begins to be drawn, and at which it is full."""
+_CROWDED = 0.012, 0.03
+"""Share of a neighbourhood that short strokes cover, from which on it is foliage or gravel."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -73,8 +77,8 @@ def paint(rgb: Array, brush: Brush, features: Array | None = None) -> Array:
     drawn = redrawn(patches + share[..., None] * (fine - patches))
     flat = _tempered(drawn, rgb)
     if brush.melts:
-        flat = domain_transform(flat, flat, 24, 0.05)
-    return np.dstack([flat ** (1 / _GAMMA), outlines(drawn, rgb)])
+        flat = _of_one_colour(domain_transform(flat, flat, 24, 0.05))
+    return np.dstack([flat ** (1 / _GAMMA), _pruned(outlines(drawn, rgb), drawn, features)])
 
 
 def outlines(drawn: Array, photo: Array) -> Array:
@@ -104,6 +108,33 @@ def outlines(drawn: Array, photo: Array) -> Array:
     return np.asarray(
         rise(blur_along(line * (1 - sky) * (1 - leaves), forms.tangent, 2), 0.05, 0.85), np.float32
     )
+
+
+def _pruned(line: Array, drawn: Array, features: Array | None) -> Array:
+    """A line field without short strokes, and with only the longest where those crowd.
+
+    Strokes on the colours of skin count as longer, for fingers and ears; eyes and mouths keep all of theirs.
+    """
+    _, strokes, boxes, _ = cv2.connectedComponentsWithStats((line > 0.25).astype(np.uint8))
+    length = np.hypot(boxes[:, cv2.CC_STAT_WIDTH], boxes[:, cv2.CC_STAT_HEIGHT]).astype(np.float32)
+    length[0] = 0  # the ground
+    length = cv2.dilate(length[strokes], np.ones((3, 3)))
+    red, green, blue = cv2.split(blur(drawn, 4))
+    skin = rise(red - green, 0.04, 0.09) * rise(green - blue, -0.02, 0.01)
+    kept = rise(length * (1 + skin), *_LENGTH)
+    crowded = rise(blur(line * (1 - kept), 16), *_CROWDED)
+    kept *= 1 - crowded * (1 - rise(length, 1.5 * _LENGTH[1], 3 * _LENGTH[1]))
+    if features is not None:
+        kept = np.maximum(kept, rise(blur(features, 3), 0, 0.3))
+    return np.asarray(line * kept, np.float32)
+
+
+def _of_one_colour(flat: Array) -> Array:
+    """Each surface in one hue and saturation, whatever lights fall on it; its brightness stays."""
+    light = luma(flat)[..., None] + 0.1
+    colour = (flat + 0.1) / light
+    even = domain_transform(colour, np.dstack([colour, 1.5 * light]), 20, 0.12)
+    return np.asarray((even * light - 0.1).clip(0, 1), np.float32)
 
 
 def _clarified(rgb: Array, amount: float) -> Array:

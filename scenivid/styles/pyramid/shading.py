@@ -43,8 +43,10 @@ _SOFT = 0.012
 """Added to that, in bands: on gentler slopes a crisp border would wander with the noise."""
 _BORDER = 0.08
 """Slope, in bands a pixel, of a border between things: made steeper still, it would flicker."""
+_MOST, _PALE = 0.05, 0.35
+"""Largest change of lightness, and the same as a share of the way to white: things of one band stay apart."""
 _ACCENT, _FAINT = 1.5, 0.008
-"""Thin dark things are lightened less: by so many times their depth, beyond that of faint ones."""
+"""Thin things change less, by so many times their contrast beyond that of faint ones."""
 _INKED = 0.02
 """Share of the surroundings under ink from which on shading is full."""
 _FINE, _WIDE = (3, 3), (5, 5)
@@ -160,9 +162,10 @@ def _stepped(place: Any, steepness: Any, library: Any) -> Any:
 
 def _change(light: Any, smooth: Any, tone: Any) -> Any:
     """Of luma, from a lightness to its tone."""
-    accent = (_ACCENT * (smooth - light - _FAINT)).clip(0, 1)
-    tone = tone - accent.clip(max=(tone - light).clip(0, 1))
-    return tone * tone - light * light
+    thin = (_ACCENT * (abs(smooth - light) - _FAINT)).clip(0, _MOST)
+    most = (_MOST - thin).clip(max=(_PALE * (1 - light)).clip(0, 1))
+    change = (tone - light).clip(-most, most)
+    return change * (2 * light + change)
 
 
 def _luma(rgb: Any) -> Any:
