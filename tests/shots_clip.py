@@ -36,7 +36,9 @@ def make_film(
         shots: how many of them.
     """
     width, height = size
-    options = {"g": "5", "bf": "2", "preset": "fast"} if codec == "libx264" else {}
+    # Tests compare two such films, and by itself x264 may encode small frames otherwise each time.
+    x264 = {"g": "5", "bf": "2", "preset": "fast", "x264-params": "cpu-independent=1"}
+    options = x264 if codec == "libx264" else {}
     with av.open(str(path), "w") as file:
         stream = file.add_stream(codec, rate=25, options=options)
         context = stream.codec_context
