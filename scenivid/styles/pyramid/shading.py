@@ -21,6 +21,7 @@ import cv2
 import numpy as np
 
 from scenivid.machine.lazy import torch
+from scenivid.pixels import luma
 from scenivid.styles.colour_table import Array
 
 if TYPE_CHECKING:
@@ -104,12 +105,8 @@ def shaded(flat: Tensor, half: Tensor, line: Tensor, amount: float) -> Tensor:
     """The flat picture, [N, 3, H, W], shaded; the others as for `Shading`, [N, C, H / 2, W / 2]."""
     F = torch.nn.functional
 
-    def luma(rgb: Tensor) -> Tensor:
-        red, green, blue = torch.split(rgb, [1, 1, 1], 1)
-        return _LUMA[0] * red + _LUMA[1] * green + _LUMA[2] * blue + _FLARE
-
     def lightness(rgb: Tensor) -> Tensor:
-        return luma(rgb).clip(_FLARE).sqrt()
+        return (luma(rgb) + _FLARE).clip(_FLARE).sqrt()
 
     def blurred(x: Tensor, sides: tuple[int, ...]) -> Tensor:
         for side in sides:
@@ -134,7 +131,7 @@ def shaded(flat: Tensor, half: Tensor, line: Tensor, amount: float) -> Tensor:
     tone = ((1 - (place - tones).abs()).clip(0) * enlarged(grid, CELL, CELL)).sum(1, keepdim=True)
     room = (flat * (1 - flat)).clip(0)
     change = _change(light, smooth, tone) * amount * enlarged(inked, CELL, CELL)
-    result: Tensor = flat + room * (change / luma(room))
+    result: Tensor = flat + room * (change / (luma(room) + _FLARE))
     return result
 
 
