@@ -73,8 +73,9 @@ def test_tiles_are_invisible(make: type, precision: str) -> None:
     tolerance = {"fp32": 1e-3, "bf16": 1 / 255 if stylizer.radius else 6 / 255}[precision]
     assert (whole - tiled).abs().max() <= tolerance
     # With AVX-512, oneDNN adds up in an order that depends on the size: tiles then round otherwise, no more.
-    assert (whole - tiled).abs().mean() <= max(0.2 / 255, (whole - exact).abs().mean())
-    assert (whole - exact).abs().mean() < 2 / 255
+    rounding = (whole - exact).abs().mean()
+    assert (whole - tiled).abs().mean() <= max(0.2 / 255, rounding if make is translator else 0)
+    assert rounding < 2 / 255
 
 
 def test_the_first_frame_and_smoothing_off_are_the_plain_network() -> None:
