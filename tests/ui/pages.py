@@ -67,6 +67,12 @@ def until(page: sync_api.Page, true: str, arg: object = None) -> None:
     wait_for(lambda: bool(page.evaluate(true, arg)))
 
 
+def first(page: sync_api.Page, held: list[sync_api.Route]) -> sync_api.Route:
+    """The first request that a route holds back; Playwright hands it over only while the page is asked."""
+    wait_for(lambda: page.evaluate("true") and bool(held))
+    return held[0]
+
+
 def shot(page: sync_api.Page, name: str) -> None:
     """A screenshot, if somebody wants to look at them."""
     if PICTURES:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import av
 import pytest
-from pages import Visit, bring, needs_browser, paint, saved, shot, sync_api, until
+from pages import Visit, bring, first, needs_browser, paint, saved, shot, sync_api, until
 from quick_server import QuickChild, QuickServer, quick_server
 from servers import h264_clip, wait_for
 
@@ -33,7 +33,7 @@ def test_source_and_result_play_in_step(page: sync_api.Page, clip: Path) -> None
     until(page, "document.querySelectorAll('video.sv-after, video.sv-before').length === 2")
     until(page, "document.querySelector('video.sv-after').readyState >= 3")
     assert page.locator("video.sv-after").evaluate("video => video.currentTime") < 0.2
-    late[0].continue_()
+    first(page, late).continue_()
     page.unroute("**/views/source")
     apart = page.evaluate("""async () => {
         const [one, other] = document.querySelectorAll("video.sv-after, video.sv-before");
@@ -136,9 +136,24 @@ def test_painting_during_an_upload_takes_the_look_of_that_moment(page: sync_api.
     page.locator("#sv-go").click()
     page.get_by_text("Begins as soon as the file is here.").wait_for()
     page.get_by_role("radio", name="gouache").check()
-    held[0].continue_()
+    first(page, held).continue_()
     page.unroute("**/api/uploads/*")
     expect(page.locator(".sv-film")).to_contain_text("walk.mp4 cel")
+
+
+def test_the_browsers_own_copy_may_load_later_than_its_upload(page: sync_api.Page, clip: Path) -> None:
+    held: list[sync_api.Route] = []
+    page.route("**/api/uploads/*", held.append)
+    page.locator("#sv-file").set_input_files(clip)
+    video = page.locator(".sv-coming video").element_handle()
+    first(page, held).continue_()
+    page.unroute("**/api/uploads/*")
+    page.locator(".sv-compare").wait_for()
+    loaded = """video => new Promise((ended) => {
+        video.onloadedmetadata = video.onerror = ({ type }) => ended(type);
+        video.load();
+    })"""
+    assert video.evaluate(loaded) == "loadedmetadata"
 
 
 def test_an_upload_goes_on_after_a_lost_connection(page: sync_api.Page, clip: Path, wrong: list[str]) -> None:

@@ -122,6 +122,7 @@ async function go() {
 
 /** A job failed, and would go well with these settings. */
 async function again(clips, settings) {
+  pressed = true;
   for (const clip of clips) {
     const job = jobOf(clip);
     if (job?.state !== "failed") continue;

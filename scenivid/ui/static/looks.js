@@ -71,7 +71,8 @@ export async function thumbnail(image, wanted) {
   const body = JSON.stringify({ source: source.name, at: source.still ? 0 : now.at, ...wanted, thumbnail: true });
   const answer = await fetch("/api/stills", { method: "POST", body }).catch(() => null);
   if (!answer?.ok) return;
-  URL.revokeObjectURL(image.src);
-  image.src = URL.createObjectURL(await answer.blob());
+  const [address, before] = [URL.createObjectURL(await answer.blob()), image.src];
+  image.src = address;
+  URL.revokeObjectURL(before);
   image.hidden = false;
 }

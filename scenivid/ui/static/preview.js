@@ -64,11 +64,12 @@ function arrive() {
   const { clip } = now;
   if (!clip?.file || clip.source) return;
   if (shown()?.clip !== clip) {
+    // Never revoked: a video that has left the page may still ask for it, and it holds no more than the file's handle.
     const address = clip.file.size ? URL.createObjectURL(clip.file) : "";
     const picture = !address ? "" : /^image/.test(clip.file.type) ? make("img", { src: address, alt: clip.title }) : Object.assign(make("video", { src: `${address}#t=0.1`, playsinline: true }), { muted: true });
     const figure = make("figure", { class: "sv-coming" }, picture);
     const text = make("div", { class: "sv-waiting", role: "status" });
-    show({ element: make("div", {}, figure, text), figure, text, clip, frames: 1, close: () => URL.revokeObjectURL(address) });
+    show({ element: make("div", {}, figure, text), figure, text, clip, frames: 1 });
   }
   shown().text.textContent = clip.error ? "" : clip.about.textContent;
   mended(part("#sv-wrong"), clip.error);
