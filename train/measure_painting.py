@@ -6,6 +6,7 @@
 - moved: how much the painting changes when the camera moves by parts of a pixel, over the source's own
   change, each view painted alone; of a tiled roof, bricks, leaves, and the median over photographs. 1 is as
   quiet as the source.
+- pulse: how much fixed places of those three change over a pan of 20 pixels, of 255, where it is worst.
 - edges: the strongest 5 % of gradients over the photograph's, the median over the same photographs.
 - faces: how many of 24, 32, 48 and 64 px are found again (portraits, shrunk), and how many in photographs as
   they are, from 24 px on; and of those from 40 px on, how many have eyes and mouth in place.
@@ -30,7 +31,7 @@ import numpy as np
 import torch
 from measure.faces import Detector, Pixels, crowd, drift, open_detector, portraits
 from measure.figures import strongest_edges
-from measure.moved import TEXTURES, VIEW, change, views
+from measure.moved import PAN, TEXTURES, VIEW, change, pulse, views
 from measure.pictures import Apply, load_photos, stylised
 from torch import Tensor
 
@@ -58,10 +59,12 @@ def large_photos(folder: Path, count: int) -> list[Any]:
 
 
 def quiet_and_crisp(paint: Apply, textures: dict[str, list[Tensor]], photos: list[list[Tensor]]) -> Column:
-    """`moved` and `edges`, of the views of each picture."""
+    """`moved`, `pulse` and `edges`, of the views of each picture."""
     row: Column = {}
     for name, seen in textures.items():
-        row[f"moved: {name}"] = round(change([paint(view) for view in seen]) / change(seen), 2)
+        pan = [paint(view) for view in seen]
+        row[f"moved: {name}"] = round(change(pan) / change(seen), 2)
+        row[f"pulse: {name}"] = round(pulse(pan), 1)
     if photos:
         painted = [[paint(view) for view in seen] for seen in photos]
         pairs = list(zip(painted, photos, strict=True))
@@ -126,9 +129,10 @@ def main() -> None:
     logging.disable(logging.INFO)
     began = time.monotonic()
     applies: dict[str, Apply] = {name: partial(stylised, name) for name in args.styles}
-    textures = {name: views(make(), 3) for name, make in TEXTURES.items()}
+    textures = {name: views(make(), PAN) for name, make in TEXTURES.items()}
     photos = [views(photo, 2) for photo in large_photos(args.photos, args.count)]
     columns = {name: quiet_and_crisp(paint, textures, photos) for name, paint in applies.items()}
+    columns["photograph"] = {f"pulse: {name}": round(pulse(seen), 1) for name, seen in textures.items()}
     if args.detector:
         detect = open_detector(args.detector)
         found = [_pixels(photo) for folder in args.people for _, photo in load_photos(folder, 720)]
@@ -141,9 +145,7 @@ def main() -> None:
 
         shown: dict[str, Apply] = applies | {"photograph": lambda image: image}
         for name, by_size in legible(shown, args.photos, args.count, [LETTERS]).items():
-            columns.setdefault(name, {})[f"letters: {LETTERS} px"] = round(
-                float(np.mean(by_size[LETTERS])), 2
-            )
+            columns[name][f"letters: {LETTERS} px"] = round(float(np.mean(by_size[LETTERS])), 2)
     print(table(columns))
     print(f"{time.monotonic() - began:.0f} s")
     if args.out:

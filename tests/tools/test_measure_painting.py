@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 from measure.faces import Face, crowd, drift, portraits
-from measure.moved import change, lanczos, linear, moved, views
+from measure.moved import change, lanczos, linear, moved, pulse, views
 from PIL import Image
 from scripts import load_script
 
@@ -33,6 +33,15 @@ def test_what_follows_the_picture_is_as_quiet_and_what_snaps_to_pixels_is_not() 
     steady = change([0.5 * view for view in seen])
     assert steady == pytest.approx(0.25 * change(seen), rel=1e-3)
     assert change([(view > 0.5).float() for view in seen]) > 20 * change(seen)
+
+
+def test_contrast_that_swells_slowly_in_a_few_rows_is_a_pulse() -> None:
+    seen = views(waves((400, 300)), 16)
+    swollen = [view.clone() for view in seen]
+    for number, view in enumerate(swollen):
+        view[..., 90:120, :] += 0.02 * number * (view[..., 90:120, :] - 0.5)
+    assert change(swollen) < 2 * change(seen)
+    assert pulse(seen) < 0.5 and pulse(swollen) > 3
 
 
 def test_a_face_is_kept_if_it_is_found_at_its_place() -> None:
@@ -65,5 +74,6 @@ def test_the_table_has_a_column_for_each_style(tmp_path: Path) -> None:
     assert [photo.shape for photo in script.large_photos(tmp_path, 5)] == [(1080, 1920, 3)]
     noise = torch.rand(1, 3, 80, 120, generator=torch.Generator().manual_seed(0))
     row = script.quiet_and_crisp(lambda view: 0.5 * view, {"roof": [noise, noise]}, [[noise, noise]])
+    assert row.pop("pulse: roof") == pytest.approx(0.5 * pulse([noise, noise]), abs=0.05)
     assert row == {"moved: roof": 0.25, "moved: photos": 0.25, "edges": 0.5}
     assert script.table({"a": row, "b": {"letters": 0.9}}).splitlines()[-1].split() == ["letters", "0.9"]

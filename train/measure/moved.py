@@ -22,6 +22,9 @@ STEP = 1.37, 0.51
 """Pixels, to the right and down, from one view to the next."""
 VIEW = 540, 960
 """Height and width of a view."""
+PAN = 16
+"""Views in which the camera travels further than a cell of a network's coarsest grid."""
+_BANDS = 8
 _BORDER = 24
 """Pixels at the border that don't count: a painter sees less of their surroundings."""
 
@@ -68,10 +71,27 @@ def views(large: Image, count: int) -> list[Tensor]:
 
 def change(pictures: list[Tensor]) -> float:
     """Mean squared change between each view and the next, moved back, in [0, 1]²."""
-    arrays = [np.ascontiguousarray(picture[0].permute(1, 2, 0).numpy()) for picture in pictures]
-    inner = slice(_BORDER, -_BORDER)
-    apart = [moved(after, *(-step for step in STEP), linear) - before for before, after in pairwise(arrays)]
+    inner, pairs = slice(_BORDER, -_BORDER), pairwise(map(_array, pictures))
+    apart = [moved(after, *(-step for step in STEP), linear) - before for before, after in pairs]
     return float(np.mean([np.square(one[inner, inner]).mean() for one in apart]))
+
+
+def pulse(pictures: list[Tensor]) -> float:
+    """Standard deviation over all views at fixed places of the scene, of 255, in the worst band of rows.
+
+    It shows what comes and goes slowly, or in tiles of one size only, which `change` misses.
+    """
+    back = [
+        moved(_array(picture).mean(2), *(-number * step for step in STEP), lanczos)
+        for number, picture in enumerate(pictures)
+    ]
+    left, top = (_BORDER + int(len(pictures) * step) for step in STEP)
+    deviation = np.std(back, 0)[top:-_BORDER, left:-_BORDER]
+    return 255 * max(float(band.mean()) for band in np.array_split(deviation, _BANDS))
+
+
+def _array(picture: Tensor) -> Image:
+    return np.ascontiguousarray(picture[0].permute(1, 2, 0).numpy())
 
 
 def roof() -> Image:
