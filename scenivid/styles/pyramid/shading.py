@@ -97,8 +97,10 @@ class Shading:
         across = np.tile((np.arange(columns, dtype=np.float32) + 0.5) / CELL - 0.5, (rows, 1))
         grid = self._grid[_TONES * top : _TONES * (top + rows)]
         tone = cv2.remap(grid, across, place, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-        room = np.maximum(flat * (1 - flat), 0)
-        flat += room * (_change(light, smooth, tone) * amount / _luma(room))
+        rooms = [cv2.max(plane * (1 - plane), 0.0) for plane in flat]
+        change = _change(light, smooth, tone, np) * amount / _luma(rooms)
+        for plane, room in zip(flat, rooms, strict=True):
+            cv2.accumulateProduct(room, change, plane)
 
 
 def shaded(flat: Tensor, half: Tensor, line: Tensor, amount: float) -> Tensor:
@@ -130,7 +132,7 @@ def shaded(flat: Tensor, half: Tensor, line: Tensor, amount: float) -> Tensor:
     place = _stepped(_place(_guide(light, smooth)), enlarged(steepness, 2, 2), torch)
     tone = ((1 - (place - tones).abs()).clip(0) * enlarged(grid, CELL, CELL)).sum(1, keepdim=True)
     room = (flat * (1 - flat)).clip(0)
-    change = _change(light, smooth, tone) * amount * enlarged(inked, CELL, CELL)
+    change = _change(light, smooth, tone, torch) * amount * enlarged(inked, CELL, CELL)
     result: Tensor = flat + room * (change / (luma(room) + _FLARE))
     return result
 
@@ -157,11 +159,11 @@ def _stepped(place: Any, steepness: Any, library: Any) -> Any:
     return middle + ((place - middle) * steepness).clip(-0.5, 0.5)
 
 
-def _change(light: Any, smooth: Any, tone: Any) -> Any:
+def _change(light: Any, smooth: Any, tone: Any, library: Any) -> Any:
     """Of luma, from a lightness to its tone."""
     thin = (_ACCENT * (abs(smooth - light) - _FAINT)).clip(0, _MOST)
-    most = (_MOST - thin).clip(max=(_PALE * (1 - light)).clip(0, 1))
-    change = (tone - light).clip(-most, most)
+    most = library.minimum(_MOST - thin, (_PALE * (1 - light)).clip(0, 1))
+    change = library.maximum(library.minimum(tone - light, most), -most)  # NumPy's `clip` is slow with arrays
     return change * (2 * light + change)
 
 
@@ -171,7 +173,7 @@ def _luma(rgb: Any) -> Any:
 
 
 def _lightness(rgb: Array) -> Any:
-    return np.sqrt(np.maximum(_luma(rgb), _FLARE))
+    return np.sqrt(cv2.max(_luma(rgb), _FLARE))
 
 
 def _blurred(plane: Any, sides: tuple[int, ...]) -> Any:
