@@ -68,3 +68,11 @@ def test_a_thin_dark_thing_stays_within_a_tone(shade):
     skin = np.full(SIZE, 0.75)
     skin[30:32] = 0.58
     assert shade(skin)[30, 128] < shade(skin)[10, 128] - 0.04
+
+
+def test_a_sky_has_no_second_contour_above_a_ridge(shade):
+    across = np.arange(256)
+    for level in np.linspace(0.7, 0.9, 21):
+        sky = level + 0.001 * (128 - across).clip(0, 60)
+        seen = shade(0.4 + (sky - 0.4) / (1 + np.exp((across - 128.0).clip(-30, 30) * 2)))[32, 100:126]
+        assert (seen - np.minimum.accumulate(seen)).max() < 0.012

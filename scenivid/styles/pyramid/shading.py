@@ -37,7 +37,7 @@ _LUMA, _FLARE = (0.299, 0.587, 0.114), 0.01
 _DARKEST, _BAND = 0.225, 0.15
 """Lightness in the middle of the first band, and the width of each."""
 _EDGE = 0.025
-"""Difference of lightness beyond which the guide isn't smoothed."""
+"""Slope, in bands a pixel, beyond which the guide isn't smoothed."""
 _WIDTH = 1.5
 """Of a step, in pixels."""
 _SOFT = 0.012
@@ -46,8 +46,8 @@ _BORDER = 0.08
 """Slope, in bands a pixel, of a border between things: made steeper still, it would flicker."""
 _MOST, _PALE = 0.05, 0.35
 """Largest change of lightness, and the same as a share of the way to white: things of one band stay apart."""
-_ACCENT, _FAINT = 1.5, 0.008
-"""Thin things change less, by so many times their contrast beyond that of faint ones."""
+_ACCENT, _FAINT = 2.5, 0.004
+"""Thin things come less near to their surroundings, by so many times their contrast beyond the faint."""
 _INKED = 0.02
 """Share of the surroundings under ink from which on shading is full."""
 _FINE, _WIDE = (3, 3), (5, 5)
@@ -65,15 +65,13 @@ class Shading:
         line: the line field at that size.
         amount: 0..1.
         """
-        smooth = _blurred(_lightness(half), _FINE)
-        across, down = (
-            cv2.Sobel(smooth, -1, *way, ksize=1, scale=0.25 / _BAND, borderType=cv2.BORDER_REPLICATE)
-            for way in ((1, 0), (0, 1))
-        )
-        steepness = _steepness(across, down)
+        sharp = _lightness(half)
+        smooth = _blurred(sharp, _FINE)
+        plain = _plain(_slope(smooth))
+        steepness = _steepness(_slope(sharp + plain * (smooth - sharp)))
         inked = np.minimum(_blurred(_pooled(line, CELL // 2), _WIDE) / _INKED, 1)
-        self.fields = np.stack([smooth, steepness, cv2.resize(amount * inked, smooth.shape[::-1])])
-        """What `apply` needs, to be enlarged: [3, h, w]."""
+        self.fields = np.stack([smooth, plain, steepness, cv2.resize(amount * inked, smooth.shape[::-1])])
+        """What `apply` needs, to be enlarged: [4, h, w]."""
         light, even = _pooled(smooth, 2), _pooled(steepness, 2)
         place, tones = _stepped(_place(light), even, np), []
         for tone in range(_TONES):
@@ -90,15 +88,16 @@ class Shading:
         Args:
             fields: the same rows of `self.fields`, enlarged.
         """
-        (smooth, steepness, amount), (_, rows, columns) = fields, flat.shape
+        (smooth, plain, steepness, amount), (_, rows, columns) = fields, flat.shape
         light = _lightness(flat)
-        place = _stepped(_place(_guide(light, smooth)), steepness, np)
+        apart = smooth - light
+        place = _stepped(_place(light + plain * apart), steepness, np)
         place += _TONES * np.arange(rows, dtype=np.float32)[:, None]
         across = np.tile((np.arange(columns, dtype=np.float32) + 0.5) / CELL - 0.5, (rows, 1))
         grid = self._grid[_TONES * top : _TONES * (top + rows)]
         tone = cv2.remap(grid, across, place, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
         rooms = [cv2.max(plane * (1 - plane), 0.0) for plane in flat]
-        change = _change(light, smooth, tone, np) * amount / _luma(rooms)
+        change = _change(light, apart, tone, np) * amount / _luma(rooms)
         for plane, room in zip(flat, rooms, strict=True):
             cv2.accumulateProduct(room, change, plane)
 
@@ -118,35 +117,40 @@ def shaded(flat: Tensor, half: Tensor, line: Tensor, amount: float) -> Tensor:
     def enlarged(x: Tensor, *times: float) -> Tensor:
         return F.interpolate(x, scale_factor=times, mode="bilinear", align_corners=False)
 
-    smooth = blurred(lightness(half), _FINE)
-    wider = F.pad(smooth, (1,) * 4, mode="replicate") * (0.25 / _BAND)
-    across, down = wider[..., 1:-1, 2:] - wider[..., 1:-1, :-2], wider[..., 2:, 1:-1] - wider[..., :-2, 1:-1]
-    steepness = _steepness(across, down)
+    def slope(x: Tensor) -> Tensor:
+        x = F.pad(x, (1,) * 4, mode="replicate") * (0.25 / _BAND)
+        across, down = x[..., 1:-1, 2:] - x[..., 1:-1, :-2], x[..., 2:, 1:-1] - x[..., :-2, 1:-1]
+        return (across * across + down * down).sqrt()
+
+    sharp = lightness(half)
+    smooth = blurred(sharp, _FINE)
+    plain = _plain(slope(smooth))
+    steepness = _steepness(slope(sharp + plain * (smooth - sharp)))
     inked = (blurred(F.avg_pool2d(line, CELL // 2), _WIDE) / _INKED).clip(max=1)
     light, even = F.avg_pool2d(smooth, 2), F.avg_pool2d(steepness, 2)
     tones = torch.arange(_TONES, device=flat.device)[:, None, None]
     weight = (1 - (_stepped(_place(light), even, torch) - tones).abs()).clip(0) * even
     total, mass = (blurred(F.avg_pool2d(one, CELL // 4), _WIDE) for one in (weight * light, weight))
     grid = (total + _EMPTY * (_DARKEST + tones * _BAND)) / (mass + _EMPTY)
-    smooth, light = enlarged(smooth, 2, 2), lightness(flat)
-    place = _stepped(_place(_guide(light, smooth)), enlarged(steepness, 2, 2), torch)
+    light = lightness(flat)
+    apart = enlarged(smooth, 2, 2) - light
+    place = _stepped(_place(light + enlarged(plain, 2, 2) * apart), enlarged(steepness, 2, 2), torch)
     tone = ((1 - (place - tones).abs()).clip(0) * enlarged(grid, CELL, CELL)).sum(1, keepdim=True)
     room = (flat * (1 - flat)).clip(0)
-    change = _change(light, smooth, tone, torch) * amount * enlarged(inked, CELL, CELL)
+    change = _change(light, apart, tone, torch) * amount * enlarged(inked, CELL, CELL)
     result: Tensor = flat + room * (change / (luma(room) + _FLARE))
     return result
 
 
-def _steepness(across: Any, down: Any) -> Any:
-    """Of a step, over that of the slope which it replaces; slopes are in bands a pixel."""
-    slope = (across * across + down * down) ** 0.5
+def _steepness(slope: Any) -> Any:
+    """Of a step, over that of the slope which it replaces."""
     border = slope * (1 / _BORDER)
     return 1 / (_SOFT + _WIDTH * slope + border * border * border).clip(0, 1)
 
 
-def _guide(light: Any, smooth: Any) -> Any:
-    apart = smooth - light
-    return light + apart * (_EDGE**2 / (_EDGE**2 + apart * apart))
+def _plain(slope: Any) -> Any:
+    """Share of the smoothed lightness in the guide: beside an edge it would draw a second contour."""
+    return _EDGE**2 / (_EDGE**2 + slope * slope)
 
 
 def _place(light: Any) -> Any:
@@ -159,11 +163,13 @@ def _stepped(place: Any, steepness: Any, library: Any) -> Any:
     return middle + ((place - middle) * steepness).clip(-0.5, 0.5)
 
 
-def _change(light: Any, smooth: Any, tone: Any, library: Any) -> Any:
-    """Of luma, from a lightness to its tone."""
-    thin = (_ACCENT * (abs(smooth - light) - _FAINT)).clip(0, _MOST)
-    most = library.minimum(_MOST - thin, (_PALE * (1 - light)).clip(0, 1))
-    change = library.maximum(library.minimum(tone - light, most), -most)  # NumPy's `clip` is slow with arrays
+def _change(light: Any, apart: Any, tone: Any, library: Any) -> Any:
+    """Of luma, from a lightness to its tone; the surroundings are lighter by `apart`."""
+    most = (_PALE * (1 - light)).clip(0, _MOST)
+    accent = _ACCENT * apart
+    left = most + _ACCENT * _FAINT
+    up, down = (library.minimum(most, (left + one).clip(0, 1)) for one in (-accent, accent))
+    change = library.maximum(library.minimum(tone - light, up), -down)  # NumPy's `clip` is slow with arrays
     return change * (2 * light + change)
 
 
@@ -174,6 +180,15 @@ def _luma(rgb: Any) -> Any:
 
 def _lightness(rgb: Array) -> Any:
     return np.sqrt(cv2.max(_luma(rgb), _FLARE))
+
+
+def _slope(light: Any) -> Any:
+    """In bands a pixel of the frame."""
+    across, down = (
+        cv2.Sobel(light, -1, *way, ksize=1, scale=0.25 / _BAND, borderType=cv2.BORDER_REPLICATE)
+        for way in ((1, 0), (0, 1))
+    )
+    return cv2.magnitude(across, down)
 
 
 def _blurred(plane: Any, sides: tuple[int, ...]) -> Any:
