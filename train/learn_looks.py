@@ -19,10 +19,10 @@ from pathlib import Path
 import numpy as np
 import torch
 from flattening.critic import Critic
-from flattening.examples import Examples
+from flattening.examples import Examples, tiled_batch
 from flattening.lessons import write_lessons
 from flattening.looks import LOOKS
-from flattening.losses import WEIGHTS, losses
+from flattening.losses import TILED_WEIGHTS, WEIGHTS, losses
 from flattening.student import Student
 from measure.card import Words
 from pytorch_optimizer import SOAP
@@ -33,6 +33,7 @@ from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoi
 from scenivid.styles.lite.spans import Spans
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams
+from scenivid.styles.pyramid.shape import MULTIPLE
 from scenivid.styles.zoo import embedded, find
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.program import set_learning_rate, update_ema
@@ -44,6 +45,9 @@ PAINTED_AT = 720
 """Shorter side of a painting, in pixels."""
 SIDE = 112
 """Of a crop, in pixels."""
+_TILED, _TILED_SIDE = 5, 176
+"""One step in so many is on tiles alone, in a crop of that side: what is regular beats with the network's
+coarsest grid, which a small crop hardly shows."""
 _WARMUP, _DECAY = 50, 0.3
 """Steps in which the learning rate rises, and the last share of a run, in which it falls to 0."""
 _CROPS_SPANNED = 60
@@ -109,22 +113,29 @@ def learn(name: str, examples: Examples, args: argparse.Namespace) -> None:
         share = min(1, (step + 1) / _WARMUP, (1 - step / args.steps) / _DECAY)
         set_learning_rate(optimizer, args.learning_rate * share)
         random = np.random.default_rng((1, step))
-        shift = int(random.integers(8)), int(random.integers(8))
-        photo, wanted = examples.batch(random, args.batch, SIDE, shift)
+        shift = int(random.integers(MULTIPLE)), int(random.integers(MULTIPLE))
+        tiled = step % _TILED == _TILED - 1
+        photo, wanted = (
+            tiled_batch(random, _TILED_SIDE, shift)
+            if tiled
+            else examples.batch(random, args.batch, SIDE, shift)
+        )
         torch.manual_seed(step)
         drawn = net(photo)
-        adam.zero_grad()
-        (critic(wanted[:2], 1) + critic(drawn[:2].detach(), 0)).backward()
-        adam.step()
-        apart = losses(drawn, wanted, shift) | {"critic": critic(drawn[1:], 1)}
+        apart, weights = losses(drawn, wanted, shift), TILED_WEIGHTS if tiled else WEIGHTS
+        if not tiled:
+            adam.zero_grad()
+            (critic(wanted[:2], 1) + critic(drawn[:2].detach(), 0)).backward()
+            adam.step()
+            apart["critic"] = critic(drawn[1:], 1)
+            sums.update({key: loss.item() for key, loss in apart.items()}, steps=1)
         optimizer.zero_grad(set_to_none=True)
-        sum(WEIGHTS[key] * loss for key, loss in apart.items()).backward(inputs=list(net.matrices.values()))
+        sum(weights[key] * apart[key] for key in weights).backward(inputs=list(net.matrices.values()))
         torch.nn.utils.clip_grad_norm_(net.matrices.values(), 0.5)
         optimizer.step()
         update_ema(average.matrices, net.matrices, min(0.997, (1 + step) / (10 + step)))
-        sums.update({key: loss.item() for key, loss in apart.items()}, steps=1)
         if (step + 1) % _KEEP == 0 or step + 1 == args.steps:
-            means = ", ".join(f"{key} {sums[key] / sums['steps']:.4f}" for key in apart)
+            means = ", ".join(f"{key} {sums[key] / max(sums['steps'], 1):.4f}" for key in WEIGHTS)
             _log.info("%s, step %d of %d: %s", name, step + 1, args.steps, means)
             sums.clear()
             write(step + 1)

@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from measure.moved import roof
 
 from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
@@ -99,6 +100,15 @@ def test_leaves_and_gravel_get_no_ink(embedded):
             cv2.ellipse(heap, (x, y), (length, length // 2), angle, 0, 360, tone, -1)
         line = painted(embedded, cv2.GaussianBlur(heap, (0, 0), 0.7).transpose(2, 0, 1))[3]
         assert (line > 0.3).mean() < 0.002
+
+
+def test_tiles_keep_their_contrast_wherever_they_lie_on_the_coarsest_grid(embedded):
+    tiles = cv2.resize(roof()[:, 700:1180], (320, 720), interpolation=cv2.INTER_AREA).transpose(2, 0, 1)
+    contrasts = []
+    for shift in (0, 4, 8, 12):
+        green = painted(embedded, tiles[:, shift:, shift:][:, :704, :304])[1, 32 - shift :, 32 - shift :]
+        contrasts.append(green[:640, :240].reshape(16, 40, 3, 80).std((1, 3)))
+    assert 255 * np.ptp(contrasts, axis=0).max() < 2.5
 
 
 def test_cel_paints_a_round_arm_in_two_or_three_tones():

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import torch
 from flattening import animation, heads, lessons, patterns, teacher
-from flattening.examples import Examples
+from flattening.examples import Examples, tiled_batch
 from flattening.looks import LOOKS, Emphasis
 from flattening.losses import losses
 from flattening.student import Student
@@ -29,7 +29,7 @@ def nothing_is_downloaded(monkeypatch):
 @pytest.fixture
 def run(tmp_path, monkeypatch):
     """A folder with one photograph, and a lesson of each kind."""
-    for name, value in (("SIDE", 128), ("PATTERNS", 1), ("HEAPS", 1), ("HEADS", 1)):
+    for name, value in (("SIDE", 128), ("HEAPS", 1), ("HEADS", 1)):
         monkeypatch.setattr(lessons, name, value)
     (tmp_path / "photos").mkdir()
     cv2.imwrite(str(tmp_path / "photos" / "disc.png"), disc(side=300, radius=80))
@@ -70,10 +70,9 @@ def test_the_finer_a_pattern_is_the_flatter_it_becomes(monkeypatch):
     left = []
     for length in (6, 35):
         monkeypatch.setattr(patterns, "_LENGTHS", (length, length + 0.01))
-        made = patterns.pattern(np.random.default_rng(1), 160)
-        drawn, seen = (np.diff(one[..., 1].astype(float)).std() for one in (made.targets[0], made.photo))
+        seen, drawn = (np.diff(one[..., 1]).std() for one in patterns.tiles(np.random.default_rng(1), 160))
         left.append(drawn / seen)
-    assert left[0] < 0.3 < left[1]
+    assert left[0] < 0.5 and left[1] > 0.9
 
 
 def test_shading_and_gravel_get_no_lines():
@@ -108,7 +107,7 @@ def test_painted_heads_whose_faces_are_known_become_lessons(run):
 def test_a_student_begins_as_the_style_that_it_refines():
     weights, emphasis = (
         load_checkpoint(embedded_dir() / "cel.safetensors")[0].state_dict(),
-        Emphasis(2, 3, 4, 5),
+        Emphasis(2, 3, 4, 5, 6),
     )
     student = Student(PyramidParams())
     student.begin_with(weights, emphasis)
@@ -124,11 +123,17 @@ def test_a_portrait_is_cut_around_its_face():
 def test_lessons_are_made_once_and_give_crops(run):
     written = {path: path.stat().st_mtime_ns for path in (run / "lessons").iterdir()}
     lessons.write_lessons(run / "photos", run / "lessons")
-    assert len(written) == 4 and all(path.stat().st_mtime_ns == at for path, at in written.items())
+    assert len(written) == 3 and all(path.stat().st_mtime_ns == at for path, at in written.items())
     seen, wanted = Examples(run / "lessons", 1).batch(np.random.default_rng(0), 40, 64, (2, 5))
     assert seen.shape == (41, 3, 64, 64) and wanted.shape == (41, 5, 64, 64)
     assert (seen - wanted[:, :3]).abs().mean() < 0.05 and 0 < wanted[:, 4].mean() < 0.5
     assert losses(wanted, wanted, (2, 5))["shift"] < 1e-3 < losses(wanted, wanted, (5, 2))["shift"]
+
+
+def test_tiles_are_seen_twice_from_places_as_far_apart_as_the_coarsest_cell():
+    _, wanted = tiled_batch(np.random.default_rng(0), 64, (15, 3))
+    assert wanted.shape == (2, 5, 64, 64) and wanted[:, 3:].max() == 0
+    assert losses(wanted, wanted, (15, 3))["shift"] < 1e-3 < losses(wanted, wanted, (3, 15))["shift"]
 
 
 def test_a_crisp_border_beside_its_place_has_a_better_finish_than_a_blur():

@@ -15,13 +15,14 @@ from PIL import Image, ImageDraw, ImageFont
 from flattening.filters import Array, blur, luma, warp
 from flattening.heads import ROOM, oval
 from flattening.lessons import read_lessons
+from flattening.patterns import tiles
 from flattening.teacher import Pixels
 
 _PHOTO, _PAINT, _LINE, _DETAIL = slice(0, 3), slice(3, 6), 6, 7
 """Channels of a crop; the last is 1 where the photograph's own detail has to stay."""
-_KINDS = {"photo": 0.73, "head": 0.19, "pattern": 0.08}
+_KINDS = {"photo": 0.76, "head": 0.2, "heap": 0.04}
 """Share of the crops that each kind of lesson gives."""
-_PEOPLED = {"photo": 0.25, "head": 0.5, "pattern": 0.0}
+_PEOPLED = {"photo": 0.25, "head": 0.5, "heap": 0.0}
 """Share of those into which heads are set: among skin and hair they are hardest to find."""
 _FACES = 18, 90
 """Widths of the faces that are set in, in pixels."""
@@ -30,6 +31,9 @@ _JPEG, _NOISE, _BLOTS = (50, 97), 4.0, 5.0
 blots of colour, as codecs leave them in the shade."""
 _SMALLER = 0.5, 0.8
 """Size of frames that are enlarged before they are painted, over what they are enlarged to."""
+Batch = tuple[torch.Tensor, torch.Tensor]
+"""What a camera might have seen, [N, 3, H, W], and its targets, with 5 channels: RGB, the line field, and
+where detail stays."""
 
 
 class Examples:
@@ -38,23 +42,9 @@ class Examples:
     def __init__(self, folder: Path, look: int) -> None:
         self._lessons = {kind: read_lessons(folder, kind, look) for kind in _KINDS}
 
-    def batch(
-        self, random: np.random.Generator, count: int, side: int, shift: tuple[int, int]
-    ) -> tuple[torch.Tensor, torch.Tensor]:
-        """What a camera might have seen, [count + 1, 3, side, side], and its targets, with 5 channels:
-        RGB, the line field, and where detail stays.
-
-        Args:
-            shift: the last crop is the first again, with other noise, from so many pixels down and right.
-        """
-        crops = [self._crop(random, side + max(shift)) for _ in range(count)]
-        crops = [crop[:side, :side] for crop in (*crops, crops[0][shift[0] :, shift[1] :])]
-        seen = [_spoilt((crop[..., _PHOTO] + 0.5).astype(np.uint8), random) for crop in crops]
-        wanted = [crop[..., _PAINT.start :] for crop in crops]
-        few, many = (
-            torch.from_numpy(np.stack(images)).permute(0, 3, 1, 2).div_(255) for images in (seen, wanted)
-        )
-        return few.clamp(0, 1), many
+    def batch(self, random: np.random.Generator, count: int, side: int, shift: tuple[int, int]) -> Batch:
+        """So many crops, and the first again, with other noise, from `shift` pixels down and right."""
+        return _batch(random, [self._crop(random, side + max(shift)) for _ in range(count)], side, shift)
 
     def _any(self, random: np.random.Generator, kind: str) -> Pixels:
         return self._lessons[kind][random.integers(len(self._lessons[kind]))]
@@ -79,6 +69,23 @@ class Examples:
             ground = random.choice((0, 0, 255)) * np.float32([1] * _LINE + [0, 0])
             crop += random.uniform(0.6, 1) * (ground - crop)
         return crop[:, :: random.choice((-1, 1))]
+
+
+def tiled_batch(random: np.random.Generator, side: int, shift: tuple[int, int]) -> Batch:
+    """A new surface of tiles or bricks, and the same from `shift` pixels down and right."""
+    colours = np.dstack(tiles(random, side + max(shift)))
+    crop = np.pad(np.rot90(colours, int(random.integers(4))), ((0, 0), (0, 0), (0, 2)))
+    return _batch(random, [crop], side, shift)
+
+
+def _batch(random: np.random.Generator, crops: list[Array], side: int, shift: tuple[int, int]) -> Batch:
+    crops = [crop[:side, :side] for crop in (*crops, crops[0][shift[0] :, shift[1] :])]
+    seen = [_spoilt((crop[..., _PHOTO] + 0.5).astype(np.uint8), random) for crop in crops]
+    wanted = [crop[..., _PAINT.start :] for crop in crops]
+    few, many = (
+        torch.from_numpy(np.stack(images)).permute(0, 3, 1, 2).div_(255) for images in (seen, wanted)
+    )
+    return few.clamp(0, 1), many
 
 
 def _recolour(random: np.random.Generator, crop: Array) -> None:

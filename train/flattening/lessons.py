@@ -1,4 +1,4 @@
-"""Lessons on disk: of photographs, of heads and of patterns."""
+"""Lessons on disk: of photographs, of heads and of heaps."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import numpy as np
 from rich.progress import track
 
 from flattening.heads import drawn_head, known_faces, portrait
-from flattening.patterns import heap, pattern
+from flattening.patterns import heap
 from flattening.teacher import Lesson, Pixels, lesson
 from scenivid.machine.atomic import whole
 from scenivid.training.data.images import Entry, decode, scan
@@ -22,8 +22,8 @@ _log = logging.getLogger(__name__)
 
 SIDE = 304
 """Of a photograph's lesson, in pixels."""
-PATTERNS, HEAPS, HEADS = 48, 32, 24
-"""Lessons of tiles and bricks; of leaves and pebbles; of drawn heads, and of each photographed one."""
+HEAPS, HEADS = 32, 24
+"""Lessons of leaves and pebbles; of drawn heads, and of each photographed one."""
 _SHORTER = 320, 760
 """Shorter sides to which photographs are brought, but enlarged at most twice."""
 Maker = Callable[[np.random.Generator], Lesson]
@@ -42,7 +42,7 @@ def write_lessons(photos: Path, folder: Path, portraits: Path | None = None) -> 
         heads += _portraits(scan(portraits), "portraits", [208])
     kinds: dict[str, list[Maker]] = {
         "head": heads,
-        "pattern": [partial(pattern, side=160)] * PATTERNS + [partial(heap, side=160)] * HEAPS,
+        "heap": [partial(heap, side=160)] * HEAPS,
         "photo": [partial(_photograph, entry) for entry in entries],
     }
     folder.mkdir(parents=True, exist_ok=True)

@@ -19,12 +19,14 @@ WEIGHTS = {
     "overlap": 0.025,
     "stray": 0.5,
     "detail": 0.06,
-    "shift": 0.7,
+    "shift": 0.9,
     "critic": 0.04,
 }
+TILED_WEIGHTS = {"colours": 0.5, "slopes": 0.35, "hues": 0.5, "lines": 0.03, "detail": 0.03, "shift": 1.2}
+"""Of steps on tiles and bricks, which are to be quiet rather than crisp."""
 _DETAIL = 3.0
 """How much more faces, letters and wires count."""
-_CELL, _MARGIN = 12, 12
+_CELL, _MARGIN = 12, 8
 """Pixels: side of a cell; border of a crop, in which a shifted one sees other things."""
 
 
@@ -82,5 +84,7 @@ def _finish(gradient: Tensor) -> Tensor:
 
 def _shifted(first: Tensor, second: Tensor, down: int, right: int) -> Tensor:
     """A shifted crop is to be painted as the shifted painting (Zhang 2019): the RMS difference."""
-    apart = (first.roll((-down, -right), (1, 2)) - second)[:, _MARGIN:-_MARGIN, _MARGIN:-_MARGIN].square()
-    return (apart[:3].mean() + 0.08 * apart[3].mean() + 1e-7).sqrt()
+    rows, columns = first.shape[1] - down, first.shape[2] - right
+    apart = first[:, down:, right:] - second[:, :rows, :columns]
+    apart = apart[:, _MARGIN:-_MARGIN, _MARGIN:-_MARGIN].square()
+    return (apart[:3].mean() + 0.25 * apart[3].mean() + 1e-7).sqrt()

@@ -8,26 +8,25 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from flattening.filters import blur
-from flattening.teacher import Lesson, Pixels, lesson
+from flattening.filters import Array, blur
+from flattening.teacher import Lesson, lesson
 
-_LENGTHS = 5, 36
+_LENGTHS = 5, 40
 """Of a piece, in pixels."""
-_FLAT, _DRAWN = 9, 34
+_FLAT, _DRAWN = 2, 15
 """Length up to which nothing but the tone of a surface is left, and from which on each piece is drawn."""
 
 
-def pattern(random: np.random.Generator, side: int) -> Lesson:
-    """A surface of equal pieces, seen from anywhere, and what is to be made of it."""
+def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
+    """A surface of equal pieces, seen from anywhere, and what is to be made of it: RGB in 0..255.
+
+    No teacher paints it, so each step can have a new one.
+    """
     length = float(np.exp(random.uniform(*np.log(_LENGTHS))))
     photo = cv2.resize(_surface(random, 2 * length, 2 * side), (side, side), interpolation=cv2.INTER_AREA)
-    made = lesson(photo)
-    kept = np.clip((length - _FLAT) / (_DRAWN - _FLAT), 0, 1)
-    tone = blur(photo.astype(np.float32), length / 2)
-    targets = made.targets.astype(np.float32)
-    targets[..., :3] = kept * targets[..., :3] + (1 - kept) * tone
-    targets[..., 3] = 0
-    return Lesson(photo, targets.round().astype(np.uint8))
+    kept = float(np.clip((length - _FLAT) / (_DRAWN - _FLAT), 0, 1))
+    tone = blur(photo, length / 2)
+    return np.asarray(photo, np.float32), tone + kept * (photo - tone)
 
 
 def heap(random: np.random.Generator, side: int) -> Lesson:
@@ -46,7 +45,7 @@ def heap(random: np.random.Generator, side: int) -> Lesson:
     return made
 
 
-def _surface(random: np.random.Generator, length: float, side: int) -> Pixels:
+def _surface(random: np.random.Generator, length: float, side: int) -> Array:
     """Rows of pieces with a tone each and joints between them, turned and tilted."""
     height = length * random.uniform(0.3, 1.3)
     angle, tilt = random.uniform(-0.6, 0.6), random.uniform(-0.3, 0.3)
@@ -68,5 +67,5 @@ def _surface(random: np.random.Generator, length: float, side: int) -> Pixels:
     if random.random() < 0.6:  # clay, which has the colours of skin
         colour = np.sort(colour)[::-1]
     image = colour * (light * (1 + between * (gap - 1)))[..., None]
-    image = cv2.GaussianBlur(image.clip(0, 1).astype(np.float32), (0, 0), random.uniform(0.8, 1.6))
-    return np.asarray(255 * image + 0.5, np.uint8)
+    image = cv2.GaussianBlur(image.clip(0, 1).astype(np.float32), (0, 0), random.uniform(0.8, 2.2))
+    return np.asarray(255 * image, np.float32)

@@ -90,5 +90,5 @@ class Student(nn.Module):
 
 def _emphasis(emphasis: Emphasis) -> Tensor:
     """Gain and summand of each thing that the finer head says, [2, 10]."""
-    offset, side, line, detail = astuple(emphasis)
-    return torch.tensor([[1, 1, 1, 1, offset, offset, side, 1, line, line], [0] * 7 + [detail, 0, 0]])
+    offset, side, line, detail, share = astuple(emphasis)
+    return torch.tensor([[1, 1, 1, 1, offset, offset, side, share, line, line], [0] * 7 + [detail, 0, 0]])
