@@ -188,7 +188,7 @@ def _slope(light: Any) -> Any:
         cv2.Sobel(light, -1, *way, ksize=1, scale=0.25 / _BAND, borderType=cv2.BORDER_REPLICATE)
         for way in ((1, 0), (0, 1))
     )
-    return cv2.magnitude(across, down)
+    return np.sqrt(across * across + down * down)
 
 
 def _blurred(plane: Any, sides: tuple[int, ...]) -> Any:
