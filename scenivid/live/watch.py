@@ -116,7 +116,7 @@ def watch(
             width, height = _fitting(frame.pixels, sizes.side)
             look = dials.settings if dials else settings
             if painter.set(look, width, height):  # loading took time: this frame is old by now
-                continue
+                frame = _next(newest, source) or frame
             start = time.monotonic()
             pixels = _resized(frame.pixels, width, height)
             painted = painter(pixels)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import cProfile
 import os
 import pickle
-import time
 from dataclasses import replace
 from pathlib import Path
 
@@ -181,11 +181,14 @@ def test_a_pipe_and_a_broken_link_fail_at_once(tmp_path: Path) -> None:
     assert "is a pipe" in results[1].message
 
 
-def test_eight_thousand_files_are_found_in_a_second(tmp_path: Path) -> None:
-    for folder in range(8):
-        (tmp_path / "in" / f"{folder}").mkdir(parents=True)
-        for index in range(1000):
-            (tmp_path / "in" / f"{folder}" / f"{index}.avi").touch()
-    began = time.process_time()
-    jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
-    assert len(jobs) == 8000 and time.process_time() - began < 1
+def test_the_work_of_finding_jobs_grows_no_faster_than_the_files(tmp_path: Path) -> None:
+    def calls(files: int) -> int:
+        source = tmp_path / f"{files}"
+        source.mkdir()
+        for index in range(files):
+            (source / f"{index}.avi").touch()
+        with cProfile.Profile() as profile:
+            assert len(find_jobs(source, tmp_path / "out", SETTINGS)) == files
+        return sum(function.callcount for function in profile.getstats())
+
+    assert calls(100) * 11 > calls(1000)

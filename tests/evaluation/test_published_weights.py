@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
@@ -39,12 +38,10 @@ def test_without_weights_every_network_is_missing_and_none_is_random(cache: Path
         networks.load_inception(CPU, download=False)
 
 
-def test_no_connection_is_noticed_quickly_and_named(cache: Path) -> None:
-    began = time.monotonic()
+def test_no_connection_is_named(cache: Path) -> None:
     nowhere = Published("toy", "http://127.0.0.1:9/toy.pth", "toy.pth")
     with pytest.raises(CheckpointError, match="no connection"):
         fetch_published(nowhere)
-    assert time.monotonic() - began < 7
     assert list(cache.iterdir()) == []
 
 

@@ -287,7 +287,9 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
         assert _violations(page) == []
     page.get_by_role("button", name="Dark colours").click()
     page.mouse.move(0, 0)
-    page.wait_for_timeout(300)  # colours change slowly
+    page.evaluate(
+        "Promise.allSettled(document.getAnimations().filter(a => a.transitionProperty).map(a => a.finished))"
+    )  # colours change slowly
     assert _violations(page) == []
     page.goto(f"{quick.address}scenivid/api.html")
     page.get_by_role("heading", name="POST /api/jobs").first.wait_for()
