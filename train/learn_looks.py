@@ -147,7 +147,8 @@ def write_style(
     folder: Path, name: str, weights: dict[str, Tensor], params: PyramidParams, recipe: str
 ) -> None:
     """One style, with what is known of it."""
-    network = Pyramid(replace(params, look=LOOKS[name].grade, shading=LOOKS[name].shading))
+    look = LOOKS[name]
+    network = Pyramid(replace(params, look=look.grade, shading=look.shading, patches=look.patches))
     network.load_state_dict(weights)
     words = load_recipe(Words, Path(__file__).parent / "cards" / f"{name}.toml")
     written = {key: value for key, value in asdict(words).items() if value}
@@ -156,7 +157,7 @@ def write_style(
         "pyramid",
         asdict(network.params),
         paint=PAINTED_AT,
-        ink=LOOKS[name].ink,
+        ink=look.ink,
         commercial_use=True,
         **{"recipe": recipe} | written,
     )

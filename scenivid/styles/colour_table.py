@@ -41,8 +41,11 @@ def table_image(table: Array) -> Array:
 
 
 def apply_to_planes(table: Array, flat: Array) -> None:
-    """Look every colour of [3, H, W] in [0, 1] up in a `table_image`, in place."""
-    red, green, blue = flat
+    """Look every colour of [3, H, W] in [0, 1] up in a `table_image`, in place.
+
+    A table with a fourth channel, which OpenCV samples faster, needs a fourth plane to overwrite.
+    """
+    red, green, blue = flat[:3]
     slices = cv2.addWeighted(blue, _SLICES - 1, blue, 0, 0, dtype=cv2.CV_8U)
     across = cv2.addWeighted(slices, NODES, red, NODES - 1, 0, dtype=cv2.CV_32F)
     cv2.split(cv2.remap(table, across, green * np.float32(NODES - 1), cv2.INTER_LINEAR), list(flat))

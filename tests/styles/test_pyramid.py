@@ -40,11 +40,13 @@ def patches(rows=8, columns=12):
     )
 
 
-@pytest.mark.parametrize(("strength", "shading"), [(1.0, 0.0), (0.5, 0.0), (1.0, 0.9)])
-@pytest.mark.parametrize("size", [(64, 96), (107, 201), (9, 2)])
-def test_both_engines_paint_the_same(tmp_path, size, strength, shading):
+@pytest.mark.parametrize(
+    ("strength", "more"), [(1.0, {}), (0.5, {}), (1.0, {"shading": 0.9}), (1.0, {"patches": 1.0})]
+)
+@pytest.mark.parametrize("size", [(64, 96), (171, 201), (9, 2)])
+def test_both_engines_paint_the_same(tmp_path, size, strength, more):
     torch.manual_seed(1)
-    path, params = tmp_path / "drawn.safetensors", replace(SMALL, shading=shading)
+    path, params = tmp_path / "drawn.safetensors", replace(SMALL, **more)
     save_checkpoint(path, Pyramid(params), ModelCard("drawn", "pyramid", asdict(params), commercial_use=True))
     frame = np.random.default_rng(0).random((3, *size), np.float32)
     stylizer = load_style(str(path), torch.device("cpu"), "fp32", strength=strength)
@@ -53,17 +55,18 @@ def test_both_engines_paint_the_same(tmp_path, size, strength, shading):
     assert apart.max() < 0.02 and apart.mean() < 0.002  # OpenCV takes the nearest of 129 values of blue
 
 
-@pytest.mark.parametrize("shading", [0.0, 1.0])
-def test_nothing_further_than_the_radius_is_seen(shading):
+@pytest.mark.parametrize("more", [{}, {"shading": 1.0}, {"patches": 1.0}])
+def test_nothing_further_than_the_radius_is_seen(more):
     torch.manual_seed(0)
-    net, image = Drawing(replace(SMALL, shading=shading)), torch.rand(1, 3, 16, 768, requires_grad=True)
+    net, image = Drawing(replace(SMALL, **more)), torch.rand(1, 3, 16, 768, requires_grad=True)
     net(image)[..., 384:400].sum().backward()
     seen = image.grad.abs().sum((0, 1, 2)).nonzero()
     assert 384 - net.radius <= seen.min() < 384 - net.radius / 2 and seen.max() < 400 + net.radius
 
 
-def test_tiles_do_not_show():
-    stylizer, frame = load_style("cel", torch.device("cpu"), "fp32"), torch.from_numpy(patches(4, 56))[None]
+@pytest.mark.parametrize("name", ["cel", "gouache"])
+def test_tiles_do_not_show(name):
+    stylizer, frame = load_style(name, torch.device("cpu"), "fp32"), torch.from_numpy(patches(4, 56))[None]
     whole, tiled = (stylizer.translate(frame, [False], None, tile)[0] for tile in (None, 128))
     assert (whole - tiled).abs().max() < 1e-3
 
@@ -145,7 +148,14 @@ def test_a_fade_begins_at_black_and_stays_even(embedded):
 
 @pytest.mark.parametrize(
     "wrong",
-    [{"widths": (8, 8)}, {"widths": (8, 8, 8, 12)}, {"kept": 2}, {"shading": -1}, {"spans": ((0, 1),)}],
+    [
+        {"widths": (8, 8)},
+        {"widths": (8, 8, 8, 12)},
+        {"kept": 2},
+        {"shading": -1},
+        {"patches": 2},
+        {"spans": ((0, 1),)},
+    ],
 )
 def test_sizes_without_sense_are_refused(wrong):
     with pytest.raises(ConfigError, match="pyramid"):

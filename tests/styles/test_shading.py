@@ -7,30 +7,20 @@ import numpy as np
 import pytest
 import torch
 
-from scenivid.styles.pyramid.shading import Shading, shaded
+from scenivid.styles.pyramid.shading import shaded
 
 SIZE = 64, 256
 
 
-def halved(planes):
-    return np.stack([cv2.resize(plane, None, fx=0.5, fy=0.5) for plane in planes])
-
-
-def on_planes(flat, line):
-    shading, flat = Shading(halved(flat), line, 1.0), flat.copy()
-    shading.apply(flat, 0, np.stack([cv2.resize(field, SIZE[::-1]) for field in shading.fields]))
-    return flat
-
-
-def on_tensors(flat, line):
-    return shaded(*(torch.from_numpy(one)[None] for one in (flat, halved(flat), line[None])), 1.0)[0].numpy()
-
-
-@pytest.fixture(params=[on_planes, on_tensors])
+@pytest.fixture(params=[np.asarray, lambda planes: torch.from_numpy(planes)[None]], ids=["planes", "tensors"])
 def shade(request):
+    """Of a grey picture, which is shaded at half its size."""
+
     def shade(grey, ink=0.05):
-        flat = np.broadcast_to(grey, (3, *SIZE)).astype(np.float32, order="C")
-        return request.param(flat, np.full((SIZE[0] // 2, SIZE[1] // 2), ink, np.float32))[1]
+        half = cv2.resize(np.broadcast_to(grey, SIZE).astype(np.float32), None, fx=0.5, fy=0.5)
+        given = np.stack([half] * 3), np.full_like(half, ink)[None]
+        green = np.asarray(shaded(*map(request.param, given), 1.0)).reshape(3, *half.shape)[1]
+        return cv2.resize(green, SIZE[::-1])
 
     return shade
 
@@ -42,7 +32,7 @@ def test_a_slope_near_ink_becomes_steps(shade):
 
 def test_a_slope_far_from_ink_stays(shade):
     slope = np.linspace(0.1, 0.9, 256)
-    assert np.abs(shade(slope, ink=0) - slope).max() < 1e-6
+    assert np.abs(shade(slope, ink=0) - slope)[:, 1:-1].max() < 1e-6
 
 
 def test_an_even_wall_keeps_its_light_and_its_calm_at_any_exposure(shade):

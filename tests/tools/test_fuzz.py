@@ -53,7 +53,9 @@ def test_what_should_never_happen_is_noticed(
 
     monkeypatch.setattr(fuzz, "command_line", command)
     made = fuzz.Case("a.png", "still", b"x", 1, "flipped")
-    assert fuzz.run_case(made, tmp_path / "case", patience=0.5 if finding == "hang" else 60).finding == finding
+    assert (
+        fuzz.run_case(made, tmp_path / "case", patience=0.5 if finding == "hang" else 60).finding == finding
+    )
     assert not list(tmp_path.iterdir())
 
 

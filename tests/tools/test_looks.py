@@ -164,7 +164,8 @@ def test_a_run_that_goes_on_learns_what_an_unbroken_one_does(run, monkeypatch):
 def test_the_embedded_styles_have_the_grades_and_inks_of_their_looks(name):
     network, card = load_checkpoint(embedded_dir() / f"{name}.safetensors")
     look = LOOKS[name]
-    assert (network.params.look, network.params.shading, card.ink) == (look.grade, look.shading, look.ink)
+    assert (network.params.look, card.ink) == (look.grade, look.ink)
+    assert (network.params.shading, network.params.patches) == (look.shading, look.patches)
 
 
 def test_weights_that_are_cut_off_are_refused(tmp_path):

@@ -14,7 +14,7 @@ from flattening.teacher import Lesson, lesson
 _LENGTHS = 5, 40
 """Of a piece, in pixels."""
 _FLAT, _DRAWN = 2, 15
-"""Length up to which nothing but the tone of a surface is left, and from which on each piece is drawn."""
+"""Lengths between which the share of a piece's contrast that is kept rises from 0 to 1."""
 
 
 def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:

@@ -5,8 +5,8 @@ borders and lines crisp and smooth, by construction. With ↓ for averaging and 
 
     quarter = lerp(frame ↓ 8 ↑, frame ↓ 4, gain) + shift     how much of each octave of detail stays
     half    = lerp(quarter ↑, frame ↓ 2, gain) + shift
+    half    = half in few tones, or in broad patches         if the look has `shading`, or `patches`
     flat    = half, fetched from  offset ↑ · softsign(side ↑)  away: slopes become steps where `side` is 0
-    flat    = flat in few tones                              if the look has `shading`
     flat    = lerp(flat, frame, share ↑)                     eyes, letters, wires
     line    = (ink · (1 − share)) ↑ / (1 + (distance ↑)²)²   along the curves on which `distance` is 0
     painted = the look's table, at each colour of `flat`
@@ -21,6 +21,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
+from scenivid.styles.pyramid.patches import patched
 from scenivid.styles.pyramid.shading import shaded
 from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
 
@@ -68,12 +69,14 @@ class Drawing(nn.Module):
         for size, head in ((quarter, coarse), (half, mixing)):
             flat = enlarge(flat)
             flat = flat + head[:, :1] * (size - flat) + head[:, 1:]
-        side = enlarge(side)
-        half, flat = flat, _fetched(flat, enlarge(offset.clamp(-REACH, REACH)) * (side / (1 + side.abs())))
         share = share.sigmoid()
         ink = ink.sigmoid() * (1 - share)
         if self.params.shading:
-            flat = shaded(flat, half, ink / (1 + distance**2) ** 2, self.params.shading)
+            flat = shaded(flat, ink / (1 + distance**2) ** 2, self.params.shading)
+        if self.params.patches:
+            flat = patched(flat, self.params.patches)
+        side = enlarge(side)
+        flat = _fetched(flat, enlarge(offset.clamp(-REACH, REACH)) * (side / (1 + side.abs())))
         line = enlarge(ink) / (1 + enlarge(distance) ** 2) ** 2
         share = enlarge(share)
         return torch.cat([flat + share * (frame - flat), line, share], 1)

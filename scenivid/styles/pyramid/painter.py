@@ -12,12 +12,13 @@ from scenivid.oklab import exp
 from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
 from scenivid.styles.graph_weights import Weights
-from scenivid.styles.pyramid.shading import Shading
+from scenivid.styles.pyramid.filters import scaled
+from scenivid.styles.pyramid.patches import patched
+from scenivid.styles.pyramid.shading import shaded
 from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
-from scenivid.styles.redraw.enlarged import resampled
 from scenivid.styles.redraw.painter import quantized
 
-_BAND = 48
+_BAND = 144
 """Rows that are finished at once, an even number: their planes stay in the processor's cache."""
 
 
@@ -30,8 +31,8 @@ class PyramidPainter:
         network: `pyramid_graph`, compiled for that size.
         """
         self.name, self._size, self._network = name, size, network
-        self._kept, self._shading = params.kept, params.shading
-        self._table = table_image(tabulate(params.look))
+        self._kept, self._shading, self._patches = params.kept, params.shading, params.patches
+        self._table = np.pad(table_image(tabulate(params.look)), ((0, 0), (0, 0), (0, 1)))
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
@@ -40,11 +41,11 @@ class PyramidPainter:
         rgb = pad_planes(rgb, MULTIPLE)
         sizes = [rgb]
         for _ in range(LEVELS):
-            sizes.append(_scaled(sizes[-1], 0.5))
+            sizes.append(scaled(sizes[-1], 0.5))
         fine, coarse = self._heads([rgb, *sizes[2:]])
         flat = sizes[3]
         for size, head in ((sizes[2], coarse), (sizes[1], fine)):
-            flat = _scaled(flat, 2)
+            flat = scaled(flat, 2)
             _lerp(flat, size, head[0])
             flat += head[1:4]
         fields = fine[4:]
@@ -55,13 +56,14 @@ class PyramidPainter:
         ink *= 1 - share
         if self._kept:
             share += self._kept * (1 - share)
-        shading = None
         if self._shading:
-            shading = Shading(flat, ink / np.square(1 + np.square(fields[5])), self._shading)
-        half, painted = cv2.merge(list(flat)), np.empty((4, *rgb.shape[1:]), np.float32)
+            flat = shaded(flat, ink / np.square(1 + np.square(fields[5:])), self._shading)
+        if self._patches:
+            flat = patched(flat, self._patches)
+        half, painted = cv2.merge([*flat, flat[0]]), np.empty((4, *rgb.shape[1:]), np.float32)
         for top in range(0, height, _BAND):
             rows = slice(top, top + _BAND)
-            self._finish(painted[:, rows], rgb[:, rows], top, half, fields, shading)
+            self._finish(painted[:, rows], rgb[:, rows], top, half, fields)
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
     def _heads(self, pictures: list[Array]) -> list[Array]:
@@ -71,20 +73,19 @@ class PyramidPainter:
         request = self._local.request
         for picture, tensor in zip(pictures, request.input_tensors, strict=True):
             seen = tensor.data[0]
-            np.subtract(picture, MID_GREY, out=seen[:, 1:-1, 1:-1])
+            cv2.merge(list(picture), seen[1:-1, 1:-1])
+            seen[[0, -1]] = seen[[1, -2]]
             seen[:, [0, -1]] = seen[:, [1, -2]]
-            seen[:, :, [0, -1]] = seen[:, :, [1, -2]]
-        request.infer()
-        return [output.data[0] for output in request.output_tensors]
+            seen -= MID_GREY
+        return [output[0] for output in request.infer(share_outputs=True).values()]
 
-    def _finish(
-        self, band: Array, frame: Array, top: int, half: Any, fields: Array, shading: Shading | None
-    ) -> None:
+    def _finish(self, band: Array, frame: Array, top: int, half: Any, fields: Array) -> None:
         """Fill the rows of the painting that begin at `top`.
 
         Args:
             frame: the same rows of the frame.
-            half: the whole flat picture at half the size, [h, w, 3].
+            half: the whole flat picture at half the size, [h, w, 4]: OpenCV samples four channels in half
+                the time of three.
             fields: offset (x, y), side, share, ink and distance, [6, h, w].
         """
         _, rows, columns = band.shape
@@ -93,23 +94,17 @@ class PyramidPainter:
         x = x * side + (np.arange(columns, dtype=np.float32) / 2 - 0.25)
         y = y * side + (np.arange(top, top + rows, dtype=np.float32)[:, None] / 2 - 0.25)
         flat = band[:3]
-        cv2.split(cv2.remap(half, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), list(flat))
-        if shading:
-            shading.apply(flat, top, _doubled_rows(shading.fields, top, rows))
+        cv2.split(cv2.remap(half, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), list(band))
         _lerp(flat, frame, share)
-        apply_to_planes(self._table, np.clip(flat, 0, 1, out=flat))
+        np.clip(flat, 0, 1, out=flat)
+        apply_to_planes(self._table, band)
         np.divide(ink, np.square(1 + np.square(distance)), out=band[3])
-
-
-def _scaled(planes: Array, times: float) -> Array:
-    """Planes doubled or halved; halving bilinearly averages."""
-    return resampled(planes, (int(times * planes.shape[1]), int(times * planes.shape[2])))
 
 
 def _doubled_rows(planes: Array, top: int, rows: int) -> Array:
     """So many rows of the doubled planes, from `top` on."""
     first = max(top // 2 - 1, 0)
-    return _scaled(planes[:, first : (top + rows) // 2 + 1], 2)[:, top - 2 * first :][:, :rows]
+    return scaled(planes[:, first : (top + rows) // 2 + 1], 2)[:, top - 2 * first :][:, :rows]
 
 
 def _lerp(planes: Array, towards: Array, share: Array) -> None:
@@ -147,7 +142,9 @@ def pyramid_graph(weights: Weights[PyramidParams], size: tuple[int, int], int8: 
 
     padded = [-(-side // MULTIPLE) * MULTIPLE for side in size]
     pictures = [
-        op.parameter([1, 3, *(side // 2**level + 2 for side in padded)], np.float32)
+        op.parameter([1, *(side // 2**level + 2 for side in padded), 3], np.float32)
         for level in (0, *range(2, LEVELS + 1))
     ]
-    return openvino.Model(list(unet(Graph(), pictures)), pictures, "pyramid")
+    # Its convolutions want the channels last; OpenCV brings them there in a third of OpenVINO's time.
+    seen = [op.transpose(picture, np.array([0, 3, 1, 2])) for picture in pictures]
+    return openvino.Model(list(unet(Graph(), seen)), pictures, "pyramid")

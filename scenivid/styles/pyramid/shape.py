@@ -8,8 +8,8 @@ from typing import Any, ClassVar, Protocol
 
 from scenivid.errors import ConfigError
 from scenivid.styles.lite.spans import Spans, checked
+from scenivid.styles.pyramid import patches, shading
 from scenivid.styles.pyramid.grade import Grade
-from scenivid.styles.pyramid.shading import RADIUS
 
 LEVELS = 4
 """Sizes at which the network works: a half of the frame's, down to a sixteenth."""
@@ -31,6 +31,8 @@ class PyramidParams:
     """Share of the frame itself in the flat picture, 0..1."""
     shading: float = 0.0
     """How far light falls into flat tones around outlines, 0..1; see `pyramid.shading`."""
+    patches: float = 0.0
+    """How far surfaces are laid out in broad patches, 0..1; see `pyramid.patches`."""
     widths: tuple[int, ...] = (16, 24, 32, 32)
     """Channels of each level."""
     spans: Spans = ()
@@ -47,14 +49,14 @@ class PyramidParams:
         object.__setattr__(self, "widths", tuple(self.widths))
         if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):
             raise ConfigError(f"pyramid: widths must be {LEVELS} multiples of 8")
-        if not (0 <= self.kept <= 1 and 0 <= self.shading <= 1):
-            raise ConfigError("pyramid: kept and shading must lie between 0 and 1")
+        if not all(0 <= share <= 1 for share in (self.kept, self.shading, self.patches)):
+            raise ConfigError("pyramid: kept, shading and patches must lie between 0 and 1")
         object.__setattr__(self, "spans", checked(self.spans, len(self.blocks()), "pyramid"))
 
     @property
     def radius(self) -> int:
         """Farthest pixel, in rows or columns, that an output pixel depends on, amply."""
-        return 10 * MULTIPLE + (RADIUS if self.shading else 0)
+        return 10 * MULTIPLE + shading.RADIUS * bool(self.shading) + patches.RADIUS * bool(self.patches)
 
     def at(self, strength: float) -> PyramidParams:
         """The same with less change of colour and light, and more of the frame itself."""

@@ -1,0 +1,74 @@
+"""Filters for planes, [C, h, w], and tensors, [N, C, h, w], alike: what is made of them is written once.
+
+Beyond the border, the outermost pixels are repeated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import cv2
+import numpy as np
+
+from scenivid.machine.lazy import torch
+from scenivid.styles.redraw.enlarged import resampled
+
+_SLOPE, _SAME = (-0.5, 0.0, 0.5), (1.0,)
+
+
+def library(x: Any) -> Any:
+    """`numpy` or `torch`."""
+    return np if isinstance(x, np.ndarray) else torch
+
+
+def channel(x: Any, index: int) -> Any:
+    """One channel, with its axis."""
+    return x[..., index : index + 1, :, :]
+
+
+def summed(x: Any) -> Any:
+    """The channels in one."""
+    return x.sum(-3)[..., None, :, :]
+
+
+def scaled(x: Any, times: float) -> Any:
+    """Bilinearly, which averages when it halves."""
+    if isinstance(x, np.ndarray):
+        return resampled(x, (int(times * x.shape[1]), int(times * x.shape[2])))
+    return torch.nn.functional.interpolate(x, scale_factor=times, mode="bilinear", align_corners=False)
+
+
+def pooled(x: Any, side: int) -> Any:
+    """Means of squares; their side is a power of two that divides the picture's."""
+    return x if side == 1 else pooled(scaled(x, 0.5), side // 2)
+
+
+def box_blurred(x: Any, side: int) -> Any:
+    """The mean of the square around each pixel; its side is odd."""
+    return _filtered(x, [1 / side] * side, [1 / side] * side)
+
+
+def blurred(x: Any, sigma: float, tail: float = 2.5) -> Any:
+    """By a Gaussian, which is cut off after `tail` times `sigma`."""
+    kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
+    return _filtered(x, kernel, kernel)
+
+
+def squared_slope(x: Any) -> Any:
+    """Of each channel, per pixel."""
+    across, down = _filtered(x, _SLOPE, _SAME), _filtered(x, _SAME, _SLOPE)
+    return across * across + down * down
+
+
+def _filtered(x: Any, across: Sequence[float], down: Sequence[float]) -> Any:
+    if isinstance(x, np.ndarray):
+        result, kernels = np.empty_like(x), (np.array(across, np.float32), np.array(down, np.float32))
+        for plane, place in zip(x, result, strict=True):
+            cv2.sepFilter2D(plane, -1, *kernels, place, borderType=cv2.BORDER_REPLICATE)
+        return result
+    F, channels = torch.nn.functional, int(x.shape[1])
+    x = F.pad(x, [len(across) // 2] * 2 + [len(down) // 2] * 2, mode="replicate")
+    for kernel in ([across], [[one] for one in down]):
+        x = F.conv2d(x, x.new_tensor([[kernel]] * channels), groups=channels)
+    return x
