@@ -31,7 +31,7 @@ import numpy as np
 import torch
 from measure.faces import Detector, Pixels, crowd, drift, open_detector, portraits
 from measure.figures import strongest_edges
-from measure.moved import PAN, TEXTURES, VIEW, change, pulse, views
+from measure.moved import PAN, TEXTURES, VIEW, as_image, change, pulse, views
 from measure.pictures import Apply, load_photos, stylised
 from torch import Tensor
 
@@ -54,8 +54,7 @@ Column = dict[str, float | str]
 def large_photos(folder: Path, count: int) -> list[Any]:
     """Photographs of about twice the size of a view, [H, W, 3] float32 in [0, 1]."""
     height, width = (2 * side for side in VIEW)
-    photos = [photo[0, :, :height, :width] for _, photo in load_photos(folder, height, LARGE, count)]
-    return [np.ascontiguousarray(photo.permute(1, 2, 0).numpy()) for photo in photos]
+    return [as_image(photo[..., :height, :width]) for _, photo in load_photos(folder, height, LARGE, count)]
 
 
 def quiet_and_crisp(paint: Apply, textures: dict[str, list[Tensor]], photos: list[list[Tensor]]) -> Column:

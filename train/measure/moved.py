@@ -71,7 +71,7 @@ def views(large: Image, count: int) -> list[Tensor]:
 
 def change(pictures: list[Tensor]) -> float:
     """Mean squared change between each view and the next, moved back, in [0, 1]²."""
-    inner, pairs = slice(_BORDER, -_BORDER), pairwise(map(_array, pictures))
+    inner, pairs = slice(_BORDER, -_BORDER), pairwise(map(as_image, pictures))
     apart = [moved(after, *(-step for step in STEP), linear) - before for before, after in pairs]
     return float(np.mean([np.square(one[inner, inner]).mean() for one in apart]))
 
@@ -82,7 +82,7 @@ def pulse(pictures: list[Tensor]) -> float:
     It shows what comes and goes slowly, or in tiles of one size only, which `change` misses.
     """
     back = [
-        moved(_array(picture).mean(2), *(-number * step for step in STEP), lanczos)
+        moved(as_image(picture).mean(2), *(-number * step for step in STEP), lanczos)
         for number, picture in enumerate(pictures)
     ]
     left, top = (_BORDER + int(len(pictures) * step) for step in STEP)
@@ -90,7 +90,8 @@ def pulse(pictures: list[Tensor]) -> float:
     return 255 * max(float(band.mean()) for band in np.array_split(deviation, _BANDS))
 
 
-def _array(picture: Tensor) -> Image:
+def as_image(picture: Tensor) -> Image:
+    """[1, 3, H, W] as [H, W, 3]."""
     return np.ascontiguousarray(picture[0].permute(1, 2, 0).numpy())
 
 

@@ -104,7 +104,8 @@ class PyramidPainter:
 def _doubled_rows(planes: Array, top: int, rows: int) -> Array:
     """So many rows of the doubled planes, from `top` on."""
     first = max(top // 2 - 1, 0)
-    return scaled(planes[:, first : (top + rows) // 2 + 1], 2)[:, top - 2 * first :][:, :rows]
+    doubled: Array = scaled(planes[:, first : (top + rows) // 2 + 1], 2)
+    return doubled[:, top - 2 * first :][:, :rows]
 
 
 def _lerp(planes: Array, towards: Array, share: Array) -> None:
