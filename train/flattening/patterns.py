@@ -46,13 +46,14 @@ def heap(random: np.random.Generator, side: int) -> Lesson:
 
 
 def _surface(random: np.random.Generator, length: float, side: int) -> Array:
-    """Rows of pieces with a tone each and joints between them, turned and tilted."""
+    """Rows of pieces with a tone each and joints between them, turned, tilted and sheared."""
     height = length * random.uniform(0.3, 1.3)
     angle, tilt = random.uniform(-0.6, 0.6), random.uniform(-0.3, 0.3)
     y, x = np.mgrid[:side, :side].astype(np.float32) - np.float32(side / 2)
     depth = 1 + tilt * y / side
     across = (x * np.cos(angle) + y * np.sin(angle)) / depth / length + 500
     down = (y * np.cos(angle) - x * np.sin(angle)) / depth / height + 500
+    across += random.normal(0, 0.5) * (down - 500) * height / length
     across += random.choice((0.0, 0.5)) * (np.floor(down) % 2)
     tones = random.normal(0, random.uniform(0.02, 0.12), (1009, 1009))
     tone = tones[np.floor(down).astype(int) % 1009, np.floor(across).astype(int) % 1009]
