@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from typing import Any
 
@@ -90,6 +91,15 @@ def mean3(plane: Plane, out: Plane | None = None) -> Plane:
 def areas(plane: Plane) -> Plane:
     """Means of 8×8 pixels, [h, w] → [⌈h/8⌉, ⌈w/8⌉]."""
     return resized(plane, (-(-plane.shape[0] // 8), -(-plane.shape[1] // 8)))
+
+
+def product_areas(plane: Plane, other: Plane) -> Plane:
+    """`areas` of the product of two planes, which is never stored."""
+    height, width = plane.shape
+    side = math.gcd(8, height, width)
+    sums = np.einsum("ijk,ijk->ik", plane.reshape(-1, side, width), other.reshape(-1, side, width))
+    means = cv.resize(sums, (width // side, height // side), interpolation=cv2.INTER_AREA) / side
+    return resized(means, (-(-height // 8), -(-width // 8)))
 
 
 def resized(plane: Plane, size: tuple[int, ...]) -> Plane:

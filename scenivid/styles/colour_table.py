@@ -30,25 +30,36 @@ def tabulate(look: Callable[[Array], Array]) -> Array:
 
 
 def table_image(table: Array) -> Array:
-    """[green, slices of blue side by side, 3], of a table as `tabulate` gives it."""
+    """[green, slices of blue side by side, 4], of a table as `tabulate` gives it.
+
+    The fourth channel is empty: OpenCV samples four in half the time of three.
+    """
     flat = table.reshape(NODES, -1)
     places = np.linspace(0, NODES - 1, _SLICES)
     below = np.minimum(places.astype(int), NODES - 2)
     share = (places - below).astype(np.float32)[:, None]
     large = (1 - share) * flat[below] + share * flat[below + 1]
     slices = large.reshape(_SLICES, NODES, NODES, 3).transpose(1, 0, 2, 3)
-    return np.ascontiguousarray(slices.reshape(NODES, _SLICES * NODES, 3), np.float32)
+    return np.pad(slices.reshape(NODES, _SLICES * NODES, 3), ((0, 0), (0, 0), (0, 1))).astype(np.float32, "C")
 
 
 def apply_to_planes(table: Array, flat: Array) -> None:
-    """Look every colour of [3, H, W] in [0, 1] up in a `table_image`, in place.
+    """Look every colour up in a `table_image`, in place.
 
-    A table with a fourth channel, which OpenCV samples faster, needs a fourth plane to overwrite.
+    Args:
+        flat: RGB in [0, 1] and a spare plane, [4, H, W]; whole rows of a contiguous array.
     """
     red, green, blue = flat[:3]
     slices = cv2.addWeighted(blue, _SLICES - 1, blue, 0, 0, dtype=cv2.CV_8U)
     across = cv2.addWeighted(slices, NODES, red, NODES - 1, 0, dtype=cv2.CV_32F)
-    cv2.split(cv2.remap(table, across, green * np.float32(NODES - 1), cv2.INTER_LINEAR), list(flat))
+    green *= NODES - 1
+    sample(table, across, green, flat)
+
+
+def sample(image: Array, x: Array, y: Array, out: Array) -> None:
+    """Fill planes, [4, H, W], with an image, [h, w, 4], at these places; the border is repeated."""
+    pixels = cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    cv2.transpose(pixels.reshape(-1, 4), out.reshape(4, -1))  # in half the time of `split`
 
 
 def table_tensor(table: Array) -> Tensor:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 import numpy as np
 
+from scenivid.colour import Matrix
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Picture
 from scenivid.styles.redraw.enlarged import resampled
@@ -34,6 +35,14 @@ class Painter(Protocol):
         Returns:
             The picture, which is the caller's, and the state for the next call.
         """
+
+
+@runtime_checkable
+class PlanePainter(Protocol):
+    """A painter without a memory that can make planes without the picture in between."""
+
+    def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture | None] | None:
+        """Luma, chroma at half the size, and line of what `paint` gives; None if it can't for this frame."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -18,7 +18,7 @@ from scenivid.flow.dis import Dis
 from scenivid.flow.filters import enlarge
 from scenivid.flow.warp import resize_flow, warp
 from scenivid.stages.look.motion import MotionPlanes
-from scenivid.stages.plane_tools import Maps
+from scenivid.stages.plane_tools import Maps, areas, product_areas
 from scenivid.stages.planes import PlaneMotion, Planes
 from scenivid.stages.steady.planes import SteadyPlanes
 from scenivid.stages.steady.tensors import steady
@@ -182,3 +182,9 @@ def test_no_filter_is_used_whose_last_bit_depends_on_where_arrays_lie() -> None:
     files = [path for room in rooms for path in room.rglob("*.py")]
     inexact = re.compile(r"\bcv2?\.(magnitude|cartToPolar|phase|polarToCart)\(")  # seen with OpenCV 5 and IPP
     assert [path.name for path in files if inexact.search(path.read_text())] == []
+
+
+@pytest.mark.parametrize("size", [(64, 96), (540, 96), (30, 44), (33, 48), (4, 4), (2, 2), (1, 9)])
+def test_areas_of_a_product_are_the_same_without_the_product(size: tuple[int, int]) -> None:
+    one, other = np.random.default_rng(0).random((2, *size), np.float32)
+    np.testing.assert_allclose(product_areas(one, other), areas(one * other), atol=1e-6, strict=True)

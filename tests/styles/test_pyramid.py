@@ -10,6 +10,7 @@ import pytest
 import torch
 from measure.moved import roof
 
+from scenivid.colour import MATRICES, to_planes
 from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
@@ -53,6 +54,26 @@ def test_both_engines_paint_the_same(tmp_path, size, strength, more):
     expected, _ = stylizer.translate(torch.from_numpy(frame)[None], [False], None, None)
     apart = np.abs(painted(path, frame, strength=strength) - expected[0].numpy())
     assert apart.max() < 0.02 and apart.mean() < 0.002  # OpenCV takes the nearest of 129 values of blue
+
+
+def test_processors_without_avx2_paint_the_same(monkeypatch):
+    path, pictures = embedded_dir() / "aozora.safetensors", []
+    for has in (True, False):
+        monkeypatch.setattr(cv2, "checkHardwareSupport", lambda _, has=has: has)
+        pictures.append(painted(path, patches()))
+    apart = np.abs(np.subtract(*pictures))
+    assert apart.max() < 0.02 and apart.mean() < 1e-5
+
+
+@pytest.mark.parametrize("size", [(160, 96), (151, 45)])
+def test_planes_are_those_of_the_picture(embedded, size):
+    frame = np.ascontiguousarray(patches(9)[:, : size[0], : size[1]])
+    painter = graph_style(embedded, "fp32", 1.0).painter(size, Threads(1, 1, 1))
+    picture, _ = painter.paint(frame, False, None)
+    for matrix in MATRICES.values():
+        wanted = *to_planes(picture[:3], matrix), picture[3]
+        for found, plane in zip(painter.paint_planes(frame, matrix), wanted, strict=True):
+            np.testing.assert_allclose(found, plane, atol=1e-5)
 
 
 @pytest.mark.parametrize("more", [{}, {"shading": 1.0}, {"patches": 1.0}])

@@ -9,8 +9,7 @@ from scenivid.pixels import Picture
 from scenivid.stages.frame import Frame, matrix_of, with_state
 from scenivid.stages.plan import Plan, failed
 from scenivid.stages.planes import Planes, finite
-from scenivid.styles.lite.painter import LitePainter
-from scenivid.styles.painter import Painter
+from scenivid.styles.painter import Painter, PlanePainter
 
 if TYPE_CHECKING:
     from scenivid.styles.stylizer import StyleState
@@ -46,7 +45,7 @@ class Paint:
 
     def _planes(self, rgb: Picture) -> Planes | None:
         """The painting as planes, where nobody wants the picture and the painter can do without."""
-        if self._plan.stored is None or self._plan.guard or not isinstance(self._painter, LitePainter):
+        if self._plan.stored is None or self._plan.guard or not isinstance(self._painter, PlanePainter):
             return None
         found = self._painter.paint_planes(rgb, matrix_of(self._plan))
         return None if found is None else Planes(*found)

@@ -25,6 +25,7 @@ from scenivid.stages.plane_tools import (
     light_gain,
     mean3,
     planes_of,
+    product_areas,
     resized,
     same_light,
 )
@@ -198,10 +199,11 @@ class SteadyPlanes:
         spare, work = self._spare, self._spare["work"]
         self._bands(mean, spare["soft"], spare["fine"])
         self._bands(styled, spare["soft wanted"], spare["fine wanted"])
-        sums = []
-        for band in ("soft", "fine"):
-            for other in (f"{band} wanted", band):
-                sums.append(areas(cv.multiply(spare[other], spare[band], dst=work)))
+        sums = [
+            product_areas(spare[other], spare[band])
+            for band in ("soft", "fine")
+            for other in (f"{band} wanted", band)
+        ]
         found = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
         gain = (found[..., ::2] + FAINT) / (found[..., 1::2] + FAINT) - 1
         gain = np.clip(gain, 0, MOST_GAIN)

@@ -56,7 +56,9 @@ class AbstractionPainter:
                 np.clip(plane, 0, 1, out=plane)
                 cv2.addWeighted(plane, 1 - self._kept, source, self._kept, 0, dst=plane)
         np.clip(painted, 0, 1, out=painted)
-        apply_to_planes(self._table, painted[:3])
+        line = painted[3].copy()
+        apply_to_planes(self._table, painted)
+        painted[3] = line
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
     def _drawn(self, rgb: Picture) -> list[Array]:

@@ -54,7 +54,7 @@ class LitePainter:
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
     def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture | None] | None:
-        """Luma, chroma and line of `paint`; None where a side is odd."""
+        """See `PlanePainter`; None where a side is odd."""
         if rgb.shape[1] % 2 or rgb.shape[2] % 2:
             return None
         raw, base = self._painted(rgb)

@@ -22,9 +22,12 @@ def library(x: Any) -> Any:
     return np if isinstance(x, np.ndarray) else torch
 
 
-def channel(x: Any, index: int) -> Any:
-    """One channel, with its axis."""
-    return x[..., index : index + 1, :, :]
+def mixed(x: Any, weights: tuple[float, float, float], plus: float) -> Any:
+    """The weighted sum of three channels, with its axis."""
+    if isinstance(x, np.ndarray):
+        total = cv2.addWeighted(x[0], weights[0], x[1], weights[1], plus)
+        return cv2.scaleAdd(x[2], weights[2], total, total)[None]
+    return sum((weight * x[:, index : index + 1] for index, weight in enumerate(weights)), plus)
 
 
 def summed(x: Any) -> Any:

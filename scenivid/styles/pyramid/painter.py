@@ -8,9 +8,10 @@ from typing import Any
 import cv2
 import numpy as np
 
+from scenivid.colour import Matrix, halved, to_planes
 from scenivid.oklab import exp
 from scenivid.pixels import Picture, pad_planes
-from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
+from scenivid.styles.colour_table import Array, apply_to_planes, sample, table_image, tabulate
 from scenivid.styles.graph_weights import Weights
 from scenivid.styles.pyramid.filters import scaled
 from scenivid.styles.pyramid.patches import patched
@@ -19,7 +20,9 @@ from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, Pyr
 from scenivid.styles.redraw.painter import quantized
 
 _BAND = 144
-"""Rows that are finished at once, an even number: their planes stay in the processor's cache."""
+"""Rows that are finished at once, an even number."""
+_AVX2 = 11
+"""OpenCV's `CV_CPU_AVX2`."""
 
 
 class PyramidPainter:
@@ -32,11 +35,25 @@ class PyramidPainter:
         """
         self.name, self._size, self._network = name, size, network
         self._kept, self._shading, self._patches = params.kept, params.shading, params.patches
-        self._table = np.pad(table_image(tabulate(params.look)), ((0, 0), (0, 0), (0, 1)))
+        self._table = table_image(tabulate(params.look))
+        self._plane_tables: dict[Matrix, Array] = {}
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
         """See `Painter`; nothing is remembered."""
+        return self._painted(rgb, self._table), None
+
+    def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture]:
+        """See `PlanePainter`. They are linear in RGB, so the table can hold them in its place."""
+        if matrix not in self._plane_tables:
+            *colours, spare = cv2.split(self._table)
+            luma, chroma = to_planes(np.stack(colours), matrix, whole=True)
+            self._plane_tables[matrix] = np.dstack([luma, *chroma, spare])
+        luma, blue, red, line = self._painted(rgb, self._plane_tables[matrix])
+        return luma, np.stack([halved(blue), halved(red)]), line
+
+    def _painted(self, rgb: Picture, table: Array) -> Array:
+        """The table's three channels, and the line."""
         height, width = self._size
         rgb = pad_planes(rgb, MULTIPLE)
         sizes = [rgb]
@@ -50,8 +67,9 @@ class PyramidPainter:
             flat += head[1:4]
         fields = fine[4:]
         offset, shares = fields[:2], fields[3:5]
-        offset[:] = offset.clip(-REACH, REACH) / 2  # in pixels of the half
-        shares[:] = 1 / (1 + exp(-shares.clip(-30, 30)))
+        offset.clip(-REACH, REACH, out=offset)
+        offset *= 0.5  # in pixels of the half
+        np.divide(1, 1 + exp(-shares.clip(-30, 30)), out=shares)
         share, ink = shares
         ink *= 1 - share
         if self._kept:
@@ -63,8 +81,8 @@ class PyramidPainter:
         half, painted = cv2.merge([*flat, flat[0]]), np.empty((4, *rgb.shape[1:]), np.float32)
         for top in range(0, height, _BAND):
             rows = slice(top, top + _BAND)
-            self._finish(painted[:, rows], rgb[:, rows], top, half, fields)
-        return np.ascontiguousarray(painted[:, :height, :width]), None
+            self._finish(painted[:, rows], rgb[:, rows], top, half, fields, table)
+        return np.ascontiguousarray(painted[:, :height, :width])
 
     def _heads(self, pictures: list[Array]) -> list[Array]:
         """What `unet` says; overwritten by this thread's next call."""
@@ -79,26 +97,30 @@ class PyramidPainter:
             seen -= MID_GREY
         return [output[0] for output in request.infer(share_outputs=True).values()]
 
-    def _finish(self, band: Array, frame: Array, top: int, half: Any, fields: Array) -> None:
+    def _finish(self, band: Array, frame: Array, top: int, half: Any, fields: Array, table: Array) -> None:
         """Fill the rows of the painting that begin at `top`.
 
         Args:
             frame: the same rows of the frame.
-            half: the whole flat picture at half the size, [h, w, 4]: OpenCV samples four channels in half
-                the time of three.
+            half: the whole flat picture at half the size, [h, w, 4], for `sample`.
             fields: offset (x, y), side, share, ink and distance, [6, h, w].
         """
         _, rows, columns = band.shape
         x, y, side, share, ink, distance = _doubled_rows(fields, top, rows)
         side /= 1 + np.abs(side)
-        x = x * side + (np.arange(columns, dtype=np.float32) / 2 - 0.25)
-        y = y * side + (np.arange(top, top + rows, dtype=np.float32)[:, None] / 2 - 0.25)
+        x *= side
+        x += np.arange(columns, dtype=np.float32) / 2 - 0.25
+        y *= side
+        y += np.arange(top, top + rows, dtype=np.float32)[:, None] / 2 - 0.25
+        sample(half, x, y, band)
         flat = band[:3]
-        cv2.split(cv2.remap(half, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), list(band))
         _lerp(flat, frame, share)
         np.clip(flat, 0, 1, out=flat)
-        apply_to_planes(self._table, band)
-        np.divide(ink, np.square(1 + np.square(distance)), out=band[3])
+        apply_to_planes(table, band)
+        distance *= distance
+        distance += 1
+        distance *= distance
+        np.divide(ink, distance, out=band[3])
 
 
 def _doubled_rows(planes: Array, top: int, rows: int) -> Array:
@@ -137,8 +159,14 @@ def pyramid_graph(weights: Weights[PyramidParams], size: tuple[int, int], int8: 
             return x + op.constant(bias.reshape(1, -1, 1, 1))
 
         def enlarge(self, x: Any) -> Any:
-            return op.interpolate(
-                x, np.full(2, 2, np.float32), "linear_onnx", "scales", axes=np.array([2, 3])
+            if not cv2.checkHardwareSupport(_AVX2):
+                scales = np.full(2, 2, np.float32)
+                return op.interpolate(x, scales, "linear_onnx", "scales", axes=np.array([2, 3]))
+            # The same in half the time, where OpenVINO has a kernel for it.
+            taps, border = np.array([0.25, 0.75, 0.75, 0.25], np.float32), np.array([0, 0, 1, 1])
+            kernel = op.constant(np.tile(np.outer(taps, taps), (x.shape[1], 1, 1, 1, 1)))
+            return op.group_convolution_backprop_data(
+                op.pad(x, border, border, "edge"), kernel, [2, 2], pads_begin=[3, 3], pads_end=[3, 3]
             )
 
     padded = [-(-side // MULTIPLE) * MULTIPLE for side in size]

@@ -1,4 +1,4 @@
-"""Broad patches of opaque paint, which a network can't learn: where their borders fall is a matter of chance.
+"""Broad patches of opaque paint.
 
 Each pixel takes the colour of the calmest place nearby, as in Kuwahara's filter. With weights that fall
 steeply with the slope, and no sectors, that is two blurs:

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from scenivid.styles.pyramid.filters import box_blurred, channel, library, pooled, scaled, squared_slope
+from scenivid.styles.pyramid.filters import box_blurred, library, mixed, pooled, scaled, squared_slope
 
 CELL = 16
 """Side of a cell of the grid, in pixels."""
@@ -56,7 +56,7 @@ def shaded(half: Any, line: Any, amount: float) -> Any:
     light = library(half).sqrt(_luma(half).clip(_FLARE))
     smooth = _blurred(light, _FINE)
     apart = smooth - light
-    guide = light + _plain(_slope(smooth)) * apart
+    guide = light + _plain(smooth) * apart
     steepness = _steepness(_slope(guide))
     place, tones = _stepped(_place(guide), steepness), _tones(pooled(smooth, 2), pooled(steepness, 2))
     tone = scaled(tones[0], CELL // 2)
@@ -83,9 +83,10 @@ def _steepness(slope: Any) -> Any:
     return 1 / (_SOFT + _WIDTH * slope + border * border * border).clip(0, 1)
 
 
-def _plain(slope: Any) -> Any:
+def _plain(smooth: Any) -> Any:
     """Share of the smoothed lightness in the guide: beside an edge it would draw a second contour."""
-    return _EDGE**2 / (_EDGE**2 + slope * slope)
+    edge = (2 * _BAND * _EDGE) ** 2  # in lightness a pixel of the half
+    return edge / (edge + squared_slope(smooth))
 
 
 def _place(light: Any) -> Any:
@@ -111,7 +112,7 @@ def _change(light: Any, apart: Any, tone: Any) -> Any:
 
 def _luma(rgb: Any) -> Any:
     """With flare."""
-    return sum((weight * channel(rgb, index) for index, weight in enumerate(_LUMA)), _FLARE)
+    return mixed(rgb, _LUMA, _FLARE)
 
 
 def _slope(light: Any) -> Any:

@@ -110,10 +110,12 @@ def unet(ops: Operations, pictures: Sequence[Any]) -> tuple[Any, Any]:
         return x + ops.relu(ops.convolve(name, x))
 
     # Softsign: a faint border counts nearly as much as a strong one.
-    maps = [ops.softsign(ops.convolve(f"stem{level}", picture)) for level, picture in enumerate(pictures)]
+    stems = [ops.convolve(f"stem{level}", picture) for level, picture in enumerate(pictures)]
+    maps = [ops.softsign(stem) for stem in stems]
+    finer = ops.softsign(ops.relu(stems[0]))  # relu(maps[0]), without storing the largest map
     for level in range(1, LEVELS):
-        finer = ops.convolve(f"down{level}", ops.relu(maps[level - 1]))
-        maps[level] = block(f"encode{level}", maps[level] + finer)
+        maps[level] = block(f"encode{level}", maps[level] + ops.convolve(f"down{level}", finer))
+        finer = ops.relu(maps[level])
     for level in reversed(range(LEVELS)):
         maps[level] = block(f"decode{level}", maps[level])
         if level > 1:  # where pixels are few, depth is cheap
