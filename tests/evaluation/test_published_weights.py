@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import urllib.request
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -38,10 +40,13 @@ def test_without_weights_every_network_is_missing_and_none_is_random(cache: Path
         networks.load_inception(CPU, download=False)
 
 
-def test_no_connection_is_named(cache: Path) -> None:
+def test_no_connection_is_named_after_a_short_wait(cache: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    opened = Mock(wraps=urllib.request.urlopen)
+    monkeypatch.setattr(urllib.request, "urlopen", opened)
     nowhere = Published("toy", "http://127.0.0.1:9/toy.pth", "toy.pth")
     with pytest.raises(CheckpointError, match="no connection"):
         fetch_published(nowhere)
+    assert 0 < sum(call.kwargs["timeout"] for call in opened.call_args_list) < 7
     assert list(cache.iterdir()) == []
 
 

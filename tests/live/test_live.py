@@ -12,6 +12,7 @@ from fractions import Fraction
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import cv2
@@ -25,10 +26,10 @@ from scenivid.engine import StylizeSettings
 from scenivid.errors import InputError, OutputError
 from scenivid.live import sources
 from scenivid.live.dials import Dials
-from scenivid.live.newest import Newest
+from scenivid.live.newest import Arrived, Newest
 from scenivid.live.server import LiveServer
 from scenivid.live.sources import Shot, shots, shown
-from scenivid.live.watch import LiveSettings, Status, watch
+from scenivid.live.watch import LiveSettings, Status, _Tally, watch
 from scenivid.styles.checkpoint import ModelCard
 
 SETTINGS = StylizeSettings(style="none", device="cpu")
@@ -114,12 +115,21 @@ def test_a_file_is_shown_at_its_pace_and_ends(clip: Path) -> None:
     screen, told = Screen(), []
     status = watch(str(clip), SETTINGS, LiveSettings(), screen, told.append)
     assert status.shown == len(screen.shown) and status.shown + status.dropped <= FRAMES
-    assert status.size == "96x64" and status.delay_ms >= 0
+    assert status.size == "96x64"
     picture = cv2.imdecode(np.frombuffer(screen.shown[-1][0], np.uint8), cv2.IMREAD_COLOR)
     pixels, _ = read(clip)
     last = pixels[-1].permute(1, 2, 0).numpy()
     assert picture.shape == (64, 96, 3)
     assert np.abs(picture[..., ::-1].astype(int) - last).mean() < 12
+
+
+def test_rate_and_delay_are_those_of_the_frames_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = SimpleNamespace(monotonic=iter([10.0, 10.1, 10.2]).__next__)
+    monkeypatch.setitem(watch.__globals__, "time", clock)
+    tally, shot = _Tally(), Shot(np.zeros((64, 96, 3), np.uint8), None)
+    for due in (9.5, 10.06, 10.17):
+        status = tally.add(Arrived(shot.pixels, due), 96, 64, 2)
+    assert status == Status(fps=10.0, delay_ms=40.0, width=96, height=64, shown=3, dropped=2)
 
 
 def test_a_stream_that_ends_while_the_style_loads_shows_its_last_frame(

@@ -18,7 +18,7 @@ from scenivid.styles import zoo
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.onnx.opening import open_onnx
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.onnx.session import FRAME_S, open_session, run_session
+from scenivid.styles.onnx.session import _LETTING_GO_S, _TICK_S, FRAME_S, open_session, run_session
 from scenivid.styles.published import import_checkpoint
 
 CPU = torch.device("cpu")
@@ -178,6 +178,7 @@ def test_a_network_that_loops_for_ever_ends_with_ctrl_c(tmp_path: Path) -> None:
     with pytest.raises(KeyboardInterrupt):
         run_session(session, picture, "a.onnx")
     assert time.monotonic() - began < FRAME_S / 10, "not only when the frame is given up"
+    assert _TICK_S + _LETTING_GO_S < 2
     assert not any(thread.name == "scenivid-onnx" for thread in threading.enumerate())
 
 
