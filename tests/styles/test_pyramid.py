@@ -145,6 +145,17 @@ def test_cel_paints_a_round_arm_in_two_or_three_tones():
     assert np.count_nonzero(np.diff(steps.astype(int)) == 1) in (1, 2) and slopes[steps].sum() > 0.5
 
 
+def test_faint_things_beside_outlines_can_be_told_from_their_walls(embedded):
+    levels, contrast = range(30, 240, 21), 12
+    walls = np.full((len(levels), 128, 128), np.array(levels)[:, None, None], np.uint8)
+    for wall, level in zip(walls, levels, strict=True):
+        wall[:, :6] = 0
+        cv2.circle(wall, (66, 64), 24, level + contrast, -1, cv2.LINE_AA)
+    green = 255 * painted(embedded, cv2.GaussianBlur(np.hstack(walls) / 255, (0, 0), 1.5))[1]
+    steps = green[64 - 18, 66::128] - green[64 - 31, 66::128]
+    assert steps.min() > 0.2 * contrast and np.median(steps) > 0.5 * contrast
+
+
 def test_grain_goes_and_a_soft_border_becomes_crisp(embedded):
     soft = cv2.GaussianBlur(np.tile(np.repeat([0.35, 0.55], 64), (96, 1)), (0, 0), 3)
     green = painted(embedded, soft + np.random.default_rng(0).normal(0, 0.01, (3, 96, 128)))[1, 24:72]

@@ -35,6 +35,14 @@ def summed(x: Any) -> Any:
     return x.sum(-3)[..., None, :, :]
 
 
+def inner(x: Any, margin: int) -> Any:
+    """With zeros in so many of the outermost rows and columns."""
+    middle = x[..., margin:-margin, margin:-margin]
+    if isinstance(x, np.ndarray):
+        return np.pad(middle, ((0, 0), (margin, margin), (margin, margin)))
+    return torch.nn.functional.pad(middle, [margin] * 4)
+
+
 def scaled(x: Any, times: float) -> Any:
     """Bilinearly, which averages when it halves."""
     if isinstance(x, np.ndarray):

@@ -2,7 +2,8 @@
 
 Fixed levels of lightness say where tones meet, but each tone is the mean of what lies in its band nearby: a
 bilateral grid (Chen et al. 2007), sliced in steps. So an even wall keeps its light at any exposure, and
-doesn't break into blots where it lies at a level. Far from ink, as in a sky, light stays a slope.
+doesn't break into blots where it lies at a level. Far from ink, as in a sky, light stays a slope;
+and where one tone would swallow a thing, as a grey ball before a grey wall, shading gives way.
 
     guide  = lightness, smoothed except at edges
     place  = the band of `guide`, stepping to the next within a pixel
@@ -15,11 +16,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from scenivid.styles.pyramid.filters import box_blurred, library, mixed, pooled, scaled, squared_slope
+from scenivid.styles.pyramid.filters import box_blurred, inner, library, mixed, pooled, scaled, squared_slope
 
 CELL = 16
 """Side of a cell of the grid, in pixels."""
-RADIUS = 7 * CELL
+RADIUS = 10 * CELL
 """Farthest pixel that the shading of one depends on."""
 _TONES = 6
 _LUMA, _FLARE = (0.299, 0.587, 0.114), 0.01
@@ -38,10 +39,12 @@ _MOST, _PALE = 0.05, 0.35
 """Largest change of lightness, and the same as a share of the way to white: things of one band stay apart."""
 _ACCENT, _FAINT = 2.5, 0.004
 """Thin things come less near to their surroundings, by so many times their contrast beyond the faint."""
+_UNSEEN, _SEEN = 5e-4, 3.3e-4
+"""Lost lightness, in the mean around a border, that doesn't count, and how much more stops all shading."""
 _INKED = 0.02
 """Share of the surroundings under ink from which on shading is full."""
 _FINE, _WIDE = 3, 5
-"""Sides of the box filters over the guide, in pixels of the half, and over the grid, in cells."""
+"""Sides of box filters, in the pixels or cells that they blur."""
 _EMPTY = 1e-4
 """Weight of a band's own middle, which is its tone where nothing lies in it."""
 
@@ -58,13 +61,27 @@ def shaded(half: Any, line: Any, amount: float) -> Any:
     apart = smooth - light
     guide = light + _plain(smooth) * apart
     steepness = _steepness(_slope(guide))
-    place, tones = _stepped(_place(guide), steepness), _tones(pooled(smooth, 2), pooled(steepness, 2))
+    quarter = pooled(smooth, 2)
+    place, tones = _stepped(_place(guide), steepness), _tones(quarter, pooled(steepness, 2))
     tone = scaled(tones[0], CELL // 2)
     for index in range(_TONES - 1):
         tone = tone + (place - index).clip(0, 1) * scaled(tones[index + 1] - tones[index], CELL // 2)
     inked = (_blurred(pooled(line, CELL // 2), _WIDE) / _INKED).clip(0, 1)
     room = (half * (1 - half)).clip(0, 1)
-    return half + room * (_change(light, apart, tone) * scaled(amount * inked, CELL // 2) / _luma(room))
+    change = _change(light, apart, tone)
+    share = scaled(amount * inked, CELL // 8) * (1 - _lost(quarter, pooled(change, 2)))
+    return half + room * (change * (2 * light + change) * scaled(share, 4) / _luma(room))
+
+
+def _lost(light: Any, change: Any) -> Any:
+    """How surely a change wipes out a border nearby, 0..1; from a quarter of the frame's size to an eighth.
+
+    Borders, unlike slopes, stand out from the mean around them; one is lost if less than half of that stays.
+    """
+    before, after = (abs(one - box_blurred(one, _WIDE)) for one in (light, light + change))
+    lost = inner(before - 2 * after, _WIDE // 2)  # a slope has a kink where the picture ends
+    lost = (box_blurred(lost, _WIDE) - _UNSEEN).clip(0, 1)
+    return (_blurred(pooled(lost, 2), _FINE) / _SEEN).clip(0, 1)
 
 
 def _tones(light: Any, steepness: Any) -> list[Any]:
@@ -100,14 +117,13 @@ def _stepped(place: Any, steepness: Any) -> Any:
 
 
 def _change(light: Any, apart: Any, tone: Any) -> Any:
-    """Of luma, from a lightness to its tone; the surroundings are lighter by `apart`."""
+    """From a lightness towards its tone; the surroundings are lighter by `apart`."""
     minimum, maximum = library(light).minimum, library(light).maximum  # NumPy's `clip` is slow with arrays
     most = (_PALE * (1 - light)).clip(0, _MOST)
     accent = _ACCENT * apart
     left = most + _ACCENT * _FAINT
     up, down = (minimum(most, one.clip(0, 1)) for one in (left - accent, left + accent))
-    change = maximum(minimum(tone - light, up), -down)
-    return change * (2 * light + change)
+    return maximum(minimum(tone - light, up), -down)
 
 
 def _luma(rgb: Any) -> Any:
