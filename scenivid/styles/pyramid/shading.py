@@ -3,7 +3,7 @@
 Fixed levels of lightness say where tones meet, but each tone is the mean of what lies in its band nearby: a
 bilateral grid (Chen et al. 2007), sliced in steps. So an even wall keeps its light at any exposure, and
 doesn't break into blots where it lies at a level. Far from ink, as in a sky, light stays a slope;
-and where one tone would swallow a thing, as a grey ball before a grey wall, shading gives way.
+and where one tone would swallow a thing, as a grey disc on a grey wall, shading gives way.
 
     guide  = lightness, smoothed except at edges
     place  = the band of `guide`, stepping to the next within a pixel
