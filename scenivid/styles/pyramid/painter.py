@@ -22,7 +22,7 @@ from scenivid.styles.redraw.painter import quantized
 _BAND = 144
 """Rows that are finished at once, an even number."""
 _AVX2 = 11
-"""OpenCV's `CV_CPU_AVX2`."""
+"""OpenCV's number for it, which has no name in Python."""
 
 
 class PyramidPainter:
