@@ -103,6 +103,7 @@ class Session:
                 pixel_format=settings.pixel_format,
                 stream=settings.stream,
                 encoder=settings.encoder,
+                strip_location=settings.strip_location,
             )
             trimmed = settings.start is not None or settings.duration is not None
             one = info.frames == 1 or (trimmed and output.suffix.lower() in SUFFIXES and reader.frames == 1)

@@ -176,6 +176,8 @@ class StylizeSettings:
     encoder: str = option("auto", "Speed", words=ENCODERS,
         help="gpu: encode on whatever graphics card is here (NVENC, Quick Sync, AMF, VideoToolbox); auto: on"
              " the one that paints.")
+    strip_location: bool = option(False, "Output", "flag",
+        help="Leave out the GPS location: tags, timed metadata tracks, GPS subtitles and EXIF data.")
     # fmt: on
 
     def __post_init__(self) -> None:

@@ -43,6 +43,7 @@ def compare(
     duration: Fraction | None = None,
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
+    strip_location: bool = False,
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
@@ -60,6 +61,7 @@ def compare(
         duration: seconds that are shown, at most.
         overwrite: replace an output that exists.
         progress: called with frames done and expected.
+        strip_location: leave out the GPS location of `first`.
 
     Returns:
         What could not be kept, in sentences.
@@ -88,7 +90,7 @@ def compare(
             names=(),
             alpha=False,
         )
-        wanted = WriterSettings(overwrite=overwrite)
+        wanted = WriterSettings(overwrite=overwrite, strip_location=strip_location)
         with open_writer(output, joined, wanted, start=start, duration=duration) as writer:
             for count, (time, length, pictures) in enumerate(_together(_shown(one), _shown(other)), 1):
                 pixels = layout.joined(pictures, float(time))[None]

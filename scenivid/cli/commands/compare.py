@@ -9,7 +9,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.options import declared
+from scenivid.cli.options import declared, some_options
 from scenivid.cli.parameters import Name, Seconds
 
 
@@ -31,6 +31,7 @@ from scenivid.cli.parameters import Name, Seconds
 )
 @click.option("--duration", type=Seconds(), help="End after this long.")
 @declared("overwrite")
+@some_options("strip-location")
 def command(
     first: Path,
     second: Path,
@@ -40,6 +41,7 @@ def command(
     upright: bool,
     duration: Fraction | None,
     overwrite: bool,
+    strip_location: bool,
 ) -> None:
     """Put videos A and B side by side into OUT, at A's height, with A's sound; or both in one picture."""
     from scenivid.video.compare import compare
@@ -55,6 +57,7 @@ def command(
         upright=upright,
         duration=duration,
         overwrite=overwrite,
+        strip_location=strip_location,
     )
     for note in notes:
         terminal.say(note)

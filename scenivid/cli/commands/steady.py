@@ -39,7 +39,7 @@ _HEADINGS = {"Painting": "finish painted-fps unchecked", **FILMS}
 @click.option("--unchecked", is_flag=True, help="Don't make sure first that both show the same.")
 @some_options(
     "consistency flow flow-weights device hdr lut codec crf preset pixel-format encoder decoder deinterlace"
-    " fps max-pixels on-error strict overwrite resume serial json"
+    " fps max-pixels on-error strict overwrite strip-location resume serial json"
 )
 @crew_options
 @progress_options

@@ -248,6 +248,9 @@ def read_work(folder: Path, made: Fingerprint) -> Work | None:
         return None
     except (OSError, ValueError, TypeError, KeyError) as exc:
         raise OutputError(f"{folder} is damaged: begin again without --resume ({exc})") from exc
+    if all(piece.sha256 for piece in pieces):  # encoded segments hold no metadata, unlike image files
+        now = made.settings.get("strip_location", False)
+        before = replace(before, settings={**before.settings, "strip_location": now})
     changed = before.differences(made)
     if changed:
         raise _other(changed)

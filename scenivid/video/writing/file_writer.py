@@ -56,10 +56,12 @@ class FileWriter(VideoWriter):
         start: Fraction | None,
         duration: Fraction | None,
         work: WorkPlace | None = None,
+        strip_location: bool = False,
     ) -> None:
         """
         Args:
             work: where to keep what is encoded, and what is there already; None for a place of its own.
+            strip_location: see `WriterSettings`.
         """
         unit = video_time_base(container, info.time_base)
         tags = tags_for(info.color, encoding.pix_fmt, encoding.codec.full_range)
@@ -75,7 +77,7 @@ class FileWriter(VideoWriter):
         self._palette = (
             Palette(info.width, info.height, unit, info.alpha) if encoding.pix_fmt == "pal8" else None
         )
-        tracks = Tracks(info, container)
+        tracks = Tracks(info, container, strip_location)
         try:
             origin = self._origin(tracks)
             ticks = Ticks(unit, container.tick, origin, info.rate_hz)

@@ -42,6 +42,8 @@ class WriterSettings:
     """What the standard output gets: 'y4m', 'png', 'ppm' or 'jpeg'; None for Y4M."""
     encoder: str = "auto"
     """'auto' encodes on a card that is `device` where it can, 'gpu' on any that is here, 'cpu' on none."""
+    strip_location: bool = False
+    """Leave out the metadata that say where the source was recorded; otherwise a note says that they stay."""
 
 
 def open_writer(
@@ -101,9 +103,10 @@ def open_writer(
     if folder and target.is_file():
         raise OutputError(f"{output} is a file without a suffix: give the output a suffix like .mp4")
     if folder:
-        return FolderWriter(target, info, settings.overwrite, work, output if is_numbered(output) else None)
+        names = output if is_numbered(output) else None
+        return FolderWriter(target, info, settings.overwrite, work, names, settings.strip_location)
     if still:
-        return StillWriter(target, info, settings.overwrite)
+        return StillWriter(target, info, settings.overwrite, settings.strip_location)
     if webp:
         return WebpWriter(target, info, settings.crf, settings.overwrite)
 
@@ -117,7 +120,17 @@ def open_writer(
             pixel_format=settings.pixel_format,
             encoder=encoder,
         )
-        return FileWriter(target, info, container, encoding, settings.overwrite, start, duration, work)
+        return FileWriter(
+            target,
+            info,
+            container,
+            encoding,
+            settings.overwrite,
+            start,
+            duration,
+            work,
+            settings.strip_location,
+        )
 
     try:
         return made(settings.encoder)

@@ -19,6 +19,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import numbered
 from scenivid.video.reading.pictures.images import SUFFIXES
 from scenivid.video.rgb import over_black
+from scenivid.video.writing import location
 from scenivid.video.writing.base import VideoWriter
 from scenivid.video.writing.images.tags import ImageTags, read_tags, with_tags
 from scenivid.video.writing.picture.pieces import Piece, WorkPlace, sync
@@ -47,9 +48,10 @@ class FolderWriter(VideoWriter):
         overwrite: bool,
         work: WorkPlace | None = None,
         names: Path | None = None,
+        strip_location: bool = False,
     ) -> None:
         """Raises OutputError where the folder can't be made, or holds something other than frames."""
-        self._pattern = names
+        self._pattern, self._strip_location = names, strip_location
         self._suffix = ".png" if names is None else names.suffix.lower()
         deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _DEEP
         self.depth = np.uint16 if deep else np.uint8
@@ -105,7 +107,11 @@ class FolderWriter(VideoWriter):
             self._fresh.append(self._part / name)
             data = encoded(pixels, alpha, self._suffix, shape=self._info.sample_aspect)
             if self._info.container == "frames" or self._info.profiles:
-                data = with_tags(data, self._suffix, _tags_of(self._info, source)) or data
+                tags = _tags_of(self._info, source, self._strip_location)
+                tagged = with_tags(data, self._suffix, tags)
+                data = tagged or data
+                if tagged and tags.located and location.KEPT not in self.notes:
+                    self.notes.append(location.KEPT)
             with atomic.writing(self._target):
                 self._fresh[-1].write_bytes(data)
 
@@ -130,7 +136,7 @@ class FolderWriter(VideoWriter):
 class StillWriter(VideoWriter):
     """Writes the one frame of a still image as an image; see `VideoWriter`."""
 
-    def __init__(self, target: Path, info: VideoInfo, overwrite: bool) -> None:
+    def __init__(self, target: Path, info: VideoInfo, overwrite: bool, strip_location: bool = False) -> None:
         """Raises OutputError where the source is more than one picture."""
         if info.frames != 1:
             raise OutputError(
@@ -142,9 +148,11 @@ class StillWriter(VideoWriter):
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = self._suffix.lstrip(".")
         self.notes = [] if deep or info.bit_depth == 8 else [f"{self._suffix} stores 8 bits"]
-        self._tags = _tags_of(info, info.path)
+        self._tags = _tags_of(info, info.path, strip_location)
         if self._tags != ImageTags() and with_tags(b"", self._suffix, self._tags) is None:
             self.notes.append("camera data left out: only .png, .jpg and .webp keep them here")
+        elif self._tags.located:
+            self.notes.append(location.KEPT)
         if info.alpha and self._suffix not in _TRANSPARENT:
             self.notes.append(f"{self._suffix} can't hold transparency: it was laid on black")
         self.notes += lost_shape(info, self._suffix)
@@ -220,9 +228,9 @@ def only_pictures(info: VideoInfo, why: str) -> list[str]:
     return [hdr] * info.color.hdr + left_out(info, why)
 
 
-def _tags_of(info: VideoInfo, source: Path) -> ImageTags:
+def _tags_of(info: VideoInfo, source: Path, strip_location: bool) -> ImageTags:
     """What the result of a still gets of it: its profile only if the colours are still those."""
-    tags = read_tags(source) if source.is_file() else ImageTags()
+    tags = read_tags(source, strip_location) if source.is_file() else ImageTags()
     return tags if info.profiles else replace(tags, profile=b"")
 
 

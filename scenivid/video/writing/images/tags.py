@@ -13,6 +13,7 @@ from scenivid.video.formats import JPEG
 from scenivid.video.headers import webp
 from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.pictures.profiles import profile_of, quiet_open
+from scenivid.video.writing.location import has_position, remove_position
 
 _ORIENTATION = 0x0112
 """EXIF tag for the way a camera was held; 1 is upright."""
@@ -35,9 +36,11 @@ class ImageTags:
     """ICC profile of RGB colours."""
     exif: bytes = b""
     """EXIF data, from the TIFF header on."""
+    located: bool = False
+    """Whether `exif` holds a GPS position."""
 
 
-def read_tags(path: Path) -> ImageTags:
+def read_tags(path: Path, strip_location: bool = False) -> ImageTags:
     """The tags of a picture; none where it can't be read, no profile of other colours than RGB."""
     profile = profile_of(path)
     with contextlib.suppress(*_UNREADABLE), quiet_open(path) as image:
@@ -46,8 +49,10 @@ def read_tags(path: Path) -> ImageTags:
             exif[_ORIENTATION] = 1
         for tag in _STORAGE.intersection(exif):
             del exif[tag]
+        if strip_location:
+            remove_position(exif)
         body = exif.tobytes().removeprefix(b"Exif\0\0") if exif else b""
-        return ImageTags(profile, body)
+        return ImageTags(profile, body, has_position(exif))
     return ImageTags(profile)
 
 

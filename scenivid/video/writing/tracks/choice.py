@@ -20,6 +20,7 @@ from scenivid.video.container import open_container, packets_of
 from scenivid.video.formats import Container
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.times.clock import Clock
+from scenivid.video.writing import location
 from scenivid.video.writing.tracks import only_pictures
 from scenivid.video.writing.tracks.captions import captions_of
 from scenivid.video.writing.tracks.copied import CopiedTrack, Track, name_of
@@ -43,7 +44,9 @@ class Choice:
     """What is left out, in sentences."""
 
 
-def choose(source: InputContainer, info: VideoInfo, container: Container, clock: Clock) -> Choice:
+def choose(
+    source: InputContainer, info: VideoInfo, container: Container, clock: Clock, strip_location: bool = False
+) -> Choice:
     """Decide for every track of `source` but the picture that is styled, and for what else it carries."""
     if container.from_zero:
         return Choice(notes=only_pictures.left_out(info, f"{container.suffix} holds a moving picture only"))
@@ -51,6 +54,15 @@ def choose(source: InputContainer, info: VideoInfo, container: Container, clock:
     left_out: dict[str, list[str]] = {}
     chapters = bool(source.chapters())
     first = _first_packets(info.path)
+
+    def stripped(stream: Stream, warning: str | None) -> bool:
+        """Whether a track is left out for its positions; `warning` is None for one that has none."""
+        if warning is not None and strip_location:
+            left_out.setdefault("location", []).append(name_of(stream))
+        elif warning is not None and warning not in choice.notes:
+            choice.notes.append(warning)
+        return warning is not None and strip_location
+
     for stream in source.streams:
         if stream.index == info.stream_index:
             continue
@@ -58,10 +70,10 @@ def choose(source: InputContainer, info: VideoInfo, container: Container, clock:
             continue
         if stream.disposition & Disposition.attached_pic:
             data = _cover(info.path, stream.index)
-            if data is not None and container.covers != "none":
-                choice.covers.append((stream, data))
-            else:
+            if data is None or container.covers == "none":
                 left_out.setdefault("cover", []).append(name_of(stream))
+            elif not stripped(stream, location.KEPT if location.is_geotagged(data) else None):
+                choice.covers.append((stream, data))
         elif isinstance(stream, VideoStream):
             known = stream.codec_context is not None  # else it has no size either
             size = f"{stream.codec_context.width}x{stream.codec_context.height}" if known else "unknown"
@@ -73,7 +85,10 @@ def choose(source: InputContainer, info: VideoInfo, container: Container, clock:
         elif stream.type == "attachment" and container.covers != "attachment":  # WebM's muxer drops them
             left_out.setdefault("attachment", []).append(name_of(stream))
         elif (track := _route(stream, first.get(stream.index), container)) is not None:
-            choice.tracks[stream.index] = track
+            if stripped(stream, _location_note(info.path, stream)):
+                track.close()
+            else:
+                choice.tracks[stream.index] = track
         else:
             empty = isinstance(stream, AudioStream) and stream.index not in first
             left_out.setdefault("empty audio" if empty else stream.type, []).append(name_of(stream))
@@ -87,13 +102,24 @@ def choose(source: InputContainer, info: VideoInfo, container: Container, clock:
             choice.notes.append("closed captions inside the picture's stream became a subtitle track")
         else:
             left_out.setdefault("closed caption", []).append("CTA-608")
-    reasons = {"other video": "one picture is styled", "empty audio": "there is no sound in it"}
+    reasons = {
+        "other video": "one picture is styled",
+        "empty audio": "there is no sound in it",
+        "location": "--strip-location",
+    }
     for kind, names in left_out.items():
         noun = kind if kind in {"attachment", "cover"} else f"{kind} track"
         tracks = f"{len(names)} {noun}{'s' if len(names) > 1 else ''} ({', '.join(names)})"
         why = reasons.get(kind, f"can't be stored in {container.suffix}")
         choice.notes.append(f"{tracks} left out: {why}")
     return choice
+
+
+def _location_note(path: Path, stream: Stream) -> str | None:
+    """What to say if the track is copied. Timed metadata have a format for each vendor, and aren't parsed."""
+    if stream.type == "data":
+        return location.MAYBE_KEPT
+    return location.KEPT if location.is_gps_log(path, stream) else None
 
 
 def _route(stream: Stream, first: Packet[Any] | None, container: Container) -> Track | None:

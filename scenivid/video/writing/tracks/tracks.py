@@ -20,6 +20,7 @@ from scenivid.video.container import open_container, packets_of, plain_text
 from scenivid.video.formats import Container
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.times.clock import Clock, clock_of, continuous, may_restart
+from scenivid.video.writing import location
 from scenivid.video.writing.tracks.choice import Choice, choose
 from scenivid.video.writing.tracks.copied import Track, clean, twin
 from scenivid.video.writing.tracks.window import Window
@@ -70,13 +71,13 @@ _PATIENCE = 20
 class Tracks:
     """The source's other tracks."""
 
-    def __init__(self, info: VideoInfo, container: Container) -> None:
+    def __init__(self, info: VideoInfo, container: Container, strip_location: bool = False) -> None:
         """Open the source a second time and decide how each track goes along, by trial.
 
         Raises:
             InputError: the source can't be opened.
         """
-        self._info, self._container = info, container
+        self._info, self._container, self._strip_location = info, container, strip_location
         self._source: InputContainer | None = None
         self._choice = Choice()
         self._cover_targets: list[tuple[Stream, bytes]] = []
@@ -95,7 +96,7 @@ class Tracks:
             if may_restart(self._source):
                 with open_container(info.path) as again:
                     self._clock = clock_of(again, info.stream_index)
-            self._choice = choose(self._source, info, container, self._clock)
+            self._choice = choose(self._source, info, container, self._clock, strip_location)
         except BaseException:
             self.close()
             raise
@@ -134,7 +135,8 @@ class Tracks:
     @property
     def metadata(self) -> dict[str, str]:
         """Metadata of the whole file: title and so on, but for the timecode, which is the picture's."""
-        return {} if self._source is None else _timeless(clean(self._source.metadata))[0]
+        kept = {} if self._source is None else _timeless(clean(self._source.metadata))[0]
+        return location.without_location(kept) if self._strip_location else kept
 
     def video_metadata(self, after: Fraction) -> dict[str, str]:
         """Language, title and so on of the picture's track, its timecode `after` seconds later."""
@@ -170,6 +172,12 @@ class Tracks:
             elif self._container.covers == "track":
                 self._cover_targets.append((twin(output, stream), data))
         output.metadata.update(self.metadata)
+        for tags in (output.metadata, *(stream.metadata for stream in output.streams)):
+            if self._strip_location:
+                for name in tags.keys() - location.without_location(tags).keys():
+                    del tags[name]
+            elif location.has_location(tags) and location.KEPT not in self._choice.notes:
+                self._choice.notes.append(location.KEPT)
         chapters = _chapters(self._source.chapters(), window)
         if chapters:
             output.set_chapters(chapters)

@@ -1,0 +1,92 @@
+"""Finds the recording location in a source's metadata, so that a result can report it or leave it out."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import re
+from collections.abc import Mapping
+from itertools import islice
+from pathlib import Path
+
+from av.error import FFmpegError
+from av.stream import Stream
+from PIL import ExifTags, Image
+
+from scenivid.video.container import open_container, packets_of
+
+KEPT = "the result keeps the GPS location of its source: pass --strip-location before you share it"
+MAYBE_KEPT = (
+    "the result keeps a timed metadata track, which may hold GPS positions: "
+    "pass --strip-location before you share it"
+)
+
+_NAME = re.compile(
+    r"location|gps|latitude|longitude|iso6709|(?<![a-z])(?:xyz|loci|geo(?![m]))", re.IGNORECASE
+)
+"""Names of tags: QuickTime's and Android's `location`, Matroska's RECORDING_LOCATION, ExifTool's GPS*."""
+_POSITION = re.compile(
+    r"[+-]\d{2,6}\.\d+[+-]\d{3,7}\.\d+"  # ISO 6709
+    r"|\bGPS\s*[(:]\s*[NSEW+-]?\d|GPS(?:Latitude|Coordinates)|\blat(?:itude)?\W{1,4}\d+\.\d"  # drones, XMP
+    r"|G[PN](?:RMC|GGA),"  # NMEA sentences of dashcams
+    r"|\b[NS]:? ?\d+\.\d{3,}\W+[EW]:? ?\d+\.\d{3}|\d\.\d{3,}\W{0,2}[NS]\W+\d+\.\d{3,}\W{0,2}[EW]\b",
+    re.IGNORECASE,
+)
+_TRACK_FILES = (".gpx", ".kml", ".kmz", ".nmea", ".fit", ".tcx", ".geojson", ".xmp")
+_PACKETS = 50
+"""Subtitles that are searched for a position; telemetry has the field in every one."""
+_MAY_NAME_PLACES = (ExifTags.Base.MakerNote, ExifTags.Base.IPTCNAA)
+"""EXIF blocks in vendors' own formats, where some cameras store coordinates or a town's name."""
+
+
+def without_location(metadata: Mapping[str, str]) -> dict[str, str]:
+    """The tags of a file or a track, except those that say where it was recorded."""
+    return {
+        name: text for name, text in metadata.items() if not (_NAME.search(name) or _POSITION.search(text))
+    }
+
+
+def has_location(metadata: Mapping[str, str]) -> bool:
+    """Whether one of these tags says where the file was recorded."""
+    return len(without_location(metadata)) < len(metadata)
+
+
+def is_gps_log(path: Path, stream: Stream) -> bool:
+    """Whether a subtitle track or an attachment of the file at `path` lists positions."""
+    if stream.type == "attachment":
+        return stream.metadata.get("filename", "").lower().endswith(_TRACK_FILES)
+    if stream.type != "subtitle":
+        return False
+    with open_container(path, known=True) as source, contextlib.suppress(FFmpegError, OSError):
+        packets = islice(packets_of(source, [source.streams[stream.index]]), _PACKETS)
+        return any(_POSITION.search(bytes(packet).decode(errors="replace")) for packet in packets)
+    return False
+
+
+def is_geotagged(picture: bytes) -> bool:
+    """Whether the bytes of an image file hold a position, as EXIF or XMP."""
+    unreadable = OSError, ValueError, SyntaxError, Image.DecompressionBombError
+    with contextlib.suppress(*unreadable), Image.open(io.BytesIO(picture)) as image:
+        return b"GPSLatitude" in picture or has_position(image.getexif())
+    return False
+
+
+def has_position(exif: Image.Exif) -> bool:
+    """Whether EXIF data hold coordinates; cameras without a GPS fix write the block with a version only."""
+    return (
+        not exif.get_ifd(ExifTags.IFD.GPSInfo)
+        .keys()
+        .isdisjoint((ExifTags.GPS.GPSLatitude, ExifTags.GPS.GPSDestLatitude))
+    )
+
+
+def remove_position(exif: Image.Exif) -> None:
+    """Delete everything from EXIF data that may say where the photograph was taken."""
+    if ExifTags.IFD.GPSInfo in exif:
+        exif.get_ifd(ExifTags.IFD.GPSInfo).clear()
+        del exif[ExifTags.IFD.GPSInfo]
+    for block in (exif, exif.get_ifd(ExifTags.IFD.Exif)) if ExifTags.IFD.Exif in exif else (exif,):
+        for tag, value in list(block.items()):
+            text = value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+            if tag in _MAY_NAME_PLACES or _POSITION.search(text):
+                del block[tag]
