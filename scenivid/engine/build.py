@@ -94,6 +94,11 @@ def build(request: Request) -> Chain:
         return _unchanged(
             replace(request, settings=settings, stored=request.stored if on_cpu else None), shots
         )
+    composite = None
+    if effects := request.settings.effects:
+        from scenivid.stages.composite.stage import Composite
+
+        composite = Composite(effects, settings.strength, request.notes)
     apart = _apart(settings, style, on_cpu)
     if by_planes(replace(settings, key_frames=apart)):
         settings = replace(settings, flow="dis" if settings.flow == "auto" else settings.flow)
@@ -123,6 +128,7 @@ def build(request: Request) -> Chain:
         1 if twos else _key_frames(request, apart, can),
         None if painting is None else painting.own,
         twos,
+        composited=bool(effects),
     )
     settled = {
         "device": str(device),
@@ -135,7 +141,7 @@ def build(request: Request) -> Chain:
         **_asked_for(settings, plan, planes_elsewhere=not (on_cpu or tensors)),
     }
     waiting = 1 if size[0] * size[1] > _LARGE else DEPTH
-    styled = Styled(painter, sizes.larger, settings.like, made)
+    styled = Styled(painter, sizes.larger, settings.like, made, composite)
     common = (threads, device, settings.serial, settled, waiting)
     if tensors:
         from scenivid.stages.batches import Batch
@@ -164,7 +170,7 @@ def _style(
     if style is None and settings.style != "none" and settings.strength > 0:
         graph = str(request.device) == "cpu" and not request.tensors
         style, settings = loaded_style(settings, request.device, graph, request.loaded)
-    if style is None and settings.like is not None:  # a palette alone is as steady as the source
+    if style is None and settings.paints:  # a palette or compositing alone is as steady as the source
         return Untouched(), replace(settings, consistency=0.0, paint="full")
     return style, settings
 

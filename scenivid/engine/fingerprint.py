@@ -21,6 +21,7 @@ _NO_DIFFERENCE = frozenset(
         "batch",
         "decoder",
         "device",
+        "face_strength",
         "max_pixels",
         "overwrite",
         "resume",
@@ -30,9 +31,10 @@ _NO_DIFFERENCE = frozenset(
         "workers",
     )
 )
-"""Settings that don't affect the result."""
+"""Settings that don't affect the result, or that are recorded as part of another."""
 _CHANGED = {
     "network": "the style's weights have changed",
+    "mask": "the mask has changed",
     "painted_film": "the painted frames have changed",
 }
 """Messages for values that a user can't read."""
@@ -55,6 +57,9 @@ class Fingerprint:
             OSError: the source can't be looked at.
         """
         shown = {**vars(settings), "painted_film": settings.painted_film and state_of(settings.painted_film)}
+        effects = settings.effects  # presets share their weights, so only their options tell them apart
+        shown |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
+        shown["mask"] = effects.mask and state_of(effects.mask)
         values = {name: _plain(value) for name, value in shown.items() if name not in _NO_DIFFERENCE}
         return cls(_text(source), state_of(source), {**values, "network": network})
 

@@ -37,6 +37,8 @@ class Styled:
     """A picture whose palette the paintings get."""
     made: Painting | Carried | None = None
     """Paintings that there are already: `painter` then leaves them as they are."""
+    composite: Stage | None = None
+    """The compositing stage, if the run has one."""
 
 
 def on_planes(
@@ -65,6 +67,8 @@ def on_planes(
     if plan.key_frames > 1:
         row.append(Between(plan))
     row.append(Finish(plan))
+    if styled.composite is not None:
+        row.append(styled.composite)
     if plan.twos:
         row.append(Hold())
     return row
@@ -96,4 +100,5 @@ def on_tensors(
         row.append(tensors.Watch())
     if plan.consistency > 0:
         row.append(tensors.Steady(plan))
-    return [*row, tensors.Finish(plan)]
+    row.append(tensors.Finish(plan))
+    return row if styled.composite is None else [*row, styled.composite]

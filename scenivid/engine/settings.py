@@ -15,12 +15,14 @@ from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ConfigError
+from scenivid.stages.composite.effects import SKIES, Effects
 from scenivid.styles.offered import spelled
 from scenivid.styles.onnx.options import OnnxOptions
+from scenivid.styles.places import preset_of
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ReadSettings
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
-Kind = Literal["text", "flag", "file", "number", "whole", "time", "rate"]
+Kind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate"]
 T = TypeVar("T")
 _NUMBERS = ("number", "whole", "time")
 
@@ -178,10 +180,27 @@ class StylizeSettings:
              " the one that paints.")
     strip_location: bool = option(False, "Output", "flag",
         help="Leave out the GPS location: tags, timed metadata tracks, GPS subtitles and EXIF data.")
+    sky: str | Path | None = option(None, "Look", metavar="keep|auto|day|dusk|night|FILE",
+        help="Replace the sky with a painted one or with your own image; auto follows the time of day in the"
+             " footage. [default: the style's own]")
+    glow: float | None = option(None, "Look", "number", 0, 1,
+        help="Bloom and diffusion around bright areas. [default: the style's own]")
+    faces: str | None = option(None, "Look", words=("keep", "anime"),
+        help="anime: draw people as anime characters; downloads face models at first use. [default: the"
+             " style's own]")
+    face_strength: float = option(1.0, "Look", "number", 0, 1,
+        help="How far --faces anime departs from the filmed face.")
+    only: str | None = option(None, "Look", words=("people", "background"),
+        help="Stylize only this part, and leave the rest as filmed.")
+    mask: Path | None = option(None, "Look", "path", metavar="FILE|DIR",
+        help="Your own matte (image, image sequence or video): white is stylized, black stays as filmed.")
     # fmt: on
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "style", spelled(self.style))
+        if self.sky is not None:
+            word = self.sky.lower() if isinstance(self.sky, str) else None
+            object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
         check(self)
         if self.twos and self.hdr == "keep":
             raise ConfigError(
@@ -197,7 +216,20 @@ class StylizeSettings:
     def paints(self) -> bool:
         """Whether these settings change the picture at all."""
         something = self.style != "none" or self.like is not None or self.painted_film is not None
-        return something and self.strength > 0
+        return (something or self.effects.draws) and self.strength > 0
+
+    @property
+    def effects(self) -> Effects:
+        """The compositing options; those that aren't set are the style's own."""
+        preset = preset_of(self.style)
+        sky = self.sky or preset.sky
+        return Effects(
+            sky=None if sky == "keep" else sky,
+            glow=preset.glow if self.glow is None else self.glow,
+            faces=self.face_strength if (self.faces or preset.faces) == "anime" else 0.0,
+            only=self.only,
+            mask=self.mask and Path(self.mask),
+        )
 
     @property
     def reading(self) -> ReadSettings:

@@ -260,7 +260,9 @@ def check_free(name: str) -> str:
         ConfigError: it is another style's, or can't name any.
     """
     check_name(name)
-    taken = next((one for one in entries() if one.name == name and one.place != "installed"), None)
+    taken = next(
+        (one for one in entries() if one.name == name and one.place not in ("installed", "preset")), None
+    )
     if taken is not None:
         raise ConfigError(f"{name} is an {taken.place} style: choose another --name")
     return name

@@ -43,6 +43,8 @@ class Batch:
     """Finished pixels, on the host once `ready` has happened."""
     ready: Any = None
     """The CUDA event after the last stage's work."""
+    original: Clip | StoredClip | None = None
+    """The frames as they were read, kept after `Finish` if they are to be composited."""
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""

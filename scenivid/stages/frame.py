@@ -53,6 +53,8 @@ class Frame:
     """The painting as planes, from painters that return no picture."""
     steadied: Planes | None = None
     """The painting after `Steady`, as planes; None without that stage."""
+    original: Clip | StoredClip | None = None
+    """The frame as it was read, kept after `Finish` if it is to be composited."""
 
     @property
     def between(self) -> bool:

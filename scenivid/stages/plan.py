@@ -42,6 +42,8 @@ class Plan:
     """Whether the frame shown at a time has a painting of its own; None where any can be painted."""
     twos: bool = False
     """Whether each drawing is held for some frames (`stages.between.hold`)."""
+    composited: bool = False
+    """Whether `stages.composite` follows the finishing stage, and needs the source."""
 
 
 def finished(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:

@@ -230,7 +230,9 @@ class Finish:
         elif pixels.device.type != "cpu":
             pixels = pixels.cpu()
         done = finished(rgb_of(batch.source), pixels.numpy(), depth)
-        return _with_state(Batch(done, batch.number, batch.edges, batch.barred), self)
+        original = batch.source if plan.composited else None
+        result = Batch(done, batch.number, batch.edges, batch.barred, cuts=batch.cuts, original=original)
+        return _with_state(result, self)
 
     def state(self) -> object:
         return None

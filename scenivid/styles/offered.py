@@ -9,6 +9,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.names import as_stored
 from scenivid.machine.places import is_device
 from scenivid.styles.places import earlier_dir, embedded_dir, find_here, models_dir
+from scenivid.styles.presets import presets
 from scenivid.weights.catalogue import SHINKAI
 from scenivid.weights.entry import Published
 
@@ -28,7 +29,7 @@ def spelled(name_or_path: str) -> str:
         return str(path)
     folders = (embedded_dir(), earlier_dir(), models_dir())
     known = ["none", *(path.stem for folder in folders for path in folder.glob("*.safetensors"))]
-    known += [entry.name for entry in PUBLISHED]
+    known += [*presets(), *(entry.name for entry in PUBLISHED)]
     same = [name for name in known if name.lower() == name_or_path.lower()]
     return name_or_path if name_or_path in same or not same else same[0]
 

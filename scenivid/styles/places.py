@@ -6,6 +6,7 @@ from pathlib import Path
 
 from scenivid import weights
 from scenivid.machine import places
+from scenivid.styles.presets import Preset, presets
 
 
 def models_dir() -> Path:
@@ -46,6 +47,18 @@ def lite_network(path: Path) -> Path:
 
 def find_here(name_or_path: str) -> Path | None:
     """The file of a style, or None if it isn't on this machine; nothing is downloaded."""
+    return _own_file(preset_of(name_or_path).base)
+
+
+def preset_of(style: str) -> Preset:
+    """The preset of that name; for any other style, one that changes nothing.
+
+    A user's own style takes precedence over a preset of the same name.
+    """
+    return presets()[style] if style in presets() and _own_file(style) is None else Preset(style)
+
+
+def _own_file(name_or_path: str) -> Path | None:
     folders = (embedded_dir(), earlier_dir(), models_dir())
     paths = (Path(name_or_path), *(folder / f"{name_or_path}.safetensors" for folder in folders))
     return next((path for path in paths if path.is_file()), None) or in_run(Path(name_or_path))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 import logging
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,7 +13,8 @@ from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.offered import PUBLISHED, spelled
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.places import earlier_dir, earlier_editions, embedded_dir, in_run, models_dir
+from scenivid.styles.places import earlier_dir, earlier_editions, embedded_dir, in_run, models_dir, preset_of
+from scenivid.styles.presets import presets
 
 if TYPE_CHECKING:
     from torch import nn
@@ -35,14 +36,14 @@ class Entry:
 
     name: str
     place: str
-    """"embedded", "installed" or "published" (downloaded on first use)."""
+    """"embedded", "installed", "published" (downloaded on first use) or "preset" (see `styles.presets`)."""
     card: ModelCard
     path: Path | None
     """The file; None while it hasn't been downloaded."""
 
 
 def entries() -> list[Entry]:
-    """Every style known by name: embedded first, then installed, then published; names are unique."""
+    """Every style known by name: embedded, installed, presets, then published; names are unique."""
     found: dict[str, Entry] = {}
     for place, folder in (("embedded", embedded_dir()), ("installed", models_dir())):
         for path in sorted(folder.glob("*.safetensors")):
@@ -53,6 +54,10 @@ def entries() -> list[Entry]:
                 continue
             if card.architecture in STYLES:
                 found.setdefault(path.stem, Entry(path.stem, place, card, path))
+    for name, preset in presets().items():
+        if preset_of(name) == preset and (base := found.get(preset.base)) is not None:
+            card = replace(base.card, name=name, description=preset.description)
+            found[name] = Entry(name, "preset", card, base.path)
     for entry in PUBLISHED:
         card = ModelCard(
             entry.name,

@@ -35,7 +35,17 @@ class Finish:
         else:
             depth = self._plan.depth or np.uint8
             done = finished(source, self._pixels(frame, source.array[0], depth)[None], depth)
-        return with_state(Frame(done, frame.number, frame.edges, frame.barred, sought=frame.sought), self)
+        original = source if self._plan.composited else None
+        result = Frame(
+            done,
+            frame.number,
+            frame.edges,
+            frame.barred,
+            cut=frame.cut,
+            sought=frame.sought,
+            original=original,
+        )
+        return with_state(result, self)
 
     def _pixels(self, frame: Frame, source: Pixels, depth: Depth) -> Pixels:
         """RGB, [3, H, W]."""

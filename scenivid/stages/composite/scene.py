@@ -1,0 +1,96 @@
+"""What a compositing layer is given for each frame, and what it must implement."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from fractions import Fraction
+from functools import cached_property
+from typing import Any, Protocol
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.flow.consistency import working_size
+from scenivid.flow.dis import Dis
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.look.bars import Bars
+from scenivid.stages.plane_tools import FETCH, cv, resized
+from scenivid.stages.planes import Plane
+
+Grey = NDArray[np.uint8]
+"""8-bit luma, [h, w]."""
+ANALYSIS_SIDE = 480
+"""Long side of the reduced frame that layers analyse, in pixels."""
+_FLOW_SIDE = 320
+"""Long side at which optical flow is estimated, in pixels; it only has to carry coarse masks."""
+
+
+@dataclass(frozen=True, eq=False)
+class Scene:
+    """One frame during compositing. Derived images are computed on first use and shared by the layers."""
+
+    source: Canvas
+    """The frame as it was filmed; read only."""
+    result: Canvas
+    """The stylized frame, on which layers draw."""
+    cut: bool = True
+    """Whether the frame begins a shot. Layers must not carry state across a cut."""
+    time_s: Fraction = Fraction(0)
+    """Presentation time in the source."""
+    number: int = 0
+    """Counted from the first frame of the run. With `--twos`, held frames are not composited."""
+    bars: Bars = Bars()
+    """Letterbox bars; both canvases have the image mirrored into them."""
+    notes: list[str] = field(default_factory=list)
+    """Messages for the user; add to it with `note`."""
+    previous: Grey | None = None
+    """`grey` of the previous composited frame; None at a cut."""
+    flow: Dis | None = None
+    """Estimator for `motion`."""
+
+    @cached_property
+    def small(self) -> Plane:
+        """The source as RGB with a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
+        return self.source.read(size=working_size(*self.source.size, ANALYSIS_SIDE))
+
+    @cached_property
+    def grey(self) -> Grey:
+        """The source's luma at the size of the optical flow."""
+        luma = resized(self.source.luma, working_size(*self.source.size, _FLOW_SIDE))
+        return np.asarray(cv.convertScaleAbs(np.maximum(luma, 0), alpha=255), np.uint8)
+
+    @cached_property
+    def motion(self) -> Plane | None:
+        """Backward optical flow of the source, (u, v) in pixels of the field, [h, w, 2]; None at a cut."""
+        if self.previous is None or self.flow is None:
+            return None
+        return self.flow.between(self.grey, self.previous)
+
+    def carried(self, image: Plane) -> Plane:
+        """Warp an image of the previous frame, [h, w] or [h, w, c] of any size, onto this frame."""
+        if self.motion is None:
+            return image
+        scales = [image.shape[axis] / self.motion.shape[axis] for axis in (1, 0)]
+        parts = zip(cv.split(self.motion), scales, strict=True)
+        shift = [resized(part * np.float32(scale), image.shape[:2]) for part, scale in parts]
+        moved: Plane = cv.remap(image, *shift, FETCH, borderMode=cv2.BORDER_REPLICATE)
+        return moved
+
+    def note(self, text: str) -> None:
+        """Show a message to the user, once per run."""
+        if text not in self.notes:
+            self.notes.append(text)
+
+
+class Layer(Protocol):
+    """One compositing step. It is causal, deterministic, and sees frames in order."""
+
+    def __call__(self, scene: Scene, /) -> None:
+        """Draw on `scene.result`."""
+
+    def state(self) -> object:
+        """A snapshot for `--resume`, of the types that `engine.segments.states` can store."""
+
+    def restore(self, state: Any, /) -> None:
+        """Continue from what `state` returned."""

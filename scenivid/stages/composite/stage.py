@@ -1,0 +1,106 @@
+"""The compositing stage. It runs on the host for single frames and for CUDA batches alike."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from scenivid.flow.dis import Dis, Effort
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.bars import Barred
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.effects import Effects
+from scenivid.stages.composite.layers import drawing_layers, masking_layers
+from scenivid.stages.composite.scene import Grey, Scene
+from scenivid.stages.formats import as_wanted
+from scenivid.stages.frame import Frame
+from scenivid.stages.look.bars import Bars
+
+if TYPE_CHECKING:
+    from scenivid.stages.batches import Batch
+
+_FULL_FROM = 0.5
+"""`--strength` from which layers are opaque; below it they fade out, so that 0 gives the source."""
+
+
+class Composite:
+    """Apply the layers to finished frames."""
+
+    name, workers = "composite", 1
+
+    def __init__(self, effects: Effects, strength: float, notes: list[str]) -> None:
+        """Load what the layers need.
+
+        Raises:
+            InputError: a sky or mask file can't be used.
+            CheckpointError: a model can't be loaded.
+        """
+        self._drawing, self._masking = drawing_layers(effects), masking_layers(effects)
+        self._opacity = min(1.0, strength / _FULL_FROM)
+        self._notes = notes
+        self._flow = Dis(Effort.ROUGH)
+        self._previous: Grey | None = None
+
+    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+        if isinstance(part, Frame) and part.between:
+            return part
+        assert part.original is not None
+        if isinstance(part, Frame):
+            done = self._frame(part.original, part.source, part.cut, part.number, *part.barred)
+        else:
+            done = self._batch(part, part.original)
+        return replace(part, source=done, original=None, edges=part.edges.with_state(self.name, self.state))
+
+    def state(self) -> object:
+        return self._previous, [layer.state() for layer in (*self._drawing, *self._masking)]
+
+    def restore(self, state: tuple[Grey | None, list[Any]]) -> None:
+        self._previous = state[0]
+        for layer, saved in zip((*self._drawing, *self._masking), state[1], strict=True):
+            layer.restore(saved)
+
+    def _batch(self, batch: Batch, original: Clip | StoredClip) -> Clip:
+        if batch.ready is not None:
+            batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
+        assert isinstance(batch.source, Clip)
+        pixels = np.empty_like(batch.source.array)
+        for index, (cut, barred) in enumerate(zip(batch.cuts, batch.barred, strict=True)):
+            source, styled = (clip.part(index, index + 1) for clip in (original, batch.source))
+            done = self._frame(source, styled, cut, batch.number + index, barred)
+            assert isinstance(done, Clip)
+            pixels[index] = done.array[0]
+        return Clip(pixels, batch.source.pts, batch.source.durations, batch.source.opacity)
+
+    def _frame(
+        self,
+        source: Clip | StoredClip,
+        styled: Clip | StoredClip,
+        cut: bool,
+        number: int,
+        barred: Barred | None = None,
+    ) -> Clip | StoredClip:
+        if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
+            source = as_wanted(source, None, styled.layout)
+        previous = None if cut else self._previous
+        scene = Scene(
+            Canvas.of(source),
+            Canvas.of(styled),
+            cut=previous is None,
+            time_s=source.pts[0],
+            number=number,
+            bars=barred.bars if barred else Bars(),
+            notes=self._notes,
+            previous=previous,
+            flow=self._flow,
+        )
+        plain = scene.result.copy() if self._opacity < 1 else None
+        for layer in self._drawing:
+            layer(scene)
+        if plain is not None:
+            scene.result.mix(plain, 1 - self._opacity)
+        for layer in self._masking:
+            layer(scene)
+        self._previous = scene.grey
+        return scene.result.as_clip(styled)
