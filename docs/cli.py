@@ -13,15 +13,15 @@ from scenivid.cli import COMMANDS
 from scenivid.cli.command import Command
 
 PAGE = Path(__file__).with_suffix(".md")
-_HEAD = """# Commands and options
-<!-- Written by docs/cli.py from the commands' help: change that help, then run `python docs/cli.py`. -->
-What `scenivid COMMAND --help` says. Options can also stand in a
-[file or in the environment](configuration.md). Every command has `-h, --help`, `-v, --verbose` (say more on
-stderr) and `--debug` (show the traceback of an error)."""
-_EVERYWHERE = {"-h, --help", "--help", "-v, --verbose", "--debug"}
+_HEAD = """# Command-line reference
+<!-- Generated from the commands' help: edit that, then run `python docs/cli.py`. -->
+This page lists what `scenivid COMMAND --help-all` prints; `--help` adds examples. Options can also be set in
+a [configuration file or the environment](configuration.md). Every command accepts `-h, --help`,
+`-v, --verbose` (print more details) and `--debug` (show the traceback of an error)."""
+_EVERYWHERE = {"-h, --help", "--help", "--help-all", "-v, --verbose", "--debug"}
 _MODEL = "stylize"
 """The command whose options others share."""
-_MANY = 10
+_MANY = 3
 """Shared options that are named instead of explained again."""
 
 Row = tuple[str, str]
@@ -58,21 +58,20 @@ def _options(name: str, command: Command) -> list[tuple[str, list[Row]]]:
 def _section(name: str, command: Command, model: set[Row]) -> Iterator[str]:
     usage = " ".join(command.collect_usage_pieces(click.Context(command, info_name=name)))
     yield f"\n## {name}\n`scenivid {name} {usage}`\n\n{inspect.cleandoc(command.help or '')}"
-    yield "\n".join(["```", *command.examples, "```\n"])
     sections = _options(name, command)
     same = [row for _, rows in sections for row in rows if row in model]
     same = same if len(same) >= _MANY else []
-    own = [(title, [row for row in rows if row not in same]) for title, rows in sections]
-    headed = [title for title, rows in own if rows] != ["Options"]
-    for title, rows in own:
-        if rows and headed:
+    if any(rows for _, rows in sections):
+        yield ""
+    for title, rows in sections:
+        if rows and name == _MODEL:
             yield f"- **{title}**"
-        indent = "    " if headed else ""
-        for term, text in rows:  # "[default: 1] [x>0]" would be a link
+        indent = "    " if name == _MODEL else ""
+        for term, text in (row for row in rows if row not in same):  # "[default: 1] [x>0]" would be a link
             yield f"{indent}- `{term}`: {' '.join(text.split()).replace('] [', '; ')}"
     if same:
         names = ", ".join(f"`{term.split()[0].strip(',')}`" for term, _ in same)
-        yield f"- **As for [{_MODEL}](#{_MODEL})**: {names}"
+        yield f"- As for [{_MODEL}](#{_MODEL}): {names}"
 
 
 if __name__ == "__main__":

@@ -187,7 +187,7 @@ def test_bad_input_is_one_clear_line_and_nothing_is_lost(
 
 @pytest.mark.parametrize(
     "words",
-    [("stylise",), ("stylize", "one.mp4"), ("stylize", "a", "b", "--strength", "2"),
+    [("stylise",), ("stylize", "-"), ("stylize", "a", "b", "--strength", "2"),
      ("stylize", "a", "b", "--start", "soon"), ("stylize", "a", "b", "--batch", "0")],
     ids=" ".join,
 )  # fmt: skip

@@ -20,24 +20,24 @@ from scenivid.machine.lazy import understood
 from scenivid.machine.signals import INTERRUPTED, cancellable
 
 COMMANDS = {
-    "demo": "Write a short clip to try the examples with.",
-    "stylize": "Stylize a video or a folder of frames.",
-    "steady": "Take the flicker out of frames that were painted elsewhere.",
-    "batch": "Stylize a folder of videos and frame folders.",
-    "frame": "Write frames to paint over.",
-    "live": "Show a camera, a file or an address stylised as it comes.",
+    "demo": "Write a short sample clip for trying the examples.",
+    "stylize": "Stylize a video, an image or an image sequence.",
+    "steady": "Deflicker a video that was stylized by another program.",
+    "batch": "Stylize all videos and images in a folder.",
+    "frame": "Export frames to paint over as keyframes.",
+    "live": "Stylize a webcam or a network stream in real time.",
     "eval": "Measure flicker, fidelity and style.",
-    "train": "Train StyleGANs, pairs, translators, lite styles and flow.",
-    "styles": "List, inspect, import and export styles.",
-    "ui": "Open a window: a page in the browser, and an HTTP API.",
-    "weights": "List and fetch the weights that others publish.",
-    "probe": "Show what a video file says about itself.",
-    "compare": "Put two videos side by side.",
-    "bench": "Time every stage on this machine.",
-    "doctor": "Check the installation and say what to fix.",
+    "train": "Prepare training data and train models.",
+    "styles": "List, preview, import, export and learn styles.",
+    "ui": "Start the web UI and its HTTP API.",
+    "weights": "List and download third-party model weights.",
+    "probe": "Show the properties of a video file.",
+    "compare": "Make a before/after video.",
+    "bench": "Benchmark every stage on this machine.",
+    "doctor": "Check the installation and suggest fixes.",
 }
 
-_ASKING = {"-h", "--help", "--version"}
+_ASKING = {"-h", "--help", "--help-all", "--version"}
 """Options that work even if the user's defaults are broken."""
 _COMPLETION = "_SCENIVID_COMPLETE"
 """Set by the shell that wants a word completed."""
@@ -90,6 +90,8 @@ def cli() -> None:
     Example:
       scenivid demo
       scenivid stylize examples/clip.mp4 out.mp4
+
+    Run `scenivid COMMAND --help` for the options of a command.
     """
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import textwrap
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -16,13 +17,17 @@ UNREAD = 141
 """Exit status when nobody reads the output any more: as if SIGPIPE had ended the process."""
 _TERM = 30
 """Width of the column of options in the help, so that all descriptions begin at the same one."""
+_ALL = "scenivid.help_all"
+"""Key in the context's `meta`: --help-all was given."""
 
 
 class Command(click.Command):
-    """A command whose help ends with examples that a test runs, and that knows --debug and --verbose.
+    """A command whose help begins with examples that a test runs, and that knows --debug and --verbose.
 
     Args:
         headings: of its options, each with the names below it; without any, they are one list.
+        common: names of the options that --help explains, separated by spaces. It only names the others,
+            which --help-all explains. If empty, --help explains every option.
     """
 
     def __init__(
@@ -30,16 +35,31 @@ class Command(click.Command):
         *args: Any,
         examples: tuple[str, ...] = (),
         headings: Mapping[str, str] | None = None,
+        common: str = "",
         **kwargs: Any,
     ) -> None:
         self.examples = examples
         self.headings = headings or {}
+        self.common = common.split()
         super().__init__(*args, **kwargs)
-        self.params.append(_flag("--verbose", "-v", help="Say more on stderr."))
+        self.params.append(_flag("--verbose", "-v", help="Print more details on stderr."))
         self.params.append(_flag("--debug", help="Show the traceback of an error."))
         for option in self.params:
             if isinstance(option, click.Option) and option.envvar is None and option.name is not None:
                 option.envvar = _variables(self.name or "", option)
+        self._help_all = click.Option(
+            ["--help-all"],
+            is_flag=True,
+            is_eager=True,
+            expose_value=False,
+            hidden=not common,
+            callback=_show_all,
+            help="Show all options and exit.",
+        )
+
+    def get_params(self, context: click.Context) -> list[click.Parameter]:
+        """All parameters. Like --help, --help-all can't be set by config.toml or the environment."""
+        return [*super().get_params(context), self._help_all]
 
     def parse_args(self, context: click.Context, args: list[str]) -> list[str]:
         """Parse; a word that came from the environment is named as such, and files are found by names whose
@@ -77,21 +97,39 @@ class Command(click.Command):
         return [(heading, rows) for heading, rows in [("Options", [*left.values()]), *found] if rows]
 
     def format_options(self, context: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the options below their headings."""
-        for heading, rows in self.sections(context):
+        """Write the examples, then the options below their headings."""
+        title = "Example" if len(self.examples) == 1 else "Examples"
+        if any("examples/" in example for example in self.examples):
+            title += " (`scenivid demo` writes the sample clip)"
+        with formatter.section(title):
+            for example in self.examples:
+                formatter.write(f"  {example}\n")
+        sections, others = self.sections(context), []
+        if self.common and not context.meta.get(_ALL):
+            named = {_long_name(row[0]): row for _, rows in sections for row in rows}
+            sections = [("Common options", [named.pop(f"--{name}") for name in self.common])]
+            others = sorted(named.keys() - {"--help", "--help-all"})
+        for heading, rows in sections:
             with formatter.section(heading):
                 formatter.write_dl(
                     [(term.ljust(_TERM) if text else term, text) for term, text in rows], _TERM
                 )
+        if others:
+            with formatter.section("More options, explained by --help-all"):
+                for line in textwrap.wrap(" ".join(others), formatter.width - 2, break_on_hyphens=False):
+                    formatter.write(f"  {line}\n")
 
-    def format_epilog(self, context: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the examples below the options."""
-        title = "Example" if len(self.examples) == 1 else "Examples"
-        if any("examples/" in example for example in self.examples):
-            title += ", with the clip that `scenivid demo` writes"
-        with formatter.section(title):
-            for example in self.examples:
-                formatter.write(f"  {example}\n")
+
+def _show_all(context: click.Context, parameter: click.Parameter, value: bool) -> None:
+    if value and not context.resilient_parsing:
+        context.meta[_ALL] = True
+        click.echo(context.get_help(), color=context.color)
+        context.exit()
+
+
+def _long_name(term: str) -> str:
+    """The option in a term of the help: `--quiet` for "-q, --quiet"."""
+    return next(word for word in term.split() if word.startswith("--"))
 
 
 def _found(value: Any) -> Any:

@@ -63,6 +63,33 @@ def make_film(
         click.echo(json.dumps(report.as_json()))
 
 
+def default_output(source: Path, style: str, codec: str | None) -> Path:
+    """NAME-STYLE next to the source: an image for an image, else a video in a container that holds `codec`.
+
+    Raises:
+        click.UsageError: the source is a pipe, which has no name.
+    """
+    from scenivid.video.container import is_pipe
+    from scenivid.video.formats import STILL_SUFFIXES
+    from scenivid.video.patterns import is_pattern
+    from scenivid.video.writing.encoding.codecs import CODECS
+
+    if is_pipe(source):
+        raise click.UsageError("OUTPUT is required when INPUT is a pipe: give a file name, or - for stdout")
+    if is_pattern(source):
+        source = source.parent
+    if source.name in ("", ".."):
+        source = source.resolve()
+    name, suffix = (source.name, "") if source.is_dir() else (source.stem, source.suffix.lower())
+    if codec is not None:
+        suffix = CODECS[codec].suffixes[0]
+    elif suffix in (".heic", ".heif", ".avif"):  # can be read, but not written
+        suffix = ".png"
+    elif suffix not in (*STILL_SUFFIXES, ".gif", ".apng"):
+        suffix = ".mp4"
+    return source.parent / f"{name}-{Path(style).stem}{suffix}"
+
+
 def _kept(output: Path, resume: bool) -> str:
     """What a stop keeps now, and how to go on."""
     from scenivid.engine.segments.work import kept_frames

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from scenivid.engine.settings import OPTIONS
 
-MESSAGES = {"Messages": "json progress quiet log-file verbose debug help"}
+MESSAGES = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 
 _MORE = {
-    "Look": "painted minutes",
+    "Look": "painted",
     "Steadiness": "",
     "Time and size": "rate loop size",
     "Footage": "as",
@@ -17,7 +17,7 @@ _MORE = {
     "Damaged files": "",
     "Networks of others": "onnx-layout onnx-range onnx-channels onnx-tensorrt",
 }
-"""What stands below a heading after the settings of films."""
+"""The order of the headings, each with its options that aren't declared in `engine.settings`."""
 FILMS = {
     heading: " ".join(
         [name.replace("_", "-") for name in OPTIONS if OPTIONS[name].heading == heading] + [more]

@@ -84,29 +84,29 @@ _PROGRESS = {
     "progress": click.option(
         "--progress", type=click.Choice(["auto", "plain", "json"]), default="auto", show_default=True,
         expose_value=False, callback=_progress,
-        help="On stderr: a bar on a terminal, lines elsewhere; json for front ends."),
+        help="Progress format on stderr; auto is a bar on a terminal and plain lines elsewhere."),
     "quiet": click.option("--quiet", "-q", is_flag=True, expose_value=False, callback=_quiet,
-                          help="Tell errors only."),
+                          help="Print errors only."),
     "log-file": click.option(
         "--log-file", type=click.Path(path_type=Path, dir_okay=False), expose_value=False,
-        callback=_log_file, help="Append every message, with its time, to this file."),
+        callback=_log_file, help="Append all messages to this file, with timestamps."),
 }  # fmt: skip
 _OF_ONE = ("start", "duration", "stream")
 """Settings that make sense for one film only."""
 _STYLIZE = {name.replace("_", "-"): declared(name) for name in OPTIONS if name not in _OF_ONE} | {
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
-                                help="Order of the axes that an ONNX network works on."),
+                                help="Tensor layout of an ONNX model."),
     "onnx-range": click.option("--onnx-range", type=click.Choice(["auto", "signed", "unit", "byte"]),
                                default="auto",
-                               help="Values an ONNX network works in: [-1,1], [0,1] or 0–255."),
+                               help="Value range of an ONNX model: -1..1, 0..1 or 0..255."),
     "onnx-channels": click.option("--onnx-channels", type=click.Choice(["rgb", "bgr"]), default="rgb",
                                   show_default=True,
-                                  help="Order of the colours that an ONNX network works on."),
+                                  help="Channel order of an ONNX model."),
     "onnx-tensorrt": click.option(
         "--onnx-tensorrt", is_flag=True,
-        help="Compile the network with TensorRT, for NVIDIA's cards: minutes once, then faster."),
-    "json": click.option("--json", "as_json", is_flag=True, help="Print one JSON line on stdout at the end."),
+        help="Compile an ONNX model with TensorRT (NVIDIA GPUs). The first run takes minutes."),
+    "json": click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout."),
 }  # fmt: skip
 SHARED = (*_STYLIZE, *_PROGRESS)
 """Names of the options that the commands which stylize share."""

@@ -24,10 +24,10 @@ def crew_options(function: Callable[..., Any]) -> Callable[..., Any]:
 
 _OPTIONS = [
     click.option("--workers", type=Count("auto"), default="1", show_default=True,
-                 help="Processes that share the work: one for each GPU, or they divide the cores; long films"
-                 " are shared out at their cuts. Never changes the result."),
+                 help="Number of worker processes; auto is one per GPU or per four cores. A single video is"
+                 " split at scene cuts. The output is the same for any number."),
     click.option("--ray", metavar="local|ADDRESS",
-                 help="Share the work among the workers of a Ray cluster; all nodes must see the files."),
+                 help="Run on a Ray cluster. All nodes need access to the input and output."),
 ]  # fmt: skip
 
 

@@ -8,7 +8,7 @@ from importlib import import_module
 import click
 import pytest
 
-from scenivid.cli import COMMANDS
+from scenivid.cli import COMMANDS, main
 from scenivid.cli.command import Command
 
 _MANY = 12
@@ -33,3 +33,21 @@ def test_options_of_long_commands_stand_below_headings_each_once(name: str) -> N
         sections = command.sections(context)
         assert sorted(row for _, rows in sections for row in rows) == sorted(row for row in told if row)
         assert len(told) <= _MANY or "Options" not in dict(sections)
+
+
+def _printed(capsys, *words):
+    with pytest.raises(SystemExit) as stopped:
+        main(words)
+    assert not stopped.value.code
+    return capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", ["stylize", "batch", "steady", "live"])
+def test_help_is_short_and_help_all_explains_the_rest(name, capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
+    short, full = _printed(capsys, name, "--help"), _printed(capsys, name, "--help-all")
+    assert len(short.splitlines()) <= 70
+    assert short.index("Example") < short.index("Common options")
+    assert "--max-pixels" in short and "--max-pixels INTEGER" not in short
+    assert "--max-pixels INTEGER" in full
+    assert "--minutes" not in short + full

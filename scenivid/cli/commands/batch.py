@@ -27,12 +27,13 @@ if TYPE_CHECKING:
     from scenivid.progress import Crowd, Meter
 
 EXAMPLES = ("scenivid batch examples/ stylized/ --style none",)
+_COMMON = "style strength ink consistency as codec crf key-frames workers shard overwrite"
 _COLOURS = {"done": "green", "skipped": "yellow", "failed": "red"}
 _ALIKE = 20
 """Files with the same outcome that get a line each; more share one."""
 
 
-@click.command("batch", cls=Command, examples=EXAMPLES, headings=FILMS)
+@click.command("batch", cls=Command, examples=EXAMPLES, headings=FILMS, common=_COMMON)
 @click.argument("source", metavar="IN_DIR", type=Name())
 @click.argument("output", metavar="OUT_DIR", type=Name())
 @click.option(
@@ -41,15 +42,15 @@ _ALIKE = 20
     type=click.Choice(["auto", "frames", "pictures"]),
     default="auto",
     show_default=True,
-    help="What pictures are that lie together: frames of a video, or each for itself; auto: frames"
-    " if their names count up, their sizes are the same and no video lies beside them.",
+    help="Treat the images of a folder as one image sequence (frames) or as separate images (pictures). auto"
+    " chooses frames if they are numbered, have one size and the folder holds no video.",
 )
 @stylize_options
 @crew_options
 @click.option(
     "--shard",
     metavar="I/N",
-    help="Be one of N such commands, on any machines that see the same folders, which share the work.",
+    help="Run as shard I of N. The shards may run on any machines that share both folders.",
 )
 @click.option("--claim-expires", type=Number(1), default=60, hidden=True)
 @progress_options
@@ -67,10 +68,10 @@ def command(
     claim_expires: float,
     **options: Any,
 ) -> None:
-    """Stylize every video, folder of frames and picture below IN_DIR into OUT_DIR, under the same names.
+    """Stylize every video, image sequence and image under IN_DIR into OUT_DIR, keeping their names.
 
-    What was made from the same source with the same settings is skipped, so the same command goes on after
-    a stop. A file that fails is reported and the rest is finished; the status is 1 if any failed.
+    Files that are already done are skipped, so repeating the command resumes an interrupted batch. If a file
+    fails, the others are still processed and the exit status is 1.
     """
     from scenivid.batch.jobs import find_jobs, make_room, run_jobs
     from scenivid.batch.shards import Claims, Shard, run_shard

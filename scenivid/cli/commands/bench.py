@@ -15,8 +15,8 @@ from scenivid.cli.parameters import Name
 from scenivid.machine import atomic
 
 _HEADINGS = {
-    "What is measured": "quick repeats clip",
-    "Settings of the runs": "style device precision engine paint",
+    "Measurement": "quick repeats clip",
+    "Settings": "style device precision engine paint",
     "Output": "plot",
     **MESSAGES,
 }
@@ -28,23 +28,23 @@ _HEADINGS = {
 @declared("precision")
 @declared("engine")
 @declared("paint")
-@click.option("--quick", is_flag=True, help="Few frames, at 640x360 only.")
+@click.option("--quick", is_flag=True, help="Measure only a few frames at 640x360.")
 @click.option(
     "--repeats",
     type=click.IntRange(1),
     default=1,
     show_default=True,
-    help="Of every stage and run; the least counts.",
+    help="Repeat each measurement and report the fastest.",
 )
-@click.option("--clip", type=Name(), metavar="FILE", help="Measure the beginning of this video as well.")
+@click.option("--clip", type=Name(), metavar="FILE", help="Also measure the beginning of this video.")
 @click.option(
     "--plot",
     "plotted",
     type=click.Path(dir_okay=False, path_type=Path),
     metavar="FILE.svg",
-    help="Draw cost against pixels.",
+    help="Plot processing time against frame size.",
 )
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def command(
     style: str,
     device: str,
@@ -57,7 +57,7 @@ def command(
     plotted: Path | None,
     as_json: bool,
 ) -> None:
-    """Time stages and whole runs, from 640x360 to 3840x2160, beside what the machine can do at best."""
+    """Benchmark each stage and whole runs from 640x360 to 3840x2160, compared with the machine's peak."""
     from typing import Any, cast
 
     from scenivid.engine.bench import bench, plot

@@ -24,12 +24,12 @@ from scenivid.cli.parameters import Name, Seconds
 @click.argument("first", metavar="A", type=Name())
 @click.argument("second", metavar="B", type=Name())
 @click.argument("output", metavar="OUT", type=Name())
-@click.option("--stacked", is_flag=True, help="One above the other instead of side by side.")
-@click.option("--wipe", is_flag=True, help="One picture, in which a line wipes from A to B and back.")
+@click.option("--stacked", is_flag=True, help="Place A above B.")
+@click.option("--wipe", is_flag=True, help="Show one image with a wipe that moves between A and B.")
 @click.option(
-    "--upright", is_flag=True, help="4 to 5, for phones: A above B, or with --wipe; edges are cut off."
+    "--upright", is_flag=True, help="Crop to 4:5 for phones, with A above B unless --wipe is given."
 )
-@click.option("--duration", type=Seconds(), help="End after this long.")
+@click.option("--duration", type=Seconds(), help="Stop after this duration.")
 @declared("overwrite")
 @some_options("strip-location")
 def command(
@@ -43,7 +43,7 @@ def command(
     overwrite: bool,
     strip_location: bool,
 ) -> None:
-    """Put videos A and B side by side into OUT, at A's height, with A's sound; or both in one picture."""
+    """Write a before/after video that shows A and B side by side, with the height and audio of A."""
     from scenivid.video.compare import compare
 
     if stacked and wipe:

@@ -17,9 +17,9 @@ from scenivid.machine.atomic import writing
 @click.command("demo", cls=Command, examples=("scenivid demo",))
 @click.argument("output", metavar="[FILE.mp4]", type=Name(), default="examples/clip.mp4")
 def command(output: Path) -> None:
-    """Write the clip that the examples of --help use: three seconds of a landscape, with sound.
+    """Write the sample clip that the examples use. The default name is examples/clip.mp4.
 
-    It goes to examples/clip.mp4 unless FILE.mp4 is given. What is there stays.
+    An existing file is not replaced.
     """
     if output.is_dir():
         output /= "clip.mp4"

@@ -19,12 +19,12 @@ _COLOURS = {"ok": "green", "missing": "yellow", "fix": "red"}
 
 @click.command("doctor", cls=Command, examples=("scenivid doctor",))
 @click.argument("folders", metavar="[FOLDER]...", nargs=-1, type=click.Path(path_type=Path))
-@click.option("--thorough", is_flag=True, help="Import torch and all that extras bring, which takes long.")
+@click.option("--thorough", is_flag=True, help="Also import torch and all optional packages (slow).")
 @click.pass_context
 def command(context: click.Context, folders: tuple[Path, ...], thorough: bool) -> None:
-    """Check packages, devices, codecs and weights, and say what to fix; status 1 if something is broken.
+    """Check packages, devices, codecs and weights. The exit status is 1 if something is broken.
 
-    What killed runs have left in each FOLDER (default: this one) and below it is named.
+    Also lists temporary files that killed runs have left under each FOLDER (default: the current one).
     """
     from scenivid.doctor import examine
 

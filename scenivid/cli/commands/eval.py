@@ -41,27 +41,27 @@ _HEADINGS = {
     ),
     headings=_HEADINGS,
 )
+@click.option("--source", required=True, type=click.Path(path_type=Path), help="The original video.")
+@click.option("--styled", required=True, type=click.Path(path_type=Path), help="The stylized video.")
 @click.option(
-    "--source", required=True, type=click.Path(path_type=Path), help="The footage that was stylized."
+    "--per-frame", type=click.Path(path_type=Path), help="The same style rendered with --consistency 0."
 )
-@click.option("--styled", required=True, type=click.Path(path_type=Path), help="The result to judge.")
-@click.option("--per-frame", type=click.Path(path_type=Path), help="The same style with --consistency 0.")
 @click.option(
     "--flow",
     type=click.Choice(["auto", "raft-large", "raft-small", "dis"]),
     default="dis",
     show_default=True,
-    help="Motion that the videos are compared along; auto as for stylize.",
+    help="Optical flow method used for the measurement.",
 )
 @declared("flow_weights")
-@click.option("--start", type=Seconds(), help="Where the result begins in the source, as given to stylize.")
-@click.option("--duration", type=Seconds(), help="How much of the source it shows, as given to stylize.")
-@click.option("--long-side", type=click.IntRange(64), help="Shrink larger frames to this before measuring.")
+@click.option("--start", type=Seconds(), help="The --start that was given to stylize.")
+@click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
+@click.option("--long-side", type=click.IntRange(64), help="Downscale frames to this size before measuring.")
 @declared("device")
 @click.option(
-    "--report", type=click.Path(path_type=Path), help="Folder for one HTML page with plots and strips."
+    "--report", type=click.Path(path_type=Path), help="Write an HTML report with plots into this folder."
 )
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line on stdout at the end.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def flicker(
     source: Path,
     styled: Path,
@@ -75,7 +75,7 @@ def flicker(
     report: Path | None,
     as_json: bool,
 ) -> None:
-    """Flicker of a stylized video beside the guards that a blurred or frozen video would fail."""
+    """Measure the flicker of a stylized video, with fidelity metrics that expose blur or frozen frames."""
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
     from scenivid.evaluation.report import write_report
     from scenivid.evaluation.verdict import verdict
@@ -109,15 +109,18 @@ def flicker(
     "--generated", required=True, type=click.Path(path_type=Path), help="Folder of stylized images."
 )
 @click.option(
-    "--style", required=True, type=click.Path(path_type=Path), help="Folder of images in the style."
+    "--style", required=True, type=click.Path(path_type=Path), help="Folder of reference images of the style."
 )
 @click.option(
-    "--content", required=True, type=click.Path(path_type=Path), help="Folder of the sources, same names."
+    "--content",
+    required=True,
+    type=click.Path(path_type=Path),
+    help="Folder of the originals, with the same names.",
 )
 @declared("device")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line on stdout at the end.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def images(generated: Path, style: Path, content: Path, device: str, as_json: bool) -> None:
-    """How near the generated images are to the style, and how much of the content they keep."""
+    """Measure how close stylized images are to a reference style, and how much content they preserve."""
     from scenivid.evaluation.images import ImagesSettings, evaluate_images
 
     with shown("measuring", "images") as tell:

@@ -23,23 +23,23 @@ EXAMPLES = (
 @click.command("frame", cls=Command, examples=EXAMPLES)
 @click.argument("source", metavar="INPUT", type=Name())
 @click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=Name())
-@click.option("--at", type=Seconds(), help="The first frame that begins then or later.")
+@click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")
 @click.option(
     "--suggest",
     type=click.IntRange(1, 100),
     metavar="N",
-    help="Choose the N frames that together show most of the film, and write them into a folder.",
+    help="Export the N frames that best cover the video into a folder.",
 )
 @click.option(
     "--paint",
     type=Count("auto", "full"),
     default="auto",
     show_default=True,
-    help="Shorter side of the frame; auto: 540, if the film is larger.",
+    help="Shorter side of the exported frame in pixels; auto is at most 540.",
 )
-@click.option("--lut", type=Name(), metavar="FILE.cube", help="Of log footage, as for stylize.")
+@click.option("--lut", type=Name(), metavar="FILE.cube", help="Apply this LUT first, as in stylize.")
 @declared("overwrite")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line on stdout at the end.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 @progress_options
 def command(
     source: Path,
@@ -51,9 +51,9 @@ def command(
     overwrite: bool,
     as_json: bool,
 ) -> None:
-    """Write a frame of INPUT as PNG, at the size and in the colours that styles see, to paint over.
+    """Export frames of INPUT as PNG, to paint over and use as keyframes with `stylize --painted`.
 
-    Its time stands in the file and in the default name, so that `stylize --painted` knows where it belongs.
+    The frame's timestamp is stored in the file and in its default name.
     """
     from scenivid.engine import StylizeSettings
     from scenivid.painted.frame import save_frame

@@ -22,10 +22,11 @@ from scenivid.machine.names import as_stored
 EXAMPLES = ("scenivid live examples/clip.mp4 --no-open",)
 
 
-_HEADINGS = {"Page": "host port open", **FILMS}
+_COMMON = "style strength ink consistency rate size loop duration host port open"
+_HEADINGS = {"Viewer": "host port open", **FILMS}
 
 
-@click.command("live", cls=Command, examples=EXAMPLES, headings=_HEADINGS)
+@click.command("live", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
 @click.argument("source", metavar="CAMERA|FILE|URL")
 @some_options(
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
@@ -36,7 +37,7 @@ _HEADINGS = {"Page": "host port open", **FILMS}
     type=Number(1, 240),
     default=15,
     show_default=True,
-    help="Frames a second for which the size is chosen.",
+    help="Target frame rate, from which the frame size is chosen.",
 )
 @click.option(
     "--size",
@@ -44,17 +45,19 @@ _HEADINGS = {"Page": "host port open", **FILMS}
     metavar="N",
     help="Shorter side in pixels. [default: the largest that reaches --rate]",
 )
-@click.option("--loop", is_flag=True, help="Begin a file again at its end.")
-@click.option("--duration", type=Seconds(), help="End after this long.")
+@click.option("--loop", is_flag=True, help="Play a file in a loop.")
+@click.option("--duration", type=Seconds(), help="Stop after this duration.")
 @click.option(
     "--host",
     default="127.0.0.1",
     show_default=True,
-    help="Address to show the page at; another one shows it to others.",
+    help="Address to listen on; 0.0.0.0 allows other machines.",
 )
-@click.option("--port", type=click.IntRange(0, 65535), default=0, help="[default: one that is free]")
-@click.option("--open/--no-open", "opens", default=True, help="Open the page in the browser.")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line on stdout at the end.")
+@click.option(
+    "--port", type=click.IntRange(0, 65535), default=0, help="Port to listen on. [default: any free port]"
+)
+@click.option("--open/--no-open", "opens", default=True, help="Open the viewer in a browser.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def command(
     source: str,
     rate: float,
@@ -67,9 +70,9 @@ def command(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Show CAMERA (0, /dev/video0), FILE or URL (http, https, rtsp) stylised, as it comes, on a page.
+    """Stylize a webcam (0, /dev/video0), a file or a stream (http, https, rtsp) and show it in a browser.
 
-    Frames that come too quickly are passed over, so that the picture never falls behind. Ctrl-C ends it.
+    Frames are dropped when necessary to keep the latency low. Press Ctrl-C to stop.
     """
     from scenivid.live.dials import Dials
     from scenivid.live.server import LiveServer

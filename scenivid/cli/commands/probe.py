@@ -21,9 +21,9 @@ from scenivid.video.reading.settings import ReadSettings
 @click.command("probe", cls=Command, examples=("scenivid probe examples/clip.mp4",))
 @click.argument("file", type=Name())
 @declared("max_pixels")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def command(file: Path, max_pixels: int, as_json: bool) -> None:
-    """Show size, timing, colour and tracks of a video FILE or a folder of frames."""
+    """Show the size, timing, colour properties and tracks of a video, an image or an image sequence."""
     from scenivid.video.open import probe
 
     how = ReadSettings(max_pixels=max_pixels)

@@ -18,10 +18,11 @@ from scenivid.cli.workers import crew_options
 EXAMPLES = ("scenivid steady examples/clip.mp4 examples/clip.mp4 out.mp4",)
 
 
-_HEADINGS = {"Painting": "finish painted-fps unchecked", **FILMS}
+_COMMON = "consistency painted-fps finish unchecked start duration codec crf resume overwrite"
+_HEADINGS = {"Stylized input": "finish painted-fps unchecked", **FILMS}
 
 
-@click.command("steady", cls=Command, examples=EXAMPLES, headings=_HEADINGS)
+@click.command("steady", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
 @click.argument("source", metavar="SOURCE", type=Name())
 @click.argument("painted", metavar="PAINTED", type=Name())
 @click.argument("output", metavar="OUTPUT", type=Name())
@@ -29,14 +30,14 @@ _HEADINGS = {"Painting": "finish painted-fps unchecked", **FILMS}
     "--finish/--no-finish",
     default=True,
     show_default=True,
-    help="Give a painting that is smaller than SOURCE its edges at full size, or only enlarge it.",
+    help="If PAINTED is smaller than SOURCE, upscale it along the edges of SOURCE, or only resize it.",
 )
 @click.option(
     "--painted-fps",
     type=Rate(),
-    help="Frames a second that PAINTED has of SOURCE, whatever it says. [default: found by its length]",
+    help="Override the frame rate of PAINTED. [default: inferred from its length]",
 )
-@click.option("--unchecked", is_flag=True, help="Don't make sure first that both show the same.")
+@click.option("--unchecked", is_flag=True, help="Skip the check that both videos show the same scene.")
 @some_options(
     "consistency flow flow-weights device hdr lut codec crf preset pixel-format encoder decoder deinterlace"
     " fps max-pixels on-error strict overwrite strip-location resume serial json"
@@ -58,10 +59,10 @@ def command(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Take the flicker out of PAINTED, and write OUTPUT with the sound and the timing of SOURCE.
+    """Deflicker PAINTED, a version of SOURCE that another program has stylized frame by frame.
 
-    PAINTED shows SOURCE, every frame of it painted by some other program: a video or a folder of frames, of
-    any size, rate and codec. The motion in SOURCE says what should have stayed the same.
+    PAINTED is a video or an image sequence of any size and frame rate. SOURCE provides the optical flow, and
+    the audio and timestamps of OUTPUT.
     """
     from scenivid.engine import StylizeSettings
     from scenivid.engine.painted_film.film import settings_for

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @click.group("styles")
 def command() -> None:
-    """List, inspect, import, export, show and learn styles.
+    """List, preview, import, export and learn styles.
 
     \b
     Example:
@@ -34,9 +34,9 @@ def command() -> None:
 
 
 @command.command("list", cls=Command, examples=("scenivid styles list",))
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def list_(as_json: bool) -> None:
-    """Show the styles that can be used by name."""
+    """List the available styles."""
     from scenivid.styles.places import earlier_editions
     from scenivid.styles.zoo import entries
 
@@ -56,9 +56,9 @@ def list_(as_json: bool) -> None:
 
 @command.command("info", cls=Command, examples=("scenivid styles info aozora",))
 @click.argument("name", metavar="NAME|FILE")
-@click.option("--json", "as_json", is_flag=True, help="Print all of it as one JSON line.")
+@click.option("--json", "as_json", is_flag=True, help="Print the whole card as JSON on stdout.")
 def info(name: str, as_json: bool) -> None:
-    """Show a style's model card: its look, licence, limits, data, figures, recipe, network."""
+    """Show a style's model card: licence, limitations, training data, metrics and architecture."""
     from scenivid.styles.zoo import card_of
 
     card = asdict(card_of(name))
@@ -95,9 +95,9 @@ def _told(value: object) -> str:
 
 @command.command("import", cls=Command, examples=("scenivid styles import my_style.safetensors --as mine",))
 @click.argument("file", type=click.Path(path_type=Path))
-@click.option("--as", "name", help="Name to use it by. [default: from the file's name]")
+@click.option("--as", "name", help="Name of the new style. [default: from the file name]")
 def import_(file: Path, name: str | None) -> None:
-    """Make a style of FILE: Scenimefy's Shinkai_net_G.pth, or a .safetensors of ours."""
+    """Install FILE as a style: a scenivid .safetensors file or checkpoint, or a Scenimefy generator."""
     from scenivid.styles.published import import_checkpoint
 
     card = import_checkpoint(file, name)
@@ -108,7 +108,7 @@ def import_(file: Path, name: str | None) -> None:
 @click.argument("name", metavar="NAME|FILE")
 @click.argument("output", metavar="FILE.onnx", type=click.Path(path_type=Path))
 def export(name: str, output: Path) -> None:
-    """Write a style as ONNX: any batch, height and width; RGB in [0, 1]."""
+    """Export a style's network to ONNX, with dynamic batch size, height and width, and RGB in [0, 1]."""
     from scenivid.styles.onnx.export import export_onnx
 
     with terminal.working(f"exporting {name}"):
@@ -123,20 +123,20 @@ def export(name: str, output: Path) -> None:
     "--at",
     type=Seconds(),
     default="0",
-    help="Which frame of a video. [default: the first that shows something]",
+    help="Time of the video frame. [default: the first frame that is not blank]",
 )
 @click.option(
     "--style",
     "styles",
     multiple=True,
     metavar="NAME|FILE",
-    help="Only these, in this order. [default: all that are on this machine]",
+    help="Style to show; repeatable. [default: all installed styles]",
 )
 @declared("strength")
 @declared("ink")
-@click.option("--width", type=click.IntRange(16), default=480, show_default=True, help="Of one picture.")
-@click.option("--columns", type=click.IntRange(1), help="Pictures in a row. [default: what looks even]")
-@click.option("--labels/--no-labels", default=True, help="Write names below the pictures.")
+@click.option("--width", type=click.IntRange(16), default=480, show_default=True, help="Width of each image.")
+@click.option("--columns", type=click.IntRange(1), help="Images per row. [default: automatic]")
+@click.option("--labels/--no-labels", default=True, help="Write the style's name below each image.")
 @declared("device")
 @declared("overwrite")
 def sheet(
@@ -152,7 +152,7 @@ def sheet(
     device: str,
     overwrite: bool,
 ) -> None:
-    """Put a picture, or a frame of a video, beside what each style makes of it: one labelled sheet."""
+    """Write a contact sheet that shows an image or a video frame in every style."""
     from scenivid.engine.settings import StylizeSettings
     from scenivid.engine.sheet import SheetSettings, sheet
 
@@ -169,49 +169,49 @@ _LEARN = (
 
 _HEADINGS = {
     "Style": "name from ink licence",
-    "Pictures": "pairs photos",
+    "Training data": "pairs photos",
     "Run": "minutes out seed",
     **MESSAGES,
 }
 
 
 @command.command("learn", cls=Command, examples=_LEARN, headings=_HEADINGS)
-@click.argument("pictures", metavar="PICTURES...", nargs=-1, type=Name())
-@click.option("--name", required=True, help="What --style shall call it.")
+@click.argument("pictures", metavar="IMAGES...", nargs=-1, type=Name())
+@click.option("--name", required=True, help="Name of the new style, for --style.")
 @click.option(
     "--pairs",
     type=(Name(), Name()),
     metavar="BEFORE AFTER",
-    help="Learn from frames and the same frames painted: two folders with the same names, or two pictures.",
+    help="Learn from originals and their painted versions: two images, or two folders with matching names.",
 )
 @click.option(
     "--minutes",
     type=Number(0, min_open=True),
-    help="How long it may take; the same command with more goes on. [default: 15; with --pairs at most 3]",
+    help="Time limit. Repeat the command with a higher one to continue. [default: 15; 3 with --pairs]",
 )
 @click.option(
     "--from",
     "start",
     metavar="NAME|FILE",
-    help="The lite style to begin with. [default: aozora; with --pairs the nearest]",
+    help="Lite model to fine-tune; cel means cel-1. [default: aozora-1; with --pairs the closest]",
 )
 @click.option(
     "--photos",
     type=Name(),
     metavar="DIR|VIDEO",
-    help="What is painted in training: photographs, or your own clip. [default: what is at hand]",
+    help="Content to train on: photographs, or your own video. [default: sample images]",
 )
 @click.option(
     "--ink",
     type=click.Choice(["learn", "off"]),
     default="learn",
     show_default=True,
-    help="Draw lines, or colours alone.",
+    help="Learn outlines as well, or only colours.",
 )
-@click.option("--licence", default="", metavar="TEXT", help="Of the pictures, for the style's card.")
-@click.option("--out", type=Name(), help="Folder of the run. [default: runs/NAME]")
-@click.option("--seed", type=click.IntRange(0), default=0, show_default=True)
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line on stdout at the end.")
+@click.option("--licence", default="", metavar="TEXT", help="Licence of the images, for the model card.")
+@click.option("--out", type=Name(), help="Output folder. [default: runs/NAME]")
+@click.option("--seed", type=click.IntRange(0), default=0, show_default=True, help="Random seed.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 @progress_options
 def learn(
     pictures: tuple[Path, ...],
@@ -220,16 +220,16 @@ def learn(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Make a style of your own from PICTURES: 1 to 500 pictures, or folders of them; or from --pairs.
+    """Learn a style from 1 to 500 example images (files or folders), or from --pairs.
 
-    OUT/sheet.png shows how far it is. With PICTURES, Ctrl-C keeps the best so far, and the same command goes
-    on; pairs are learnt in one go.
+    OUT/sheet.png shows the progress. Ctrl-C keeps the best model so far, and repeating the command resumes.
+    A run with --pairs can't be resumed.
     """
     began = time.monotonic()
     if bool(pictures) == (pairs is not None):
-        raise click.UsageError("give PICTURES of a look, or --pairs BEFORE AFTER")
+        raise click.UsageError("give example IMAGES, or --pairs BEFORE AFTER")
     if pairs is not None and options["photos"] is not None:
-        raise click.UsageError("--photos goes with PICTURES: pairs bring their own frames")
+        raise click.UsageError("--photos can't be combined with --pairs, which provides its own originals")
     from scenivid.learn.run import LearnSettings, learn_style
     from scenivid.painted.learn import learn_style_from_pairs
 

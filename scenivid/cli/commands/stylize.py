@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli.command import Command
-from scenivid.cli.film import make_film
+from scenivid.cli.film import default_output, make_film
 from scenivid.cli.headings import FILMS
 from scenivid.cli.options import declared, progress_options, stylize_options
 from scenivid.cli.parameters import Name, Number
@@ -18,37 +18,32 @@ from scenivid.cli.progress import shown
 from scenivid.cli.workers import crew_options
 
 EXAMPLES = (
-    "scenivid stylize examples/clip.mp4 out.mp4",
-    "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
+    "scenivid stylize examples/clip.mp4",
     "scenivid stylize examples/clip.mp4 cel.mp4 --style cel --start 0.5",
+    "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
 )
+_COMMON = "style strength ink consistency painted start duration codec crf key-frames resume overwrite"
 
 
-@click.command("stylize", cls=Command, examples=EXAMPLES, headings=FILMS)
+@click.command("stylize", cls=Command, examples=EXAMPLES, headings=FILMS, common=_COMMON)
 @click.argument("source", metavar="INPUT", type=Name())
-@click.argument("output", metavar="OUTPUT", type=Name())
+@click.argument("output", metavar="[OUTPUT]", type=Name(), required=False)
 @stylize_options
 @crew_options
 @progress_options
 @click.option(
     "--painted",
     type=Name(),
-    metavar="PICTURE|DIR",
-    help="Frames of this film that you painted over (see scenivid frame): the rest is painted like them.",
+    metavar="IMAGE|DIR",
+    help="Propagate keyframes that you painted (see `scenivid frame`) through the video.",
 )
-@click.option(
-    "--minutes",
-    type=Number(0, min_open=True),
-    default=3.0,
-    show_default=True,
-    help="Has no effect any more: --painted begins at once.",
-)
+@click.option("--minutes", type=Number(0, min_open=True), default=3.0, hidden=True)  # has no effect
 @declared("start")
 @declared("duration")
 @declared("stream")
 def command(
     source: Path,
-    output: Path,
+    output: Path | None,
     as_json: bool,
     start: Fraction | None,
     duration: Fraction | None,
@@ -59,12 +54,14 @@ def command(
     minutes: float,
     **options: Any,
 ) -> None:
-    """Stylize INPUT, a video file or a folder of frames, into OUTPUT, a video file or a folder.
+    """Stylize a video, an image or an image sequence.
 
-    Sound, subtitles, chapters and timing are kept. - as INPUT is the standard input, as OUTPUT the standard
-    output.
+    INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
+    next to INPUT, or to an image if INPUT is one. Audio, subtitles, chapters and timestamps are preserved.
     """
     settings = settings_from(options, start=start, duration=duration, stream=stream)
+    if output is None:
+        output = default_output(source, settings.style if painted is None else "painted", settings.codec)
     if painted is not None:
         settings = _as_painted(source, output, painted, minutes, settings)
     make_film(source, output, settings, workers=workers, ray=ray, as_json=as_json)

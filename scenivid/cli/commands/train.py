@@ -55,35 +55,37 @@ _HEADINGS = {
 @click.option(
     "--frames",
     type=click.Path(path_type=Path, dir_okay=False),
-    help="For data: a JSON list of the frames to take, {film: [numbers]}.",
+    help="For data: JSON file with the frames to extract, as {video: [numbers]}.",
 )
 @click.option(
     "--recipe",
     type=click.Path(path_type=Path, dir_okay=False),
-    help="TOML file. [default: the program's defaults]",
+    help="TOML file of settings. [default: the program's defaults]",
 )
 @click.option(
     "--set", "overrides", multiple=True, metavar="KEY=VALUE", help="Override one setting; repeatable."
 )
 @click.option("--photos", type=click.Path(path_type=Path), help="For chain and pairs: folder of photographs.")
-@click.option("--anime", type=click.Path(path_type=Path), help="For chain: folder of pictures of the style.")
+@click.option(
+    "--anime", type=click.Path(path_type=Path), help="For chain: folder of images in the target style."
+)
 @click.option(
     "--source",
     type=click.Choice(["stylegan", "painter", "redraw", "diffusers", "folder"]),
-    help="For pairs: what makes them. [default: the recipe's, stylegan]",
+    help="For pairs: how they are generated. [default: from the recipe, else stylegan]",
 )
 @click.option(
     "--preset",
     type=click.Choice(["tiny", "evening", "256", "paper"]),
-    help="For chain, in place of --recipe: for two CPU cores, one GPU, or many. [default: tiny]",
+    help="For chain: a built-in recipe for a CPU (tiny, evening) or GPUs (256, paper). [default: tiny]",
 )
-@click.option("--out", type=click.Path(path_type=Path), help="Folder of the run. [default: runs/PROGRAM]")
-@click.option("--minutes", type=Number(0, min_open=True), help="Stop (and save) after this time.")
-@click.option("--resume", is_flag=True, help="Insist on going on: an error if there is no run to resume.")
+@click.option("--out", type=click.Path(path_type=Path), help="Output folder. [default: runs/PROGRAM]")
+@click.option("--minutes", type=Number(0, min_open=True), help="Save and stop after this many minutes.")
+@click.option("--resume", is_flag=True, help="Fail if there is no run to resume.")
 @click.option(
     "--dry-run",
     is_flag=True,
-    help="Check the data, print sizes, parameters, steps and memory; train nothing.",
+    help="Check the data and print the model size, steps and memory use without training.",
 )
 @progress_options
 def command(
@@ -101,11 +103,11 @@ def command(
     resume: bool,
     dry_run: bool,
 ) -> None:
-    """Train a network. The same command again goes on where it stopped.
+    """Prepare training data or train a model. Repeating the command resumes an interrupted run.
 
-    PROGRAM is one of stylegan, finetune, pairs, translator (the paper's chain), lite and flow; chain, which
-    runs them one after the other, up to a lite network that the translator teaches; or data, which makes a
-    data set of INPUTS: films, photographs, and folders of them.
+    `data` builds a data set from INPUTS (videos, images and folders). `stylegan`, `finetune`, `pairs` and
+    `translator` are the stages of the Scenimefy paper; `chain` runs them all and distils the result into a
+    fast model. `lite` trains such a fast model on its own, and `flow` trains the optical flow model.
     """
     from scenivid.errors import ConfigError
     from scenivid.training.programs import program_of

@@ -14,7 +14,7 @@ from scenivid.cli.commands.live import has_desktop
 from scenivid.cli.options import declared
 
 _HEADINGS = {
-    "Who reaches it": "phone host port name multi-user",
+    "Network": "phone host port name multi-user",
     "Files and jobs": "folder home at-once device",
     "Other options": "open verbose debug help",
 }
@@ -26,23 +26,26 @@ _HEADINGS = {
     headings=_HEADINGS,
     examples=("scenivid ui", "scenivid ui --phone", "scenivid ui --folder ~/Videos --port 8000"),
 )
-@click.option("--host", default="127.0.0.1", show_default=True, help="Where to listen; 0.0.0.0: everywhere.")
+@click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on; 0.0.0.0 is all.")
 @click.option("--phone", is_flag=True,
-              help="For phones in this network, too: prints an address and its QR code.")  # fmt: skip
-@click.option("--port", type=click.IntRange(0, 65535), default=7860, show_default=True, help="0: a free one.")
+              help="Allow phones on the local network, and print the URL as a QR code.")  # fmt: skip
+@click.option(
+    "--port", type=click.IntRange(0, 65535), default=7860, show_default=True, help="0 picks a free port."
+)
 @click.option("--folder", "folders", multiple=True, type=click.Path(path_type=Path),
-              help="Files below this folder may be stylized by their path; may be given again.")  # fmt: skip
+              help="Allow opening files under this folder by path; repeatable.")  # fmt: skip
 @click.option("--home", type=click.Path(path_type=Path, file_okay=False),
-              help="For jobs and uploads. [default: $SCENIVID_HOME/ui, or the state directory]")  # fmt: skip
-@click.option("--at-once", type=click.IntRange(1, 16), default=1, show_default=True, help="Jobs at a time.")
+              help="Folder for jobs and uploads. [default: $SCENIVID_HOME/ui, or the user's state"
+                   " directory]")  # fmt: skip
+@click.option("--at-once", type=click.IntRange(1, 16), default=1, show_default=True, help="Concurrent jobs.")
 @declared("device")
 @click.option(
-    "--multi-user", is_flag=True, help="Each browser, and each API secret, sees its own files only."
+    "--multi-user", is_flag=True, help="Give each browser and each API secret its own files and jobs."
 )
 @click.option("--name", "names", multiple=True, metavar="HOST",
-              help="Another name it goes by, as behind a proxy; may be given again.")  # fmt: skip
+              help="Additional host name to accept, for example behind a proxy; repeatable.")  # fmt: skip
 @click.option("--open/--no-open", "browse", default=None,
-              help="Open the page in a browser. [default: where somebody sits at a desktop]")  # fmt: skip
+              help="Open the web UI in a browser. [default: on a desktop]")  # fmt: skip
 def command(
     host: str,
     phone: bool,
@@ -55,9 +58,9 @@ def command(
     names: tuple[str, ...],
     browse: bool | None,
 ) -> None:
-    """Open a window: a page in the browser, and an HTTP API, on this machine.
+    """Start the web UI and its HTTP API. All processing happens on this machine.
 
-    Jobs go on when the page is closed, and when the server starts again. Nothing leaves this machine.
+    Jobs keep running when the browser is closed, and resume when the server is restarted.
     """
     from scenivid.machine.addresses import opened_elsewhere
     from scenivid.ui.reach import qr_lines

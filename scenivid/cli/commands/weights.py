@@ -18,7 +18,7 @@ _COMMERCIAL = {
 
 @click.group("weights")
 def command() -> None:
-    """List and fetch the weights that others publish: flow, semantics, losses, measures, styles.
+    """List and download third-party model weights.
 
     \b
     Example:
@@ -27,10 +27,10 @@ def command() -> None:
 
 
 @command.command("list", cls=Command, examples=("scenivid weights list",))
-@click.option("--check", is_flag=True, help="Compare what is here with the published checksums.")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line.")
+@click.option("--check", is_flag=True, help="Verify the checksums of downloaded files.")
+@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def list_(check: bool, as_json: bool) -> None:
-    """Show each file: what for, licence, where it comes from, and where to put it by hand."""
+    """Show the purpose, licence, URL and local path of each downloadable file."""
     from scenivid.styles.offered import is_here, kept_at
     from scenivid.weights.catalogue import CATALOGUE, TOGETHER
     from scenivid.weights.published import matches
@@ -78,10 +78,10 @@ def list_(check: bool, as_json: bool) -> None:
 
 @command.command("fetch", cls=Command, examples=("scenivid weights fetch clip",))
 @click.argument("names", metavar="[NAME]...", nargs=-1)
-@click.option("--all", "everything", is_flag=True, help="Fetch all that `weights list` shows.")
+@click.option("--all", "everything", is_flag=True, help="Download everything that `weights list` shows.")
 @click.pass_context
 def fetch(context: click.Context, names: tuple[str, ...], everything: bool) -> None:
-    """Download each NAME, unless it is here already; status 1 if one can't be had."""
+    """Download each NAME that is missing. The exit status is 1 if a download fails."""
     from scenivid.errors import CheckpointError
     from scenivid.styles.published import obtain
     from scenivid.weights.catalogue import CATALOGUE, entries
