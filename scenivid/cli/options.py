@@ -53,7 +53,7 @@ def _type(option: Option) -> click.ParamType[Any] | None:
         return Count(*option.words) if option.words else click.IntRange(int(option.least))
     if option.words:
         return click.Choice(option.words)
-    return {"file": Name(folder=False), "time": Seconds(), "rate": Rate()}.get(option.kind)
+    return {"file": Name(folder=False), "path": Name(), "time": Seconds(), "rate": Rate()}.get(option.kind)
 
 
 def _shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:
