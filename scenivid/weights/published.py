@@ -186,7 +186,13 @@ def reachable(host: str) -> bool:
     return answered.is_set()
 
 
-def retrieve(url: str, path: Path, sha256: str = "", largest: int = _LARGEST) -> None:
+def retrieve(
+    url: str,
+    path: Path,
+    sha256: str = "",
+    largest: int = _LARGEST,
+    progress: Callable[[int, int], None] | None = None,
+) -> None:
     """Fetch a file; it appears whole and checked, or not at all.
 
     `torch.hub.download_url_to_file` would wait for a silent server for ever, and take a file that was cut
@@ -195,6 +201,7 @@ def retrieve(url: str, path: Path, sha256: str = "", largest: int = _LARGEST) ->
     Args:
         sha256: what the file's SHA-256 begins with.
         largest: bytes after which to give up.
+        progress: called with the bytes received and the bytes expected (0 if unknown).
 
     Raises:
         OSError: no connection, or nowhere to write.
@@ -215,6 +222,8 @@ def retrieve(url: str, path: Path, sha256: str = "", largest: int = _LARGEST) ->
                     raise ValueError(f"more than {largest} bytes")
                 digest.update(chunk)
                 file.write(chunk)
+                if progress:
+                    progress(size, expected)
         if not size or (expected and size != expected):
             raise ValueError(f"{size} of {expected or 'some'} bytes came")
         if not digest.hexdigest().startswith(sha256):
