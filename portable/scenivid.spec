@@ -1,11 +1,12 @@
 """A folder that runs without Python: pyinstaller portable/scenivid.spec, in an environment with the base install."""
 
-import re
+import runpy
+import sys
+from pathlib import Path
 
 from PyInstaller.utils.hooks import collect_all, copy_metadata
 
-# Other processors than the CPU, and other formats than OpenVINO's own.
-UNUSED = re.compile(r"openvino_(intel_[gn]pu_plugin|\w+_frontend|auto\w*_plugin|hetero_plugin)")
+libraries = runpy.run_path(str(Path(SPECPATH, "libraries.py")))  # noqa: F821
 PACKAGES = "scenivid", "openvino", "uvicorn", "rich"
 
 data, programs, modules = [], [], []
@@ -20,6 +21,8 @@ analysis = Analysis(  # noqa: F821
     hiddenimports=modules,
     excludes=["torch", "tkinter", "setuptools", "pip"],
 )
-binaries = [entry for entry in analysis.binaries if not UNUSED.search(entry[0])]
+binaries, data = libraries["used"](analysis.binaries), libraries["used"](analysis.datas)
 program = EXE(PYZ(analysis.pure), analysis.scripts, exclude_binaries=True, name="scenivid")  # noqa: F821
-COLLECT(program, binaries, analysis.datas, name="scenivid")  # noqa: F821
+COLLECT(program, binaries, data, name="scenivid")  # noqa: F821
+if sys.platform == "darwin":
+    libraries["restore_vendored"](binaries, Path(DISTPATH, "scenivid", "_internal"))  # noqa: F821

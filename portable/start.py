@@ -5,6 +5,7 @@ from __future__ import annotations
 import multiprocessing
 import runpy
 import sys
+from pathlib import Path
 
 
 def main() -> None:
@@ -16,6 +17,9 @@ def main() -> None:
         runpy.run_module(words[1], run_name="__main__", alter_sys=True)
     elif words[:1] == ["-c"]:
         exec(words[1], {"__name__": "__main__"})
+    elif words and words[0].endswith(".py") and Path(words[0]).is_file():
+        sys.argv = words
+        runpy.run_path(words[0], run_name="__main__")
     else:
         from scenivid.cli import main
 

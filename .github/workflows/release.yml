@@ -13,8 +13,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: pipx run build --wheel --outdir out
-      - uses: actions/upload-artifact@v4
-        with: {name: wheel, path: out}
+      - uses: actions/upload-artifact@v7
+        with: {name: release-wheel, path: out}
 
   # A folder to unzip and start, for computers without Python.
   folder:
@@ -23,7 +23,7 @@ jobs:
       matrix:
         include:
           - {os: windows-latest, name: windows}
-          - {os: macos-latest, name: macos}
+          - {os: macos-15, name: macos}  # Apple silicon; OpenCV's wheel needs macOS 15
           - {os: ubuntu-22.04, name: linux}  # programs built there run on newer systems too
     runs-on: ${{ matrix.os }}
     timeout-minutes: 40
@@ -36,11 +36,13 @@ jobs:
       - run: python -m pip install . pyinstaller
       - run: pyinstaller portable/scenivid.spec
       - run: dist/scenivid/scenivid stylize examples/clip.mp4 out.mp4 --duration 1
+      - run: dist/scenivid/scenivid styles sheet examples/clip.mp4 sheet.jpg  # PyAV and Pillow's fonts together
+      - run: dist/scenivid/scenivid bench --quick
       - run: |
           mkdir out && cd dist
           zip -qry ../out/scenivid-${{ matrix.name }}.zip scenivid || 7z a ../out/scenivid-${{ matrix.name }}.zip scenivid
-      - uses: actions/upload-artifact@v4
-        with: {name: "${{ matrix.name }}", path: out}
+      - uses: actions/upload-artifact@v7
+        with: {name: "release-${{ matrix.name }}", path: out}
 
   release:
     needs: [wheel, folder]
@@ -49,29 +51,10 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
-        with: {path: out, merge-multiple: true}
-      - run: gh release create "$GITHUB_REF_NAME" out/* --generate-notes
+      - uses: actions/download-artifact@v8
+        with: {pattern: "release-*", path: out, merge-multiple: true}
+      - run: gh release create "$GITHUB_REF_NAME" out/* --generate-notes --notes "$NOTES"
         env:
+          NOTES: The portable build for macOS needs Apple silicon and macOS 15 or later.
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
-
-  # The documentation, with the page that paints in the browser.
-  site:
-    runs-on: ubuntu-latest
-    timeout-minutes: 40
-    permissions:
-      pages: write
-      id-token: write
-    environment:
-      name: github-pages
-      url: ${{ steps.deployed.outputs.page_url }}
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
-        with: {python-version: "3.12"}
-      - run: make web docs
-      - uses: actions/upload-pages-artifact@v3
-        with: {path: build/site}
-      - uses: actions/deploy-pages@v4
-        id: deployed

@@ -12,6 +12,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.browser import open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
 from scenivid.cli.headings import FILMS
@@ -93,9 +94,7 @@ def command(
     with LiveServer(shown(source), settings.style, host, port, dials) as server:
         terminal.say(f"shown at {server.address}", "address")
         if opens and has_desktop():
-            import webbrowser
-
-            webbrowser.open(server.address)
+            open_browser(server.address)
         status = watch(source, settings, live, server, changed, dials=dials)
     terminal.say(
         f"{status.shown} frames shown, {status.dropped} passed over, last {status.size} at"

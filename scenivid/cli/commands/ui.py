@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.browser import open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.live import has_desktop
 from scenivid.cli.options import declared
@@ -81,6 +82,6 @@ def command(
         if phone and elsewhere is not None and sys.stderr.isatty():
             terminal.picture(qr_lines(elsewhere))
         if browse or (browse is None and sys.stderr.isatty() and has_desktop()):
-            click.launch(address)
+            open_browser(address)
 
     serve(settings, ready)

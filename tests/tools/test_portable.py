@@ -1,0 +1,82 @@
+"""The portable build's scripts and the release workflows, as far as they can be checked without a build."""
+
+import os
+import queue
+import re
+import subprocess
+import sys
+
+from scripts import ROOT, load_script
+
+from scenivid.cli import browser
+from scenivid.engine.bench import watched
+
+libraries = load_script("portable/libraries.py")
+WORKFLOWS = {path.stem: path.read_text("utf-8") for path in (ROOT / ".github" / "workflows").glob("*.yml")}
+
+
+def test_the_launcher_runs_the_script_with_which_bench_measures(tmp_path):
+    launcher = [sys.executable, str(ROOT / "portable" / "start.py")]
+    subprocess.run([*launcher, watched.__file__, str(tmp_path / "used"), *launcher, "-c", "pass"], check=True)
+    assert float((tmp_path / "used").read_text().split()[1]) > 0
+
+
+def test_only_the_cpu_parts_of_openvino_are_shipped():
+    needed = ["openvino.dll", "openvino_intel_cpu_plugin.dll", "tbb12.dll"]
+    unused = [
+        "openvino_intel_npu_compiler.dll",
+        "libopenvino_intel_gpu_plugin.so",
+        "openvino.lib",
+        "cache.json",
+    ]
+    entries = [(f"openvino\\libs\\{name}", name, "BINARY") for name in needed + unused]
+    assert [source for _, source, _ in libraries.used(entries)] == needed
+
+
+def test_each_macos_wheel_keeps_its_own_copy_of_a_library(tmp_path):
+    vendored = ["av/.dylibs/libharfbuzz.0.dylib", "PIL/.dylibs/libharfbuzz.0.dylib", "av/video/frame.so"]
+    names = [*vendored, "openvino/libs/libopenvino.dylib", "libpython.dylib"]
+    for folder, text in (("site", "original"), ("build", "relinked")):
+        for name in names:
+            (tmp_path / folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / folder / name).write_text(text)
+    entries = [(name, str(tmp_path / "site" / name), "BINARY") for name in names]
+    libraries.restore_vendored(
+        [*entries, ("libharfbuzz.0.dylib", vendored[0], "SYMLINK")], tmp_path / "build"
+    )
+    assert [name for name in names if (tmp_path / "build" / name).read_text() == "original"] == vendored
+
+
+def test_the_browser_starts_without_the_builds_libraries(monkeypatch):
+    started = queue.Queue()
+    monkeypatch.setattr(browser.subprocess, "run", lambda words, env, **_: started.put((words, env)))
+    monkeypatch.setattr(browser.shutil, "which", lambda name: name)
+    monkeypatch.setattr(sys, "platform", "linux")
+    monkeypatch.setattr(sys, "frozen", True, raising=False)
+    monkeypatch.setenv("LD_LIBRARY_PATH", "/build:/mine")
+    monkeypatch.setenv("LD_LIBRARY_PATH_ORIG", "/mine")
+    browser.open_browser("http://127.0.0.1:1/")
+    words, environment = started.get(timeout=30)
+    assert (words, environment["LD_LIBRARY_PATH"]) == (["xdg-open", "http://127.0.0.1:1/"], "/mine")
+    assert os.environ["LD_LIBRARY_PATH"] == "/build:/mine"
+    assert browser.system_environment({"LD_LIBRARY_PATH": "/build"}) == {}
+
+
+def test_no_action_runs_on_node_20():
+    first_on_node_24 = {
+        "checkout": 5,
+        "setup-python": 6,
+        "upload-artifact": 6,
+        "download-artifact": 7,
+        "upload-pages-artifact": 5,
+        "deploy-pages": 5,
+    }
+    used = re.findall(r"uses: actions/([\w-]+)@v(\d+)", "".join(WORKFLOWS.values()))
+    assert used
+    assert [name for name, major in used if int(major) < first_on_node_24.get(name, 0)] == []
+
+
+def test_the_site_is_neither_deployed_from_a_tag_nor_attached_to_the_release():
+    deploying = [text for text in WORKFLOWS.values() if "name: github-pages" in text]
+    assert deploying and not any("tags:" in text for text in deploying)
+    assert 'pattern: "release-*"' in WORKFLOWS["release"]
