@@ -1,0 +1,1 @@
+"""The recipe of the built-in sky segmenter: data, labels, augmentation, network and training."""

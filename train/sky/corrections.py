@@ -1,0 +1,59 @@
+"""Where the teacher's labels are overruled, and which images are held out."""
+
+from __future__ import annotations
+
+import fnmatch
+import re
+import tomllib
+import zlib
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+
+@dataclass(frozen=True)
+class Corrections:
+    """The content of a corrections file. Entries are image names without suffix, or patterns of them."""
+
+    unusable: list[str]
+    """Images whose label is wrong or ambiguous, and drawings."""
+    no_sky: list[str]
+    """Images without any sky, whatever the teacher says."""
+    with_sky: list[str]
+    """Exceptions to the patterns in `no_sky`."""
+    ground_below: dict[str, float]
+    """Fraction of the height below which there is no sky; removes water and reflections from a label."""
+    sky_above: dict[str, float]
+    """Fraction of the height above which everything is sky; restores clouds that the teacher missed."""
+
+    @classmethod
+    def read(cls, path: Path = Path(__file__).with_suffix(".toml")) -> Corrections:
+        """Parse a corrections file, by default that of the training data."""
+        return cls(**tomllib.loads(path.read_text("utf-8")))
+
+    def is_unusable(self, name: str) -> bool:
+        """Whether an image is left out of training and evaluation."""
+        return _listed(name, self.unusable)
+
+    def has_no_sky(self, name: str) -> bool:
+        """Whether an image's label is empty."""
+        return _listed(name, self.no_sky) and not _listed(name, self.with_sky)
+
+    def needs_teacher(self, name: str) -> bool:
+        """Whether the teacher's label of an image is used."""
+        return not self.is_unusable(name) and not self.has_no_sky(name)
+
+
+def is_held_out(name: str) -> bool:
+    """Whether an image or cutout belongs to the validation split.
+
+    All images of one subject or panorama fall on the same side. The split takes a third of the portraits and
+    things, which measure false sky, and a tenth of the rest.
+    """
+    if name.startswith(("things-", "pmndrs-", "blender-")):
+        name = re.sub(r"-\d+$", "", name)
+    return zlib.crc32(name.encode()) % (3 if name.startswith(("things-", "portraits-")) else 10) == 0
+
+
+def _listed(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
