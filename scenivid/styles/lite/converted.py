@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.cores import Threads
-from scenivid.styles.openvino_import import core, cpu_settings, openvino_lean
+from scenivid.machine.openvino_import import core, cpu_settings, openvino_lean
 from scenivid.styles.stylizer import LiteStylizer, Stylizer
 
 ENGINES = ("auto", "torch", "openvino", "onnx")
