@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
+from scenivid.machine.resampling import resize_area
 from scenivid.pixels import luma as luma  # programs written for 042698c find it here
 
 if TYPE_CHECKING:
@@ -44,7 +45,7 @@ def slope(image: Tensor) -> Tensor:
 def average(image: Tensor, factor: int) -> Tensor:
     """Shrink by `factor` to means of areas; sides round up, so that nothing vanishes."""
     height, width = image.shape[-2:]
-    return F.interpolate(image, (-(-height // factor), -(-width // factor)), mode="area")
+    return resize_area(image, (-(-height // factor), -(-width // factor)))
 
 
 def enlarge(image: Tensor, size: tuple[int, int]) -> Tensor:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
+from scenivid.machine.resampling import sample_border
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -70,14 +71,7 @@ def _sample(image: Tensor, x: Tensor, y: Tensor, mode: str) -> Tensor:
     """Sample at pixel coordinates [N, H, W]; pixel x of an image spanning [-1, 1] is at (2x + 1) / W - 1."""
     height, width = image.shape[-2:]
     grid = torch.stack(((2 * x + 1) / width - 1, (2 * y + 1) / height - 1), dim=-1)
-    try:
-        return F.grid_sample(image, grid, mode=mode, padding_mode="border", align_corners=False)
-    except RuntimeError as exc:
-        if "MPS" not in str(exc):
-            raise
-        # On Apple's GPUs, torch before 2.13 has neither this padding nor bicubic sampling.
-        found = F.grid_sample(image.cpu(), grid.cpu(), mode=mode, padding_mode="border", align_corners=False)
-        return found.to(image.device)
+    return sample_border(image, grid, mode)
 
 
 def _smoothstep(position: Tensor) -> Tensor:

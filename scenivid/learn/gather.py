@@ -13,6 +13,7 @@ from torch import Tensor
 
 import scenivid
 from scenivid.errors import DataError, InputError
+from scenivid.machine.resampling import resize_area
 from scenivid.pixels import to_float
 from scenivid.training.data.images import Entry, decode, scan
 from scenivid.training.run.log import save_png
@@ -109,7 +110,7 @@ def picture(entry: Entry, short: int = _SHORT_SIDE, multiple: int = 16) -> Tenso
         size = [max(multiple, round(side * scale)) for side in image.shape[-2:]]
         image = F.interpolate(image, size, mode="bicubic", antialias=True, align_corners=False).clamp(0, 1)
     height, width = (max(multiple, side // multiple * multiple) for side in image.shape[-2:])
-    return F.interpolate(image, (height, width), mode="area") if min(image.shape[-2:]) < multiple else (
+    return resize_area(image, (height, width)) if min(image.shape[-2:]) < multiple else (
         image[..., :height, :width]
     )  # fmt: skip
 
@@ -172,4 +173,4 @@ def _shrunk(image: Tensor) -> Tensor:
     if scale >= 1:
         return image
     size = [round(side * scale) for side in image.shape[-2:]]
-    return F.interpolate(image, size, mode="area")
+    return resize_area(image, size)

@@ -19,6 +19,7 @@ from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.ink import inked
 from scenivid.learn.gather import Material, picture
+from scenivid.machine.resampling import resize_area
 from scenivid.oklab import rgb_to_oklab
 from scenivid.perception.distances import kernel_distance
 from scenivid.perception.efficientnet import EfficientNetLite0
@@ -124,4 +125,4 @@ def _thumbnail(image: Tensor) -> Tensor:
     height, width = image.shape[-2:]
     tall, wide = min(height, width * 2 // 3), min(width, height * 3 // 2)
     top, left = (height - tall) // 2, (width - wide) // 2
-    return F.interpolate(image[..., top : top + tall, left : left + wide], (192, 288), mode="area")
+    return resize_area(image[..., top : top + tall, left : left + wide], (192, 288))

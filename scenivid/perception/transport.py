@@ -18,6 +18,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from scenivid.machine.resampling import resize_area, sample_border
 from scenivid.oklab import rgb_to_oklab, to_gamut
 
 _SIDE = 160
@@ -56,7 +57,7 @@ class Transport:
         mapped = torch.zeros_like(image)
         for cube, share in zip(self.cubes.to(image), shares, strict=True):
             wide = cube[None].expand(len(image), -1, -1, -1, -1)
-            mapped += share * F.grid_sample(wide, place, padding_mode="border", align_corners=True)[:, :, 0]
+            mapped += share * sample_border(wide, place, align_corners=True)[:, :, 0]
         return mapped
 
 
@@ -116,7 +117,7 @@ def _colours(image: Tensor) -> Tensor:
     scale = _SIDE / max(image.shape[-2:])
     if scale < 1:
         size = [max(1, round(side * scale)) for side in image.shape[-2:]]
-        image = F.interpolate(image.float(), size, mode="area")
+        image = resize_area(image.float(), size)
     lab: Tensor = rgb_to_oklab(image.float())
     return lab[0].cpu()
 

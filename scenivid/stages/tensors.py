@@ -9,12 +9,12 @@ from dataclasses import replace
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.flow.consistency import estimate_motion
 from scenivid.flow.estimators import FlowEstimator
 from scenivid.ink import compose
+from scenivid.machine.resampling import resize_area
 from scenivid.pixels import luma, to_float, to_pixels
 from scenivid.stages.bars import mirrored
 from scenivid.stages.batches import Batch, rgb_of
@@ -141,7 +141,7 @@ class Watch:
         assert batch.rgb is not None and batch.styled is not None
         size, device = (batch.rgb.shape[-2], batch.rgb.shape[-1]), batch.rgb.device
         both = torch.cat([batch.rgb.float(), batch.styled[:, :3].float()])
-        small = F.interpolate(both, looked_at(size), mode="area")
+        small = resize_area(both, looked_at(size))
         sources, paintings = small.cpu().numpy().reshape(2, len(batch.rgb), *small.shape[1:])
         frames = []
         for index, cut in enumerate(batch.cuts):

@@ -17,6 +17,7 @@ import numpy as np
 
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
+from scenivid.machine.resampling import resize_area
 from scenivid.oklab import rgb_to_oklab
 from scenivid.pixels import Picture
 from scenivid.stages.look.bars import bars_of, light_of
@@ -267,7 +268,7 @@ def _reduced(image: Tensor, side: int) -> Tensor:
     scale = side / max(image.shape[-2:])
     if scale >= 1:
         return image
-    return F.interpolate(image, [max(1, round(length * scale)) for length in image.shape[-2:]], mode="area")
+    return resize_area(image, [max(1, round(length * scale)) for length in image.shape[-2:]])
 
 
 def _steepness(image: Picture) -> float:

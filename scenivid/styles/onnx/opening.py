@@ -14,10 +14,10 @@ from typing import Any, TypeVar
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.machine.resampling import resize_area
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.onnx.arrays import aligned, decode, encode, sides_of
 from scenivid.styles.onnx.options import RANGES, OnnxOptions
@@ -109,7 +109,7 @@ def _unlikeness(picture: Tensor, output: Tensor) -> float:
     """0 for a picture of the same thing: colours near, few values outside [0, 1], contrast kept."""
     if not bool(torch.isfinite(output).all()):
         return float("inf")
-    small, styled = (F.interpolate(image, (32, 32), mode="area") for image in (picture, output))
+    small, styled = (resize_area(image, (32, 32)) for image in (picture, output))
     outside = (output - output.clamp(0, 1)).abs().mean()
     return float((small - styled.clamp(-1, 2)).abs().mean() + outside + (small.std() - styled.std()).abs())
 

@@ -20,6 +20,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from scenivid.machine.resampling import sample_border
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
 from scenivid.styles.pyramid.patches import patched
 from scenivid.styles.pyramid.shading import shaded
@@ -110,4 +111,4 @@ def _fetched(half: Tensor, offset: Tensor) -> Tensor:
     rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))
     x, y = offset.unbind(1)
     places = torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
-    return F.grid_sample(half, places, padding_mode="border", align_corners=False)
+    return sample_border(half, places)

@@ -14,6 +14,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, ConfigError, DependencyError
+from scenivid.machine.resampling import resize_area
 from scenivid.perception.dino import DinoEncoder, load_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.training.run.missing import Needed
@@ -78,7 +79,7 @@ class ClusterSegmenter:
             maps = self.network.forward_features(resized)[2:4]
         height, width = maps[0].shape[-2:]
         deep = [F.interpolate(m, size=(height, width), mode="bilinear", align_corners=False) for m in maps]
-        colour = F.interpolate(resized, size=(height, width), mode="area")
+        colour = resize_area(resized, size=(height, width))
         groups = [_standardised(m) / m.shape[1] ** 0.5 for m in [*deep, colour]]
         y, x = torch.meshgrid(
             torch.linspace(-1.7, 1.7, height), torch.linspace(-1.7, 1.7, width), indexing="ij"
