@@ -40,6 +40,11 @@ _FAMILIES: dict[str, tuple[Callable[..., Any], Callable[..., Any], Callable[...,
     "redraw": (RedrawParams, redraw_graph, RedrawPainter),
 }
 """Params, graph and painter of each architecture but lite, which has tiles."""
+_FASTER_IN_INT8 = "abstraction", "redraw"
+"""Architectures of earlier model versions, in which nearly every convolution is quantized. For the current
+pyramid networks int8 is no faster than float32, so it is used only on request."""
+_VNNI = 23, 28
+"""OpenCV's CPU_AVX_512VNNI and CPU_AVX_VNNI, which have no names in Python."""
 _log = logging.getLogger(__name__)
 
 
@@ -124,7 +129,8 @@ def graph_style(path: Path, precision: str, strength: float) -> GraphStyle | Non
             f"--precision int8 is for styles that know their spans; {card.name} doesn't: take fp32"
         )
     if precision == "auto":
-        precision = "bf16" if _multiplies_bf16() else "int8" if whole_numbers and _has_vnni() else "fp32"
+        faster = whole_numbers and card.architecture in _FASTER_IN_INT8 and _has_vnni()
+        precision = "bf16" if _multiplies_bf16() else "int8" if faster else "fp32"
     kind = "f32" if precision == "fp32" else precision
     return GraphStyle(card, weights.at(painted_at), painted_at, kind)
 
@@ -149,10 +155,9 @@ def _multiplies_bf16() -> bool:
 def _has_vnni() -> bool:
     """Whether the processor adds up products of 8-bit numbers in one step.
 
-    OpenVINO lists INT8 without it, too. OpenCV marks what the processor lacks with a '?':
-    https://docs.opencv.org/4.x/db/de0/group__core__utils.html (getCPUFeaturesLine).
+    OpenVINO lists INT8 without it, too, and `cv2.getCPUFeaturesLine` names only what OpenCV was compiled for.
     """
-    return not {"*AVX_VNNI", "*AVX512-CLX", "*AVX512-ICL"}.isdisjoint(cv2.getCPUFeaturesLine().split())
+    return any(cv2.checkHardwareSupport(feature) for feature in _VNNI)
 
 
 def _round_up(length: int) -> int:

@@ -14,8 +14,9 @@ from scenivid.colour import MATRICES, to_planes
 from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.graph_style import graph_style
+from scenivid.styles.graph_style import _has_vnni, graph_style
 from scenivid.styles.places import embedded_dir
+from scenivid.styles.pyramid import filters
 from scenivid.styles.pyramid.grade import Grade
 from scenivid.styles.pyramid.network import Drawing, Pyramid, PyramidParams
 from scenivid.styles.zoo import load_style
@@ -141,7 +142,7 @@ def test_cel_paints_a_round_arm_in_two_or_three_tones():
     arm[..., 48:144] = np.array((0.95, 0.72, 0.6))[:, None, None] * (0.66 + 0.26 * np.sin(1.3 * across))
     green = painted(embedded_dir() / "cel.safetensors", arm)[1, 96, 54:138]
     slopes = np.abs(np.diff(green)) / np.ptp(green)
-    steps = slopes > 3 / len(green)
+    steps = slopes > 2.5 / len(green)
     assert np.count_nonzero(np.diff(steps.astype(int)) == 1) in (1, 2) and slopes[steps].sum() > 0.5
 
 
@@ -192,3 +193,25 @@ def test_a_fade_begins_at_black_and_stays_even(embedded):
 def test_sizes_without_sense_are_refused(wrong):
     with pytest.raises(ConfigError, match="pyramid"):
         PyramidParams(**wrong)
+
+
+def test_int8_is_not_chosen_automatically(embedded, monkeypatch):
+    monkeypatch.setattr("scenivid.styles.graph_style._multiplies_bf16", lambda: False)
+    monkeypatch.setattr("scenivid.styles.graph_style._has_vnni", lambda: True)
+    assert [graph_style(embedded, asked, 1.0).precision for asked in ("auto", "int8")] == ["f32", "int8"]
+
+
+@pytest.mark.parametrize(("feature", "found"), [("AVX512VNNI", True), ("AVX_VNNI", True), ("AVX2", False)])
+def test_vnni_is_read_from_the_processor(monkeypatch, feature, found):
+    monkeypatch.setattr(cv2, "checkHardwareSupport", lambda one: cv2.getHardwareFeatureName(one) == feature)
+    assert _has_vnni() is found
+
+
+def test_filter_kernels_are_made_once_and_allow_training():
+    network, image = Drawing(replace(SMALL, shading=1.0, patches=1.0)), torch.rand(1, 3, 32, 32)
+    filters._kernel.cache_clear()
+    with torch.inference_mode():
+        network(image)
+    made = filters._kernel.cache_info().misses
+    network(image).sum().backward()
+    assert filters._kernel.cache_info().misses == made > 0

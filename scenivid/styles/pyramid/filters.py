@@ -6,6 +6,7 @@ Beyond the border, the outermost pixels are repeated.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 from typing import Any
 
 import cv2
@@ -80,6 +81,12 @@ def _filtered(x: Any, across: Sequence[float], down: Sequence[float]) -> Any:
         return result
     F, channels = torch.nn.functional, int(x.shape[1])
     x = F.pad(x, [len(across) // 2] * 2 + [len(down) // 2] * 2, mode="replicate")
-    for kernel in ([across], [[one] for one in down]):
-        x = F.conv2d(x, x.new_tensor([[kernel]] * channels), groups=channels)
-    return x
+    x = F.conv2d(x, _kernel(tuple(across), channels, x.dtype, x.device), groups=channels)
+    return F.conv2d(x, _kernel(tuple(down), channels, x.dtype, x.device).transpose(2, 3), groups=channels)
+
+
+@cache
+def _kernel(taps: tuple[float, ...], channels: int, dtype: Any, device: Any) -> Any:
+    """A row of taps for each channel, [C, 1, 1, taps]. Cached: a copy to the GPU waits for its stream."""
+    with torch.inference_mode(False):  # training may be the next to use it
+        return torch.tensor([[[taps]]] * channels, dtype=dtype, device=device)
