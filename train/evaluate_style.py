@@ -100,10 +100,10 @@ def main() -> None:
     words = load_recipe(Words, Path(__file__).parent / "cards" / f"{card.name}.toml")
     card = replace(
         card,
-        figures=figures,
+        figures={**card.figures, **figures},
         notes="",
         commercial_use=True,
-        **{key: value for key, value in asdict(words).items() if value},
+        **{key: value for key, value in asdict(words).items() if value and key not in ("recipe", "figures")},
     )
     write_tensors(args.weights, read_tensors(args.weights), card)
     write_markdown(card, args.weights.with_suffix(".md"))

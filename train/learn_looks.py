@@ -15,6 +15,7 @@ import logging
 from collections import Counter
 from dataclasses import asdict, replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import torch
@@ -24,7 +25,7 @@ from flattening.lessons import write_lessons
 from flattening.looks import LOOKS
 from flattening.losses import TILED_WEIGHTS, WEIGHTS, losses
 from flattening.student import Student
-from measure.card import Words
+from measure.card import Words, write_markdown
 from pytorch_optimizer import SOAP
 from torch import Tensor
 
@@ -72,8 +73,9 @@ def main() -> None:
     if not args.steps:
         for name in args.looks:
             drawn = name if name in embedded() else "aozora"
-            network, card = load_checkpoint(embedded_dir() / f"{drawn}.safetensors")
-            write_style(args.out, name, network.state_dict(), network.params, card.recipe)
+            network, _ = load_checkpoint(embedded_dir() / f"{drawn}.safetensors")
+            recipe = "" if drawn == name else f"the network of {drawn} with another colour grade"
+            write_style(args.out, name, network.state_dict(), network.params, recipe)
         return
     write_lessons(args.photos, args.out / "lessons", args.portraits)
     torch.set_flush_denormal(True)  # saturated sigmoids leave gradients that processors multiply slowly
@@ -103,7 +105,7 @@ def learn(name: str, examples: Examples, args: argparse.Namespace) -> None:
     def write(steps: int) -> None:
         weights = average.emphasised(LOOKS[name].emphasis)
         params = PyramidParams(spans=measured_spans(average, examples))
-        begin = f" from the weights of {card.name}" if args.begin else ""
+        begin = f", fine-tuned from {args.begin} as it was before this run" if args.begin else ""
         write_style(args.out, name, weights, params, f"train/learn_looks.py, {steps} steps{begin}")
 
     if first >= args.steps:  # a finished run, perhaps with another emphasis
@@ -146,12 +148,19 @@ def learn(name: str, examples: Examples, args: argparse.Namespace) -> None:
 def write_style(
     folder: Path, name: str, weights: dict[str, Tensor], params: PyramidParams, recipe: str
 ) -> None:
-    """One style, with what is known of it."""
+    """Write a style and its model card.
+
+    Args:
+        recipe: how new weights were made. Empty for the built-in weights, which alone have the lineage and
+            the figures in train/cards.
+    """
     look = LOOKS[name]
     network = Pyramid(replace(params, look=look.grade, shading=look.shading, patches=look.patches))
     network.load_state_dict(weights)
     words = load_recipe(Words, Path(__file__).parent / "cards" / f"{name}.toml")
-    written = {key: value for key, value in asdict(words).items() if value}
+    if recipe:
+        words = replace(words, recipe=recipe, figures=())
+    written: dict[str, Any] = {key: value for key, value in asdict(words).items() if value}
     card = ModelCard(
         name,
         "pyramid",
@@ -159,9 +168,10 @@ def write_style(
         paint=PAINTED_AT,
         ink=look.ink,
         commercial_use=True,
-        **{"recipe": recipe} | written,
+        **written | {"figures": dict(words.figures)},
     )
     save_checkpoint(folder / f"{name}.safetensors", network, card, torch.float16)
+    write_markdown(card, folder / f"{name}.md")
 
 
 @torch.no_grad()

@@ -1,53 +1,47 @@
-"""The model card of a style, for people."""
+"""The model card of a style as Markdown."""
 
 from __future__ import annotations
 
-import json
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from scenivid.styles.checkpoint import ModelCard
 
 
 @dataclass(frozen=True)
 class Words:
-    """What of a model card is written by hand."""
+    """The part of a model card that is kept in train/cards."""
 
     description: str = ""
     licence: str = ""
     data: tuple[str, ...] = ()
     limits: str = ""
     recipe: str = ""
-    """Instead of what training wrote, where several recipes made the style."""
+    """Lineage of the built-in weights."""
+    figures: tuple[tuple[str, str], ...] = ()
+    """Name and value of each measurement of the built-in weights."""
 
 
 def write_markdown(card: ModelCard, path: Path) -> None:
-    """The card for people: what `scenivid styles info` shows, with the figures as tables."""
-    both = card.figures["held_out"]
-    count = both["photographs_measured"]
-    who = [name for name, value in both.items() if isinstance(value, dict)]
-    shape = {key: value for key, value in card.params.items() if key != "spans"}  # dozens of numbers
+    """Write what `scenivid styles info` shows, with the figures as a table."""
+    rows = [f"| {name} | {value} |" for name, value in _flattened(card.figures)]
     lines = [
         f"# {card.name}", "", card.description, "",
-        f"- **Architecture**: {card.architecture}, {json.dumps(shape)}",
-        f"- **Recipe**: {card.recipe}",
+        f"- **Architecture**: {card.architecture}; `scenivid styles info --json` prints its parameters.",
+        f"- **Training**: {card.recipe}",
         f"- **Licence**: {card.licence}",
-        f"- **Limits**: {card.limits}", "",
-        "## Data", "", *(f"- {row}" for row in card.data), "",
-        "## Figures", "",
-        f"On {count} held-out photographs, never trained on (`train/evaluate_style.py`):", "",
-        "| | " + " | ".join(who) + " |", "|---" * (1 + len(who)) + "|",
-        *(" | ".join((f"| {key}", *(str(both[one].get(key, "")) for one in who))) + " |"
-          for key in both["style"]), "",
-        "The painter is what the style learnt from. L1, the strongest 5 % of edges and the distances of",
-        "EfficientNet's features (Fréchet, kernel) are beside its pictures of the same photographs, feature",
-        "cosine and SSIM beside the photographs.", "",
-        "| steadiness | value |", "|---|---|",
-        *(f"| noise response (σ = 2/255), {one} | {value} |"
-          for one, value in card.figures["noise_response"].items()),
-        *(f"| E_warp, frame by frame, over the source's: {clip}, {one} | {value} |"
-          for clip, values in card.figures["e_warp_over_source"].items() for one, value in values.items()),
-        "", "| speed | processor ms a frame |", "|---|---|",
-        *(f"| {size} | {value} |" for size, value in card.figures["ms_per_frame"].items()), "",
+        f"- **Limitations**: {card.limits}", "",
+        "## Training data", "", *(f"- {row}" for row in card.data), "",
+        *(["## Evaluation", "", "| Measurement | Value |", "|---|---|", *rows, ""] if rows else []),
     ]  # fmt: skip
     path.write_text("\n".join(lines), "utf-8")
+
+
+def _flattened(figures: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    for name, value in figures.items():
+        if isinstance(value, Mapping):
+            yield from _flattened(value, f"{prefix}{name}, ")
+        else:
+            yield prefix + name, value

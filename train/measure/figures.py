@@ -18,6 +18,8 @@ from scenivid.pixels import luma, to_float
 from scenivid.styles.zoo import load_style
 
 NOISE = 2 / 255
+FEWEST_FOR_DISTANCES = 50
+"""Images below which distances between feature distributions are mostly sampling error, and are left out."""
 
 
 def picture_figures(
@@ -39,6 +41,8 @@ def picture_figures(
         "ssim": "luma_ssim",
     }
     values = {name: report.value(key) for key, name in keys.items()}
+    if len(sources) < FEWEST_FOR_DISTANCES:
+        del values["fd_effnet"], values["kd_effnet"]
     return {name: round(float(value), 4) for name, value in values.items() if value is not None}
 
 

@@ -1,4 +1,6 @@
-"""The colour grade of a look: a tone curve, curves over the hue, and split toning, all in Oklab.
+"""The colour grade of model version 5: a tone curve, curves over the hue, and split toning, all in Oklab.
+
+Interrupted runs of that version resume with it, so its output must not change. New styles use `palette`.
 
 Chroma rises ever more slowly, so a surface's colours come closer together, and a codec's blots with them.
 """

@@ -10,6 +10,7 @@ from scenivid.errors import ConfigError
 from scenivid.styles.lite.spans import Spans, checked
 from scenivid.styles.pyramid import patches, shading
 from scenivid.styles.pyramid.grade import Grade
+from scenivid.styles.pyramid.palette import Palette
 
 LEVELS = 4
 """Sizes at which the network works: a half of the frame's, down to a sixteenth."""
@@ -25,8 +26,8 @@ Shape = tuple[int, ...]
 class PyramidParams:
     """Size and look of a Pyramid network."""
 
-    look: Grade = Grade()
-    """What flat colours are made into."""
+    look: Grade | Palette = Grade()
+    """The colour grade: a `Palette`, or the `Grade` of model version 5."""
     kept: float = 0.0
     """Share of the frame itself in the flat picture, 0..1."""
     shading: float = 0.0
@@ -45,7 +46,8 @@ class PyramidParams:
     def __post_init__(self) -> None:
         look: Any = self.look
         if isinstance(look, Mapping):  # as a card holds it
-            object.__setattr__(self, "look", Grade(**look))
+            kind = Palette if "lift_light" in look else Grade
+            object.__setattr__(self, "look", kind(**look))
         object.__setattr__(self, "widths", tuple(self.widths))
         if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):
             raise ConfigError(f"pyramid: widths must be {LEVELS} multiples of 8")
