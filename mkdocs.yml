@@ -17,44 +17,38 @@ theme:
       toggle: {icon: material/weather-sunny, name: Light}
 nav:
   - Home: index.md
-  - Start:
-      - Installing: install.md
-      - Nothing to install: browser.md
+  - Getting started:
+      - Installation: installation.md
       - Quick start: quickstart.md
-      - The window: window.md
-  - Looks:
+      - Web UI: web-ui.md
+      - Browser app: browser-app.md
+  - Guides:
       - Styles: styles.md
-      - Dials: dials.md
-      - Painted frames: painting.md
-      - With ComfyUI, diffusers, Krita, an image chat: with-others.md
-      - A look of your own: training.md
-  - Doing things:
-      - Cookbook: cookbook.md
-      - Live: live.md
-      - Long films, many machines: long.md
-      - Pipes: pipes.md
-      - In other programs: integrations.md
-  - Looking up:
-      - Commands and options: cli.md
+      - Skies, faces and masks: effects.md
+      - Keyframe painting: keyframe-painting.md
+      - Deflickering: deflickering.md
+      - Batch and clusters: batch.md
+      - Webcam, pipes and plug-ins: integrations.md
+      - Training and custom styles: training.md
+  - Help:
+      - FAQ and glossary: faq.md
+      - Troubleshooting: troubleshooting.md
+      - Changelog: repository/CHANGELOG.md    # docs/site_hooks.py adds the pages under repository/
+  - Reference:
+      - Command line: cli.md
+      - Python API: python.md
       - Configuration: configuration.md
       - Formats: formats.md
-      - Speed: performance.md
-      - Questions: questions.md
-      - Troubleshooting: troubleshooting.md
-  - How it works:
-      - How coherence works: coherence.md
+      - Training reference: repository/train/README.md
+  - Research:
+      - Benchmarks: benchmarks.md
       - Metrics: metrics.md
-      - The paper: paper.md
-      - Pairs from diffusion models: diffusion-pairs.md
-      - Design: design.md
-  - Python:
-      - Stylize: api/stylize.md
-      - Styles and networks: api/styles.md
-      - Reading and writing: api/video.md
-      - Coherence: api/coherence.md
-      - Measuring: api/measuring.md
-      - Errors: api/errors.md
-not_in_nav: steady.md    # leads to where its contents are now
+      - The Scenimefy paper: paper.md
+  - Development:
+      - Architecture: design.md
+      - Contributing: repository/CONTRIBUTING.md
+      - Evaluation tools: repository/eval/README.md
+not_in_nav: repository/
 markdown_extensions:
   - admonition
   - attr_list

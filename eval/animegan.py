@@ -1,8 +1,9 @@
-"""The generator of AnimeGANv2 in its shape, with weights of chance: what a frame takes in ONNX Runtime."""
+"""The architecture of AnimeGANv2's generator, untrained, for timing it in ONNX Runtime."""
 
 from __future__ import annotations
 
 import tempfile
+import time
 from pathlib import Path
 
 import numpy as np
@@ -10,7 +11,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.engine.bench.yardsticks import least
 from scenivid.styles.onnx.export import Unit, trace
 from scenivid.styles.onnx.session import open_session
 
@@ -60,11 +60,14 @@ class Generator(nn.Module):
         return result
 
 
-def animegan_ms() -> float:
-    """Milliseconds of processor time for a frame of 960x540."""
+def animegan_fps(width: int, height: int) -> float:
+    """Frames per second of inference alone, timed on one frame after a warm-up; sides are multiples of 4."""
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         path = Path(scratch) / "animegan.onnx"
         trace(Unit(Generator().eval()), 4, path)
         session = open_session(path, torch.device("cpu"))
-        image = np.random.default_rng(0).random((1, 3, 540, 960), np.float32)
-        return 1000 * least(lambda: session.run(None, {"image": image}), True)
+        feed = {"image": np.random.default_rng(0).random((1, 3, height, width), np.float32)}
+        session.run(None, feed)
+        began = time.perf_counter()
+        session.run(None, feed)
+        return 1 / (time.perf_counter() - began)

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import fmean
@@ -40,7 +40,7 @@ from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY
 
 APART = 8
 OURS = "`scenivid steady`"
-NOTHING = "nothing"
+NOTHING = "no deflickering"
 _TRAIL = 6
 """Frames for which an uncovered place counts as new."""
 
@@ -69,23 +69,28 @@ def main() -> int:
     parser.add_argument("--long-side", type=int, default=480)
     parser.add_argument("--style", default="aozora")
     chosen = parser.parse_args()
+    print(compare(chosen.clips, chosen.frames, chosen.long_side, chosen.style))
+    return 0
+
+
+def compare(clips: Sequence[Path], count: int, long_side: int, style: str) -> str:
+    """The Markdown table of all methods, on the first `count` frames of each clip."""
     figures: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
-        sources = [_read(path, chosen.frames, chosen.long_side) for path in chosen.clips]
+        sources = [_read(path, count, long_side) for path in clips]
         size = sources[0].shape[2] // 4 * 2, sources[0].shape[3] // 4 * 2
         walker = Path2D((size[1] / 40, 0.3), (-size[1] * 0.45, -8))
         picture = torch.from_numpy(sources[0][:1])
-        scene = Scene(picture, size, chosen.frames, Path2D((0.5, 0.0), tremor=0.5), walker, noise=0.004)
-        sources.append(torch.cat([scene.frame(t) for t in range(chosen.frames)]).numpy())
-        for name, source in zip([*(path.stem for path in chosen.clips), "disc"], sources, strict=True):
-            clip = _known(source, chosen.style, scene if name == "disc" else None)
+        scene = Scene(picture, size, count, Path2D((0.5, 0.0), tremor=0.5), walker, noise=0.004)
+        sources.append(torch.cat([scene.frame(t) for t in range(count)]).numpy())
+        for name, source in zip([*(path.stem for path in clips), "disc"], sources, strict=True):
+            clip = _known(source, style, scene if name == "disc" else None)
             for kind, spoil in FLICKERS.items():
                 print(f"{name}, {kind}", file=sys.stderr)
                 spoilt = spoil(source, clip.painted, np.random.default_rng(1))
                 for method, frames, seconds in _steadied(clip, spoilt, Path(work)):
                     _measure(figures[method], kind, clip, spoilt, frames, seconds)
-    print(_table(figures))
-    return 0
+    return _table(figures)
 
 
 def _read(path: Path, frames: int, long_side: int) -> Frames:
@@ -179,7 +184,7 @@ def _table(figures: dict[str, dict[str, list[float]]]) -> str:
         **dict.fromkeys(["off", "ghost"], "{:.1f}".format),
         "ms": "{:.0f}".format,
     }
-    names = [*FLICKERS, f"over {APART} frames", "detail", "off", "uncovered", "ms"]
+    names = [*map(str.capitalize, FLICKERS), f"{APART} frames", "Detail", "Error", "Ghosting", "ms"]
     lines = [f"| | {' | '.join(names)} |", "|---|" + "--:|" * len(names)]
     for method, found in figures.items():
         cells = [form(fmean(found[name])) for name, form in shown.items()]

@@ -33,7 +33,7 @@ from scenivid.video.reading.pictures.images import read_image
 
 Frames = NDArray[np.uint8]
 """[T, H, W, 3]."""
-_HEADINGS = "clip", "painted", "PSNR, mean and least", "change, all painted", "`auto`", "fine contrast"
+HEADINGS = "Clip", "Inferred", "PSNR (mean, min)", "Change without", "Change with", "Fine contrast"
 
 
 class Watched:
@@ -89,7 +89,7 @@ def row(name: str, frames: Frames, style: str) -> Sequence[str]:
     return (
         name,
         f"{len(keys)} of {len(frames)}",
-        f"{likeness.mean():.1f}, {likeness.min():.1f} dB",
+        f"{likeness.mean():.1f}, {likeness.min():.1f} dB" if between else "–",
         *(f"{min(span):.2f}-{max(span):.2f}" for span in spans),
         f"{min(contrast):.2f}-{max(contrast):.2f}",
     )
@@ -105,7 +105,7 @@ def main() -> None:
     parser.add_argument("--style", default="aozora")
     chosen = parser.parse_args()
     suite = load_suite(chosen.suite)
-    print("| " + " | ".join(_HEADINGS) + " |\n|---" + "|--:" * (len(_HEADINGS) - 1) + "|")
+    print("| " + " | ".join(HEADINGS) + " |\n|---" + "|--:" * (len(HEADINGS) - 1) + "|")
     for clip in suite.clips:
         with tempfile.TemporaryDirectory() as work:
             folder = prepare(clip, StyleSpec(chosen.style), suite, chosen.data, Path(work)).folder

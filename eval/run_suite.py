@@ -18,7 +18,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("suite", type=Path)
     parser.add_argument("--data", type=Path, required=True, help="folder that the suite's paths start from")
-    parser.add_argument("--out", type=Path, default=Path(__file__).with_name("RESULTS.md"))
+    parser.add_argument("--out", type=Path, default=Path("out/suite/RESULTS.md"))
     parser.add_argument("--device", default="auto")
     parser.add_argument("--clip", action="append", default=[], help="only this clip; may be repeated")
     parser.add_argument("--style", action="append", default=[], help="only this style; may be repeated")
@@ -29,6 +29,7 @@ def main() -> int:
     try:
         suite = only(load_suite(chosen.suite), chosen.clip, chosen.style)
         result = run_suite(suite, chosen.data, chosen.device, tell=print)
+        chosen.out.parent.mkdir(parents=True, exist_ok=True)
         print(write_results(result, chosen.out, command))
     except ScenividError as error:
         print(f"error: {error}", file=sys.stderr)

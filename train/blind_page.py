@@ -2,7 +2,7 @@
 and shuffled, keys to vote, a tally.
 
     python train/blind_page.py old=old.safetensors new=scenivid/weights/aozora.safetensors \\
-        --photos data/open/heldout --clips flower.mp4,friday.mp4 --out train/results/blind.html
+        --photos data/open/heldout --clips flower.mp4,friday.mp4 --out out/blind.html
     python train/blind_page.py steady=out/steady/ blending=out/blending/ --out blind.html
 
 Folders hold films; those of one name are a pair, and play side by side.

@@ -1,7 +1,7 @@
 """How steady networks are by themselves, frame by frame and without `steady`, beside each other.
 
     python train/compare_steadiness.py runs/with/aozora.safetensors runs/without/aozora.safetensors \\
-        --clips flower.mp4,friday.mp4 --out train/results/steadiness
+        --clips flower.mp4,friday.mp4 --out out/steadiness
 
 Writes OUT/steadiness.json: for each network the noise response on held-out photographs, E_warp over the
 source's on each clip, and the luma gradient relative to the source's, since what is blurred is steady too.

@@ -1,7 +1,7 @@
 """Weights of one look beside each other: what does a loss, or a setting, visibly do?
 
     python train/compare_styles.py supervised=runs/a/aozora.safetensors branch=runs/b/aozora.safetensors \\
-        --open data/open --clips flower.mp4,friday.mp4 --out train/results/branch
+        --open data/open --clips flower.mp4,friday.mp4 --out out/branch
 
 Writes OUT/figures.json (distances to the open paintings, nearness to the painter, response to noise, E_warp
 over the source's) and OUT/sheet.jpg: held-out photographs and what each file makes of them, whole and then

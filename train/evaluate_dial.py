@@ -1,6 +1,6 @@
-"""Measure what `--strength` does with a style that has a dial, beside a blend with the source.
+"""Measure what `--strength` does with a lite model, compared with a blend with the source.
 
-    python train/evaluate_dial.py scenivid/weights/aozora.safetensors --out train/results/aozora
+    python train/evaluate_dial.py scenivid/weights/earlier/aozora-1.safetensors --out out/dial
 
 Writes OUT/dial.json and OUT/dial.jpg. At each strength: the mean change of held-out photographs, which
 should grow; and the mean distance to the procedural painter working at that strength, for the dial and for

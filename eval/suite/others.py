@@ -68,7 +68,7 @@ def gradients_kept(
 
 
 METHODS: dict[str, Method] = {
-    "blending along the flow": blended,
+    "flow-guided blending": blended,
     "TAA with clipping": clipped,
     "Bonneel et al., λ = 0.05": partial(gradients_kept, weight=0.05),
     "Bonneel et al., λ = 1": partial(gradients_kept, weight=1.0),

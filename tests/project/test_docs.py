@@ -29,8 +29,8 @@ BLOCK = re.compile(r"^```\n(.*?)^```", re.DOTALL | re.MULTILINE)
 
 
 def tasks() -> list[tuple[str, list[str]]]:
-    """The cookbook's sections: each title with its commands."""
-    parts = re.split(r"^## ", (DOCS / "cookbook.md").read_text(), flags=re.MULTILINE)[1:-1]
+    """The quick start's sections: each title with its commands."""
+    parts = re.split(r"^## ", (DOCS / "quickstart.md").read_text(), flags=re.MULTILINE)[1:]
     found = []
     for part in parts:
         title, _, rest = part.partition("\n")
@@ -65,7 +65,7 @@ def quoted() -> list[str]:
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """What the cookbook's commands find: small, of its names."""
+    """What the quick start's commands find: small, of its names."""
     place = tmp_path_factory.mktemp("files")
     run = [imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", "-y", "-v", "error"]
     scene = ("-f", "lavfi", "-i", "testsrc2=s=96x64:r=25:d=0.4")
@@ -87,22 +87,8 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return place
 
 
-def network(path: Path) -> None:
-    """Image to image in ONNX."""
-    onnx = pytest.importorskip("onnx")
-    make, kind, shape = onnx.helper, onnx.TensorProto.FLOAT, [1, 3, "h", "w"]
-    graph = make.make_graph(
-        [make.make_node("Clip", ["x"], ["y"])],
-        "network",
-        [make.make_tensor_value_info("x", kind, shape)],
-        [make.make_tensor_value_info("y", kind, shape)],
-    )
-    opset = [make.make_opsetid("", 17)]
-    path.write_bytes(make.make_model(graph, opset_imports=opset, ir_version=8).SerializeToString())
-
-
 def piped(line: str, place: Path) -> None:
-    """A pipeline of the cookbook, without a shell; its programs run at once."""
+    """A pipeline of the quick start, without a shell; its programs run at once."""
     own, other = [sys.executable, "-m", "scenivid"], [imageio_ffmpeg.get_ffmpeg_exe()]
     source, started = subprocess.DEVNULL, []
     for first, *rest in (shlex.split(part, comments=True) for part in line.split("|")):
@@ -116,21 +102,31 @@ def piped(line: str, place: Path) -> None:
     assert started[-1].returncode == 0
 
 
-def test_the_cookbook_has_a_command_for_most_things() -> None:
+def test_the_quick_start_has_a_command_for_most_things() -> None:
     assert all(commands for _, commands in tasks())
-    assert sum(len(commands) for _, commands in tasks()) >= 20
+    assert sum(len(commands) for _, commands in tasks()) >= 15
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("title", "commands"), tasks(), ids=[title for title, _ in tasks()])
-def test_the_cookbook_works(
+def test_the_quick_start_works(
     title: str, commands: list[str], files: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     shutil.copytree(files, tmp_path, dirs_exist_ok=True)
-    if any("network.onnx" in line for line in commands):
-        network(tmp_path / "network.onnx")
+    if any("0:01" in line for line in commands):  # needs a longer clip
+        slow = [
+            "-y",
+            "-v",
+            "error",
+            "-f",
+            "lavfi",
+            "-i",
+            "testsrc2=s=96x64:r=3:d=3",
+            str(tmp_path / "in.mp4"),
+        ]
+        subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", *slow], check=True)
     monkeypatch.chdir(tmp_path)
     before = set(tmp_path.rglob("*"))
     for line in commands:
@@ -195,6 +191,6 @@ def test_the_site_builds_without_a_warning(tmp_path: Path) -> None:
     ]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert "StylizeSettings" in (tmp_path / "site" / "api" / "stylize" / "index.html").read_text()
-    for one, other in pairwise(("index.html", "cookbook/index.html", "search/search_index.json")):
+    assert "StylizeSettings" in (tmp_path / "site" / "python" / "index.html").read_text()
+    for one, other in pairwise(("index.html", "repository/train/index.html", "search/search_index.json")):
         assert (tmp_path / "site" / one).is_file() and (tmp_path / "site" / other).is_file()

@@ -7,6 +7,7 @@ import pkgutil
 import re
 import shlex
 import shutil
+import tomllib
 from pathlib import Path
 
 import av
@@ -19,17 +20,18 @@ from scenivid.cli import cli, main
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted(
     path
-    for folder in (".", "docs", "docs/api", "train", "train/results", "eval", "integrations")
-    for path in (ROOT / folder).glob("*.md" if folder != "integrations" else "*/*.md")
+    for pattern in ("*.md", "docs/*.md", "train/**/README.md", "eval/*.md", "integrations/*/*.md")
+    for path in ROOT.glob(pattern)
 )
-BLOCK = re.compile(r"^```(?:sh|bash)?\n(.*?)^```", re.DOTALL | re.MULTILINE)
+BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 FENCED = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 
 
 def commands(page: Path) -> list[list[str]]:
     """The words after `scenivid` of each command in a page's blocks, pipelines taken apart."""
-    text = "\n".join(BLOCK.findall(page.read_text(encoding="utf-8"))).replace("\\\n", " ")
+    blocks = BLOCK.findall(page.read_text(encoding="utf-8"))
+    text = "\n".join(block for kind, block in blocks if kind in ("", "sh")).replace("\\\n", " ")
     parts = [part for line in text.splitlines() for part in re.sub(r"\s#.*| &$", "", line).split(" | ")]
     return [shlex.split(part)[1:] for part in parts if part.startswith("scenivid ") and "…" not in part]
 
@@ -95,30 +97,32 @@ def film(path: Path) -> None:
         file.mux(stream.encode())
 
 
-@pytest.mark.parametrize("name", ["README.md", "docs/quickstart.md"])
+@pytest.mark.parametrize("name", ["README.md", "docs/python.md"])
 def test_what_newcomers_type_works(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One command after the other, in a folder that holds nothing but the files that they start from."""
+    """The commands, then the Python code, in a folder that holds only the files that they start from."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    monkeypatch.setenv("SCENIVID_PAINT", "64")
+    monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: None)  # would serve forever
     film(Path("in.mp4"))
-    for copy in ("examples/clip.mp4", "shots/a.mp4"):
-        Path(copy).parent.mkdir()
-        shutil.copy("in.mp4", copy)
-    typed = commands(ROOT / name)
-    assert len(typed) >= 4
-    for words in typed:
+    shutil.copy("in.mp4", "flickering.mp4")
+    for words in commands(ROOT / name):
         with pytest.raises(SystemExit) as stopped:
             main(words)
         assert stopped.value.code == 0, words
+    text = (ROOT / name).read_text(encoding="utf-8")
+    (code,) = re.findall(r"^```python\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
+    exec(code, {})
+    assert Path("out.mp4").is_file()
+
+
+def test_the_changelog_begins_with_this_version() -> None:
+    version = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
+    sections = re.findall(r"^## (\d\S*)", (ROOT / "CHANGELOG.md").read_text(encoding="utf-8"), re.MULTILINE)
+    assert sections[0] == version
 
 
 def test_the_python_reference_names_what_there_is() -> None:
-    names = [
-        name
-        for page in (ROOT / "docs" / "api").glob("*.md")
-        for name in re.findall(r"^::: (\S+)", page.read_text(encoding="utf-8"), re.MULTILINE)
-    ]
+    names = re.findall(r"^::: (\S+)", (ROOT / "docs" / "python.md").read_text(encoding="utf-8"), re.MULTILINE)
     assert len(names) > 10
     assert [name for name in names if _missing(name)] == []
 

@@ -17,7 +17,7 @@ from PIL import Image
 
 from scenivid.cli import main
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs" / "with-others.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).resolve().parents[2] / "docs" / "integrations.md").read_text(encoding="utf-8")
 
 
 def scenivid(line: str, *more: str) -> None:
@@ -54,8 +54,7 @@ def test_the_page_leads_to_two_films(
     monkeypatch.setitem(sys.modules, "diffusers", diffusers)
     panned(tmp_path / "film", 1, 2)
     scenivid("scenivid stylize film in.mp4 --style none")
-    few, every = re.findall(r"`(scenivid [^`]*)` \|$", PAGE, re.MULTILINE)
-    first, all_of_them = re.findall(r"^(scenivid .*)$", PAGE, re.MULTILINE)
+    first, few, all_of_them, every = re.findall(r"`(scenivid \w+ in.mp4 [^`]*)`", PAGE)
     (code,) = re.findall(r"^```python\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
     scenivid(first)
     exec(code, {})

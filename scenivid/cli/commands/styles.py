@@ -199,7 +199,7 @@ _HEADINGS = {
     "--photos",
     type=Name(),
     metavar="DIR|VIDEO",
-    help="Content to train on: photographs, or your own video. [default: images found locally]",
+    help="Content to train on: photographs, or your own video. [default: data/open/photos or sample clip]",
 )
 @click.option(
     "--ink",

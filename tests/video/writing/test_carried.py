@@ -122,10 +122,11 @@ def _documented(suffix: str) -> dict[str, bool]:
         for line in DOCS.read_text(encoding="utf-8").splitlines()
         if line.startswith("|")
     ]
-    head = next(row for row in rows if row[0] == "carried")
+    head = next(row for row in rows if row[0] == "Preserved")
     column = next(n for n, cell in enumerate(head) if suffix in re.findall(r"\.?\w+", cell))
     told = {row[0]: row[column] for row in rows if len(row) == len(head)}
-    return {thing: told[thing] != "–" for thing in THINGS}
+    names = {"sound": "audio", "levels of HDR10": "HDR10 metadata"}
+    return {thing: told[names.get(thing, thing)] != "–" for thing in THINGS}
 
 
 @pytest.mark.parametrize("suffix", [*(known.suffix for known in CONTAINERS), ".webp", ".y4m", "folder"])

@@ -1,0 +1,1 @@
+"""The measurements behind docs/benchmarks.md; eval/benchmark.py runs them."""
