@@ -1,12 +1,15 @@
 """Modules that have moved, under their former names: for programs and stored states of earlier releases.
 
+Importing a former name gives a `DeprecationWarning` that names the current module.
 `FINDER` comes last in `sys.meta_path`, so it is asked for what isn't there any more.
 """
 
 from __future__ import annotations
 
 import sys
+import warnings
 from collections.abc import Sequence
+from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from types import ModuleType
@@ -118,20 +121,44 @@ class _Finder:
         """Leave it to Python."""
 
     def exec_module(self, module: ModuleType) -> None:
-        places = PLACES[module.__name__.removeprefix("scenivid.")].split()
-
-        def content(name: str) -> Any:
-            for place in places:
-                found = import_module(f"scenivid.{place}")
-                for known in (name, _RENAMED.get(name, name)):
-                    if hasattr(found, known):
-                        return getattr(found, known)
-            raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
-
-        module.__getattr__ = content  # type: ignore[method-assign]
-        if module.__name__ == "scenivid.temporal":  # where the function hid the module of the same name
+        name = module.__name__
+        places = _places(name)
+        if places and name != "scenivid.temporal.steady":  # its package imports it, and has warned already
+            message = f"{name} is deprecated; import from {' or '.join(places)} instead"
+            warnings.warn(message, DeprecationWarning, stacklevel=2)  # importlib's frames are skipped
+        module.__getattr__ = partial(content_of, name)  # type: ignore[method-assign]
+        if name == "scenivid.temporal":  # where the function hid the module of the same name
             import_module("scenivid.temporal.steady")
-            module.steady = content("steady")  # type: ignore[attr-defined]
+            module.steady = content_of(name, "steady")  # type: ignore[attr-defined]
+
+
+def content_of(module: str, name: str) -> Any:
+    """An attribute of a module, given its current or former full name, without a deprecation warning.
+
+    Raises:
+        AttributeError: the module has no such attribute.
+        ImportError: there is no such module.
+    """
+    modules = map(import_module, _places(module))
+    if name == "__all__":
+        return sorted({public for found in modules for public in _public_names(found)})
+    for found in modules:
+        for known in (name, _RENAMED.get(name, name)):
+            if hasattr(found, known):
+                return getattr(found, known)
+    raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+
+def _places(module: str) -> list[str]:
+    """Full names of the modules that now hold the contents of `module`."""
+    name = module.removeprefix("scenivid.")
+    return [f"scenivid.{place}" for place in PLACES.get(name, name).split()]
+
+
+def _public_names(module: ModuleType) -> list[str]:
+    """What a star import of the former module gave. The current one's `__all__` may be narrower."""
+    names = [name for name in vars(module) if not name.startswith("_")]
+    return names + [former for former, name in _RENAMED.items() if name in names]
 
 
 FINDER = _Finder()

@@ -36,7 +36,7 @@ LEVEL = {
     "painted": 8,
     "cli": 8,
     "__main__": 9,
-    "moved": 9,
+    "moved": 0,
 }
 """A room may import from its own level and from those below."""
 APART = {("training", "evaluation"), ("styles", "flow")}

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
+import scenivid
+from scenivid.engine.segments.states import _class
 from scenivid.moved import PLACES
+
+former_names = pytest.mark.filterwarnings("ignore:scenivid.* is deprecated:DeprecationWarning")
 
 LEFT = {
     "engine.pipeline": "Stage running",
@@ -23,6 +29,7 @@ LEFT = {
 }
 
 
+@former_names
 @pytest.mark.parametrize("name", LEFT)
 def test_a_former_module_gives_what_is_elsewhere_now(name: str) -> None:
     former = import_module(f"scenivid.{name}")
@@ -34,10 +41,12 @@ def test_a_former_module_gives_what_is_elsewhere_now(name: str) -> None:
         _ = former.nothing
 
 
+@former_names
 def test_what_got_another_name_is_found_by_its_former_one() -> None:
     assert import_module("scenivid.video.color").MATRICES[1] == "bt709"
 
 
+@former_names
 def test_every_place_exists_and_no_former_name_hides_a_module() -> None:
     for name, places in PLACES.items():
         for place in places.split():
@@ -49,6 +58,28 @@ def test_in_a_fresh_program() -> None:
     words = "from scenivid.temporal import steady; import scenivid.nets.card as card; print(card.VERSION)"
     done = subprocess.run([sys.executable, "-c", words], capture_output=True, text=True, check=True)
     assert done.stdout == "1\n"
+    assert done.stderr.count("<string>:1: DeprecationWarning") == 2
+    assert "scenivid.nets.card is deprecated; import from scenivid.styles.card instead" in done.stderr
+
+
+@former_names
+@pytest.mark.parametrize("name", LEFT)
+def test_a_star_import_gives_the_former_contents(name: str) -> None:
+    found: dict[str, object] = {}
+    exec(f"from scenivid.{name} import *", found)
+    assert set(LEFT[name].split()) <= set(found)
+
+
+def test_stored_states_find_their_classes_without_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delitem(sys.modules, "scenivid.temporal.planes", raising=False)
+    assert _class("scenivid.temporal.planes:Planes") is _class("Planes")
+    assert "scenivid.temporal.planes" not in sys.modules
+
+
+def test_the_package_uses_no_former_name() -> None:
+    former = re.compile(rf"(from|import) scenivid\.({'|'.join(map(re.escape, PLACES))})\b")
+    paths = Path(scenivid.__file__).parent.rglob("*.py")
+    assert [path.name for path in paths if former.search(path.read_text("utf-8"))] == []
 
 
 def test_what_never_was_is_missing() -> None:

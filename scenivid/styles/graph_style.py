@@ -15,6 +15,7 @@ import cv2
 from scenivid.errors import ConfigError
 from scenivid.ink import DEFAULT_INK
 from scenivid.machine.cores import Threads
+from scenivid.machine.openvino_import import core, cpu_settings
 from scenivid.styles.abstraction.painter import AbstractionPainter, abstraction_graph
 from scenivid.styles.abstraction.shape import AbstractionParams
 from scenivid.styles.card import ModelCard, read_card
@@ -23,7 +24,6 @@ from scenivid.styles.lite.extended_planes import extended_size
 from scenivid.styles.lite.graph import LiteWeights, lite_graph, read_lite
 from scenivid.styles.lite.painter import LitePainter
 from scenivid.styles.lite.shape import GENTLEST, MULTIPLE, PAINTED_AT
-from scenivid.styles.openvino_import import core, cpu_settings
 from scenivid.styles.painter import Painter
 from scenivid.styles.pyramid.painter import PyramidPainter, pyramid_graph
 from scenivid.styles.pyramid.shape import PyramidParams

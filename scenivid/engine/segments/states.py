@@ -10,7 +10,6 @@ import dataclasses
 import json
 import sys
 from collections.abc import Mapping
-from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +20,7 @@ from safetensors.numpy import save_file
 
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
+from scenivid.moved import content_of
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -136,7 +136,7 @@ def _class(name: str) -> type[Any]:
     module, _, kind = name.rpartition(":")  # earlier versions stored the module, too
     if module and module.partition(".")[0] != "scenivid":
         raise ValueError(f"{name} is none of scenivid's")
-    found = getattr(import_module(module or f"scenivid.{_CLASSES[name]}"), kind)
+    found = content_of(module or f"scenivid.{_CLASSES[name]}", kind)
     if not (isinstance(found, type) and dataclasses.is_dataclass(found)):
         raise ValueError(f"{name} is no dataclass")
     return found
