@@ -53,7 +53,8 @@ CUTOUTS = (
     Source(
         "scratch",
         "usr/share/scratch/Media/Costumes/People",
-        ("*.gif", "*.png"),
+        ("*.gif",),
+        ("boy*", "girl*", "breakdancer-*", "diver*"),
         kind="figures",
         fallback="CC-BY-SA-3.0",
     ),

@@ -9,6 +9,7 @@ lists as unusable or without sky are skipped.
 from __future__ import annotations
 
 import argparse
+import re
 from pathlib import Path
 
 import cv2
@@ -19,6 +20,15 @@ from sky.corrections import Corrections
 _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 
 
+def _resized(layers: str, side: int) -> str:
+    """The model for another input size. Its upsampling layers state their output sizes for 384."""
+
+    def scaled(line: re.Match[str]) -> str:
+        return re.sub(r" ([34])=(\d+)", lambda size: f" {size[1]}={int(size[2]) * side // 384}", line[0])
+
+    return re.sub(r"(?m)^Interp .*", scaled, layers)
+
+
 def main() -> None:
     import ncnn
 
@@ -26,11 +36,12 @@ def main() -> None:
     parser.add_argument("model", type=Path, help="the teacher's .param file; its .bin is next to it")
     parser.add_argument("images", type=Path, help="folder of JPEG images")
     parser.add_argument("out", type=Path, help="folder for the labels")
-    parser.add_argument("--side", type=int, default=384, help="input size; the teacher was trained at 384")
+    parser.add_argument("--side", type=int, default=384, help="input size, a multiple of 32")
     args = parser.parse_args()
     network = ncnn.Net()
     network.opt.num_threads, network.opt.use_vulkan_compute = 1, False
-    if network.load_param(str(args.model)) or network.load_model(str(args.model.with_suffix(".bin"))):
+    layers = _resized(args.model.read_text("ascii"), args.side)
+    if network.load_param_mem(layers) or network.load_model(str(args.model.with_suffix(".bin"))):
         parser.error(f"{args.model} and its .bin file are not an ncnn model")
     args.out.mkdir(parents=True, exist_ok=True)
     corrections = Corrections.read()
@@ -39,7 +50,9 @@ def main() -> None:
         if target.exists() or not corrections.needs_teacher(path.stem):
             continue
         bgr = cv2.resize(cv2.imread(str(path)), (args.side, args.side), interpolation=cv2.INTER_AREA)
-        planes = ((bgr[..., ::-1] / 255 - _MEAN) / _DEVIATION).transpose(2, 0, 1).astype(np.float32, order="C")
+        planes = (
+            ((bgr[..., ::-1] / 255 - _MEAN) / _DEVIATION).transpose(2, 0, 1).astype(np.float32, order="C")
+        )
         with network.create_extractor() as extractor:
             extractor.input("input.1", ncnn.Mat(planes))
             sky = np.array(extractor.extract("1959")[1])[0]

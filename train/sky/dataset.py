@@ -1,0 +1,50 @@
+"""The prepared photographs with their corrected labels, and the cutouts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from sky.corrections import Corrections, is_held_out
+
+
+@dataclass(frozen=True, eq=False)
+class Photo:
+    """A labelled image."""
+
+    name: str
+    rgba: np.ndarray
+    """uint8 [H, W, 4]. Alpha is 0 in the sky and 255 elsewhere, so the image is also its own foreground."""
+
+    @property
+    def sky_share(self) -> float:
+        """Fraction of the image that is sky."""
+        return float(np.mean(self.rgba[::4, ::4, 3] < 128))
+
+
+def read_photos(images: Path, labels: Path, corrections: Corrections) -> Iterator[Photo]:
+    """The usable JPEG images of a folder. Those that the teacher has not labelled yet are skipped."""
+    for path in sorted(images.glob("*.jpg")):
+        name, label = path.stem, labels / f"{path.stem}.png"
+        if corrections.is_unusable(name) or (corrections.needs_teacher(name) and not label.exists()):
+            continue
+        rgba = cv2.cvtColor(cv2.imread(str(path)), cv2.COLOR_BGR2RGBA)
+        height, width = rgba.shape[:2]
+        if corrections.needs_teacher(name):
+            rgba[..., 3] = 255 - cv2.resize(cv2.imread(str(label), cv2.IMREAD_GRAYSCALE), (width, height))
+            rgba[round(height * corrections.ground_below.get(name, 1)) :, :, 3] = 255
+            rgba[: round(height * corrections.sky_above.get(name, 0)), :, 3] = 0
+        yield Photo(name, rgba)
+
+
+def read_cutouts(folder: Path) -> list[np.ndarray]:
+    """The cutouts of a folder that are not held out, uint8 RGBA."""
+    return [
+        cv2.cvtColor(cv2.imread(str(path), cv2.IMREAD_UNCHANGED), cv2.COLOR_BGRA2RGBA)
+        for path in sorted(folder.glob("*.png"))
+        if not is_held_out(path.stem)
+    ]

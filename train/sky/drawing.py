@@ -1,0 +1,131 @@
+"""Procedural skies, walls, trees, wires and torsos. Images are uint8; sizes are (height, width)."""
+
+from __future__ import annotations
+
+import colorsys
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+
+Size = tuple[int, int]
+
+_SKIES = (
+    ((255, 255, 255), (255, 255, 255)),
+    ((236, 240, 246), (250, 250, 250)),
+    ((190, 196, 206), (226, 228, 230)),
+    ((130, 140, 156), (200, 204, 208)),
+    ((40, 100, 200), (170, 205, 240)),
+    ((20, 60, 150), (80, 140, 215)),
+    ((120, 170, 235), (225, 236, 245)),
+    ((80, 130, 190), (130, 170, 210)),
+    ((70, 85, 150), (250, 175, 120)),
+    ((215, 130, 70), (255, 215, 120)),
+    ((25, 35, 85), (130, 120, 160)),
+)
+"""Colours at the top and at the horizon: overcast, blue, sunset and dusk."""
+
+
+def noise(rng: Generator, size: Size, cells: tuple[int, int], octaves: int = 1) -> np.ndarray:
+    """Smooth noise of about unit deviation, float32 [H, W]."""
+    total = np.zeros(size, np.float32)
+    for octave in range(octaves):
+        grid = rng.standard_normal((cells[0] << octave, cells[1] << octave), np.float32)
+        total += cv2.resize(grid, size[::-1], interpolation=cv2.INTER_CUBIC) * 0.55**octave
+    return total
+
+
+def plain_sky(rng: Generator, size: Size) -> np.ndarray:
+    """A gradient, sometimes with soft clouds."""
+    small = size[0] // 2, size[1] // 2
+    top, horizon = np.array(_SKIES[rng.integers(len(_SKIES))], np.float32) + rng.normal(0, 4, 3)
+    ramp = np.linspace(0, rng.uniform(0.7, 1.5), small[0]).clip(0, 1)[:, None, None]
+    sky = np.tile(top + (horizon - top) * ramp, (1, small[1], 1))
+    if rng.random() < 0.3:
+        cover = (noise(rng, small, (5, 3), 4) * rng.uniform(0.2, 0.7)).clip(0, 1)[..., None]
+        sky += (horizon.max() * rng.uniform(0.8, 1.1) - sky) * cover
+    return cv2.resize(_bytes(sky), size[::-1])
+
+
+def paint_colour(rng: Generator) -> np.ndarray:
+    """The colour of a wall, a backdrop or a shirt: mostly white or pale, sometimes saturated or sky blue."""
+    hue = rng.choice([rng.random(), rng.normal(0.1, 0.03), rng.normal(0.58, 0.04)]) % 1
+    saturation = rng.uniform(0, rng.choice([0.05, 0.15, 0.35, 0.9]))
+    return np.array(colorsys.hsv_to_rgb(hue, saturation, min(rng.uniform(0.4, 1.15), 1))) * 255
+
+
+def wall(rng: Generator, size: Size) -> np.ndarray:
+    """A studio backdrop or a wall with uneven light, and sometimes a corner, a ceiling and folds."""
+    height, width = size
+    light = 1 + noise(rng, size, (2, 3)) * rng.uniform(0, 0.08)
+    if rng.random() < 0.15:
+        light += noise(rng, size, (2, 24)) * rng.uniform(0.01, 0.06)
+    if rng.random() < 0.4:
+        light += noise(rng, size, (20, 26), 3) * rng.uniform(0, 0.02)
+    if rng.random() < 0.45:
+        x, y = int(rng.uniform(0.1, 0.9) * width), int(rng.uniform(0, 0.3) * height)
+        light[:, x:] *= rng.uniform(0.85, 1.1)
+        rise = rng.integers(0, height // 5, 2)
+        ceiling = np.array([(0, -height), (0, y - rise[0]), (x, y), (width, y - rise[1]), (width, -height)])
+        cv2.fillPoly(light, [ceiling.astype(np.int32)], rng.uniform(0.8, 1.2))
+    return _bytes(light[..., None] * paint_colour(rng).astype(np.float32))
+
+
+def tree(rng: Generator, foliage: np.ndarray | None) -> np.ndarray:
+    """A tree as RGBA [256, 256, 4]; bare, or with leaves cut from the RGB image `foliage`."""
+    wood, crown = np.zeros((2, 512, 512), np.uint8)
+    spread, radius = rng.uniform(0.3, 0.7), int(rng.integers(8, 26))
+    branches = [(np.array([256.0, 512]), rng.normal(0, 0.1), rng.uniform(90, 130), rng.uniform(6, 20), 0)]
+    while branches:
+        start, angle, length, width, depth = branches.pop()
+        end = start + length * np.array([np.sin(angle), -np.cos(angle)])
+        cv2.line(wood, start.astype(int).tolist(), end.astype(int).tolist(), 255, max(round(width), 1))
+        if depth > 3 and rng.random() < 0.5:
+            cv2.circle(crown, end.astype(int).tolist(), radius, 255, -1)
+        for side in (-1, 1) if depth < 7 else ():
+            turned = 0.9 * angle + side * spread * rng.uniform(0.2, 1.3)
+            branches.append((end, turned, length * rng.uniform(0.6, 0.88), width * 0.68, depth + 1))
+    rgba = np.empty((256, 256, 4), np.uint8)
+    bark = np.array([1, 0.9, 0.75]) * rng.uniform(15, 100)
+    rgba[..., :3] = _bytes(bark * (1 + 0.2 * noise(rng, (256, 256), (30, 90))[..., None]))
+    rgba[..., 3] = cv2.resize(wood, (256, 256), interpolation=cv2.INTER_AREA)
+    if foliage is not None:
+        density = cv2.blur(crown[::2, ::2], (9, 9)) / 255
+        leaves = (density * rng.uniform(2, 3.4) + noise(rng, (256, 256), (40, 40), 3) > 2) & (density > 0.05)
+        rgba[leaves] = cv2.cvtColor(cv2.resize(foliage, (256, 256)), cv2.COLOR_RGB2RGBA)[leaves]
+    return rgba
+
+
+def add_wires(rng: Generator, rgba: np.ndarray) -> None:
+    """Draw a pole and wires in place. The wires stay labelled as sky: the matte finds them at full size."""
+    height, width = rgba.shape[:2]
+    rgb, colour = rgba[..., :3].copy(), [int(rng.integers(10, 110))] * 3
+    x, top = int(rng.uniform(0, width)), int(rng.uniform(0.05, 0.4) * height)
+    along, slope = np.linspace(-1, 1, 16), rng.normal(0, 0.25)
+    for _ in range(rng.integers(1, 6)):
+        rows = top + rng.uniform(0, 30) + height * (slope * along + rng.uniform(0, 0.1) * (1 - along**2))
+        points = np.stack([x + along * width, rows], 1) * 16
+        cv2.polylines(rgb, [points.astype(np.int32)], False, colour, 1, cv2.LINE_AA, 4)
+    rgba[..., :3] = cv2.addWeighted(rgb, 0.6, rgba[..., :3].copy(), 0.4, 0)
+    thickness = int(rng.integers(1, 5))
+    cv2.line(rgba, (x, top), (x + int(rng.normal(0, 5)), height), [*colour, 255], thickness, cv2.LINE_AA)
+    cv2.line(rgba, (x - 14, top + 8), (x + 14, top + 6), [*colour, 255], 1, cv2.LINE_AA)
+
+
+def with_torso(rng: Generator, head: np.ndarray) -> np.ndarray:
+    """A head [256, 256, 4] on drawn shoulders in a plain shirt, RGBA [240, 224, 4]."""
+    figure = np.zeros((240, 224, 4), np.uint8)
+    folds = 1 + noise(rng, (240, 224), (4, 7), 3) * rng.uniform(0.03, 0.14)
+    figure[..., :3] = _bytes(folds[..., None] * paint_colour(rng) * rng.choice([0.25, 0.7, 1, 1]))
+    half = int(rng.integers(75, 108))
+    cv2.ellipse(alpha := np.zeros((240, 224), np.uint8), (112, 165), (half, 55), 0, 0, 360, 255, -1)
+    alpha[165:, 112 - half : 113 + half] = 255
+    figure[..., 3] = alpha
+    small = cv2.resize(head, (128, 128), interpolation=cv2.INTER_AREA)
+    region = figure[:128, 48:176]
+    region[small[..., 3] > region[..., 3] // 2] = small[small[..., 3] > region[..., 3] // 2]
+    return figure
+
+
+def _bytes(values: np.ndarray) -> np.ndarray:
+    return values.clip(0, 255).astype(np.uint8)

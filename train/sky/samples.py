@@ -1,0 +1,219 @@
+"""Training samples: crops of photographs, and composites whose labels are exact.
+
+A sample is uint8 RGBA whose alpha is 0 in the sky. The same foregrounds are pasted over skies, walls and
+photographs without sky, so that neither a foreground nor a pasted edge predicts the label.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TypeVar
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+
+from sky import drawing
+from sky.dataset import Photo, read_cutouts
+from sky.drawing import Size
+
+T = TypeVar("T")
+_TREES = 60
+
+
+class Sampler:
+    """Draws samples from labelled photographs and the cutouts in a folder."""
+
+    def __init__(self, photos: Sequence[Photo], cutouts: Path) -> None:
+        # Half of the photographs with sky are landscapes from one package; the others are drawn twice as often.
+        self._outdoors = [
+            photo.rgba
+            for photo in photos
+            if photo.sky_share > 0.003
+            for _ in range(1 if photo.name.startswith("endless-sky") else 2)
+        ]
+        self._skyless = [photo.rgba for photo in photos if photo.sky_share <= 0.003]
+        self._rooms = [
+            photo.rgba
+            for photo in photos
+            if photo.sky_share == 0 and photo.name.startswith(("pmndrs", "blender", "scratch-Indoors"))
+        ] or self._skyless
+        self._skies = [band for rgba in self._outdoors if len(band := _band(rgba, sky=True)) >= 70]
+        self._grounds = [band for rgba in self._outdoors if len(band := _band(rgba, sky=False)) >= 100]
+        kinds = "heads", "figures", "outdoor", "indoor", "skylines"
+        self._cutouts = {kind: read_cutouts(cutouts / kind) for kind in kinds}
+        rng = np.random.default_rng(0)
+        green = sorted(self._grounds + self._skyless, key=_greenness)[-_TREES:]
+        self._trees = [
+            drawing.tree(rng, _pick(rng, green)[..., :3] if index % 3 else None) for index in range(_TREES)
+        ]
+
+    def __call__(self, rng: Generator, size: Size) -> np.ndarray:
+        """One sample, uint8 [H, W, 4]."""
+        scenes = self._outdoor, self._low_angle, self._no_sky, self._ground, self._indoor
+        rgba = scenes[rng.choice(len(scenes), p=(0.43, 0.11, 0.25, 0.07, 0.14))](rng, size)
+        return _photographed(rng, rgba)
+
+    def _outdoor(self, rng: Generator, size: Size) -> np.ndarray:
+        rgba = _crop(rng, _pick(rng, self._outdoors), size)
+        if rng.random() < 0.3:
+            land, rgba = rgba, self._sky(rng, size)
+            land[..., 3] = cv2.erode(land[..., 3], np.ones((2, 2), np.uint8))  # hides the old sky's fringe
+            if rgba[..., 0].mean() > rgba[..., 2].mean() + 20:
+                land = cv2.multiply(land, (*[rng.uniform(0.15, 0.8)] * 3, 1))
+            rgba = _over(rgba, land)
+        return self._populated(rng, rgba) if rng.random() < 0.45 else rgba
+
+    def _low_angle(self, rng: Generator, size: Size) -> np.ndarray:
+        """Mostly sky. A person alone gets a photographed sky: a gradient could as well be a wall."""
+        if rng.random() < 0.5:
+            return self._populated(rng, _crop(rng, _pick(rng, self._skies), size))
+        rgba = self._sky(rng, size)
+        skyline = _pick(rng, self._cutouts["skylines"] if rng.random() < 0.4 else self._outdoors)
+        land = np.zeros_like(rgba)
+        top = int(size[0] * rng.uniform(0, 0.6))
+        land[top:] = cv2.resize(skyline, size[::-1], interpolation=cv2.INTER_AREA)[: size[0] - top]
+        return self._populated(rng, _over(rgba, land))
+
+    def _no_sky(self, rng: Generator, size: Size) -> np.ndarray:
+        rgba = _crop(rng, _pick(rng, self._skyless), size)
+        if rng.random() < 0.2:
+            rgba = np.ascontiguousarray(rgba[..., [*rng.permutation(3), 3]])
+        return self._populated(rng, rgba) if rng.random() < 0.2 else rgba
+
+    def _ground(self, rng: Generator, size: Size) -> np.ndarray:
+        """Water, snow and sand up to the top edge."""
+        rgba = _crop(rng, _pick(rng, self._grounds), size)
+        return self._populated(rng, rgba) if rng.random() < 0.6 else rgba
+
+    def _indoor(self, rng: Generator, size: Size) -> np.ndarray:
+        height, width = size
+        if rng.random() < 0.3:
+            rgba = _crop(rng, _pick(rng, self._rooms), size)
+        else:
+            rgba = cv2.cvtColor(drawing.wall(rng, size), cv2.COLOR_RGB2RGBA)
+            if rng.random() < 0.45:
+                floor = int(height * rng.uniform(0.55, 0.9))
+                rgba[floor:] = _crop(rng, _pick(rng, self._rooms), size)[floor:]
+        for _ in range(rng.choice(3, p=(0.6, 0.3, 0.1))):  # screens and framed pictures
+            rows, columns = (int(side * rng.uniform(0.15, 0.45)) for side in size)
+            y, x = rng.integers(height * 3 // 4 - rows), rng.integers(width - columns)
+            shown = _pick(rng, self._outdoors if rng.random() < 0.6 else self._skyless)
+            rgba[y : y + rows, x : x + columns, :3] = _crop(rng, shown, (rows, columns))[..., :3]
+            frame = [int(rng.integers(0, 70))] * 3
+            cv2.rectangle(rgba, (x, y), (x + columns, y + rows), [*frame, 255], int(rng.integers(2, 5)))
+        for _ in range(rng.integers(3)):
+            thing = _pick(rng, self._cutouts["outdoor" if rng.random() < 0.1 else "indoor"])
+            rgba = _over(rgba, _placed(rng, thing, size, rng.uniform(0.15, 0.6), rng.uniform(0.6, 1)))
+        for _ in range(rng.choice(3, p=(0.15, 0.65, 0.2))):
+            person = self._person(rng, size)
+            if rng.random() < 0.4:
+                shadow = np.roll(cv2.blur(person[..., 3], (15, 15)), rng.integers(-14, 15), 1)
+                rgba[..., :3] = rgba[..., :3] * (
+                    1 - shadow[..., None] * np.float32(rng.uniform(0, 0.3) / 255)
+                )
+            rgba = _over(rgba, person)
+        rgba[..., 3] = 255
+        return rgba
+
+    def _sky(self, rng: Generator, size: Size) -> np.ndarray:
+        if rng.random() < 0.4:
+            return cv2.resize(_pick(rng, self._skies), size[::-1])
+        return np.dstack([drawing.plain_sky(rng, size), np.zeros(size, np.uint8)])
+
+    def _person(self, rng: Generator, size: Size) -> np.ndarray:
+        if rng.random() < 0.45:
+            tall = rng.uniform(0.4, 1.4)
+            return _placed(rng, _pick(rng, self._cutouts["figures"]), size, tall, max(tall, 0.85) + 0.1)
+        bust = drawing.with_torso(rng, _pick(rng, self._cutouts["heads"]))
+        tall = rng.uniform(0.5, 1.5)
+        return _placed(rng, bust, size, tall, max(tall, 1) + 0.05)
+
+    def _populated(self, rng: Generator, rgba: np.ndarray) -> np.ndarray:
+        """With people, animals, trees or wires in front."""
+        size = rgba.shape[:2]
+        if rng.random() < 0.12:  # shallow depth of field
+            rgba = cv2.GaussianBlur(rgba, (0, 0), rng.uniform(1, 3))
+        for kind in rng.choice(4, rng.integers(1, 3), p=(0.34, 0.28, 0.26, 0.12)):
+            if kind == 0:
+                rgba = _over(rgba, self._person(rng, size))
+            elif kind == 1:
+                thing = _pick(rng, self._cutouts["outdoor"])
+                rgba = _over(rgba, _placed(rng, thing, size, rng.uniform(0.2, 0.9), rng.uniform(0.6, 1.1)))
+            elif kind == 2:
+                tall = rng.uniform(0.6, 1.8)
+                rgba = _over(rgba, _placed(rng, _pick(rng, self._trees), size, tall, 1 + tall / 8))
+            else:
+                drawing.add_wires(rng, rgba)
+        return rgba
+
+
+def _pick(rng: Generator, choices: Sequence[T]) -> T:
+    return choices[rng.integers(len(choices))]
+
+
+def _band(rgba: np.ndarray, sky: bool) -> np.ndarray:
+    """The rows at the top that are all sky, or those at the bottom that have none."""
+    if sky:
+        return rgba[: np.argmax(np.append(rgba[:, ::2, 3].max(1) > 60, True))]
+    return rgba[len(rgba) - np.argmax(np.append(rgba[::-1, ::2, 3].min(1) < 200, True)) :]
+
+
+def _greenness(rgba: np.ndarray) -> float:
+    red, green, blue, _ = rgba[::8, ::8].reshape(-1, 4).T.astype(int)
+    return float(np.mean((green > red) & (green > blue + 15)))
+
+
+def _crop(rng: Generator, rgba: np.ndarray, size: Size) -> np.ndarray:
+    """A random crop with a little stretch and roll, mirrored half of the time."""
+    rows, columns = rgba.shape[:2]
+    stretch = np.exp(rng.uniform(-0.2, 0.2) + 0.3 * np.log(columns / rows * size[0] / size[1]))
+    step = min(rows / size[0], columns / size[1] / stretch) * min(rng.uniform(0.5, 1.25), 1)
+    height, width = max(int(size[0] * step), 1), max(int(size[1] * step * stretch), 1)
+    y, x = int((rows - height) * np.clip(rng.uniform(-0.3, 1.1), 0, 1)), rng.integers(columns - width + 1)
+    crop = rgba[y : y + height, x : x + width]
+    crop = cv2.resize(crop, size[::-1], interpolation=cv2.INTER_AREA if step > 1.3 else cv2.INTER_LINEAR)
+    if rng.random() < 0.3:
+        roll = cv2.getRotationMatrix2D((size[1] / 2, size[0] / 2), rng.normal(0, 8), 1.1)
+        crop = cv2.warpAffine(crop, roll, size[::-1], borderMode=cv2.BORDER_REFLECT)
+    return cv2.flip(crop, 1) if rng.random() < 0.5 else crop
+
+
+def _placed(rng: Generator, cutout: np.ndarray, size: Size, tall: float, bottom: float) -> np.ndarray:
+    """A cutout on a transparent frame; its longer side and lower edge are fractions of the frame's height."""
+    scale = tall * size[0] / max(cutout.shape[:2])
+    cutout = cv2.resize(cutout, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
+    rows, columns = cutout.shape[:2]
+    mirror = rng.choice([-1, 1])
+    shift = rng.uniform(0.05, 0.95) * size[1] - mirror * columns / 2, bottom * size[0] - rows
+    layer = cv2.warpAffine(cutout, np.array([[mirror, 0, shift[0]], [0, 1, shift[1]]]), size[::-1])
+    return cv2.multiply(layer, (*(rng.uniform(0.6, 1.15) * rng.normal(1, 0.04, 3)), 1))
+
+
+def _over(back: np.ndarray, front: np.ndarray) -> np.ndarray:
+    alpha = front[..., 3].astype(np.float32) / 255
+    opaque = front.copy()
+    opaque[..., 3] = 255
+    return cv2.blendLinear(opaque, back, alpha, 1 - alpha)
+
+
+def _photographed(rng: Generator, rgba: np.ndarray) -> np.ndarray:
+    """With another exposure, white balance, contrast and saturation, and a camera's blur, noise and JPEG."""
+    rgb = cv2.cvtColor(rgba, cv2.COLOR_RGBA2RGB)
+    saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.45)
+    mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
+    rgb = cv2.transform(rgb, mixing * np.exp(rng.normal(0, 0.14) + rng.normal(0, 0.035, (3, 1))))
+    ramp = np.linspace(0, 1, 256) ** np.exp(rng.normal(0, 0.2))
+    curve = ramp + rng.uniform(-0.3, 0.7) * (ramp * ramp * (3 - 2 * ramp) - ramp)
+    rgb = cv2.LUT(rgb, np.rint(curve * min(rng.uniform(215, 300), 255)).astype(np.uint8))
+    if rng.random() < 0.4:  # blurs, or sharpens
+        amount = rng.uniform(-1, 1)
+        rgb = cv2.addWeighted(rgb, 1 - amount, cv2.GaussianBlur(rgb, (3, 3), 0), amount, 0)
+    if rng.random() < 0.35:
+        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.5, 4)
+        rgb = (rgb + grain).clip(0, 255).astype(np.uint8)
+    if rng.random() < 0.2:
+        quality = [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(50, 95))]
+        rgb = cv2.imdecode(cv2.imencode(".jpg", rgb, quality)[1], cv2.IMREAD_COLOR)
+    return np.dstack([rgb, rgba[..., 3]])
