@@ -1,15 +1,16 @@
-"""Make examples/clip.mp4: a slow camera move with parallax over one photograph, with sound.
+"""Make examples/clip.mp4 and its packaged copies: a camera pans across a photograph, with sound.
 
-    python examples/make_clip.py PATH/TO/images/land/fields0.jpg
+    python examples/make_clip.py "PATH/TO/images/land/city14-sfiera@2x.jpg"
 
-The photograph is images/land/fields0.jpg of the Debian package endless-sky-data, taken from
-morguefile.com and in the public domain (the package's copyright file, section images/land/*).
-The sound, a breeze and a few soft notes, is computed here.
+The photograph is by Chris Pickel (sfiera.net), CC-BY-SA-4.0, from the Debian package endless-sky-high-dpi.
+The clip is an adaptation of it under the same licence. The sound, a breeze and a few notes, is computed here.
 """
 
 from __future__ import annotations
 
+import shutil
 import sys
+from collections.abc import Iterator
 from fractions import Fraction
 from pathlib import Path
 
@@ -17,25 +18,39 @@ import av
 import cv2
 import numpy as np
 
-WIDTH, HEIGHT, RATE, SECONDS, SOUND_HZ = 640, 336, 24, 3, 44100
+ROOT = Path(__file__).resolve().parents[1]
+WIDTH, HEIGHT, RATE, SECONDS, SOUND_HZ = 1280, 720, 24, 3, 44100
+FOCAL_PX = 1500
+"""The photograph's assumed focal length: a horizontal field of view of 51°."""
+CREDIT = (
+    "Adapted from a photograph by Chris Pickel (sfiera.net), endless-sky images/land/city14-sfiera. "
+    "Licence: CC-BY-SA-4.0, https://creativecommons.org/licenses/by-sa/4.0/"
+)
 
 
-def frames(photo: np.ndarray) -> list[np.ndarray]:
-    """The camera moves to the right and a little forward; the near ground moves more than the sky."""
+def graded(photo: np.ndarray) -> np.ndarray:
+    """The photograph without its green cast, and with its shadows lifted. Both are uint8 RGB."""
+    sky = photo[: len(photo) // 3].mean((0, 1))
+    balanced = (photo / 255 * sky.mean() / sky).clip(0, 1)
+    lifted = 2.9 * balanced / (1 + 2.25 * balanced)
+    grey = lifted.mean(2, keepdims=True)
+    return np.rint((grey + 1.25 * (lifted - grey)).clip(0, 1) * 255).astype(np.uint8)
+
+
+def frames(photo: np.ndarray) -> Iterator[np.ndarray]:
+    """The views of a pinhole camera that pans to the right, tilts up and zooms in a little."""
     rows, columns = photo.shape[:2]
-    x, y = np.meshgrid(np.arange(WIDTH) - WIDTH / 2, np.arange(HEIGHT) - HEIGHT / 2)
-    nearness = 1 / (1 + np.exp(-(y / HEIGHT - 0.08) * 9))  # sky 0, horizon in between, ground 1
-    made = []
-    for index in range(RATE * SECONDS):
-        phase = index / (RATE * SECONDS - 1)
-        ease = phase * phase * (3 - 2 * phase) - 0.5
-        shift = ease * (16 + 70 * nearness)
-        zoom = 0.88 - 0.03 * ease * (0.3 + nearness)
-        u = columns / 2 + x * zoom + shift
-        v = rows / 2 + y * zoom
-        where = (u.astype(np.float32), v.astype(np.float32))
-        made.append(cv2.remap(photo, *where, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT_101))
-    return made
+    to_photo = np.array([[FOCAL_PX, 0, columns / 2], [0, FOCAL_PX, rows / 2], [0, 0, 1]])
+    corners = np.array([[[0, 0], [WIDTH, 0], [0, HEIGHT], [WIDTH, HEIGHT]]], float)
+    for phase in np.linspace(0, 1, RATE * SECONDS):
+        ease = (phase + phase * phase * (3 - 2 * phase)) / 2
+        tilt, pan, zoom = np.radians(0.1 + 0.9 * ease), np.radians(-3.6 + 7 * ease), 1.11 + 0.05 * ease
+        camera = np.array([[FOCAL_PX * zoom, 0, WIDTH / 2], [0, FOCAL_PX * zoom, HEIGHT / 2], [0, 0, 1]])
+        homography = to_photo @ cv2.Rodrigues(np.array([tilt, pan, 0]))[0] @ np.linalg.inv(camera)
+        seen = cv2.perspectiveTransform(corners, homography)
+        assert (seen >= 0).all() and (seen < (columns, rows)).all(), "the view leaves the photograph"
+        flags = cv2.INTER_LANCZOS4 | cv2.WARP_INVERSE_MAP
+        yield cv2.warpPerspective(photo, homography, (WIDTH, HEIGHT), None, flags, cv2.BORDER_REPLICATE)
 
 
 def sound() -> np.ndarray:
@@ -56,16 +71,18 @@ def sound() -> np.ndarray:
 
 def main(photo: Path, output: Path) -> None:
     """Encode both into `output`."""
-    image = cv2.cvtColor(cv2.imread(str(photo)), cv2.COLOR_BGR2RGB)
+    image = graded(cv2.cvtColor(cv2.imread(str(photo)), cv2.COLOR_BGR2RGB))
     with av.open(str(output), "w", options={"movflags": "+faststart"}) as file:
-        video = file.add_stream("libx264", rate=RATE, options={"crf": "19", "preset": "slow"})
+        video = file.add_stream("libx264", rate=RATE, options={"crf": "23", "preset": "slow"})
         context = video.codec_context
         context.width, context.height, context.pix_fmt = WIDTH, HEIGHT, "yuv420p"
+        context.colorspace = context.color_primaries = context.color_trc = 1  # BT.709
         audio = file.add_stream("aac", rate=SOUND_HZ, layout="stereo")
         file.metadata["title"] = "scenivid example clip"
-        file.metadata["comment"] = "from a public-domain photograph, endless-sky-data images/land/fields0.jpg"
+        file.metadata["comment"] = CREDIT
         for index, pixels in enumerate(frames(image)):
             frame = av.VideoFrame.from_ndarray(pixels, "rgb24")
+            frame = frame.reformat(format="yuv420p", dst_colorspace="ITU709", dst_color_range="MPEG")
             frame.pts, frame.time_base = index, Fraction(1, RATE)
             file.mux(video.encode(frame))
         file.mux(video.encode())
@@ -79,4 +96,6 @@ def main(photo: Path, output: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), Path(__file__).with_name("clip.mp4"))
+    main(Path(sys.argv[1]), ROOT / "examples" / "clip.mp4")
+    for folder in ("scenivid", "scenivid/ui/static"):
+        shutil.copy(ROOT / "examples" / "clip.mp4", ROOT / folder)

@@ -11,7 +11,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-import scenivid
 from scenivid.errors import DataError, InputError
 from scenivid.machine.resampling import resize_area
 from scenivid.pixels import to_float
@@ -148,7 +147,11 @@ def _content(photos: Path | None, folder: Path, notes: list[str]) -> tuple[list[
 
 
 def _example() -> Path:
-    return Path(scenivid.__file__).with_name("clip.mp4")
+    """A 640×336 clip, small enough to cost little of the time budget.
+
+    It shows a public-domain photograph, images/land/fields0.jpg of the Debian package endless-sky-data.
+    """
+    return Path(__file__).with_name("example.mp4")
 
 
 def _frames(clip: Path, folder: Path) -> list[Entry]:

@@ -17,7 +17,7 @@ from scenivid.training.pairs.selection import score_pairs
 from scenivid.weights.catalogue import DINO
 
 pytest.importorskip("timm")
-CLIP = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
+CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "learn" / "example.mp4"
 real = pytest.mark.skipif(not DINO.here, reason="DINOv2's weights are not in the cache")
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-CLIP = str(ROOT / "examples" / "clip.mp4")
+CLIP = str(ROOT / "scenivid" / "learn" / "example.mp4")
 ABSENT = """
 import json, sys
 from importlib.machinery import PathFinder
