@@ -1,1 +1,1 @@
-"""Networks and distances that judge pictures, for training and for evaluation."""
+"""Networks that analyse images: the sky segmenter, and perceptual distances for training and evaluation."""

@@ -10,6 +10,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
+TRAINING_CORRECTIONS = Path(__file__).with_suffix(".toml")
+
 
 @dataclass(frozen=True)
 class Corrections:
@@ -27,7 +29,7 @@ class Corrections:
     """Fraction of the height above which everything is sky; restores clouds that the teacher missed."""
 
     @classmethod
-    def read(cls, path: Path = Path(__file__).with_suffix(".toml")) -> Corrections:
+    def read(cls, path: Path = TRAINING_CORRECTIONS) -> Corrections:
         """Parse a corrections file, by default that of the training data."""
         return cls(**tomllib.loads(path.read_text("utf-8")))
 

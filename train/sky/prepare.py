@@ -2,8 +2,8 @@
 
     PYTHONPATH=train python -m sky.prepare data/sky --portraits DIR --things DIR --person-model FILE
 
-Writes OUT/photos, OUT/cutouts/KIND and OUT/LICENCES.md. scenivid/weights/sky_segmenter.md says where the portraits, the
-things and the person model come from.
+Writes OUT/photos, OUT/cutouts/KIND and OUT/LICENCES.md. scenivid/weights/sky_segmenter.md says where the
+portraits, the things and the person model come from.
 """
 
 from __future__ import annotations

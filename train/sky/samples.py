@@ -26,7 +26,7 @@ class Sampler:
     """Draws samples from labelled photographs and the cutouts in a folder."""
 
     def __init__(self, photos: Sequence[Photo], cutouts: Path) -> None:
-        # Half of the photographs with sky are landscapes from one package; the others are drawn twice as often.
+        # Half of the outdoor photographs are landscapes from one package; the others count double.
         self._outdoors = [
             photo.rgba
             for photo in photos

@@ -1,0 +1,102 @@
+"""The sky segmenter's architecture, written once for OpenVINO (inference) and torch (training).
+
+The encoder is EfficientNet-Lite0 (Tan & Le 2019) without its last stage. The decoder is a feature pyramid
+with two kinds of context: pooled features of the whole image, which tell a wall from a sky of the same
+colour, and each pixel's distance from the sky's mean colour, which finds the gaps between branches.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Protocol
+
+STRIDE = 32
+"""The input's height and width are multiples of this."""
+_STAGES = ((1, 1), (2, 2), (2, 2), (3, 2), (3, 1), (4, 2))
+"""Number of blocks and stride of each encoder stage."""
+_TAPS = (1, 2, 4, 5)
+"""The last stages at strides 4, 8, 16 and 32."""
+
+
+class Operations(Protocol):
+    """What a backend provides. Tensors are [N, C, H, W] and support +, -, * and /."""
+
+    def convolve(self, name: str, x: Any, stride: int = 1) -> Any:
+        """The named convolution with its bias and 'same' zero padding; its weights give kernel and groups."""
+
+    def relu6(self, x: Any) -> Any:
+        """Clamp to 0..6."""
+
+    def sigmoid(self, x: Any) -> Any:
+        """The logistic function."""
+
+    def concatenate(self, parts: Sequence[Any]) -> Any:
+        """Join along the channels."""
+
+    def mean(self, x: Any) -> Any:
+        """Mean over height and width, [N, C, 1, 1]."""
+
+    def halve(self, x: Any) -> Any:
+        """Mean of each 2×2 block."""
+
+    def double(self, x: Any) -> Any:
+        """Bilinear upsampling by 2."""
+
+    def offset(self, x: Any, value: float) -> Any:
+        """Add a constant."""
+
+    def rows(self, x: Any) -> Any:
+        """Each pixel's height in the image, -1 at the top to 1 at the bottom, [N, 1, H, W]."""
+
+
+def blocks() -> Iterator[tuple[int, int, int]]:
+    """The stage, the index within the stage and the stride of each encoder block."""
+    for stage, (count, stride) in enumerate(_STAGES):
+        for index in range(count):
+            yield stage, index, 1 if index else stride
+
+
+def encode(op: Operations, image: Any) -> list[Any]:
+    """Feature maps with 24, 40, 112 and 192 channels at strides 4 to 32 of an RGB image in -1..1."""
+    x = op.relu6(op.convolve("stem", image, 2))
+    outputs = {}
+    for stage, index, stride in blocks():
+        name = f"block{stage}{index}"
+        y = op.relu6(op.convolve(f"{name}_expand", x)) if stage else x
+        y = op.convolve(f"{name}_project", op.relu6(op.convolve(f"{name}_depthwise", y, stride)))
+        x = outputs[stage] = x + y if index else y
+    return [outputs[stage] for stage in _TAPS]
+
+
+def locate(op: Operations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, Any]:
+    """The decoder's features and sky logits at stride 8, and the logit that there is any sky.
+
+    Args:
+        maps: the result of `encode`.
+        half: the image at stride 2.
+    """
+    eighth = op.halve(op.halve(half))
+    x32 = _layer(op, "lateral32", maps[3], op.rows(maps[3]))
+    x16 = _layer(op, "lateral16", maps[2], op.halve(eighth), op.rows(maps[2]))
+    scene = _layer(op, "scene", op.mean(x32), op.mean(x16))
+    x32 = op.relu6(op.convolve("reduce32", x32) + op.convolve("context32", scene))
+    x32 = x32 + _layer(op, "mix32", x32)
+    x16 = _layer(op, "mix16", x16 + op.double(x32))
+    x8 = _layer(op, "mix8", op.double(op.convolve("reduce16", x16)) + _layer(op, "lateral8", maps[1], eighth))
+    return x8, op.convolve("coarse", x8), op.convolve("presence", scene)
+
+
+def refine(op: Operations, x8: Any, coarse: Any, map4: Any, half: Any) -> Any:
+    """Sky logits at stride 2, from the results of `locate`, the encoder's first map and the image."""
+    quarter, weight = op.halve(half), op.sigmoid(coarse)
+    colour = op.mean(weight * op.halve(quarter)) / op.offset(op.mean(weight), 1e-3)
+    difference = half - colour
+    contrast = difference * difference
+    x4 = op.double(op.convolve("reduce8", x8)) + _layer(op, "lateral4", map4, quarter, op.halve(contrast))
+    x2 = op.double(op.convolve("reduce4", _layer(op, "mix4", x4)))
+    x2 = op.relu6(x2 + op.convolve("lateral2", op.concatenate([half, contrast])))
+    return op.convolve("fine", x2) + op.double(op.double(coarse))
+
+
+def _layer(op: Operations, name: str, *parts: Any) -> Any:
+    return op.relu6(op.convolve(name, op.concatenate(parts)))
