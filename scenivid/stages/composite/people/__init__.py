@@ -1,0 +1,1 @@
+"""People as anime characters: tracking, character sheets, drawing, and the person matte."""

@@ -1,0 +1,165 @@
+"""One person through a shot: what is learnt about them, and their drawing in each frame."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, replace
+from typing import Any, TypeVar
+
+import numpy as np
+
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.people.cel import Cel
+from scenivid.stages.composite.people.eyes import draw_brows, draw_eyes
+from scenivid.stages.composite.people.face import GRID, Face
+from scenivid.stages.composite.people.features import (
+    draw_glasses,
+    draw_lines,
+    draw_mouth,
+    draw_nose,
+    teeth_shown,
+)
+from scenivid.stages.composite.people.flats import draw_flats, skin_fields
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    blurred,
+    bounds,
+    chained,
+    inverted,
+    mapped,
+    ramp,
+    ramps,
+)
+from scenivid.stages.composite.people.glasses import Glasses, fit_glasses, lens_plane, rectified
+from scenivid.stages.composite.people.hair import hair_fields
+from scenivid.stages.composite.people.palette import Palette, read_palette
+from scenivid.stages.composite.people.regions import LUMA, Head, classify, learn_colours
+from scenivid.stages.composite.people.sheet import Sheet, eye_patches, measure
+from scenivid.stages.plane_tools import cv, resized
+
+T = TypeVar("T", Sheet, Palette, Glasses)
+
+_SETTLED = 8.0
+"""Frontal, open-eyed frames after which the sheet is fixed."""
+_COLOUR_INTERVAL = 8
+"""Frames between two updates of the colour histograms, which must follow changes of the light."""
+
+
+@dataclass(frozen=True, eq=False)
+class Character:
+    """Everything about a person that is carried from frame to frame, apart from the landmarks."""
+
+    sheet: Sheet
+    glasses: Glasses
+    """Its colour is divided by the skin's, like the sheet's."""
+    evidence: float
+    """The number of good frames that `sheet` and `glasses` average."""
+    frames: int
+    colours: Array
+    """`learn_colours`."""
+    palette: Palette
+    teeth: Array
+    seen: Array
+    """The brightness, on half the head grid, that the next two fields stand for."""
+    skin_fields: Array
+    hair_fields: Array
+
+
+def observe(before: Character | None, head: Head, source: Canvas, result: Canvas) -> Character:
+    """The character after one more frame in which the face is in full view."""
+    face = head.face
+    evidence, frames = (before.evidence, before.frames + 1) if before else (0.0, 0)
+    weight = _quality(face, before) if evidence < _SETTLED else 0.0
+    share = weight / (evidence + weight)
+
+    if before is None or weight:
+        glasses = fit_glasses(rectified(source, face), face)
+        glasses = replace(glasses, colour=(glasses.colour + 0.01) / (head.skin + 0.01))
+        glasses = _blended(before.glasses, glasses, share) if before else glasses
+    else:
+        glasses = before.glasses
+    if before is None:
+        colours = learn_colours(head)
+    elif frames % _COLOUR_INTERVAL == 0:
+        colours = 0.8 * before.colours + 0.2 * learn_colours(head)
+    else:
+        colours = before.colours
+    rims = mapped(chained(inverted(face.matrix), lens_plane(face)), glasses.rims) if glasses.worn else None
+    skin, hair = classify(head, colours, rims)
+    if before is None or weight:
+        sheet = measure(head, eye_patches(source, face), skin, glasses.worn)
+        sheet = _blended(before.sheet, sheet, share) if before else sheet
+    else:
+        sheet = before.sheet
+
+    palette, teeth = read_palette(head, face.view.read(result), hair), teeth_shown(head)
+    of_skin, of_hair = skin_fields(head, skin, hair, sheet), hair_fields(head, hair)
+    seen = blurred(resized(head.brightness, of_hair.shape[:2]), 0.8)
+    if before is not None:
+        palette = _relit(before.palette, palette, share)
+        teeth = before.teeth + (teeth - before.teeth) * (
+            0.25 + 0.6 * ramp(abs(teeth - before.teeth).max(), 0.1, 0.3)
+        )
+        # Shapes hold still where the image does, and follow at once where it changes.
+        follow = 0.08 + 0.92 * ramps(blurred(abs(seen - before.seen), 2.0), 0.03, 0.16)
+        seen = before.seen + follow * (seen - before.seen)
+        of_hair = cv.blendLinear(before.hair_fields, of_hair, 1 - 0.5 * follow, 0.5 * follow)
+        follow = resized(follow, of_skin.shape[:2])
+        of_skin = cv.blendLinear(before.skin_fields, of_skin, 1 - follow, follow)
+    return Character(
+        sheet, glasses, evidence + weight, frames, colours, palette, teeth, seen, of_skin, of_hair
+    )
+
+
+def _quality(face: Face, before: Character | None) -> float:
+    """How much a frame says about a person's looks: little during a blink or in a turn."""
+    usual = max(before.sheet.eye_opening if before else 0.0, 0.2)
+    return max(ramp(face.openings.min() / usual, 0.6, 0.85), 0.02) * max(ramp(abs(face.yaw), 0.7, 0.3), 0.1)
+
+
+def _blended(old: T, new: T, share: float) -> T:
+    pairs = {one.name: (getattr(old, one.name), getattr(new, one.name)) for one in fields(old)}
+    values: dict[str, Any] = {name: mine + share * (theirs - mine) for name, (mine, theirs) in pairs.items()}
+    return type(old)(**values)
+
+
+def _relit(old: Palette, new: Palette, share: float) -> Palette:
+    """Follow a change of the light at once, and the wavering of the estimate hardly at all."""
+    change = float(abs(np.log((new.skin + 0.03) / (old.skin + 0.03))).max())
+    palette = _blended(old, new, max(share, 0.04 + 0.8 * ramp(change, 0.06, 0.25)))
+    return replace(palette, hairline=old.hairline + share * (new.hairline - old.hairline))
+
+
+def draw(
+    result: Canvas, face: Face, character: Character, person: Array, strength: float, opacity: float
+) -> None:
+    """Draw a head over the stylized frame.
+
+    Args:
+        person: the person matte on the head grid.
+        strength: from the filmed proportions, 0, to anime's, 1.
+    """
+    drawn = (character.skin_fields[..., 0] + character.skin_fields[..., 1]) * person > 0.3
+    x, y, width, height = cv.boundingRect(drawn.astype(np.uint8))
+    corners = np.array([(x, y), (x + width, y), (x, y + height), (x + width, y + height)])
+    extent = np.vstack([mapped(GRID, corners), face.mesh * 1.3])
+    box = bounds(mapped(face.matrix, extent), result.size, 4)
+    if box is None:
+        return
+    size = box[3] - box[1], box[2] - box[0]
+    matrix = face.matrix - np.array([[0, 0, box[0]], [0, 0, box[1]]])
+    cel = Cel(matrix, np.empty((*size, 3), np.float32), np.empty(size, np.float32))
+    sheet, palette = character.sheet, character.palette
+    skin = draw_flats(
+        cel, face, (character.skin_fields, character.hair_fields), person, sheet, palette, strength
+    )
+    draw_lines(cel, face, sheet, palette, skin)
+    draw_nose(cel, face, sheet, palette, skin)
+    draw_mouth(cel, face, sheet, palette, character.teeth, strength, skin)
+    draw_brows(cel, face, sheet, palette, skin)
+    draw_eyes(cel, face, sheet, palette, strength, skin)
+    if character.glasses.worn:
+        draw_glasses(cel, face, character.glasses, palette.of(character.glasses.colour), palette)
+    rgb = cel.rgb
+    if palette.saturation < 0.99:
+        rgb = cv.transform(rgb, palette.saturation * np.eye(3) + (1 - palette.saturation) * LUMA)
+    result.over(box, rgb, cel.alpha * np.float32(opacity))

@@ -1,0 +1,252 @@
+"""The flat colours of a head: skin with its shadows, a beard, and hair in three tones with a highlight.
+
+Their shapes are smooth fields on the head grid, which are cheap to compute and to filter over time. Only the
+threshold is taken at output resolution, so edges are sharp and anti-aliased at any size.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+
+import numpy as np
+
+from scenivid.stages.composite.people.cel import Cel, Mask, stroke
+from scenivid.stages.composite.people.face import (
+    GRID,
+    GRID_SIZE,
+    JAW,
+    LIP_BOTTOM,
+    LIP_TOP,
+    OVAL,
+    TO_GRID,
+    UNIT,
+    Face,
+)
+from scenivid.stages.composite.people.features import pen
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    blurred,
+    chained,
+    curve,
+    ellipse,
+    inverted,
+    ramp,
+    ramps,
+    warped,
+)
+from scenivid.stages.composite.people.hair import combed, draw_locks, hair_colours
+from scenivid.stages.composite.people.palette import Palette, mix, saturated
+from scenivid.stages.composite.people.regions import XS, YS, Head, area, tones_of
+from scenivid.stages.composite.people.sheet import Sheet
+from scenivid.stages.plane_tools import cv
+
+_STUBBLE = 0.25
+"""The least density of a beard that is drawn; shadows measure up to this."""
+_TERMINATOR = (
+    [[54, 21, 162, 127, 234, 93, 132, 58, 172, 136, 150, 176], [104, 63, 156, 143, 116, 123, 187, 192, 135, 169, 170, 176], [69, 105, 46, 35, 117, 50, 205, 216, 210, 211, 140, 148]],
+    [[284, 251, 389, 356, 454, 323, 361, 288, 397, 365, 379, 400], [333, 293, 383, 372, 345, 352, 411, 416, 364, 394, 395, 400], [299, 334, 276, 265, 346, 280, 425, 436, 430, 431, 369, 377]],
+)  # fmt: skip
+"""For each side of the face, the shadow's edge under frontal, oblique and grazing light."""
+
+
+def skin_fields(head: Head, skin: Array, hair: Array, sheet: Sheet) -> Array:
+    """The probabilities of skin and hair, the light on the skin and its likeness to the beard: [h, w, 4]."""
+    bare = skin * head.person + 1e-3
+    light = blurred(head.brightness * bare, 3) / blurred(bare, 3)
+    beard = np.zeros_like(light)
+    if sheet.beard.max() > _STUBBLE:
+        target = tones_of(sheet.beard_colour * head.skin) - tones_of(head.skin)
+        weights = target * (1, 6, 6)
+        along = cv.transform(head.relative, (weights / (weights @ target + 0.01))[None])
+        beard = blurred(along.clip(-0.3, 1.3) * ramps(head.texture, 0.002, 0.012) * head.person, 1.3)
+    return np.asarray(cv.merge([skin, hair, light, beard]))
+
+
+def jaw_line(face: Face, strength: float) -> Array:
+    """From ear to ear, with the straighter cheeks and the more defined chin of a drawing."""
+    jaw = face.mesh[JAW].copy()
+    for start, end in ((4, 9), (11, 16)):
+        jaw[start : end + 1] = mix(
+            jaw[start : end + 1], np.linspace(jaw[start], jaw[end], 6), 0.55 * strength
+        )
+    return curve(jaw)
+
+
+def draw_flats(
+    cel: Cel,
+    face: Face,
+    fields: tuple[Array, Array],
+    person: Array,
+    sheet: Sheet,
+    palette: Palette,
+    strength: float,
+) -> Mask:
+    """Fill an empty cel with skin and hair, and return where features may be drawn.
+
+    Args:
+        fields: `skin_fields` and `hair_fields`.
+        person: the person matte on the head grid.
+    """
+    skin, hair, light, bearded = cv.split(fields[0])
+    tone = cv.resize(fields[1][..., 0], GRID_SIZE[::-1])
+    scalp = hair * ramp(palette.hairline, 0.4, 0.1)
+    cover = blurred(skin + hair, 2.0)
+    skin, hair, tone, _ = cv.split(
+        combed(cv.merge([skin + scalp, hair - scalp, tone, tone]), fields[1], face.mesh[9, 1])
+    )
+    jaw = jaw_line(face, strength)
+    front = area(np.vstack([jaw, face.mesh[OVAL[len(JAW) :]]]))
+    figure = _distance(blurred(np.maximum(person, front), 1.0) - 0.5)
+    to_skin = _distance(skin - 0.5)
+    to_cover = np.minimum(_distance(cover - 0.55), figure)
+    shadow = _distance(blurred(_shadow(face, jaw, front, skin, hair, light, palette), 0.8) - 0.5)
+    sure = ramps(blurred(hair, 4) + cv.dilate(skin, np.ones((5, 5), np.uint8)), 0.45, 0.7) * _fade()
+    inner = ramps(figure, 1.0, 3.0) * ramps(blurred(abs(skin - 0.5), 3), 0.17, 0.27)
+
+    matrix, size = chained(TO_GRID, inverted(cel.matrix)), (cel.alpha.shape[0], cel.alpha.shape[1])
+    zoom = 1 / (cel.pixel * UNIT)
+
+    def enlarged(field: Array) -> Array:
+        return warped(field, matrix, size)
+
+    line, dark, main, _ = hair_colours(palette)
+    to_skin_here = enlarged(to_skin * zoom)
+    on_skin = ramps(to_skin_here, -0.5, 0.5)
+    in_shade = ramps(enlarged(shadow * zoom), -0.5, 0.5) * on_skin
+    in_dark = ramps(enlarged(_distance(-0.3 - tone) * zoom), -0.5, 0.5) * (1 - on_skin)
+    paints = np.column_stack([palette.skin - main, palette.shade - palette.skin, dark - main, main])
+    cel.rgb[:] = cv.transform(cv.merge([on_skin, in_shade, in_dark]), paints)
+    covered = ramps(enlarged(to_cover * zoom), -0.5, 0.5)
+    cel.alpha[:] = covered * enlarged(sure)
+    bare = Mask(0, 0, on_skin * covered)
+
+    draw_locks(cel, fields[1], hair * person, palette, Mask(0, 0, cel.alpha * (1 - on_skin)))
+    _blush(cel, face, sheet, palette, bare)
+    half = pen(cel) / cel.pixel / 2
+    edge = ramps(abs(to_skin_here), half + 0.5, half - 0.5) * enlarged(sure * inner)
+    cel.paint(Mask(0, 0, edge), mix(palette.shade, np.minimum(palette.line, line), palette.hairline), 0.9)
+    widths = [0.3, 0.9, 1.3, 1.3, 1.4, 1.3, 1.3, 0.9, 0.3]
+    cel.fill(
+        stroke(jaw, widths, pen(cel)), palette.line, 0.95, Mask(0, 0, ramps(to_skin_here, 0.0, 1.5 * zoom))
+    )
+    _ears(
+        cel, face, palette, Mask(0, 0, enlarged(ramps(np.minimum(to_skin, figure), 1.0, 2.5) * (1 - front)))
+    )
+    if sheet.beard.max() > _STUBBLE:
+        _beard(cel, face, bearded, sheet, palette)
+    return bare
+
+
+def _distance(field: Array) -> Array:
+    """Roughly the signed distance to a field's zero crossing, in pixels of the grid."""
+    slope = cv.magnitude(*(cv.Sobel(field, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1))))
+    return np.asarray((field / (slope + 0.004)).clip(-4, 4))
+
+
+@cache
+def _fade() -> Array:
+    """Fades the drawing out towards the borders of the grid."""
+    bottom = float(YS.max())
+    return (
+        ramps(abs(XS), 2.65, 2.2)
+        * ramps(YS, bottom - 0.1, bottom - 0.7)
+        * ramps(YS, GRID[1, 2] + 0.1, GRID[1, 2] + 0.4)
+    )
+
+
+def _shadow(
+    face: Face, jaw: Array, front: Array, skin: Array, hair: Array, light: Array, palette: Palette
+) -> Array:
+    """Shadows as an animator places them: on the far cheek, under the chin and under the hair."""
+    mesh, side = face.mesh, palette.side_light
+    outlines = []
+    for (rim, oblique, grazing), outwards in zip(_TERMINATOR, (-1, 1), strict=True):
+        depth = -outwards * side
+        if depth > 0.05:
+            edge = mix(
+                mix(mesh[rim], mesh[oblique], ramp(depth, 0.05, 0.45)), mesh[grazing], ramp(depth, 0.45, 1)
+            )
+            edge = curve(np.vstack([edge[0] + (-0.15 * outwards, -0.7), edge[[0, 2, 4, 5, 7, 9, 11]]]))
+            outlines.append(np.vstack([edge, edge[-1] + (1.5 * outwards, 0), edge[0] + (1.5 * outwards, 0)]))
+    chin = mesh[152]
+    cast = np.array(
+        [
+            mesh[132] + (-0.2, 0.1),
+            mesh[172] + (-0.2, 0.2),
+            chin + (-0.25 * side, 0.55),
+            mesh[397] + (0.2, 0.2),
+            mesh[361] + (0.2, 0.1),
+        ]
+    )
+    beyond = (1 - front) * ramps(YS, -0.3, -0.1)
+    neck = np.maximum(area(curve(cast)), ramps(light, -0.45, -0.85)) * beyond
+    drop = np.array([[1, 0, 2.0 * side], [0, 1, -0.1 * UNIT]])
+    fringe = warped(hair, drop, GRID_SIZE) * ramps(YS, 0.9, 0.3) * palette.hairline
+    return np.asarray(np.maximum(np.maximum(area(*outlines), neck), fringe))
+
+
+def _blush(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> None:
+    for cheek in face.mesh[[50, 280]]:
+        spot = cel.shape(ellipse(cheek, 0.3, 0.2))
+        if spot.values.size:
+            ys, xs = (np.hanning(length).astype(np.float32) for length in spot.values.shape)
+            soft = Mask(spot.left, spot.top, ys[:, None] * xs)
+            cel.paint(
+                soft, palette.skin * (1.0, 0.72, 0.76), 0.2 + 0.25 * sheet.lashes * (1 - sheet.age), skin
+            )
+
+
+def _ears(cel: Cel, face: Face, palette: Palette, beside: Mask) -> None:
+    """The fold of each ear; it shows only where there is skin beside the face."""
+    for root, outwards in zip(face.mesh[[234, 454]], (-1, 1), strict=True):
+        fold = root + np.array([(0.04, -0.08), (0.14, -0.26), (0.21, -0.08), (0.14, 0.14), (0.06, 0.22)]) * (
+            outwards,
+            1,
+        )
+        cel.fill(curve(fold, closed=True), palette.shade, 0.9, beside)
+        cel.fill(stroke(curve(fold), [0.3, 1, 0.8, 0.1], pen(cel)), palette.line, 0.7, beside)
+
+
+def _beard(cel: Cel, face: Face, filmed: Array, sheet: Sheet, palette: Palette) -> None:
+    """A tint for stubble and a solid tone for a beard, shaped half by the mesh and half by the image."""
+    mesh = face.mesh
+    moustache, chin, cheeks = (ramp(one, _STUBBLE, 0.8) for one in sheet.beard)
+    cheek_line = mesh[[447, 376, 427, 432, 422, 424, 406, 18, 182, 204, 202, 212, 207, 147, 227]]
+    below = mesh[JAW] + np.sin(np.linspace(0, np.pi, len(JAW)))[:, None] * (0, 0.7)
+    goatee = mesh[[149, 176, 152, 400, 378, 430, 422, 405, 17, 181, 202, 210]]
+    above = mesh[[202, 212, 216, 206, 98, 2, 327, 426, 436, 432, 422, *LIP_TOP[::-1]]]
+    zones = np.maximum(
+        np.maximum(area(np.vstack([mesh[JAW], cheek_line])) * cheeks, area(goatee) * chin),
+        area(above) * moustache,
+    )
+    zones = blurred(zones, 1.5)
+    hanging = area(np.vstack([below, mesh[JAW[::-1]]]), grow=0.06) * ramp(min(chin, cheeks), 0.5, 0.9)
+    hanging *= ramps(blurred(filmed, 4), 0.45, 0.7)
+    lips = blurred(area(mesh[LIP_TOP + LIP_BOTTOM[::-1]]), 0.8)
+    density = np.maximum(np.sqrt(zones) * (0.3 * zones + 0.75 * filmed), hanging * filmed) * (1 - lips)
+    density *= 1 + _bristles()
+    box = cel.shape(np.vstack([mesh[234] - (0.2, 0.2), below * (1.15, 1.05), mesh[454] + (0.2, -0.2)]))
+    if not box.values.size:
+        return
+    matrix = chained(chained(TO_GRID, inverted(cel.matrix)), np.array([[1.0, 0, box.left], [0, 1, box.top]]))
+    colour, zoom = saturated(palette.of(sheet.beard_colour), 0.75), 1 / (cel.pixel * UNIT)
+    solid = ramp(max(sheet.beard), 0.5, 0.9)
+    grain = np.minimum(density - 0.5, _bristles() - 0.1)
+    for field, paint, opacity in (
+        (density - 0.25, colour, 0.35),
+        (density - 0.5, colour, 0.3 + 0.65 * solid),
+        (grain, colour * 0.78, 0.6),
+    ):
+        inside = ramps(
+            warped(_distance(field) * zoom, matrix, (box.values.shape[0], box.values.shape[1])), -0.5, 0.5
+        )
+        cel.paint(Mask(box.left, box.top, inside), paint, opacity)
+
+
+@cache
+def _bristles() -> Array:
+    """Vertical streaks that move with the head and roughen a beard's edge."""
+    noise = cv.GaussianBlur(
+        np.random.default_rng(0).standard_normal(GRID_SIZE, np.float32), (0, 0), 0.6, sigmaY=2.5
+    )
+    return np.asarray(noise * (0.11 / noise.std()))

@@ -1,0 +1,145 @@
+"""Small geometric tools: views into a frame, curves and soft thresholds."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+import cv2
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from scenivid.stages.composite.canvas import Box, Canvas
+from scenivid.stages.plane_tools import cv
+
+Array = NDArray[Any]
+
+
+@dataclass(frozen=True, eq=False)
+class View:
+    """A grid of pixels laid over a frame. In both, whole coordinates are the centres of pixels."""
+
+    matrix: Array
+    """Affine map from the grid's (x, y) to the frame's, [2, 3]."""
+    size: tuple[int, int]
+    """Height and width of the grid."""
+
+    @classmethod
+    def square(cls, centre: Array, side: float, pixels: int, roll: float = 0.0, mirror: bool = False) -> View:
+        """A square of `side` frame pixels around `centre`, turned by `roll` radians."""
+        linear = rotation(roll) * side / pixels * [-1 if mirror else 1, 1]
+        return cls(np.column_stack([linear, centre - linear.sum(1) * (pixels - 1) / 2]), (pixels, pixels))
+
+    @property
+    def scale(self) -> float:
+        """Frame pixels per grid pixel."""
+        return float(np.sqrt(abs(np.linalg.det(self.matrix[:, :2]))))
+
+    def to_frame(self, fractions: Array) -> Array:
+        """Frame coordinates of points [n, 2] that are given as fractions of the grid's width and height."""
+        return mapped(self.matrix, fractions * self.size[::-1] - 0.5)
+
+    def box(self, size: tuple[int, int]) -> Box | None:
+        """The part of a frame of this height and width that the grid covers, if any."""
+        return bounds(self.to_frame(np.array([[0, 0], [1, 0], [0, 1], [1, 1]])), size, 2)
+
+    def read(self, canvas: Canvas, border: int = cv2.BORDER_REPLICATE) -> Array:
+        """The frame sampled on the grid without aliasing, float32 RGB."""
+        box = self.box(canvas.size)
+        if box is None:
+            return np.zeros((*self.size, 3), np.float32)
+        # Reducing by a whole factor, from a multiple of it, is fast and doesn't shimmer when the box moves.
+        factor = max(1, min(int(self.scale + 0.3), box[2] - box[0], box[3] - box[1]))
+        left, top = box[0] - box[0] % factor, box[1] - box[1] % factor
+        width, height = (box[2] - left) // factor, (box[3] - top) // factor
+        image = canvas.read((left, top, left + width * factor, top + height * factor), (height, width))
+        matrix = self.matrix / factor
+        matrix[:, 2] += (0.5 - np.array([left, top])) / factor - 0.5
+        return warped(image, matrix, self.size, border)
+
+
+def warped(image: Array, matrix: Array, size: tuple[int, int], border: int = cv2.BORDER_REPLICATE) -> Array:
+    """An image of `size` (height, width) whose pixel p is `image` at `matrix` · p."""
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    return np.asarray(cv.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=border))
+
+
+def mapped(matrix: Array, points: ArrayLike) -> Array:
+    """Points [..., 2] under an affine map [2, 3]."""
+    return np.asarray(np.asarray(points) @ matrix[:, :2].T + matrix[:, 2])
+
+
+def chained(outer: Array, inner: Array) -> Array:
+    """The affine map that applies `inner` first."""
+    return np.column_stack([outer[:, :2] @ inner[:, :2], mapped(outer, inner[:, 2])])
+
+
+def inverted(matrix: Array) -> Array:
+    """The inverse of an affine map."""
+    return np.asarray(cv.invertAffineTransform(matrix))
+
+
+def rotation(angle: float) -> Array:
+    """The matrix that turns the x axis towards the y axis."""
+    return np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
+
+
+def bounds(points: Array, size: tuple[int, int], margin: int = 0) -> Box | None:
+    """The pixels of an image of `size` that surround the points; None if there are none."""
+    (left, top), (right, bottom) = points.min(0).tolist(), points.max(0).tolist()
+    x0, y0 = max(int(left) - margin, 0), max(int(top) - margin, 0)
+    x1, y1 = min(int(right) + 2 + margin, size[1]), min(int(bottom) + 2 + margin, size[0])
+    return (x0, y0, x1, y1) if x0 < x1 and y0 < y1 else None
+
+
+def curve(points: ArrayLike, closed: bool = False) -> Array:
+    """A smooth curve along a polygon; an open one keeps its ends."""
+    controls = np.asarray(points, float)
+    return np.asarray(_corner_cutting(len(controls), closed) @ controls)
+
+
+@cache
+def _corner_cutting(count: int, closed: bool) -> Array:
+    """Three rounds of Chaikin's algorithm as a matrix."""
+    weights = np.eye(count)
+    for _ in range(3):
+        here, following = (weights, np.roll(weights, -1, 0)) if closed else (weights[:-1], weights[1:])
+        cut = np.stack([3 * here + following, here + 3 * following], 1).reshape(-1, count) / 4
+        weights = cut if closed else np.vstack([weights[:1], cut[1:-1], weights[-1:]])
+    return weights
+
+
+def ellipse(centre: ArrayLike, width: float, height: float) -> Array:
+    """The outline of an upright ellipse with these radii."""
+    return np.asarray(centre) + _CIRCLE * [width, height]
+
+
+_CIRCLE = np.array([(np.cos(angle), np.sin(angle)) for angle in np.arange(40) * np.pi / 20])
+
+
+def ramp(value: float, start: float, end: float) -> float:
+    """0 at `start` and 1 at `end`, linear between them and constant beyond."""
+    return min(max(float((value - start) / (end - start)), 0.0), 1.0)
+
+
+def ramps(values: Array, start: float, end: float) -> Array:
+    """`ramp` of each element."""
+    scaled = (values - float(start)) * float(1 / (end - start))
+    return np.asarray(scaled.clip(0, 1, out=scaled))
+
+
+def blurred(image: Array, sigma: float) -> Array:
+    """A Gaussian blur; wide ones are approximated by box filters, whose cost doesn't grow with the width."""
+    if sigma > 2.5:
+        side = 2 * round(1.22 * sigma - 0.4) + 1
+        return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))
+    side = 2 * int(2.5 * sigma + 0.5) + 1
+    return np.asarray(cv.GaussianBlur(image, (side, side), sigma))
+
+
+def sampled(image: Array, points: Array) -> Array:
+    """An image at points [n, 2] or [m, n, 2], interpolated."""
+    places = np.asarray(points, np.float32).reshape(-1, points.shape[-2], 2)
+    values = cv.remap(image, places, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return np.asarray(values).reshape(*points.shape[:-1], *image.shape[2:])

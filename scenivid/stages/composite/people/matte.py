@@ -1,0 +1,146 @@
+"""A steady person matte.
+
+The segmenter takes clouds and houses for people when nobody is there, and it misses people who are small in
+its input. So it only sees crops around people, and only regions connected to a known head are kept.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from scenivid.flow.consistency import working_size
+from scenivid.perception.people import MATTE_SIDE, PeopleModels
+from scenivid.stages.composite.canvas import Box
+from scenivid.stages.composite.people.geometry import Array, View, blurred, bounds, chained, ramps, warped
+from scenivid.stages.composite.scene import Scene
+from scenivid.stages.plane_tools import cv
+
+_SIDE = 640
+"""Long side of the matte, in pixels."""
+_MOST_CROPS = 4
+_SUM = np.ones((1, 3), np.float32)
+
+
+@dataclass(frozen=True, eq=False)
+class Matte:
+    """Where people are."""
+
+    values: Array
+    """float32 in 0..1, [h, w], covering the frame at a reduced size."""
+
+    def to_values(self, size: tuple[int, int]) -> Array:
+        """Affine map from the pixels of a frame of this height and width to those of `values`."""
+        scale = np.array(self.values.shape[::-1]) / size[::-1]
+        return np.column_stack([np.diag(scale), scale / 2 - 0.5])
+
+    def on(self, view: View, size: tuple[int, int]) -> Array:
+        """The matte sampled on a view into a frame of this height and width."""
+        return warped(self.values, chained(self.to_values(size), view.matrix), view.size)
+
+
+def next_matte(models: PeopleModels, scene: Scene, before: Matte | None, heads: Array) -> Matte | None:
+    """The matte of this frame, or None if nobody is in it.
+
+    Args:
+        before: that of the previous frame. People in it are followed even if their heads aren't known.
+        heads: [n, 3]: the centre of each known head, and its distance between the eyes, in pixels.
+    """
+    size = scene.source.size
+    small = working_size(*size, _SIDE)
+    heads = heads * (small[1] / size[1])
+    if before is None:
+        if not len(heads):
+            return None
+        # A first pass finds the extent of the bodies, which gives the second one tighter crops.
+        guessed = [
+            np.array([(x - 8 * unit, y - 5 * unit), (x + 8 * unit, y + 24 * unit)]) for x, y, unit in heads
+        ]
+        carried = _connected(_segmented(models, scene, guessed, small), heads, None)
+    else:
+        carried = scene.carried(before.values)
+    extents = [np.array([(x - 4 * unit, y - 4 * unit), (x + 4 * unit, y + 7 * unit)]) for x, y, unit in heads]
+    found = _connected(_segmented(models, scene, extents + _extents(carried), small), heads, carried)
+    if before is not None:
+        change = found - carried
+        found = carried + change * (0.2 + 0.8 * ramps(blurred(abs(change), 3), 0.1, 0.35))
+    return Matte(found) if found.max() > 0.5 else None
+
+
+def _extents(matte: Array) -> list[Array]:
+    """Two corners of a box around each figure, with room to move."""
+    contours, _ = cv.findContours(
+        (matte[::2, ::2] > 0.5).astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE
+    )
+    boxes = 2 * np.array([cv.boundingRect(contour) for contour in contours]).reshape(-1, 2, 2)
+    return [
+        np.array([corner - 0.12 * size.max(), corner + size + 0.12 * size.max()])
+        for corner, size in boxes
+        if size.min() > 6
+    ]
+
+
+def _crops(extents: list[Array], size: tuple[int, int]) -> list[Box]:
+    """Few boxes that don't overlap and hold all extents."""
+    groups: list[Array] = []
+    for extent in extents:
+        narrow = np.maximum(0.6 * np.ptp(extent, axis=0).max() - np.ptp(extent, axis=0), 0) / 2
+        merged = extent + np.array([-narrow, narrow])
+        while touching := [
+            one for one in groups if (one[0] < merged[1]).all() and (merged[0] < one[1]).all()
+        ]:
+            groups = [one for one in groups if not any(one is other for other in touching)]
+            corners = np.vstack([merged, *touching])
+            merged = np.array([corners.min(0), corners.max(0)])
+        groups.append(merged)
+    if len(groups) > _MOST_CROPS:
+        groups = [np.vstack(groups)]
+    return [box for group in groups if (box := bounds(group, size))]
+
+
+def _segmented(models: PeopleModels, scene: Scene, extents: list[Array], size: tuple[int, int]) -> Array:
+    matte = np.zeros(size, np.float32)
+    scale = np.array(scene.source.size[::-1]) / size[::-1]
+    for left, top, right, bottom in _crops(extents, size):
+        step = np.array([right - left, bottom - top]) / MATTE_SIDE
+        to_matte = np.column_stack([np.diag(step), np.array([left, top]) + step / 2 - 0.5])
+        view = View(
+            chained(np.column_stack([np.diag(scale), scale / 2 - 0.5]), to_matte), (MATTE_SIDE, MATTE_SIDE)
+        )
+        image = view.read(scene.source)
+        matte[top:bottom, left:right] = cv.resize(
+            _refined(image, models.matte(image)), (right - left, bottom - top)
+        )
+    return matte
+
+
+def _refined(image: Array, matte: Array) -> Array:
+    """Move the edge to where the colour changes from that of the person nearby to that of the background."""
+    half = cv.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
+    coarse = cv.resize(matte, half.shape[1::-1], interpolation=cv2.INTER_AREA)
+    means = []
+    for sure in (ramps(coarse, 0.8, 0.98), ramps(coarse, 0.2, 0.02)):
+        weight = cv.merge([sure + 1e-4] * 3)
+        means.append(cv.resize(blurred(half * weight, 2.6) / blurred(weight, 2.6), image.shape[1::-1]))
+    span = means[0] - means[1]
+    contrast = cv.transform(span * span, _SUM)
+    by_colour = (cv.transform((image - means[1]) * span, _SUM) / (contrast + 1e-4)).clip(0, 1)
+    soft = blurred(matte, 1.6)
+    trust = 0.75 * ramps(contrast, 0.005, 0.06) * ramps(abs(soft - 0.5), 0.49, 0.38)
+    return blurred(matte + trust * (by_colour - matte), 0.7)
+
+
+def _connected(matte: Array, heads: Array, known: Array | None) -> Array:
+    """Only the regions that contain a head or overlap what is known to be a person."""
+    count, labels = cv.connectedComponents((matte[::2, ::2] > 0.5).astype(np.uint8))
+    keep = np.zeros(count, np.uint8)
+    if known is not None:
+        overlap = np.bincount(labels[known[::2, ::2] > 0.5], minlength=count)
+        keep[overlap > 0.3 * np.bincount(labels.ravel(), minlength=count)] = 1
+    places = (heads[:, :2] / 2).astype(int).clip(0, np.array(labels.shape[::-1]) - 1)
+    keep[labels[places[:, 1], places[:, 0]]] = 1
+    keep[0] = 0
+    near = cv.dilate(keep[labels], np.ones((5, 5), np.uint8))
+    return np.asarray(matte * cv.resize(near, matte.shape[::-1], interpolation=cv2.INTER_NEAREST))

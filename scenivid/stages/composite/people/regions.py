@@ -1,0 +1,234 @@
+"""Skin, hair and everything else, on the head grid.
+
+No model parses the face. The mesh says where skin, hair and clothes are likely, the colours and textures
+found there describe each of them for this person, and Bayes' rule then labels every pixel.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from scenivid.stages.composite.people.face import (
+    BROW_BOTTOMS,
+    BROW_TOPS,
+    CHEEKS,
+    GRID,
+    GRID_SIZE,
+    LIP_BOTTOM,
+    LIP_TOP,
+    OVAL,
+    TO_GRID,
+    UNIT,
+    Face,
+)
+from scenivid.stages.composite.people.geometry import Array, blurred, ellipse, mapped, ramps, sampled
+from scenivid.stages.plane_tools import cv
+
+LUMA = np.array([0.299, 0.587, 0.114], np.float32)
+XS, YS = (
+    np.ascontiguousarray(one, np.float32)
+    for one in GRID[:, :2].diagonal()[:, None, None] * np.indices(GRID_SIZE)[::-1] + GRID[:, 2, None, None]
+)
+"""Head coordinates of the grid's pixels."""
+_BINS = 24
+_TEXTURE_BINS = 12
+_OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
+"""From log RGB to brightness, redness and yellowness; the last two hardly change in shadow."""
+_FLOOR = 0.06
+"""Added before the logarithm, so that noise in black doesn't count as colour."""
+
+
+def tones_of(colour: Array) -> Array:
+    """Log brightness, redness and yellowness of an RGB colour."""
+    return np.asarray(_OPPONENTS @ np.log(colour + _FLOOR))
+
+
+def relative_tones(image: Array, skin: Array) -> Array:
+    """`tones_of` each pixel minus those of the skin, which cancels exposure and white balance."""
+    return np.asarray(cv.transform(np.log(image + _FLOOR), np.column_stack([_OPPONENTS, -tones_of(skin)])))
+
+
+def area(*outlines: Array, grow: float = 0.0) -> Array:
+    """The coverage of polygons in head coordinates on the head grid, widened by `grow` head units."""
+    mask = np.zeros(GRID_SIZE, np.uint8)
+    for outline in outlines:
+        points = [(mapped(TO_GRID, outline) * 16).astype(np.int32)]
+        cv.fillPoly(mask, points, 255, cv2.LINE_AA, 4)
+        if grow:
+            cv.polylines(mask, points, True, 255 * (grow > 0), round(2 * abs(grow) * UNIT), cv2.LINE_8, 4)
+    return mask * np.float32(1 / 255)
+
+
+@dataclass(frozen=True, eq=False)
+class Head:
+    """A face, and the frame sampled on its head grid."""
+
+    face: Face
+    source: Array
+    """RGB."""
+    person: Array
+    """The person matte."""
+
+    def at(self, image: Array, points: Array) -> Array:
+        """An image of the head grid at points in head coordinates."""
+        return sampled(image, mapped(TO_GRID, points))
+
+    @cached_property
+    def brightness(self) -> Array:
+        """The first channel of `relative`."""
+        return np.ascontiguousarray(self.relative[..., 0])
+
+    @cached_property
+    def texture(self) -> Array:
+        """Local contrast of fine detail."""
+        return blurred(np.minimum(abs(self.brightness - blurred(self.brightness, 0.8)), 0.06), 1.5)
+
+    @cached_property
+    def skin_points(self) -> Array:
+        """Places on the cheeks and the nose, where there is skin whatever the hair and the beard."""
+        return self.face.mesh[[*CHEEKS[0], *CHEEKS[1], 195, 5, 51, 281, 3, 248]]
+
+    def skin_colour(self, image: Array) -> Array:
+        """The colour of lit skin in an RGB image of the head grid, without shadows and highlights."""
+        places = np.vstack([self.skin_points, self.face.mesh[_MORE_SKIN]])
+        colours = self.at(image, (places[:, None] + _AROUND).reshape(-1, 2))
+        order = np.argsort(colours @ LUMA, kind="stable")
+        return np.asarray(colours[order[len(order) * 3 // 10 : len(order) * 3 // 4]].mean(0))
+
+    @cached_property
+    def skin(self) -> Array:
+        """`skin_colour` of the source."""
+        return self.skin_colour(self.source)
+
+    @cached_property
+    def relative(self) -> Array:
+        """`relative_tones` of the source, [h, w, 3]."""
+        return relative_tones(self.source, self.skin)
+
+    @cached_property
+    def oval(self) -> Array:
+        """Coverage of the face."""
+        return area(self.face.mesh[OVAL])
+
+    @cached_property
+    def bins(self) -> tuple[Array, Array]:
+        """Each pixel's place in the histograms of colour and of texture."""
+        scales = np.array([[7.5, 0, 0, 17.5], [0, 21, 0, 14], [0, 0, 21, 11]], np.float32)
+        whole = np.rint(cv.transform(blurred(self.relative, 0.6), scales)).clip(0, _BINS - 1)
+        colour = cv.transform(whole, np.array([[_BINS**2, _BINS, 1]], np.float32))
+        return colour.astype(np.intp), (np.sqrt(self.texture) * 48).astype(np.intp).clip(0, _TEXTURE_BINS - 1)
+
+    @cached_property
+    def priors(self) -> list[Array]:
+        """How likely skin, hair and anything else are at each pixel of a person, by position alone."""
+        mesh = self.face.mesh
+        chin, brow = float(mesh[152, 1]), float(mesh[9, 1])
+        neck_x = abs(XS[:1] - float(mesh[[172, 397, 58, 288], 0].mean()))
+        near, ys = blurred(self.oval, 0.2 * UNIT), YS[:, :1]
+        below_brows = ramps(ys, brow - 0.1, brow + 0.45)
+        neck = ramps(neck_x, 0.95, 0.55) * (ramps(ys, 0.8, 1.3) * ramps(ys, chin + 1.6, chin + 0.3))
+        ears = area(*(ellipse(mesh[i] + (0.1 * side, 0.02), 0.17, 0.42) for i, side in ((234, -1), (454, 1))))
+        scalp = ramps(abs(XS[:1] - float(mesh[10, 0])), 1.1, 0.7) * ramps(ys, brow, brow - 0.4)
+        skin = 0.03 + 0.8 * ramps(near, 0.0, 0.3) * scalp + 1.5 * blurred(ears, 3) + 2.5 * neck
+        skin += self.oval * (0.6 + ramps(near, 0.55, 0.95) * (0.8 + 30 * below_brows**2))
+        skin += ramps(ys, chin, chin + 0.6) * 0.3
+        hair = (
+            (0.45 + 0.55 * ramps(ys, chin, 0.3))
+            * (1 - 0.97 * ramps(neck, 0, 0.6))
+            * ramps(ys, chin + 2.4, chin + 0.4)
+        )
+        other = (0.04 + 1.2 * ramps(ys, 0.5, chin + 0.2)) * (1 - 0.8 * self.oval)
+        return [skin, hair, other]
+
+
+_MORE_SKIN = [187, 411, 207, 427, 206, 426, 147, 376, 203, 423, 216, 436, 9, 168]
+"""The lower cheeks, which catch no highlight, and the glabella."""
+_AROUND = np.array([(0, 0), (0.04, 0.02), (-0.04, 0.02), (0, -0.04)])
+
+
+def learn_colours(head: Head) -> Array:
+    """Histograms of colour, then texture, for skin, hair and the rest: [_BINS³ + _TEXTURE_BINS, 3]."""
+    mesh = head.face.mesh
+    person, clear = ramps(head.person, 0.7, 0.95), 1 - features(head.face)
+    skin = area(mesh[[116, 111, 6, 340, 345, 411, 327, 2, 98, 187]]) * clear
+    skin += 0.15 * area(mesh[[108, 151, 337, 336, 168, 107]]) * clear
+    distance = cv.transform(head.relative**2, np.array([[1 / 0.45**2, 1 / 0.11**2, 1 / 0.11**2]], np.float32))
+    smooth = ramps(
+        head.texture / (np.median(head.texture[skin > 0.5]) + 0.003) if skin.max() > 0.5 else skin, 2.2, 1.2
+    )
+    like_skin = np.exp(-distance / 2) * smooth
+    outside = person * (1 - area(mesh[OVAL], grow=0.15))
+    hair = outside * ramps(YS, 0.0, -0.4) * ramps(abs(XS), 2.0, 1.4) * ramps(like_skin, 0.4, 0.05)
+    other = outside * ramps(YS - mesh[152, 1], 0.0, 0.6) * ramps(like_skin, 0.4, 0.05)
+    seeds = [skin + 0.3 * like_skin * person * clear * ramps(head.priors[0], 0.8, 2.0), hair, other]
+    chin = mesh[152]
+    throat = area(chin + np.array([(-0.4, 0.1), (0.4, 0.1), (0.3, 0.5), (-0.3, 0.5)])) * person
+    hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.16**2, 1 / 0.16**2]], np.float32))
+    seeds[0] += 0.6 * throat * np.exp(-hue / 2) * smooth
+    # One round of expectation maximization takes long hair out of the clothes and adds the shadows to the skin.
+    found = _posteriors(head, _histograms(head, seeds))
+    learnt = [
+        0.25 * found[0] ** 2 * person * clear * ramps(head.priors[0], 1.5, 2.5),
+        0.25 * found[1] ** 2 * person * clear,
+        found[2] * other,
+    ]
+    return _histograms(head, [seeds[0] + learnt[0], hair + learnt[1], learnt[2]])
+
+
+def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Array]:
+    """The probabilities of skin and of hair, given a person. Features and glasses count as what is around them."""
+    skin, hair, _ = _posteriors(head, colours)
+    hidden = (
+        features(head.face)
+        if rims is None
+        else np.maximum(features(head.face), area(*rims, grow=0.13) * head.oval)
+    )
+    mesh = head.face.mesh
+    lower_face = area(mesh[[93, 117, 6, 346, 323, *OVAL[18:1:-1]]], grow=-0.05)
+    lower_face *= ramps(blurred(head.oval, 0.1 * UNIT) + ramps(YS - mesh[2, 1], 0.0, 0.4), 0.8, 1.0)
+    seen = 1 - hidden
+    around = blurred(skin * seen, 0.11 * UNIT) + 1e-3
+    around /= blurred(seen, 0.11 * UNIT) + 1e-3
+    skin = np.maximum(skin + hidden * (ramps(around, 0.1, 0.5) - skin), lower_face)
+    return skin, np.minimum(hair + hidden, 1 - skin)
+
+
+def features(face: Face) -> Array:
+    """Coverage of the eyes, brows and mouth, generously."""
+    brows = [face.mesh[top + bottom[::-1]] for top, bottom in zip(BROW_TOPS, BROW_BOTTOMS, strict=True)]
+    sockets = [
+        np.vstack([lids[:9], face.mesh[bottom]]) for lids, bottom in zip(face.lids, BROW_BOTTOMS, strict=True)
+    ]
+    return area(*brows, *sockets, face.mesh[LIP_TOP + LIP_BOTTOM[::-1]], grow=0.08)
+
+
+def _histograms(head: Head, weights: list[Array]) -> Array:
+    colour, texture = (one[::2, ::2].ravel() for one in head.bins)
+    columns = []
+    for index, weight in enumerate(one[::2, ::2].ravel() for one in weights):
+        cube = np.bincount(colour, weight, _BINS**3).astype(np.float32).reshape(_BINS, _BINS, _BINS)
+        cube = np.einsum("ai,ijk->ajk", _SPREAD, _SPREAD @ cube @ _SPREAD)
+        if index == 0:  # ears and neck are the same skin in less light
+            cube[:-3] += 0.12 * cube[3:]
+        grain = np.convolve(np.bincount(texture, weight, _TEXTURE_BINS), [0.25, 0.5, 0.25], "same")
+        total = weight.sum() + 30  # a class with few pixels explains nothing well
+        columns.append(np.concatenate([cube.ravel() / total, (grain + 3) / total + 0.02]))
+    return np.column_stack(columns).astype(np.float32)
+
+
+_SPREAD = (
+    np.exp(-0.5 * (np.subtract.outer(np.arange(_BINS), np.arange(_BINS)) / 0.8) ** 2).astype(np.float32) / 2
+)
+
+
+def _posteriors(head: Head, colours: Array) -> list[Array]:
+    colour, texture = head.bins
+    scores = []
+    for table, floor, prior in zip(colours.T, (1e-5, 3e-5, 2e-4), head.priors, strict=True):
+        scores.append((table[: _BINS**3] + floor).take(colour) * table[_BINS**3 :].take(texture) * prior)
+    total = scores[0] + scores[1] + scores[2]
+    return [score / total for score in scores]

@@ -1,0 +1,82 @@
+"""Whether a tracked face can be drawn. The mesh model places landmarks on hands, masks and sunglasses too.
+
+So each feature must show in the image where its landmarks are, and the face must look as it did before.
+Contrasts are differences of log brightness, which makes them the same for every skin tone.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from scenivid.stages.composite.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.stages.composite.people.geometry import Array, ramp
+from scenivid.stages.composite.people.regions import LUMA, Head
+
+_SMALLEST_UNIT = 16.0
+"""Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
+_LARGEST_YAW, _LARGEST_PITCH = 0.68, 0.62
+"""In radians, as the mesh has them; it underestimates a turn by about a fifth."""
+_LEAST_CONTRAST = np.array([0.34, 0.34, 0.26, 0.19])
+"""Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
+_LENIENCE = 0.75
+"""A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
+_PROBES = [*CHEEKS[0], *CHEEKS[1], 168, 197, 5, 4, 164, 206, 426, 216, 436, 18, 200, 202, 422, 194, 418, 9]
+"""Mesh points whose colour is watched."""
+_ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
+
+
+def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | None]:
+    """Whether the face is in full view, and what to pass as `usual` in the next frame.
+
+    Args:
+        usual: the face's contrasts and colours when uncovered; None if it hasn't been seen so.
+        drawn: whether it was in full view in the previous frame.
+    """
+    face, slack = head.face, _LENIENCE if drawn else 1.0
+    turned = max(abs(face.yaw) / _LARGEST_YAW, abs(face.pitch) / _LARGEST_PITCH)
+    if max(turned, _SMALLEST_UNIT / face.unit) > (1.12 if drawn else 1.0):
+        return False, usual
+    contrasts = _contrasts(head)
+    # Dim and small faces lose contrast.
+    luma = float(head.skin @ LUMA)
+    expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, _SMALLEST_UNIT, 50))
+    least = _LEAST_CONTRAST * expected * slack
+    if drawn:  # closed lids and a wide-open mouth show less
+        least[:2] *= np.where(face.openings < 0.18, 0.5, 1)
+    if (contrasts < least).any() or _sunglasses(head):
+        return False, usual
+    now = np.concatenate([contrasts, head.at(head.relative, face.mesh[_PROBES]).ravel()])
+    if usual is None:
+        return True, now
+    faded = (
+        contrasts < usual[:4] * slack * np.array([*np.where(face.openings < 0.18, 0.2, 0.5), 0.4, 0.4])
+    ).any()
+    changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / (0.55, 0.2, 0.2), axis=1) > 1
+    clear = bool(not faded and changed.mean() < 0.22 / slack)
+    # What lasts, such as another light, becomes usual even while the face isn't drawn.
+    return clear, usual + (now - usual) * (0.1 if clear else 0.02)
+
+
+def _contrasts(head: Head) -> Array:
+    """How much darker than their surroundings each eye, the line of the mouth and the nostrils are."""
+    mesh, brightness = head.face.mesh, head.brightness
+    eyes = [
+        np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
+        - np.sort(head.at(brightness, (lids[2:7] + lids[10:15]) / 2 + 0.1 * _ACROSS).min(0))[1]
+        for lids in head.face.lids
+    ]
+    top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
+    profiles = head.at(brightness, (top + bottom) / 2 + (0.16 + 0.5 * (bottom - top)[:, 1:]) * _ACROSS)
+    valley = np.median(np.minimum(profiles[:4].max(0), profiles[5:].max(0)) - profiles[2:7].min(0))
+    if bottom[4, 1] - top[4, 1] > 0.06:  # teeth are no valley
+        valley = max(valley, 0.7 * np.median(np.ptp(profiles, axis=0)))
+    nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
+    return np.array([*eyes, valley, head.at(brightness, mesh[[4, 45, 275]]).mean() - nostrils])
+
+
+def _sunglasses(head: Head) -> bool:
+    """Whether what lies below both eyes is much darker than skin, or of another colour."""
+    below = head.face.lids[:, 2:7, None] + np.array([(0, 0.1), (0, 0.16)])
+    tones = np.median(head.at(head.relative, below.reshape(2, -1, 2)), axis=1)
+    tones[:, 0] = np.minimum(tones[:, 0], 0)
+    return bool(np.linalg.norm(tones / (0.9, 0.55, 0.4), axis=1).min() > 1)
