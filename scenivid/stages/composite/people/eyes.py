@@ -1,5 +1,6 @@
 """Eyes and brows, drawn in each person's own proportions."""
 
+# ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 import numpy as np

@@ -1,5 +1,6 @@
 """The nose, the mouth, the lines of the face, and glasses."""
 
+# ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 import numpy as np

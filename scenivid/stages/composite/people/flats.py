@@ -4,6 +4,7 @@ Their shapes are smooth fields on the head grid, which are cheap to compute and 
 threshold is taken at output resolution, so edges are sharp and anti-aliased at any size.
 """
 
+# ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 from functools import cache
@@ -43,9 +44,13 @@ from scenivid.stages.plane_tools import cv
 _STUBBLE = 0.25
 """The least density of a beard that is drawn; shadows measure up to this."""
 _TERMINATOR = (
-    [[54, 21, 162, 127, 234, 93, 132, 58, 172, 136, 150, 176], [104, 63, 156, 143, 116, 123, 187, 192, 135, 169, 170, 176], [69, 105, 46, 35, 117, 50, 205, 216, 210, 211, 140, 148]],
-    [[284, 251, 389, 356, 454, 323, 361, 288, 397, 365, 379, 400], [333, 293, 383, 372, 345, 352, 411, 416, 364, 394, 395, 400], [299, 334, 276, 265, 346, 280, 425, 436, 430, 431, 369, 377]],
-)  # fmt: skip
+    [[54, 162, 234, 93, 58, 136, 176], [104, 156, 116, 123, 192, 169, 176], [69, 46, 117, 50, 216, 211, 148]],
+    [
+        [284, 389, 454, 323, 288, 365, 400],
+        [333, 383, 345, 352, 416, 394, 400],
+        [299, 276, 346, 280, 436, 431, 377],
+    ],
+)
 """For each side of the face, the shadow's edge under frontal, oblique and grazing light."""
 
 
@@ -166,7 +171,7 @@ def _shadow(
             edge = mix(
                 mix(mesh[rim], mesh[oblique], ramp(depth, 0.05, 0.45)), mesh[grazing], ramp(depth, 0.45, 1)
             )
-            edge = curve(np.vstack([edge[0] + (-0.15 * outwards, -0.7), edge[[0, 2, 4, 5, 7, 9, 11]]]))
+            edge = curve(np.vstack([edge[0] + (-0.45 * outwards, -1.1), edge]))
             outlines.append(np.vstack([edge, edge[-1] + (1.5 * outwards, 0), edge[0] + (1.5 * outwards, 0)]))
     chin = mesh[152]
     cast = np.array(

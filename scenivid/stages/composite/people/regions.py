@@ -4,6 +4,7 @@ No model parses the face. The mesh says where skin, hair and clothes are likely,
 found there describe each of them for this person, and Bayes' rule then labels every pixel.
 """
 
+# a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 from dataclasses import dataclass
@@ -169,7 +170,7 @@ def learn_colours(head: Head) -> Array:
     throat = area(chin + np.array([(-0.4, 0.1), (0.4, 0.1), (0.3, 0.5), (-0.3, 0.5)])) * person
     hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.16**2, 1 / 0.16**2]], np.float32))
     seeds[0] += 0.6 * throat * np.exp(-hue / 2) * smooth
-    # One round of expectation maximization takes long hair out of the clothes and adds the shadows to the skin.
+    # One round of expectation maximization takes long hair out of the clothes and adds shadows to the skin.
     found = _posteriors(head, _histograms(head, seeds))
     learnt = [
         0.25 * found[0] ** 2 * person * clear * ramps(head.priors[0], 1.5, 2.5),
@@ -180,7 +181,7 @@ def learn_colours(head: Head) -> Array:
 
 
 def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Array]:
-    """The probabilities of skin and of hair, given a person. Features and glasses count as what is around them."""
+    """The probabilities of skin and of hair in a person. Features count as what surrounds them."""
     skin, hair, _ = _posteriors(head, colours)
     hidden = (
         features(head.face)

@@ -1,5 +1,6 @@
 """The character sheet: what stays the same about a person, measured in the first frames of a shot."""
 
+# a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 from dataclasses import dataclass
