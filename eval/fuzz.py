@@ -57,7 +57,8 @@ _FEWER_SAID = (
     "incomplete",
     "missing",
     "could not be decoded",
-    "left out",
+    "omitted",
+    "dropped",
     "ends",
     "skipped",
 )

@@ -87,7 +87,7 @@ def _packages(thorough: bool) -> Iterator[Finding]:
     try:
         own, wanted = metadata.version("scenivid"), metadata.requires("scenivid") or []
     except metadata.PackageNotFoundError:
-        yield Finding("scenivid", False, "not installed here: run `pip install .` in its folder")
+        yield Finding("scenivid", False, "not installed: run `pip install .` in its folder")
         return
     yield Finding("scenivid", True, f"{own}, Python {platform.python_version()}")
     extras: dict[str, list[str]] = {}
@@ -146,10 +146,10 @@ def _broken_apart(module: str) -> str | None:
     try:
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=_PATIENCE_S)
     except subprocess.TimeoutExpired:
-        return f"is installed but broken (not imported after {_PATIENCE_S:g} s)"
+        return f"is installed but broken (importing it timed out after {_PATIENCE_S:g} s)"
     if done.returncode < 0:
-        return f"is installed but broken (its import ends in signal {-done.returncode})"
-    *_, last = done.stderr.strip().splitlines() or [f"its import ends in status {done.returncode}"]
+        return f"is installed but broken (importing it crashes with signal {-done.returncode})"
+    *_, last = done.stderr.strip().splitlines() or [f"importing it exits with status {done.returncode}"]
     return f"is installed but broken ({last[:120]})" if done.returncode else None
 
 
@@ -159,19 +159,19 @@ def _cuda(thorough: bool) -> tuple[bool, str]:
     cards = nvidia_cards()
     if find_spec("torch") is None:
         here = f"{', '.join(cards.names)}: not used without torch" if cards else "no device"
-        return cards is None, f"{here}; torch comes with {torch_command()}"
+        return cards is None, f"{here}; install torch with {torch_command()}"
     if cards is None and not thorough and "rocm" not in metadata.version("torch"):
         return True, "no device: everything runs on the CPU"  # without the seconds that torch takes
     import torch
 
     if not torch.cuda.is_available():
         if cards is not None and (reason := cards.idle(torch.version.cuda)):
-            return False, f"{', '.join(cards.names)}: not used, as {reason}"
+            return False, f"{', '.join(cards.names)}: not used, because {reason}"
         return True, f"no device: everything runs on the CPU, {torch.get_num_threads()} threads"
     from scenivid.machine.devices import why_idle
 
     seen = [(torch.cuda.get_device_name(i), why_idle(i)) for i in range(torch.cuda.device_count())]
-    old = [f"{name}: not used, as {reason}" for name, reason in seen if reason]
+    old = [f"{name}: not used, because {reason}" for name, reason in seen if reason]
     return not old, "; ".join(old) or ", ".join(name for name, _ in seen)
 
 
@@ -206,7 +206,7 @@ def _gpu_encoders() -> tuple[bool, str]:
 
     names = (f"{codec}_{kind}" for codec, table in CODECS.items() for kind in table.on_card)
     found = [name for name in names if opens(name)]
-    return True, ", ".join(found) or "none opens here: videos are encoded on the CPU"
+    return True, ", ".join(found) or "none is available: videos are encoded on the CPU"
 
 
 def _styles() -> tuple[bool, str]:
@@ -218,13 +218,16 @@ def _styles() -> tuple[bool, str]:
 
 def _raft() -> tuple[bool, str]:
     if find_spec("torch") is None:
-        return True, "needs torch; DIS finds the motion"
+        return True, "needs torch; optical flow uses DIS"
     from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
 
     here = [weights.name for weights in (RAFT_LARGE, RAFT_SMALL) if weights.here]
     if here:
         return True, f"published weights: {', '.join(here)}"
-    return True, "no published weights: DIS finds the motion; scenivid weights fetch raft-large brings some"
+    return (
+        True,
+        "no published weights: optical flow uses DIS; scenivid weights fetch raft-large downloads them",
+    )
 
 
 def _folder() -> tuple[bool, str]:
@@ -249,7 +252,7 @@ def _left_overs(folders: Sequence[Path]) -> tuple[bool, str]:
     if not found:
         return True, "none older than a day"
     names = ", ".join(str(path) for path in found[:5]) + (", …" if len(found) > 5 else "")
-    return True, f"{len(found)} of killed runs, which may be deleted: {names}"
+    return True, f"{len(found)} left by killed runs, safe to delete: {names}"
 
 
 def _reason(exc: Exception) -> str:

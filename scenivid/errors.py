@@ -70,9 +70,9 @@ def one_line(error: BaseException) -> str:
     if isinstance(error, MemoryError) or "out of memory" in low or "can't allocate memory" in low:
         return "out of memory: use a smaller --batch or --tile, or --device cpu"
     if "can't start new thread" in low:
-        return "the system refuses another thread: close other programs, or raise the limit on processes"
+        return "the system can't start another thread: close other programs, or raise the limit on processes"
     if isinstance(error, UnicodeEncodeError) and "surrogates" in low:
-        return "a name that is not valid UTF-8 can't be used here: rename the file or the folder"
+        return "a name that is not valid UTF-8 is not supported: rename the file or the folder"
     if isinstance(error, ScenividError | OSError):
         return text
     return f"{type(error).__name__}: {text} (a fault of scenivid: please report it; --debug shows where)"

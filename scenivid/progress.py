@@ -66,7 +66,7 @@ class State:
         elif self.eta_seconds is not None:
             parts.append(f"{_clock(self.eta_seconds)} left")
             if self.files > 1 and self.whole_eta_seconds is not None:
-                parts.append(f"{_clock(self.whole_eta_seconds)} in all")
+                parts.append(f"{_clock(self.whole_eta_seconds)} in total")
         return ", ".join(parts)
 
 

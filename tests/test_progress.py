@@ -62,7 +62,7 @@ def test_the_whole_counts_the_files_to_come() -> None:
         clock.now += 1
         tell(done, 100)
     assert seen[-1].eta_seconds == 5 and seen[-1].whole_eta_seconds == 15
-    assert seen[-1].line() == "[2/3] b.mp4: 50 of 100 frames, 10.0 frames/s, 0:05 left, 0:15 in all"
+    assert seen[-1].line() == "[2/3] b.mp4: 50 of 100 frames, 10.0 frames/s, 0:05 left, 0:15 in total"
 
 
 def test_the_whole_of_many_pictures_is_told_without_what_loading_took() -> None:

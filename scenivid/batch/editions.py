@@ -29,8 +29,8 @@ def as_begun(jobs: Sequence[Job]) -> list[Job]:
             editions[style] = edition_of(style, before)
             if editions[style] != style:
                 _log.warning(
-                    "this batch began with an earlier edition of %s and goes on with it (%s): "
-                    "for today's, pass --overwrite or choose another folder",
+                    "this batch started with an earlier model version of %s and continues with it (%s): "
+                    "for the current version, pass --overwrite or choose another folder",
                     style,
                     editions[style],
                 )

@@ -37,7 +37,7 @@ from scenivid.video.open import probe
 if TYPE_CHECKING:
     from scenivid.styles.stylizer import Stylizer
 
-_UNRECORDED = "exists already, with which settings isn't known (no record); --overwrite makes it anew"
+_UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
 _NEAR_S = 0.1
 """Seconds by which the duration of a whole result may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
@@ -105,17 +105,17 @@ def find_jobs(
     source, output = Path(source), Path(output)
     if not source.is_dir():
         raise InputError(
-            f"{source} is not a folder: batch takes a folder of videos, frame folders or pictures"
+            f"{source} is not a folder: batch takes a folder of videos, image sequences or images"
         )
     if output.exists() and output.samefile(source):
         raise OutputError(f"{output} is the input itself: choose another folder for the results")
     if output.exists() and not output.is_dir():
-        raise OutputError(f"{output} is no folder: batch writes a folder of results")
+        raise OutputError(f"{output} is not a folder: batch writes a folder of results")
     others: list[PassedOver] = [] if passed_over is None else passed_over
     found = find_sources(source, output, kind, others)
     if not found:
         there = f" ({others[0].path.name}: {others[0].why})" if others else ""
-        raise InputError(f"{source} holds no videos, no folders of frames and no pictures{there}")
+        raise InputError(f"{source} contains no videos, image sequences or images{there}")
     targets = outputs_for(found, source, output)
     settings = replace(settings, agreed=output / FOLDER)
     plain = replace(settings, codec=None, crf=None, preset=None, pixel_format=None, hdr="sdr", encoder="auto")
@@ -172,7 +172,7 @@ def come_back(
             if result is None and pause_s is not None:
                 held.append((index, job))
                 continue
-            yield result or Result(job.source, job.output, "skipped", "another run is at it", 0, 0.0)
+            yield result or Result(job.source, job.output, "skipped", "another run is processing it", 0, 0.0)
         waiting = held
         if waiting and pause_s is not None:
             time.sleep(pause_s)
@@ -249,12 +249,12 @@ def _run(
         if left and not job.output.is_dir():  # killed after the rename
             size = job.output.stat().st_size
             write_record(path, Record(done=now, size=size))
-            return Result(job.source, job.output, "skipped", "exists already", 0, 0.0)
+            return Result(job.source, job.output, "skipped", "already exists", 0, 0.0)
         if not left:
             if record == Record() and _shows_the_whole(job):
                 return Result(job.source, job.output, "skipped", _UNRECORDED, 0, 0.0)
             _check_done(job.output, record, now)
-            return Result(job.source, job.output, "skipped", "exists already", 0, 0.0)
+            return Result(job.source, job.output, "skipped", "already exists", 0, 0.0)
         settings = replace(settings, overwrite=True)  # frames of ours, perhaps not all
     if take_up and record.begun is not None and not record.begun.differences(now):
         settings = replace(settings, resume=True)
@@ -303,9 +303,9 @@ def _check_done(output: Path, record: Record, now: Fingerprint) -> None:
     """Raise OutputError unless what stands at `output` was made from what `now` says."""
     advice = "pass --overwrite to replace it, or choose another folder"
     if record.done is None:
-        raise OutputError(f"{output} exists already and was not made by this batch: {advice}")
+        raise OutputError(f"{output} already exists and was not made by this batch: {advice}")
     changed = record.done.differences(now)
     if changed:
-        raise OutputError(f"{output} exists already, but {'; '.join(changed)}: {advice}")
+        raise OutputError(f"{output} already exists, but {'; '.join(changed)}: {advice}")
     if not record.finished(output):
         raise OutputError(f"{output} has been changed since it was made: {advice}")

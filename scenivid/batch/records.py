@@ -60,7 +60,7 @@ def read_record(path: Path) -> Record:
     try:
         values = json.loads(path.read_text(encoding="utf-8"))
         if values.pop("version", 1) > VERSION:
-            raise OutputError(f"{path} was written by a newer scenivid: update")
+            raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
         for name in ("done", "begun"):
             values[name] = Fingerprint(**values[name]) if values[name] else None
         return Record(**values)

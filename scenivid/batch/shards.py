@@ -56,7 +56,9 @@ class Shard:
         """
         found = re.fullmatch(r"(\d{1,6})/(\d{1,6})", text)
         if not found or not 1 <= int(found[1]) <= int(found[2]):
-            raise ConfigError(f"{text!r} is no share: give 1/4, 2/4, 3/4 and 4/4 to four processes")
+            raise ConfigError(
+                f"{text!r} is not a valid shard: give, for example, 1/4, 2/4, 3/4 and 4/4 to four processes"
+            )
         return cls(int(found[1]), int(found[2]))
 
     def order(self, jobs: Sequence[Job]) -> list[Job]:
@@ -177,4 +179,6 @@ def _still(record: Path, claim: Path) -> None:
     except OSError:  # storage that is away for a moment: whoever has the job can't be seen
         return
     if not known or known[-1] != claim:
-        raise OutputError("another process has taken this job over: this one was silent for too long")
+        raise OutputError(
+            "another process has taken over this job because this one was unresponsive for too long"
+        )

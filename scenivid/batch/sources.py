@@ -115,7 +115,7 @@ def _walk(
         for name in sorted(shown, key=lambda name: (here / name).is_symlink()):  # what is linked to, first
             real = (here / name).resolve()
             if real in seen:
-                others.append(PassedOver(here / name, "a link to a folder that is done already"))
+                others.append(PassedOver(here / name, "a link to a folder that is already included"))
             elif real != excluded:
                 folders.append(name)
             seen.add(real)
@@ -161,11 +161,11 @@ def _in_folder(
 def _look(path: Path, beside_videos: bool) -> Kind:
     suffix = path.suffix.lower()
     if suffix in _RAW:
-        return Kind("other", "a camera's raw file: develop it first")
+        return Kind("other", "a camera raw file: convert it first")
     if suffix in _PREVIEWS and beside_videos:
-        return Kind("other", "a small copy that the camera keeps of a recording")
+        return Kind("other", "a camera's low-resolution proxy file")
     try:
-        return kind_of(path) if path.is_file() else Kind("other", "no file")
+        return kind_of(path) if path.is_file() else Kind("other", "not a regular file")
     except OSError as exc:
         return Kind("other", f"can't be read ({exc.strerror})")
 
@@ -185,7 +185,7 @@ def _report_skipped(others: Sequence[PassedOver], source: Path) -> None:
     for one in others:
         reasons.setdefault(one.why, []).append(str(one.path.relative_to(source)))
     for why, names in reasons.items():
-        _log.info("passed over (%s): %s", why, listed(names, _NAMED))
+        _log.info("skipped (%s): %s", why, listed(names, _NAMED))
 
 
 def _tell_apart(apart: Sequence[_Apart]) -> None:
@@ -196,14 +196,20 @@ def _tell_apart(apart: Sequence[_Apart]) -> None:
             listed([str(one.folder) for one in alike], _NAMED),
             sum(one.pictures for one in alike),
         )
-        _log.info("%s: %d pictures, each for itself, as %s (--as frames)", folders, count, why)
+        _log.info(
+            "%s: %d images are processed separately because %s (--as frames treats them as an image "
+            "sequence)",
+            folders,
+            count,
+            why,
+        )
 
 
 def _unrelated(folder: Path, names: Sequence[str], apart: list[_Apart]) -> bool:
     """Whether pictures are no frames of one video; kept in `apart` where there are several."""
-    why: Literal["", "their names don't count up", "their sizes differ"] = ""
+    why: Literal["", "their names are not numbered consecutively", "their sizes differ"] = ""
     if not counts_up(names):
-        why = "their names don't count up"
+        why = "their names are not numbered consecutively"
     elif _sizes_differ([folder / name for name in names]):
         why = "their sizes differ"
     if why and len(names) > 1:

@@ -77,9 +77,7 @@ def _of_command(
         for sub, inner in command.commands.items():
             lower = table.get(sub, {})
             if not isinstance(lower, dict):
-                raise ConfigError(
-                    f"{path}: {name} {sub} is a command: write its options below [{name}.{sub}]"
-                )
+                raise ConfigError(f"{path}: {name} {sub} is a command: put its options under [{name}.{sub}]")
             found[sub] = _of_command(path, f"{name}.{sub}", inner, everywhere, lower)
         for key in table.keys() - found.keys():
             raise _unknown(path, f"{name}.{key}", [f"{name}.{sub}" for sub in found])
@@ -125,5 +123,5 @@ def _dashed(key: str) -> str:
 
 def _unknown(path: Path, key: str, known: Mapping[str, object] | list[str]) -> ConfigError:
     close = difflib.get_close_matches(key, list(known), n=1)
-    hint = f"did you mean {close[0]}?" if close else f"known here: {', '.join(sorted(known))}"
+    hint = f"did you mean {close[0]}?" if close else f"valid keys: {', '.join(sorted(known))}"
     return ConfigError(f"{path}: unknown {key!r}; {hint}")

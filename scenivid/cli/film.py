@@ -16,7 +16,7 @@ from scenivid.cli.workers import workers_for
 if TYPE_CHECKING:
     from scenivid.engine import StylizeSettings
 
-_FASTER = "--key-frames auto would take half to nine tenths of that"
+_FASTER = "--key-frames auto would take 50 to 90 % of that time"
 
 
 def make_film(
@@ -39,11 +39,11 @@ def make_film(
 
     if as_json and str(output) == "-":
         raise click.UsageError(
-            "--json and a video can't share the standard output: --progress json tells on stderr"
+            "--json and the video can't both go to stdout; use --progress json, which reports on stderr"
         )
     shared = workers != 1 or ray is not None
     if shared and "-" in (str(source), str(output), str(settings.painted_film)):
-        raise click.UsageError("--workers and --ray are for files: a pipe goes through one process")
+        raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
         keeping(lambda: _kept(output, settings.resume)),
         workers_for(workers, ray, settings.device, [source], output.absolute().parent) as pool,
@@ -97,8 +97,8 @@ def _kept(output: Path, resume: bool) -> str:
     if str(output) == "-":
         return NOTHING_LEFT
     if not resume:
-        return f"{NOTHING_LEFT} (with --resume, a stopped run can go on)"
+        return f"{NOTHING_LEFT} (with --resume, an interrupted run can be continued)"
     frames = kept_frames(output.resolve() if output.is_symlink() else output)
     if not frames:
-        return "no piece of the film was finished yet: the same command begins anew"
-    return f"{frames} frames are kept, and the same command goes on there"
+        return "no segment was finished yet: the same command starts from the beginning"
+    return f"{frames} frames are kept; run the same command to resume"

@@ -60,4 +60,4 @@ def _sentence(source: Path, how: ReadSettings, each_s: float, left: int) -> str:
     except ScenividError:  # a pipe
         return rest
     minute = spoken(each_s * 60 * float(info.rate_hz))
-    return f"a minute of {min(info.width, info.height)}p footage takes about {minute} here: {rest}"
+    return f"a minute of {min(info.width, info.height)}p footage takes about {minute} on this machine: {rest}"

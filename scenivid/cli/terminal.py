@@ -124,7 +124,7 @@ def also_to(path: Path) -> None:
         OutputError: it can't be written, or what is there is no text (the video itself, say).
     """
     if path.is_fifo() or (path.is_file() and _other(path)):
-        raise OutputError(f"--log-file {path} is no text file: nothing was appended to it")
+        raise OutputError(f"--log-file {path} is not a text file, so nothing was appended to it")
     try:
         handler = logging.FileHandler(path, encoding="utf-8", errors="backslashreplace")
     except OSError as exc:

@@ -179,7 +179,7 @@ class _Running:
             self._work.settled, self._work.begun = message.settled, True
             self._work.write()
             if message.why:
-                self._notes.append(f"made by one worker: {message.why}")
+                self._notes.append(f"processed by a single worker: {message.why}")
                 self._begin(0, None, finish=True)
         elif isinstance(message, Found) and message.first > self._begins[-1]:
             self._begin(self._begins[-1], message.first)

@@ -116,7 +116,7 @@ def look(context: WorkerContext, film: Film, done: int) -> Plan | None:
         Session(film.source, film.output, film.settings, work, loaded=context.loaded) as session,
     ):
         divisible = session.writer.restartable
-        why = "" if divisible else f"{film.output.suffix} can't be made in parts with this encoder"
+        why = "" if divisible else f"{film.output.suffix} can't be encoded in segments with this encoder"
         context.tell(Begun(work.settled, divisible, why, session.expected))
         if not divisible:
             raise _InOneGo
@@ -156,7 +156,9 @@ def make(context: WorkerContext, film: Film, first: int, stop: int | None, finis
     """
     work = read_work(film.folder / film.place(first), film.made)
     if work is None:
-        raise OutputError(f"the work folder {film.folder} has gone: is it on a disk that all workers share?")
+        raise OutputError(
+            f"the work folder {film.folder} has disappeared: is it on a disk that all workers share?"
+        )
     work.whole, work.frames_folder = finish, film.folder / _FRAMES
     before = work.frames
     with Session(film.source, film.output, film.settings, work, loaded=context.loaded) as session:

@@ -185,7 +185,7 @@ class WorkerPool:
         except ScenividError as error:
             if not any(other.alive for other in self._workers.values()):
                 raise
-            _log.warning("one worker fewer: %s", error)
+            _log.warning("continuing with one worker fewer: %s", error)
             return None
         if hired is not None:
             with self._lock:
@@ -228,10 +228,10 @@ class WorkerPool:
         with self._lock:
             del self._busy[number], self._workers[number]
         if job.deaths >= _DEATHS:
-            text = f"{job.task.name}: its worker died, {_DEATHS} times (out of memory?)"
+            text = f"{job.task.name}: its worker died {_DEATHS} times (out of memory?)"
             job.future.set_exception(OutputError(text))
             return
-        _log.warning("a worker died at %s: another takes it up", job.task.name)
+        _log.warning("a worker died at %s: another worker takes over", job.task.name)
         with self._lock:
             self._waiting.appendleft(job)
 

@@ -16,7 +16,7 @@ from scenivid.cluster.tasks import Message, Task, Trouble, WorkerContext, perfor
 from scenivid.engine.loaded import Loaded
 from scenivid.errors import Cancelled, ConfigError, OutputError
 
-_SHARED = "source and output must lie on storage that all nodes share, under the same path"
+_SHARED = "source and output must be on storage that all nodes share, under the same path"
 _METHODS_AT_ONCE = 4
 """Calls that an actor serves at once: `live`, `perform`, a repeated `perform`, and a short one."""
 
@@ -143,7 +143,7 @@ class Candidate:
             self.drop()
             raise ConfigError(f"a worker can't start: {str(exc).strip().splitlines()[-1]}") from exc
         if not wrong and self._reply is not None and not self._reply.exists():
-            wrong = f"what a node wrote into {self._folder} can't be seen here: {_SHARED}"
+            wrong = f"what a node wrote into {self._folder} is not visible on this machine: {_SHARED}"
         if wrong:
             self.drop()
             raise OutputError(wrong)
@@ -206,11 +206,11 @@ class Body:
         node = socket.gethostname()
         for path, size in sources:
             if not path.exists() or size_of(path) != size:
-                return f"the node {node} doesn't see {path} as it is here: {_SHARED}"
+                return f"the node {node} doesn't see the same {path} as this machine: {_SHARED}"
         try:
             if mark is not None and reply is not None:
                 if mark.read_text() != token:
-                    return f"the node {node} sees another {mark.parent}: {_SHARED}"
+                    return f"the node {node} sees a different {mark.parent}: {_SHARED}"
                 reply.write_text(token)
         except OSError as exc:
             assert mark is not None

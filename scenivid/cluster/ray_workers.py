@@ -148,7 +148,7 @@ class RayPlace:
             size = gpus or (automatic("cpu") if address == "local" else len(nodes) or 1)
         if size > room or (gpus and size > gpus):
             raise ConfigError(
-                f"the cluster has {room} cores and {gpus} GPUs, which is no room for {size} workers"
+                f"the cluster has {room} cores and {gpus} GPUs, which is not enough for {size} workers"
             )
         self.size = size
         each_node = -(-size // len(nodes))

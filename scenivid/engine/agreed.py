@@ -32,7 +32,7 @@ def agree(folder: Path | None, what: str, mine: str) -> str:
             _put(path, json.dumps({"what": what, "is": mine}))
             known = _read(path)
     except (OSError, ValueError, KeyError, TypeError) as exc:
-        _log.debug("%s: nothing is agreed: %s", path, exc)
+        _log.debug("%s: can't share settings with other processes: %s", path, exc)
         known = None
     return mine if known is None else known
 

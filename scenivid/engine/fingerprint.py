@@ -76,7 +76,7 @@ class Fingerprint:
         for name in sorted((self.settings.keys() | now.settings.keys()) - renamed):
             before, after = (known.settings.get(name, usual.get(name)) for known in (self, now))
             if before != after:
-                changed.append(_CHANGED.get(name, f"{name} was {before}, is {after}"))
+                changed.append(_CHANGED.get(name, f"{name} was {before}, is now {after}"))
         return changed
 
 

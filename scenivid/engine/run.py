@@ -99,7 +99,7 @@ def stylize_with(
     began = time.perf_counter()
     piped = is_standard_output(output)
     if settings.resume and (piped or str(source) == "-"):
-        raise ConfigError("--resume is for files: a pipe gives and takes everything once")
+        raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
     settings = as_begun(target, settings)
     with (

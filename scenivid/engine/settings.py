@@ -204,10 +204,10 @@ class StylizeSettings:
         check(self)
         if self.twos and self.hdr == "keep":
             raise ConfigError(
-                "--twos and --hdr keep don't go together: each frame has a brightness of its own"
+                "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"
             )
         if self.painted_fps is not None and not 0 < self.painted_fps <= 1000:
-            raise ConfigError(f"painted_fps must lie above 0 and up to 1000, got {float(self.painted_fps):g}")
+            raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.painted_fps):g}")
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
         _ = self.reading

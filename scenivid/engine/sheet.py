@@ -69,7 +69,7 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
     """
     settings = settings or SheetSettings()
     if output.suffix.lower() not in SUFFIXES:
-        raise ConfigError(f"{output}: a sheet is one of {', '.join(SUFFIXES)}")
+        raise ConfigError(f"{output}: a contact sheet must be one of {', '.join(SUFFIXES)}")
     atomic.check(output, source, settings.overwrite)
     at = settings.at or poster_time(source, settings.look.reading)
     frame, size = first_frame(source, at, settings.look)
@@ -111,7 +111,7 @@ def styled_frames(frame: Clip, styles: Sequence[str], look: StylizeSettings) -> 
             left_out += 1
             if left_out == len(styles):
                 raise
-            _log.warning("%s: left out: %s", name, exc)
+            _log.warning("%s: skipped: %s", name, exc)
             continue
         yield name, styled
 

@@ -95,7 +95,8 @@ def evaluate_flicker(
         height, width = together.size
         if min(height, width) < _SMALLEST:
             raise DataError(
-                f"frames of {width}×{height} are too small to measure: {_SMALLEST}×{_SMALLEST} at least"
+                f"frames of {width}×{height} are too small to measure: at least {_SMALLEST}×{_SMALLEST} is "
+                "needed"
             )
         name, flow = ("exact", _exactly(exact)) if exact else _estimated(settings, device)
         networks = _networks(settings, device)
@@ -118,7 +119,7 @@ def evaluate_flicker(
             if progress is not None:
                 progress(moment.index + 1, together.expected)
     if tally.frames < 2:
-        raise DataError(f"{styled} shows one frame: flicker needs two at least")
+        raise DataError(f"{styled} has only one frame: measuring flicker needs at least two")
     return summarise(
         tally,
         networks,
@@ -145,7 +146,7 @@ def _networks(settings: FlickerSettings, device: torch.device | str) -> Networks
 def _estimated(settings: FlickerSettings, device: torch.device | str) -> tuple[str, FlowBetween]:
     estimator = open_estimator(settings.flow, device, settings.flow_weights)
     if estimator is None:
-        raise ConfigError("flicker is measured along a flow: choose dis, raft-small, raft-large or auto")
+        raise ConfigError("measuring flicker needs optical flow: choose dis, raft-small, raft-large or auto")
     if isinstance(estimator, Dis):
         return estimator.name, lambda one, other: estimator.between(_grey(one.frames), _grey(other.frames))
 

@@ -120,7 +120,7 @@ def evaluate_images(
     }
     for name, found in paths.items():
         if len(found) < 2:
-            raise DataError(f"the {name} folder holds one image: a set needs two at least")
+            raise DataError(f"the {name} folder contains only one image: a set needs at least two")
     pairs, warnings = pair_names(paths["generated"], paths["content"])
     inception = try_load(load_inception, device, settings.download) if settings.published else None
     lpips = try_load(load_lpips, device, settings.download) if settings.published else None
@@ -171,7 +171,9 @@ def pair_names(
     found = [(i, by_stem[path.stem]) for i, path in enumerate(generated) if path.stem in by_stem]
     notes = []
     if found and len(found) < len(generated):
-        notes.append(f"{len(generated) - len(found)} generated images have no content image of their name")
+        notes.append(
+            f"{len(generated) - len(found)} generated images have no content image with the same name"
+        )
     if not found:
         if len(generated) != len(content):
             raise DataError(
@@ -216,10 +218,15 @@ def _agreement(generated: Tensor, content: Tensor, indices: Sequence[tuple[int, 
     found = float((cosine.argmax(dim=1) == own).float().mean()) if count > 1 else None
     return [
         Row("content_agreement", "content agreement (EffNet cosine)", "higher", {"generated": matched}),
-        Row("content_others", "  the same to other contents", "", {"generated": apart, "content": natural}),
+        Row(
+            "content_others",
+            "  compared with other content images",
+            "",
+            {"generated": apart, "content": natural},
+        ),
         Row(
             "content_found",
-            "  own content is the nearest, %",
+            "  own content image is the nearest, %",
             "higher",
             {"generated": found},
             scale=100,

@@ -66,7 +66,7 @@ def open_together(videos: Sequence[Path], window: Window) -> Iterator[LockStep]:
             if (reader.info.width, reader.info.height) != (first.width, first.height):
                 raise DataError(
                     f"{reader.info.path} is {reader.info.width}×{reader.info.height} but {first.path} is "
-                    f"{first.width}×{first.height}: flicker is measured on videos of one size"
+                    f"{first.width}×{first.height}: flicker is measured on videos of the same size"
                 )
         _check_lengths(readers, window.max_frames)
         yield LockStep(readers, window)
@@ -121,7 +121,7 @@ class LockStep:
             longer = next(
                 r.info.path for r, clip in zip(self._readers, clips, strict=True) if clip is not None
             )
-            raise _ended(ended[0], index, f"{longer} goes on")
+            raise _ended(ended[0], index, f"{longer} is longer")
 
 
 def _check_lengths(readers: Sequence[VideoReader], most: int | None) -> None:

@@ -18,8 +18,8 @@ PAGE, DATA = "flicker.html", "flicker.json"
 _CHARTS = (
     ("e_warp", "Warping error of each pair of frames", "E_warp × 1000", 1000.0),
     ("far", "Warping error to the first frame of the shot (L1)", "× 1000", 1000.0),
-    ("tof", "Difference of motion (tOF)", "px", 1.0),
-    ("change", "Change between neighbours, motion included", "/255", 255.0),
+    ("tof", "Optical flow difference (tOF)", "px", 1.0),
+    ("change", "Change between consecutive frames, including motion", "/255", 255.0),
     ("clip", "CLIP consistency", "cosine", 1.0),
     ("dino", "DINO consistency", "cosine", 1.0),
 )

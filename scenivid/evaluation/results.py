@@ -85,7 +85,7 @@ class FlickerReport:
         for row in self.rows:
             if row.key == key:
                 return row.values.get(column)
-        raise KeyError(f"no metric {key!r}: there are {', '.join(row.key for row in self.rows)}")
+        raise KeyError(f"unknown metric {key!r}; available: {', '.join(row.key for row in self.rows)}")
 
     def table(self) -> list[tuple[str, str, str, str, str]]:
         """(metric, source, per-frame, output, better) as text, flicker rows before guards."""

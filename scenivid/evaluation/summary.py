@@ -200,7 +200,7 @@ def _guards(tally: Tally, networks: Networks) -> list[Row]:
 
     def ratio(key: str, label: str, value: float | None) -> Row:
         label = f"{label} / {against}"
-        return Row(key, label, "1", {"output": value}, note="n/a (flat picture)", guard=True)
+        return Row(key, label, "1", {"output": value}, note="n/a (flat image)", guard=True)
 
     return [
         Row("sharpness", "sharpness (mean |gradient|) × 1000", "", sharp, digits=2, scale=1000, guard=True),
@@ -228,7 +228,7 @@ def _guards(tally: Tally, networks: Networks) -> list[Row]:
         Row("ssim", "content SSIM (luma) to source", "higher", similar, digits=4, guard=True),
         Row(
             "colour_shift",
-            "mean colour off per-frame, /255",
+            "mean colour difference to per-frame, /255",
             "lower",
             {"output": tally.colour / tally.frames if compared else None},
             note=missing,
@@ -245,12 +245,13 @@ def _warnings(rows: Sequence[Row], tally: Tally) -> list[str]:
     if "per_frame" in tally.names and ratio is not None and ratio < SHARPNESS_FLOOR:
         found.append(
             f"the output has {ratio:.0%} of the per-frame result's sharpness (floor {SHARPNESS_FLOOR:.0%}): "
-            "blur lowers every flicker figure"
+            "blur lowers every flicker metric"
         )
     share = sum(tally.visible) / max(1, len(tally.visible))
     if tally.visible and share < 0.5:
         found.append(
-            f"only {share:.0%} of the pixels count: the flow hides the rest as occluded or as edges of motion"
+            f"only {share:.0%} of the pixels are measured: the rest are masked as occlusions or motion "
+            "boundaries"
         )
     return found
 

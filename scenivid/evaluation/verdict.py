@@ -31,6 +31,6 @@ def verdict(report: FlickerReport) -> str:
         return f"{first}."
     sharp = sharpness >= SHARPNESS_FLOOR
     other = "the same style frame by frame" if report.per_frame else "the source"
-    hint = "" if report.per_frame else "; --per-frame tells paint from blur"
+    hint = "" if report.per_frame else "; --per-frame distinguishes stylization from blur"
     second = f"as sharp as {other}" if sharp else f"less sharp than {other} ({sharpness:.0%}{hint})"
     return f"{first}, {'and' if steady == sharp else 'but'} {'' if steady else 'it is '}{second}."

@@ -61,7 +61,7 @@ def open_estimator(
     if name not in ESTIMATORS:
         raise ConfigError(f"unknown flow {name!r}: choose one of {', '.join(ESTIMATORS)}")
     if weights is not None and not name.startswith("raft"):
-        raise ConfigError(f"flow weights belong to raft-large or raft-small, not to {name!r}")
+        raise ConfigError(f"flow weights apply only to raft-large or raft-small, not to {name!r}")
     if name == "auto":
         name = _choose(str(device))
         _log.info("flow: %s on %s", name, device)

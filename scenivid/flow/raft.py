@@ -76,8 +76,8 @@ def load_raft(name: str, device: torch.device, weights: Path | None = None) -> R
     extra = [key for key in state if key not in wanted]
     if wrong or extra:
         raise CheckpointError(
-            f"{path} doesn't hold {name}: of torchvision's {len(wanted)} tensors {len(wrong)} are missing or "
-            f"of another shape, and {len(extra)} are unknown (first: {(wrong + extra)[0]})"
+            f"{path} doesn't contain {name}: of torchvision's {len(wanted)} tensors {len(wrong)} are "
+            f"missing or have a different shape, and {len(extra)} are unknown (first: {(wrong + extra)[0]})"
         )
     network.load_state_dict({key: value.to(wanted[key].dtype) for key, value in state.items()})
     return Raft(name, network.eval().requires_grad_(False).to(device))

@@ -91,7 +91,7 @@ class Aims:
             try:
                 return photograph(self.photos[(number + step) % len(self.photos)], short)
             except DataError as exc:
-                _log.warning("%s; left out", exc)
+                _log.warning("%s; skipped", exc)
         raise DataError(f"none of {len(self.photos)} images can be decoded")
 
 

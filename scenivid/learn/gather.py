@@ -72,12 +72,12 @@ def gather(given: Sequence[Path], photos: Path | None, folder: Path) -> Material
     notes: list[str] = []
     pictures = _pictures(given)
     if len(pictures) > MOST_PICTURES:
-        notes.append(f"the first {MOST_PICTURES} of {len(pictures)} pictures are used")
+        notes.append(f"the first {MOST_PICTURES} of {len(pictures)} images are used")
         pictures = pictures[:MOST_PICTURES]
     held = pictures[1::5] if len(pictures) >= _FEW else []
     learnt = [path for path in pictures if path not in held]
     if not held:
-        notes.append("too few pictures to hold one out: figures are on those that were learnt from")
+        notes.append("too few images to hold one out: metrics are measured on the training images")
     content, clip, origin = _content(photos, folder, notes)
     content = content[:: -(-len(content) // _MOST_PHOTOS) or 1]
     every = max(2, len(content) // _HELD)
@@ -120,12 +120,12 @@ def _pictures(given: Sequence[Path]) -> list[Path]:
         if path.is_dir():
             found += [entry.path for entry in scan(path) if entry.offset is None]
         elif not path.is_file():
-            raise DataError(f"{path}: no such picture")
+            raise DataError(f"{path}: no such image")
         else:
             decode(Entry(path, path.name))
             found.append(path)
     if not found:
-        raise DataError("no pictures to learn from")
+        raise DataError("no images to learn from")
     return list(dict.fromkeys(path.resolve() for path in found))
 
 
@@ -140,10 +140,10 @@ def _content(photos: Path | None, folder: Path, notes: list[str]) -> tuple[list[
         return list(scan(_OPEN_PHOTOS)), _example(), "the open photographs"
     clip = _example()
     notes.append(
-        "no photographs: frames of the example clip and the pictures themselves are painted; "
-        "--photos (a folder, or your own clip) helps"
+        "no photographs: frames of the example clip and the example images are used as content; --photos "
+        "(a folder, or your own clip) gives better results"
     )
-    return _frames(clip, folder), clip, "frames of the example clip and the pictures themselves"
+    return _frames(clip, folder), clip, "frames of the example clip and the example images"
 
 
 def _example() -> Path:

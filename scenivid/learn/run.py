@@ -42,7 +42,7 @@ _log = logging.getLogger(__name__)
 
 _SIGNS = (
     Sign("temporal", 0.5, True, "the output jumps when the input moves a little"),
-    Sign("anchor", 1.5, True, "the picture is lost"),
+    Sign("anchor", 1.5, True, "the image content is lost"),
 )
 _USUAL_START = "aozora"
 _GAP = 2
@@ -175,12 +175,12 @@ def learn_style(
         )
     if not style.is_file():
         raise ConfigError(
-            f"{folder} holds a run of {settings.minutes:g} minutes: give it more with --minutes"
+            f"{folder} already contains a run of {settings.minutes:g} minutes: raise --minutes to continue"
         )
     if left <= 0:
         _log.warning(
-            "nothing more was learnt: of %g minutes, %.1f were used before, and measuring takes the rest;"
-            " give it more with --minutes", settings.minutes, spent / 60,
+            "nothing more was learnt: of %g minutes, %.1f were already used, and evaluation needs the rest;"
+            " raise --minutes to continue", settings.minutes, spent / 60,
         )  # fmt: skip
     figures = _figures(material, style, before, program.ink, eye, flickers)
     network, last = load_checkpoint(style)
@@ -276,7 +276,7 @@ def install(style: Path, name: str) -> None:
     """
     target = models_dir() / f"{name}.safetensors"
     if target.is_file() and not read_card(target).recipe.startswith("scenivid styles learn"):
-        raise ConfigError(f"{target} is a style of another making: choose another --name")
+        raise ConfigError(f"{target} was not created by `styles learn`: choose another --name")
     with whole(target) as part:
         shutil.copyfile(style, part)
 

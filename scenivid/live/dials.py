@@ -44,9 +44,9 @@ class Dials:
         for name, value in values.items():
             if name == "style":
                 if value not in self.styles:
-                    raise ConfigError(f"no style {value!r}; here: {', '.join(self.styles)}")
+                    raise ConfigError(f"unknown style {value!r}; available: {', '.join(self.styles)}")
             elif name not in _DIALS:
-                raise ConfigError(f"unknown: {name!r}; known: style, {', '.join(_DIALS)}")
+                raise ConfigError(f"unknown parameter {name!r}; valid parameters: style, {', '.join(_DIALS)}")
             else:
                 _DIALS[name].check(name, value)
         with self._lock:

@@ -55,7 +55,7 @@ class Newest:
         """
         with self._wake:
             if not self._wake.wait_for(lambda: self._held or self._ended, patience_s):
-                raise TimeoutError("no frame came")
+                raise TimeoutError("no frame was received")
             if self._held is None and self._error is not None:
                 raise self._error
             taken, self._held = self._held, None

@@ -59,7 +59,7 @@ class LiveServer:
             self._server = _Server((host, port), _handler(self, page, host))
         except (OSError, OverflowError) as exc:
             raise OutputError(
-                f"can't listen at {host}:{port}: {getattr(exc, 'strerror', None) or exc}"
+                f"can't listen on {host}:{port}: {getattr(exc, 'strerror', None) or exc}"
             ) from exc
         self.address = opened_here(host, self._server.server_address[1], f"{self._secret}/")
         """What the browser opens."""

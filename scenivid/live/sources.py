@@ -70,7 +70,7 @@ def shots(source: str, how: ReadSettings | None = None) -> Generator[Shot, None,
     if found is not None:
         scheme = found[1].lower()
         if scheme not in SCHEMES:
-            raise InputError(f"{shown(source)}: only {', '.join(SCHEMES)} addresses can be watched")
+            raise InputError(f"{shown(source)}: only {', '.join(SCHEMES)} addresses are supported")
         return _address(source, how)
     if source.isdecimal() or Path(source).is_char_device():
         return _camera(source)
@@ -99,7 +99,8 @@ def _camera(name: str) -> Generator[Shot, None, None]:
     try:
         if not camera.isOpened():
             raise InputError(
-                f"camera {name} can't be opened: is it there, allowed, and not used by another program?"
+                f"camera {name} can't be opened: check that it is connected, that access is allowed, and "
+                "that no other program is using it"
             )
         camera.set(cv2.CAP_PROP_BUFFERSIZE, 1)  # an old picture is of no use
         while True:
@@ -134,7 +135,7 @@ def _address(url: str, how: ReadSettings) -> Generator[Shot, None, None]:
         )  # fmt: skip
     except (av.FFmpegError, OSError, ValueError) as exc:
         reason = getattr(exc, "strerror", None) or exc
-        own = "; a certificate of its own must be named in SSL_CERT_FILE" if scheme == "https" else ""
+        own = "; a self-signed certificate must be given in SSL_CERT_FILE" if scheme == "https" else ""
         raise InputError(f"{shown(url)}: can't be opened ({reason}){own}") from exc
     with closing(container):
         yield from _contained(container, name, how)
@@ -156,7 +157,7 @@ def _contained(container: InputContainer, name: Path, how: ReadSettings) -> Iter
     frames = decode(container, stream, name, failed=lambda: None)
     head = next(frames, None)
     if head is None:
-        raise InputError(f"{name}: no frame came out of it")
+        raise InputError(f"{name}: no frame was received")
     info = describe(container, stream, head, name)
 
     def timed() -> Iterator[VideoFrame]:

@@ -130,7 +130,7 @@ def watch(
             if ends is not None and time.monotonic() >= ends:
                 break
     if tally.last is None:
-        raise InputError(f"{shown(source)}: no frame came out of it")
+        raise InputError(f"{shown(source)}: no frame was received")
     return tally.last
 
 
@@ -213,7 +213,7 @@ def _next(newest: Newest, source: str) -> Arrived | None:
     try:
         return newest.take(_PATIENCE_S)
     except TimeoutError as exc:
-        raise InputError(f"{shown(source)}: no frame for {_PATIENCE_S:g} s") from exc
+        raise InputError(f"{shown(source)}: no frame was received for {_PATIENCE_S:g} s") from exc
 
 
 def _fitting(pixels: Pixels, side: int) -> tuple[int, int]:

@@ -58,7 +58,7 @@ def check(output: Path, source: Path, overwrite: bool) -> Path:
     if not (target.is_file() or target.is_dir()):
         raise OutputError(f"{output} is a device, a pipe or a socket: it is never replaced")
     if not overwrite and not _free(target):
-        raise OutputError(f"{output} exists already: pass --overwrite to replace it, or choose another name")
+        raise OutputError(f"{output} already exists: pass --overwrite to replace it, or choose another name")
     return target
 
 
@@ -100,7 +100,9 @@ def publish(part: Path, target: Path, overwrite: bool) -> None:
             if target.is_dir() and part.is_dir():
                 target.rmdir()
             elif target.exists() and not (overwrite and target.is_file() and part.is_file()):
-                raise OutputError(f"{target} has appeared while it was being made: nothing was replaced")
+                raise OutputError(
+                    f"{target} was created by another program during this run: nothing was replaced"
+                )
             part.replace(target)
     _unfinished.pop(part, None)
 
@@ -114,7 +116,7 @@ def whole(path: Path) -> Iterator[Path]:
         OutputError: it can't be written.
     """
     if path.is_dir():
-        raise OutputError(f"{path} can't be written: there is a folder of this name")
+        raise OutputError(f"{path} can't be written: a folder with this name exists")
     with writing(path):
         path.parent.mkdir(parents=True, exist_ok=True)
     part = make_file(path)
@@ -181,7 +183,7 @@ def _spare(target: Path, source: Path, output: Path) -> None:
         raise OutputError(f"{output} is the input itself: choose another name for the output")
     real, place = source.resolve(), target.resolve()
     if target.is_dir() and place in real.parents:
-        raise OutputError(f"{output} holds the input {source}: choose another folder for the output")
+        raise OutputError(f"{output} contains the input {source}: choose another folder for the output")
     if target.is_file() and real.is_dir() and place.parent == real:
         raise OutputError(f"{output} is a part of the input {source}: choose another name for the output")
 
@@ -201,7 +203,7 @@ def _merge(part: Path, target: Path, overwrite: bool) -> None:
     for path in files:
         there = target / path.name
         if os.path.lexists(there) and not (overwrite and (there.is_file() or there.is_symlink())):
-            raise OutputError(f"{there} has appeared while it was being made: nothing was replaced")
+            raise OutputError(f"{there} was created by another program during this run: nothing was replaced")
     for path in files:
         path.replace(target / path.name)
     part.rmdir()
@@ -213,9 +215,9 @@ def _part(target: Path) -> Path:
 
 def _reason(exc: OSError | FFmpegError) -> str:
     if exc.errno in _FULL:
-        return "the disk is full; make room or choose another place"
+        return "the disk is full; free some space or choose another location"
     if exc.errno == errno.EFBIG:
-        return "the file grew beyond the size that is allowed here (a limit of the disk or of the process)"
+        return "the file exceeds the size limit of the file system or the process"
     if exc.errno in {errno.EACCES, errno.EPERM}:
         return "no permission to write in this folder"
     if exc.errno == errno.EROFS:

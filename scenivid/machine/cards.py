@@ -44,13 +44,13 @@ class Cards:
             built: the CUDA that torch was built for, `torch.version.cuda`; None: for CPUs only.
         """
         if built is None:
-            return f"this torch is for CPUs only: {self.advice}"
+            return f"this torch build supports only CPUs: {self.advice}"
         major, here = int(built.partition(".")[0]), ".".join(map(str, self.cuda))
         if major > self.cuda[0]:
-            return f"this torch needs a driver for CUDA {built}, and here it is {here}: {self.advice}"
+            return f"this torch needs a driver for CUDA {built}, but this machine has {here}: {self.advice}"
         if major >= 13 and self.capability < TURING:
             oldest, own = (".".join(map(str, found)) for found in (TURING, self.capability))
-            return f"this torch needs compute capability {oldest}, and here it is {own}: {self.advice}"
+            return f"this torch needs compute capability {oldest}, but this machine has {own}: {self.advice}"
         return None
 
     @property

@@ -38,10 +38,10 @@ def resolve_device(name: str) -> torch.device:
         kind = device.type.upper()
         cards = nvidia_cards() if device.type == "cuda" and not count else None
         if cards is not None and (reason := cards.idle(torch.version.cuda)):
-            raise ConfigError(f"{cards.names[0]} is here, but {reason}")
-        raise ConfigError(f"device {name!r} is not here: torch sees {count} {kind} devices")
+            raise ConfigError(f"{cards.names[0]} was found, but {reason}")
+        raise ConfigError(f"device {name!r} is not available: torch sees {count} {kind} devices")
     if device.type == "cuda" and (reason := why_idle(device.index or 0)):
-        raise ConfigError(f"{torch.cuda.get_device_name(device)} is here, but {reason}")
+        raise ConfigError(f"{torch.cuda.get_device_name(device)} was found, but {reason}")
     return device
 
 
@@ -82,11 +82,13 @@ def choose_dtype(precision: str, device: torch.device) -> torch.dtype:
             return torch.bfloat16
         return torch.float16 if device.type == "cuda" else torch.float32
     if precision == "int8":
-        raise ConfigError("int8 is for the embedded styles on CPUs, with OpenVINO; take --precision auto")
+        raise ConfigError(
+            "int8 works only for the built-in styles on a CPU with OpenVINO; use --precision auto"
+        )
     if precision not in known:
         raise ConfigError(f"unknown precision {precision!r}; expected auto, {', '.join(known)}")
     if precision == "fp16" and device.type == "cpu":
-        raise ConfigError("fp16 is not for CPUs; use --precision bf16 or fp32")
+        raise ConfigError("fp16 is not supported on CPUs; use --precision bf16 or fp32")
     return known[precision]
 
 

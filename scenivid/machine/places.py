@@ -73,5 +73,7 @@ def _settle() -> None:
     except RuntimeError:
         home = Path(tempfile.gettempdir()) / f"home-of-{os.getuid()}"
         if home.exists() and home.stat().st_uid != os.getuid():
-            raise ConfigError(f"you have no home, and {home} is somebody else's: set HOME") from None
+            raise ConfigError(
+                f"there is no home directory, and {home} belongs to another user: set HOME"
+            ) from None
         os.environ["HOME"] = str(home)  # torch and others look for it, too

@@ -86,7 +86,7 @@ def load_clip(
     try:
         network.load_state_dict({key: value for key, value in state.items() if key not in _NOT_WEIGHTS})
     except RuntimeError as exc:
-        raise CheckpointError(f"{path} doesn't hold CLIP ViT-B/32's weights") from exc
+        raise CheckpointError(f"{path} doesn't contain CLIP ViT-B/32's weights") from exc
     return ClipEncoder(network.requires_grad_(False).eval().to(device))
 
 

@@ -39,7 +39,7 @@ class EfficientNetLite0(nn.Module):
         if state is not None:
             own = list(network.state_dict())
             if [_kind(key) for key in own] != [_kind(key) for key in state]:
-                raise ValueError("other layers than EfficientNet-Lite0's")
+                raise ValueError("its layers are not those of EfficientNet-Lite0")
             network.load_state_dict(dict(zip(own, state.values(), strict=True)))
         _fold(network.eval())
         self.stem = nn.Sequential(network.conv_stem, network.bn1)
@@ -87,7 +87,7 @@ def load_efficientnet(device: torch.device | str = "cpu", weights: Path | None =
     try:
         network = EfficientNetLite0(stored)
     except (ValueError, RuntimeError) as exc:
-        raise CheckpointError(f"{path} doesn't hold EfficientNet-Lite0 weights") from exc
+        raise CheckpointError(f"{path} doesn't contain EfficientNet-Lite0 weights") from exc
     return network.requires_grad_(False).eval().to(device)
 
 

@@ -105,7 +105,7 @@ def open_encoder(
         from scenivid.perception.clip_encoder import load_clip
 
         return load_clip(device, weights)
-    raise ConfigError(f"no semantic encoder named {name!r}; choose efficientnet, dino, clip or vgg19")
+    raise ConfigError(f"unknown semantic encoder {name!r}; choose efficientnet, dino, clip or vgg19")
 
 
 def unlearnt_encoder(name: EncoderName) -> SemanticEncoder:

@@ -61,5 +61,5 @@ def load_vgg19(device: torch.device | str = "cpu", weights: Path | None = None) 
     try:
         network.load_state_dict({name: value for name, value in stored.items() if name in wanted})
     except RuntimeError as exc:
-        raise CheckpointError(f"{path} doesn't hold VGG19's weights") from exc
+        raise CheckpointError(f"{path} doesn't contain VGG19's weights") from exc
     return network.requires_grad_(False).eval().to(device)

@@ -64,7 +64,9 @@ def failed(clip: Clip | StoredClip, index: int, first: int, style: str, plan: Pl
         InputError: instead, if the run shall stop there.
     """
     where = f"frame {first + index + 1} (at {float(clip.pts[index]):.3f} s)"
-    why = f"{where}: the style {style} gave values that are no numbers"
+    why = f"{where}: the style {style} produced NaN or infinite values"
     if plan.on_error == "stop":
-        raise InputError(f"{why}; --precision fp32 may help, or --on-error keep to pass such frames")
+        raise InputError(
+            f"{why}; --precision fp32 may help, or --on-error keep to pass such frames through unchanged"
+        )
     return f"{why}: the source frame was kept"

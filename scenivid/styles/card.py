@@ -56,9 +56,9 @@ class ModelCard:
     def __post_init__(self) -> None:
         object.__setattr__(self, "data", tuple(self.data))
         if self.paint is not None and self.paint < 64:
-            raise ConfigError(f"a style's painting size must be at least 64 pixels, got {self.paint}")
+            raise ConfigError(f"a style's inference size must be at least 64 pixels, got {self.paint}")
         if self.ink is not None and not 0 <= self.ink <= 1:
-            raise ConfigError(f"a style's ink must lie between 0 and 1, got {self.ink}")
+            raise ConfigError(f"a style's ink must be between 0 and 1, got {self.ink}")
 
 
 _KINDS: dict[str, Any] = {
@@ -84,8 +84,8 @@ def read_card(path: Path | str) -> ModelCard:
         raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
     if KEY not in metadata:
         raise CheckpointError(
-            f"{path} is a safetensors file without a scenivid model card; "
-            "`scenivid styles import` takes Scenimefy generators, nothing else can be guessed"
+            f"{path} is a safetensors file without a scenivid model card; `scenivid styles import` can "
+            "convert only Scenimefy generators"
         )
     return _parse_card(path, metadata[KEY])
 
@@ -106,7 +106,7 @@ def check_kind(path: Path) -> None:
         raise CheckpointError(f"can't read {path}: {exc.strerror or exc}") from exc
     if is_pickle(head):
         raise CheckpointError(
-            f"{path} is a pickled torch file; turn it into safetensors with `scenivid styles import {path}`"
+            f"{path} is a pickled torch file; convert it to safetensors with `scenivid styles import {path}`"
         )
     length = int.from_bytes(head[:8], "little")
     if size < 10 or head[8:9] != b"{" or length > _LONGEST_HEADER:
@@ -131,7 +131,9 @@ def _parse_card(path: Path, text: str) -> ModelCard:
         values = json.loads(text)
         version = values.pop("version")
         if version > VERSION:
-            raise CheckpointError(f"{path} was written by a newer scenivid (card version {version}); update")
+            raise CheckpointError(
+                f"{path} was written by a newer scenivid (card version {version}); update scenivid"
+            )
         known = {entry.name for entry in fields(ModelCard)}
         card = ModelCard(**{key: value for key, value in values.items() if key in known})
         json.dumps(asdict(card))  # nested too deep for other uses

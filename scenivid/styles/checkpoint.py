@@ -148,7 +148,7 @@ def load_strictly(module: nn.Module, tensors: Mapping[str, Tensor], source: str)
         raise CheckpointError(f"{source} was trained with other blur filters ({_some(changed)})")
     if not all(bool(torch.isfinite(value).all()) for value in tensors.values() if value.is_floating_point()):
         raise CheckpointError(
-            f"{source} holds NaN or infinite weights; it was saved from a failed training run"
+            f"{source} contains NaN or infinite weights; it was saved from a failed training run"
         )
     module.load_state_dict(dict(tensors))
 
@@ -166,7 +166,7 @@ def _check_shapes(
         for what, keys in (
             ("missing", [key for key in own if key not in tensors]),
             ("unexpected", [key for key in tensors if key not in own]),
-            ("of another shape", shapes),
+            ("with a different shape", shapes),
         )
         if keys
     ]
@@ -179,14 +179,16 @@ def _build(path: Path, card: ModelCard, build: Build | None) -> nn.Module:
         known = architectures()
         if card.architecture not in known:
             names = ", ".join(sorted(known))
-            raise CheckpointError(f"{path} holds a {card.architecture!r} network; expected one of: {names}")
+            raise CheckpointError(
+                f"{path} contains a {card.architecture!r} network; expected one of: {names}"
+            )
         build = known[card.architecture]
     absurd = [
         name for name, value in card.params.items() if not _sane(value, _DEEPEST if _deep(name) else _WIDEST)
     ]
     if absurd or len(card.params) > _LONGEST_LIST:
         raise CheckpointError(
-            f"{path}: bad parameters for {card.architecture!r}: absurd values of {_some(absurd)}"
+            f"{path}: bad parameters for {card.architecture!r}: implausible values for {_some(absurd)}"
         )
     try:
         shapes = _shapes(path)

@@ -126,7 +126,7 @@ def graph_style(path: Path, precision: str, strength: float) -> GraphStyle | Non
     whole_numbers = not isinstance(weights, LiteWeights) and bool(weights.params.spans)
     if precision == "int8" and not whole_numbers:
         raise ConfigError(
-            f"--precision int8 is for styles that know their spans; {card.name} doesn't: take fp32"
+            f"--precision int8 needs calibration ranges, which {card.name} doesn't have: use fp32"
         )
     if precision == "auto":
         faster = whole_numbers and card.architecture in _FASTER_IN_INT8 and _has_vnni()
@@ -143,7 +143,7 @@ def _usable() -> bool:
     try:
         core()
     except (ImportError, OSError, RuntimeError) as exc:
-        _log.warning("OpenVINO can't be used, torch runs the style: %s", exc)
+        _log.warning("OpenVINO can't be used, so the style runs in torch: %s", exc)
         return False
     return True
 

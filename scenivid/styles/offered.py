@@ -53,7 +53,9 @@ def check_name(name: str) -> str:
         ConfigError: It can't.
     """
     if not _NAME.fullmatch(name) or name == "none":
-        raise ConfigError(f"{name!r} can't name a model; use letters, digits, - and _ (`--as NAME`)")
+        raise ConfigError(f"{name!r} is not a valid model name; use letters, digits, - and _ (`--as NAME`)")
     if is_device(name):
-        raise ConfigError(f"{name!r} can't name a model: Windows keeps it for a device; use another")
+        raise ConfigError(
+            f"{name!r} is not a valid model name: Windows reserves it for a device; use another"
+        )
     return name

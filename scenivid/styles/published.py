@@ -95,7 +95,7 @@ def _sound(target: Path) -> bool:
     try:
         read_card(target)
     except CheckpointError as exc:
-        _log.warning("%s; fetching it again", exc)
+        _log.warning("%s; downloading it again", exc)
         return False
     return True
 
@@ -113,8 +113,7 @@ def _fetch(entry: Published, folder: Path) -> None:
         except (HTTPException, OSError, ValueError) as exc:
             reason = getattr(exc, "reason", None) or exc
             raise CheckpointError(
-                f"can't download {entry.url} ({reason}); "
-                f"fetch {entry.file} by other means and put it at {local}"
+                f"can't download {entry.url} ({reason}); download {entry.file} manually and put it at {local}"
             ) from exc
         import_checkpoint(fetched, entry.name, folder)
 
@@ -136,8 +135,8 @@ def _foreign(path: Path, name: str) -> tuple[nn.Module, ModelCard]:
             return style_of_run(path, name, held)
         if isinstance(held, Mapping) and {"g_ema", "g"} & held.keys():
             raise CheckpointError(
-                f"{path} is a StyleGAN2: it makes pictures of its own and can't stylize any; "
-                "`scenivid train pairs` and `train translator` make a style with it"
+                f"{path} is a StyleGAN2: it generates images and can't stylize them; `scenivid train pairs` "
+                "and `train translator` make a style with it"
             )
     return _official(path, name)
 

@@ -246,7 +246,7 @@ def stylizer_for(
         ConfigError: The network isn't a style, the precision doesn't suit the device, or no such strength.
     """
     if not 0 <= strength <= 1:
-        raise ConfigError(f"strength must lie in [0, 1], got {strength}")
+        raise ConfigError(f"strength must be in [0, 1], got {strength}")
     dtype = choose_dtype(precision, device)
     painted_at = 1.0
     if isinstance(network, Abstraction | Lite | OldLite | Pyramid | Redraw) and network.params.dial:

@@ -25,9 +25,12 @@ def style_of_run(path: Path, name: str, held: Mapping[str, Any]) -> tuple[nn.Mod
     recipe, state = held["recipe"], held["state"]
     program = recipe.get("program")
     if program not in ("translator", "lite"):
-        how = "`scenivid train pairs` and `train translator` make one with the stylegan2.pt beside it"
+        how = (
+            "`scenivid train pairs` and `train translator` create one from the stylegan2.pt in the same "
+            "folder"
+        )
         raise CheckpointError(
-            f"{path} is a checkpoint of `scenivid train {program}`: it holds no style"
+            f"{path} is a checkpoint of `scenivid train {program}`: it contains no style"
             + (f"; {how}" if program in ("stylegan", "finetune") else "")
         )
     kind = recipe.get("generator", "lite")

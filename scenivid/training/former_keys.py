@@ -41,14 +41,14 @@ def translate(program: str | None, recipe: Table) -> None:
         if program == "lite":
             _lite(recipe)
     except (TypeError, ValueError, ArithmeticError) as exc:
-        raise ConfigError(f"recipe: a value under a former key makes no sense ({exc})") from exc
+        raise ConfigError(f"recipe: a former key has an invalid value ({exc})") from exc
 
 
 def _rename(table: Table, former: str, name: str, value: Callable[[Any], Any] = lambda same: same) -> None:
     if former not in table:
         return
     if name in table:
-        raise ConfigError(f"recipe: {former} is the former name of {name}: leave one of them out")
+        raise ConfigError(f"recipe: {former} is the former name of {name}: remove one of them")
     table[name] = value(table.pop(former))
     _log.info("recipe: %s is called %s now: %s", former, name, table[name])
 
@@ -82,7 +82,7 @@ def _diffusion(recipe: Table) -> None:
     if recipe.get("pairs") == "diffusion" or former:
         size = {"side": photo.get("size", 256)}
         recipe["diffusion"] = {**_DIFFUSION, **size, **former, **recipe.get("diffusion", {})}
-        _log.info("recipe: what photo said of a diffusion model stands under diffusion now")
+        _log.info("recipe: the diffusion settings of photo have moved to diffusion")
     if recipe.get("pairs") == "diffusion":
         recipe["pairs"] = "diffusers"
 
@@ -94,4 +94,4 @@ def _lite(recipe: Table) -> None:
         recipe["motion"] = {"shift": shift, **recipe.get("motion", {})}
         _log.info("recipe: reach is called motion.shift now, a share of the crop: %.3f", shift)
     if recipe.pop("balance_from", "none") != "none":
-        _log.warning("recipe: balance_from has no effect any more; pairs.rare says what is seen more often")
+        _log.warning("recipe: balance_from has no effect any more; use pairs.rare to oversample images")

@@ -161,8 +161,8 @@ def _build(cls: type[Any], values: Mapping[str, Any], where: str, usual: Any = N
     unknown = sorted(values.keys() - set(known))
     if unknown:
         raise ConfigError(
-            f"unknown recipe key {', '.join(where + name for name in unknown)}; "
-            f"known here: {', '.join(known)}"
+            f"unknown recipe key {', '.join(where + name for name in unknown)}; valid keys: "
+            f"{', '.join(known)}"
         )
     usual_parts = _defaults(cls) if usual is None else vars(usual)
     given = {

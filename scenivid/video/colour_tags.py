@@ -140,11 +140,11 @@ def color_info(
     remarks = []
     wide = "bt2020" in {PRIMARIES_TAGS.get(primaries), name.removesuffix("nc").removesuffix("c")}
     if wide and transfer not in TRANSFER_TAGS:
-        remarks.append("BT.2020 colour without a transfer curve: taken for SDR; HDR would come out flat")
-    elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and bits(layout) > 8:
         remarks.append(
-            f"no colour tags: taken for {name}, though a 10-bit picture of this size may be BT.2020"
+            "BT.2020 colour without a transfer function: assuming SDR; if it is HDR, it will look washed out"
         )
+    elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and bits(layout) > 8:
+        remarks.append(f"no colour tags: assuming {name}, although 10-bit video of this size may be BT.2020")
     return ColorInfo(
         matrix=name,
         full_range=full_range,

@@ -120,7 +120,7 @@ def open_pipe(path: Path) -> Iterator[IO[bytes]]:
         raise InputError(f"{path}: can't be read ({exc.strerror})") from exc
     with os.fdopen(descriptor, "rb") as pipe:
         if not select.select([descriptor], [], [], PATIENCE)[0]:
-            raise InputError(f"{path}: a pipe into which nobody has written for {PATIENCE:g} s")
+            raise InputError(f"{path}: no data arrived on this pipe for {PATIENCE:g} s")
         os.set_blocking(descriptor, True)
         yield pipe
 
@@ -151,7 +151,7 @@ def video_stream(container: InputContainer, path: Path) -> VideoStream:
     if not real:
         others = sorted({stream.type for stream in container.streams})
         held = f"only {', '.join(others)}" if others else "nothing"
-        raise InputError(f"{path}: no video stream in it ({held})")
+        raise InputError(f"{path}: contains no video stream ({held})")
     best = container.streams.best("video")
     stream = next((stream for stream in real if best is not None and stream.index == best.index), real[0])
     if stream.codec_context is None:
@@ -208,8 +208,8 @@ def undecoded(path: Path) -> dict[str, str]:
 def too_large(path: Path, width: int, height: int, max_pixels: int) -> InputError:
     """The error for a picture beyond the limit."""
     return InputError(
-        f"{path}: a picture of {width}x{height} has {width * height / 1e6:.0f} million pixels, more than the"
-        f" {max_pixels / 1e6:g} million allowed; raise --max-pixels if it is meant"
+        f"{path}: a frame of {width}x{height} has {width * height / 1e6:.0f} million pixels, more than the "
+        f"{max_pixels / 1e6:g} million allowed; raise --max-pixels if this is intended"
     )
 
 
@@ -226,20 +226,21 @@ def decoder_of(stream: VideoStream) -> VideoCodecContext:
 
 def _why_not_opened(path: Path) -> str:
     if is_pipe(path):
-        return "no video that can be read from a pipe came out of it"
+        return "this pipe delivered no streamable video"
     try:
         with path.open("rb") as file:
             head = file.read(12)
     except FileNotFoundError:
-        return "no such file" + ("; of numbered frames, give the folder" if "%" in path.name else "")
+        return "no such file" + ("; for an image sequence, give its folder" if "%" in path.name else "")
     except OSError as exc:
         return str(exc.strerror)
     if not head:
         return "an empty file"
     if head.startswith((b"ffconcat", b"#EXTM3U", b"<?xml", b"<MPD")):
-        return "a playlist: it only names other files; give the video itself"
+        return "a playlist, which only refers to other files; give the video itself"
     if head[4:8] == b"ftyp":
         return (
-            "an incomplete MP4: its index ('moov') is missing or damaged, as in a cut download or recording"
+            "an incomplete MP4: its index ('moov') is missing or damaged, as after an interrupted download "
+            "or recording"
         )
     return "not a video file, or one too damaged to be recognised"

@@ -56,14 +56,14 @@ def parse(text: str) -> Table:
     rows = _KEYWORD.sub("", plain).split()
     long, side = _size(words, "LUT_1D_SIZE", _LARGEST_CURVE), _size(words, "LUT_3D_SIZE", _LARGEST_CUBE)
     if not (long or side):
-        raise ValueError("no colour table: expected a .cube file with LUT_3D_SIZE or LUT_1D_SIZE")
+        raise ValueError("not a LUT: expected a .cube file with LUT_3D_SIZE or LUT_1D_SIZE")
     expected = long + side**3
     if len(rows) != 3 * expected:
-        raise ValueError(f"the colour table is damaged: {len(rows) / 3:g} colours instead of {expected}")
+        raise ValueError(f"the LUT is damaged: {len(rows) / 3:g} colours instead of {expected}")
     try:
         colours = np.array(rows, np.float64).reshape(expected, 3)
     except ValueError as exc:
-        raise ValueError("the colour table is damaged: not all of its colours are numbers") from exc
+        raise ValueError("the LUT is damaged: some of its entries are not numbers") from exc
     if "panasonic vlt" in text[:1000].lower():
         colours /= _VLT_WHITE
     return _without_ranges(colours[:long], colours[long:], words)
@@ -98,7 +98,7 @@ def _size(words: dict[str, list[str]], name: str, largest: int) -> int:
         return 0
     size = int(words[name][0]) if words[name] and words[name][0].isdecimal() else 0
     if not 2 <= size <= largest:
-        raise ValueError(f"the colour table is damaged: {name} must lie in 2..{largest}")
+        raise ValueError(f"the LUT is damaged: {name} must be in 2..{largest}")
     return size
 
 
@@ -112,7 +112,7 @@ def _limits(words: dict[str, list[str]], name: str, first: bool) -> Limits:
             low, high = ["0"], ["1"]
         limits = tuple(np.broadcast_to(np.array(value, np.float64), 3) for value in (low, high))
     except ValueError as exc:
-        raise ValueError("the colour table is damaged: its input range isn't in numbers") from exc
+        raise ValueError("the LUT is damaged: its input range is not numeric") from exc
     if not (limits[0] < limits[1]).all():
-        raise ValueError("the colour table is damaged: its input range is empty")
+        raise ValueError("the LUT is damaged: its input range is empty")
     return limits[0], limits[1]

@@ -52,12 +52,12 @@ def first_frame(container: InputContainer, stream: VideoStream, path: Path) -> V
     except (av.FFmpegError, OSError) as exc:
         failed = failed or exc
     if failed is not None:
-        raise InputError(f"{path}: damaged, not one frame can be decoded ({failed.strerror})") from failed
+        raise InputError(f"{path}: damaged, no frame can be decoded ({failed.strerror})") from failed
     if packets:
         raise InputError(
-            f"{path}: none of its {packets} packets gives a frame; it may be damaged or incomplete"
+            f"{path}: none of its {packets} packets decodes to a frame; it may be damaged or incomplete"
         )
-    raise InputError(f"{path}: its video stream holds no frames")
+    raise InputError(f"{path}: its video stream contains no frames")
 
 
 def _held_back(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> list[VideoFrame]:
@@ -198,8 +198,8 @@ _ORIENTATIONS = {
 
 
 _DOLBY_VISION_5 = (
-    "Dolby Vision profile 5 without a picture for other displays: its colours come out green and violet;"
-    " convert it to HDR10 or SDR first"
+    "Dolby Vision profile 5 has no HDR10 or SDR base layer, so its colours would be green and violet; "
+    "convert it to HDR10 or SDR first"
 )
 
 

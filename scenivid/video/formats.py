@@ -115,8 +115,8 @@ def container_for(output: Path) -> Container:
             return container
     known = ", ".join([*(container.suffix for container in CONTAINERS), ".webp", ".y4m"])
     raise OutputError(
-        f"{output}: '{suffix}' is no container that can be written; use one of {known}, "
-        "or a name without a suffix for a folder of frames"
+        f"{output}: '{suffix}' is not a supported output container; use one of {known}, or a name without a "
+        "suffix for an image sequence"
     )
 
 
@@ -131,16 +131,16 @@ def codec_for(container: Container, codec: str | None, hdr: bool = False) -> str
         hdr: the result is HDR.
     """
     if hdr and codec not in {None, *_HDR}:
-        raise OutputError(f"{codec} can't hold HDR: choose {' or '.join(_HDR[:2])}, or leave --hdr out")
+        raise OutputError(f"{codec} can't store HDR: choose {' or '.join(_HDR[:2])}, or omit --hdr")
     if codec is None:
         able = [name for name in _HDR if container.suffix in CODECS[name].suffixes]
         if hdr and not able:
-            raise OutputError(f"{container.suffix} can't hold HDR: use .mp4 or .mkv, or leave --hdr out")
+            raise OutputError(f"{container.suffix} can't store HDR: use .mp4 or .mkv, or omit --hdr")
         return able[0] if hdr else container.codec
     homes = ALL_CODECS[codec].suffixes if codec in ALL_CODECS else ()
     if not homes:
         known = ", ".join(sorted(name for name, other in ALL_CODECS.items() if other.suffixes))
-        raise OutputError(f"'{codec}' is no codec that can be written; use one of {known}")
+        raise OutputError(f"'{codec}' is not a supported output codec; use one of {known}")
     if container.suffix not in homes:
         raise OutputError(
             f"{codec} can't be stored in {container.suffix}: name the output {' or '.join(homes)}"

@@ -35,7 +35,7 @@ class Grade:
             InputError: the table can't be read.
         """
         if lut is not None and hdr == "keep":
-            raise ConfigError("--hdr keep and --lut don't go together: what comes out of the table is SDR")
+            raise ConfigError("--hdr keep can't be combined with --lut: the LUT's output is SDR")
         self._source = self.info = info
         self._lut = None if lut is None else Lut(lut)
         kept = hdr == "keep" and info.color.hdr

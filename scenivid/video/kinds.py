@@ -36,7 +36,7 @@ def kind_of(path: Path) -> Kind:
         return Kind("other", "an empty file" if not head else "text")
     signed = head.startswith(_SIGNED) or head[4:8] == b"ftyp" or head[8:12] in (b"AVI ", b"WEBP")
     damaged = Kind("picture" if head.startswith(_SIGNED[:2]) else "video")
-    nothing = Kind("other", "neither a video nor a picture")
+    nothing = Kind("other", "neither a video nor an image")
     try:
         container = open_container(path)
     except InputError:
@@ -46,7 +46,7 @@ def kind_of(path: Path) -> Kind:
             video_stream(container, path)
         except InputError:
             kinds = {stream.type for stream in container.streams}
-            return Kind("other", "only sound") if "audio" in kinds else nothing
+            return Kind("other", "audio only") if "audio" in kinds else nothing
     try:
         info = probe(path)
     except InputError:

@@ -30,7 +30,7 @@ class Lut:
             with path.open("rb") as file:
                 data = file.read(_LARGEST)
         except OSError as exc:
-            raise InputError(f"{path}: the colour table can't be read ({exc.strerror})") from exc
+            raise InputError(f"{path}: the LUT can't be read ({exc.strerror})") from exc
         encoding = _BYTE_ORDER_MARKS.get(data[:2], "utf-8-sig")
         try:
             table = parse(data.decode(encoding, errors="replace"))

@@ -48,7 +48,7 @@ def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
     """
     path, how = Path(path), how or ReadSettings()
     if is_pipe(path):
-        raise InputError(f"{path}: a pipe can't be looked at without using it up")
+        raise InputError(f"{path}: a pipe can't be inspected without consuming it")
     if is_moving_webp(path):
         return describe_webp(path, how)[0]
     if _is_frames(path):
@@ -125,7 +125,7 @@ def open_video(
             raise InputError(f"{path}: a pipe can be read only by --decoder pyav")
         return pipe_reader(path, start, duration, how)
     if how.rate_hz is not None:
-        raise ConfigError(f"{path} has frame times of its own: --fps is for folders of frames")
+        raise ConfigError(f"{path} has its own timestamps: --fps applies only to image sequences")
     if is_moving_webp(path):
         return webp_reader(path, start, duration, how)
     if path.is_file() and is_grid(path):
@@ -254,6 +254,6 @@ def _image_window(info: VideoInfo, start: Fraction | None, duration: Fraction | 
 def _empty(info: VideoInfo, start: Fraction | None) -> InputError:
     length = f"{float(info.duration):.3f} s" if info.duration is not None else "unknown"
     return InputError(
-        f"{info.path}: no frame begins in the part asked for (start {float(start or 0):.3f} s,"
-        f" length of the video {length})"
+        f"{info.path}: there is no frame in the requested range (start {float(start or 0):.3f} s, length of "
+        f"the video {length})"
     )

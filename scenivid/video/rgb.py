@@ -69,7 +69,7 @@ class RgbConverter:
         try:
             picture = self._scaler.reformat(frame, format=name, interpolation=_EXACT, dst_color_range=FULL)
         except (FFmpegError, ValueError) as exc:
-            raise InputError(f"the pixel format {layout.name} can't be turned into RGB ({exc})") from exc
+            raise InputError(f"the pixel format {layout.name} can't be converted to RGB ({exc})") from exc
         dtype = np.uint16 if depth > 8 else np.uint8
         green, blue, red, *rest = (_plane(picture, index, dtype) for index in range(3 + alpha))
         planes = [red, green, blue]

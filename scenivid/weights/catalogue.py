@@ -24,22 +24,22 @@ def _torchvision(name: str, file: str, about: str, data: str = "ImageNet") -> Pu
 RAFT_LARGE = _torchvision(
     "raft-large",
     "raft_large_C_T_SKHT_V2-ff5fadd5.pth",
-    "optical flow, the best",
+    "optical flow, most accurate",
     "FlyingChairs, FlyingThings3D, Sintel, KITTI, HD1K",
 )
 RAFT_SMALL = _torchvision(
     "raft-small",
     "raft_small_C_T_V2-01064c6d.pth",
-    "optical flow, in place of ours",
+    "optical flow, replaces the built-in weights",
     "FlyingChairs, FlyingThings3D",
 )
 VGG19 = _torchvision("vgg19", "vgg19-dcbb9e9d.pth", "content loss of the paper's fine-tuning")
 VGG16 = _torchvision("vgg16", "vgg16-397923af.pth", "LPIPS as a training loss")
-ALEXNET = _torchvision("alexnet", "alexnet-owt-7be5be79.pth", "LPIPS as a measure")
+ALEXNET = _torchvision("alexnet", "alexnet-owt-7be5be79.pth", "LPIPS as a metric")
 DEEPLAB = _torchvision(
     "deeplab",
     "deeplabv3_resnet50_coco-cd0a2569.pth",
-    "segmentation for the choice of pairs",
+    "segmentation for pair selection",
     "COCO, ImageNet",
 )
 CLIP = Published(
@@ -50,7 +50,7 @@ CLIP = Published(
     "40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af",
     # Its model-card.md says so; whether MIT, the code's, holds for the weights, OpenAI has left unanswered.
     "MIT (OpenAI), and a card that puts every deployed use, commercial or not, out of scope",
-    "CLIP ViT-B/32: semantics of fine-tuning, consistency over time",
+    "CLIP ViT-B/32: semantic loss for fine-tuning, temporal consistency metric",
 )
 DINO = Published(
     "dino",
@@ -59,7 +59,7 @@ DINO = Published(
     "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1",
     licence="Apache-2.0 (Meta)",
     commercial=True,
-    about="DINOv2-small: semantics of fine-tuning, choice of pairs, consistency over time",
+    about="DINOv2-small: semantic loss for fine-tuning, pair selection, temporal consistency metric",
 )
 INCEPTION = Published(
     "inception",
@@ -77,7 +77,7 @@ MASK2FORMER = Published(
     # "All models available for download through this document", says its MODEL_ZOO.md; MIT is the code alone.
     licence="CC BY-NC 4.0 (Meta)",
     commercial=False,
-    about="Mask2Former, Swin-B on ADE20K: segmentation for the choice of pairs, as in the paper",
+    about="Mask2Former, Swin-B on ADE20K: segmentation for pair selection, as in the paper",
     parts=("config.json", "preprocessor_config.json", "model.safetensors|pytorch_model.bin"),
 )
 YUNET = Published(
@@ -147,4 +147,4 @@ def entry(name: str) -> Published:
         if weights.name == name:
             return weights
     known = ", ".join([*(weights.name for weights in CATALOGUE), *TOGETHER])
-    raise ConfigError(f"no weights called {name!r}; known: {known}")
+    raise ConfigError(f"unknown weights {name!r}; available: {known}")

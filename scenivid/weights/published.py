@@ -97,7 +97,7 @@ def load_published(
         as_published = published.sha256 and path.is_file() and _sha256(path).startswith(published.sha256)
         if weights is not None or not download or as_published:
             raise
-        _log.warning("%s is damaged (%s): fetching it again", path, error)
+        _log.warning("%s is damaged (%s): downloading it again", path, error)
     with alone(path):
         _download(published)
     return path, load(path)
@@ -112,7 +112,7 @@ def alone(path: Path) -> Iterator[None]:
             if mine:
                 yield
                 return
-        _log.info("waiting for another process that fetches %s", path.name)
+        _log.info("waiting for another process that is downloading %s", path.name)
         with locks.hold(lock, wait=True):
             yield
     except OSError as error:
@@ -122,7 +122,9 @@ def alone(path: Path) -> Iterator[None]:
 def _download(weights: Published) -> None:
     host = "{0.scheme}://{0.netloc}".format(urlsplit(mirrored(weights.url)))
     if offline():
-        raise CheckpointError(f"{weights.name} isn't here, and HF_HUB_OFFLINE is set; {_advice(weights)}")
+        raise CheckpointError(
+            f"{weights.name} is not downloaded, and HF_HUB_OFFLINE is set; {_advice(weights)}"
+        )
     if not reachable(host):
         raise CheckpointError(f"{weights.name}: no connection to {host}; {_advice(weights)}")
     _log.info("downloading %s from %s (%s)", weights.name, weights.url, weights.licence)
@@ -133,7 +135,9 @@ def _download(weights: Published) -> None:
         else:
             retrieve(weights.url, weights.path, weights.sha256)
     except (OSError, ValueError, HTTPException) as error:
-        raise CheckpointError(f"{weights.name} could not be fetched ({error}); {_advice(weights)}") from error
+        raise CheckpointError(
+            f"{weights.name} could not be downloaded ({error}); {_advice(weights)}"
+        ) from error
 
 
 def _fetch_first(choices: Sequence[tuple[str, Path]]) -> None:
@@ -225,7 +229,7 @@ def retrieve(
                 if progress:
                     progress(size, expected)
         if not size or (expected and size != expected):
-            raise ValueError(f"{size} of {expected or 'some'} bytes came")
+            raise ValueError(f"only {size} of {expected or 'some'} bytes were received")
         if not digest.hexdigest().startswith(sha256):
             raise ValueError(f"damaged: SHA-256 begins with {digest.hexdigest()[:8]}, not {sha256[:8]}")
         partial.replace(path)

@@ -29,8 +29,8 @@ def check_safe(path: Path) -> None:
     """
     if tuple(int(part) for part in torch.__version__.split(".")[:2]) < _SAFE:
         raise CheckpointError(
-            f"{path} is a pickled file, which may run code in torch {torch.__version__}: "
-            f"install torch {'.'.join(map(str, _SAFE))} or newer, or bring it as .safetensors"
+            f"{path} is a pickled file, which may run code in torch {torch.__version__}: install torch "
+            f"{'.'.join(map(str, _SAFE))} or newer, or convert it to .safetensors"
         )
 
 
@@ -52,7 +52,7 @@ def read_torch(path: Path, allowed: Sequence[type] = (), data: bytes | None = No
             return torch.load(path if data is None else BytesIO(data), map_location="cpu", weights_only=True)
     except UnpicklingError as exc:  # torch's own words would advise to load it all the same
         raise CheckpointError(
-            f"{path} can't be read: it holds other things than a state dict of tensors, or it is damaged"
+            f"{path} can't be read: it contains objects other than a state dict of tensors, or it is damaged"
         ) from exc
     except Exception as exc:  # BadZipFile, EOF, Runtime, Key, OS…: torch's list is open
         reason = (str(exc).strip().splitlines() or [type(exc).__name__])[0][:120]

@@ -33,15 +33,15 @@ def test_done_means_from_this_source_with_these_settings(
         return result.status, result.message
 
     assert again() == ("done", "")
-    assert again() == ("skipped", "exists already")
-    assert again(replace(SETTINGS, batch=4, device="auto")) == ("skipped", "exists already")
+    assert again() == ("skipped", "already exists")
+    assert again(replace(SETTINGS, batch=4, device="auto")) == ("skipped", "already exists")
     status, message = again(replace(SETTINGS, strength=0.5))
-    assert status == "failed" and "strength was 1.0, is 0.5" in message and "--overwrite" in message
+    assert status == "failed" and "strength was 1.0, is now 0.5" in message and "--overwrite" in message
     (source / "a.mp4").write_text("another")
     status, message = again()
     assert status == "failed" and "the source has changed" in message
     assert again(replace(SETTINGS, overwrite=True)) == ("done", "")
-    assert again() == ("skipped", "exists already")
+    assert again() == ("skipped", "already exists")
     (out / "a.mp4").write_text("somebody's own")
     assert again()[0] == "failed" and "changed since" in again()[1]
     (out / "a.mp4").unlink()
@@ -71,7 +71,7 @@ def test_what_a_batch_without_records_has_made_is_skipped_with_a_note(tmp_path: 
     stylize(jobs[2].source, jobs[2].output, part)
     *whole, short = run_jobs(jobs)
     assert [result.status for result in whole] == ["skipped", "skipped"]
-    assert all("--overwrite makes it anew" in result.message for result in whole)
+    assert all("pass --overwrite to redo it" in result.message for result in whole)
     assert short.status == "failed" and "not made by this batch" in short.message
 
 
@@ -121,7 +121,7 @@ def test_a_job_that_another_run_is_at_is_left_to_it(tmp_path: Path, monkeypatch:
     with locks.hold(_lock(jobs[0])) as mine:
         assert mine
         (result,) = run_jobs(jobs)
-    assert (result.status, result.message) == ("skipped", "another run is at it") and not ran
+    assert (result.status, result.message) == ("skipped", "another run is processing it") and not ran
     assert not _lock(jobs[0]).exists()
 
 

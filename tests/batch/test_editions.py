@@ -48,7 +48,7 @@ def test_a_whole_batch_keeps_the_edition_that_one_of_its_records_names(made, tmp
     assert {job.settings.style for job in as_begun(jobs)} == {"aozora"}
     write_record(record_path(tmp_path / "out" / FOLDER, jobs[1].output), Record(**{state: made}))
     assert {job.settings.style for job in as_begun(jobs)} == {OLD}
-    assert "goes on with it (aozora-1)" in caplog.text
+    assert "continues with it (aozora-1)" in caplog.text
     anew = [replace(job, settings=replace(settings, overwrite=True)) for job in jobs]
     assert {job.settings.style for job in as_begun(anew)} == {"aozora"}
 

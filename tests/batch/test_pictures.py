@@ -271,9 +271,9 @@ def test_a_video_becomes_a_moving_webp_of_bounded_size(tmp_path: Path, clip: Pat
         assert (file.n_frames, file.size) == (report.frames, (96, 64))
     stylize(clip, tmp_path / "best.webp", replace(SETTINGS, crf=0.0))
     assert (tmp_path / "best.webp").stat().st_size > (tmp_path / "out.webp").stat().st_size
-    with pytest.raises(ConfigError, match="no meaning for WebP"):
+    with pytest.raises(ConfigError, match="don't apply to WebP"):
         stylize(clip, tmp_path / "other.webp", replace(SETTINGS, codec="h264"))
-    with pytest.raises(OutputError, match="holds one picture"):
+    with pytest.raises(OutputError, match="can store only one image"):
         stylize(clip, tmp_path / "out.png", SETTINGS)
     assert sorted(path.name for path in tmp_path.iterdir()) == ["best.webp", "in.mkv", "out.webp"]
 

@@ -70,14 +70,14 @@ def test_what_is_passed_over_is_named_with_the_reason(
     with caplog.at_level(logging.INFO, "scenivid"):
         assert outputs(source, passed_over) == ["GX010001.MP4"]
     assert {one.path.name: one.why for one in passed_over} == {
-        "GL010001.LRV": "a small copy that the camera keeps of a recording",
+        "GL010001.LRV": "a camera's low-resolution proxy file",
         "app.ts": "text",
-        "data.bin": "neither a video nor a picture",
+        "data.bin": "neither a video nor an image",
         "notes.txt": "text",
-        "photo.nef": "a camera's raw file: develop it first",
-        "song.wav": "only sound",
+        "photo.nef": "a camera raw file: convert it first",
+        "song.wav": "audio only",
     }
-    assert "passed over (text): app.ts, notes.txt" in caplog.text
+    assert "skipped (text): app.ts, notes.txt" in caplog.text
 
 
 def test_a_damaged_recording_with_an_unusual_name_fails_rather_than_being_passed_over(tmp_path: Path) -> None:
@@ -101,7 +101,7 @@ def test_links_to_folders_are_followed_once_and_never_in_a_circle(tmp_path: Path
 def test_an_empty_folder_says_what_was_passed_over(tmp_path: Path) -> None:
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "notes.txt").write_text("words")
-    with pytest.raises(InputError, match=r"holds no videos.*notes\.txt"):
+    with pytest.raises(InputError, match=r"contains no videos.*notes\.txt"):
         find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
 
 
@@ -134,5 +134,6 @@ def test_a_thousand_albums_get_one_line(tmp_path: Path, caplog: pytest.LogCaptur
         assert len(outputs(tmp_path / "in")) == 18
     (line,) = caplog.messages
     assert line.endswith(
-        "and 4 more: 18 pictures, each for itself, as their names don't count up (--as frames)"
+        "and 4 more: 18 images are processed separately because their names are not numbered consecutively"
+        " (--as frames treats them as an image sequence)"
     )

@@ -94,7 +94,7 @@ def test_one_name_may_stand_for_several(capsys: pytest.CaptureFixture[str]) -> N
         err.count(name) for name in ("vgg16-397923af", "alexnet-owt", "lhq-2", "shinkai-2")
     ]
     assert len(err.strip().splitlines()) == 4
-    assert "known: raft-large" in _run(capsys, "weights", "fetch", "magic")[2]
+    assert "available: raft-large" in _run(capsys, "weights", "fetch", "magic")[2]
 
 
 def test_everything_that_the_papers_chain_needs_is_in_the_catalogue() -> None:

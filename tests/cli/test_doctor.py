@@ -93,7 +93,7 @@ def test_the_encoders_in_hardware_that_open_here_are_named(monkeypatch: pytest.M
     monkeypatch.setattr(on_card, "opens", lambda name: name.endswith("_qsv"))
     assert _examine(monkeypatch, [])["GPU encoders"].text == "h264_qsv, hevc_qsv, av1_qsv"
     monkeypatch.setattr(on_card, "opens", lambda name: False)
-    assert _examine(monkeypatch, [])["GPU encoders"].text.startswith("none opens here")
+    assert _examine(monkeypatch, [])["GPU encoders"].text.startswith("none is available")
 
 
 @pytest.mark.parametrize(
@@ -144,8 +144,8 @@ def test_a_folder_that_is_not_there_is_named(tmp_path: Path) -> None:
     ("does", "said"),
     [
         ("raise ImportError('no libav here')", "ImportError: no libav here"),
-        ("import os; os.abort()", "its import ends in signal 6"),
-        ("import sys; sys.exit(3)", "its import ends in status 3"),
+        ("import os; os.abort()", "importing it crashes with signal 6"),
+        ("import sys; sys.exit(3)", "importing it exits with status 3"),
     ],
 )
 def test_decord_is_tried_where_its_end_harms_nobody(

@@ -225,7 +225,7 @@ def test_a_second_picture_of_unknown_codec_is_left_out_with_a_note(
     tag = b"\x09" + struct.pack(">I", len(body))[1:] + b"\x00\x00\x50\x00" + bytes(3) + body
     path.write_bytes(path.read_bytes() + tag + struct.pack(">I", len(tag)))
     assert _status("stylize", path, tmp_path / "out.mp4", "--style", "none") == 0
-    assert "1 other video track (unknown) left out" in capfd.readouterr().err
+    assert "1 other video track (unknown) omitted" in capfd.readouterr().err
 
 
 @pytest.mark.parametrize("suffix", [".png", ".webp", ".jpg"])

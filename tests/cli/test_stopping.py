@@ -99,6 +99,6 @@ def test_a_stopped_run_says_what_it_has_kept(tmp_path: Path, words: list[str], k
     said = subprocess.run(command, capture_output=True, text=True, check=False).stderr.splitlines()[-1]
     assert kept_frames(output) == kept
     if kept:
-        assert said == "stopped; 8 frames are kept, and the same command goes on there"
+        assert said == "stopped; 8 frames are kept; run the same command to resume"
     else:
         assert said.startswith("stopped; nothing was left half-written") and "--resume" in said

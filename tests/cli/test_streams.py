@@ -27,7 +27,7 @@ def test_a_film_for_a_standard_output_that_is_missing_is_an_error(tmp_path: Path
     make_clip(tmp_path / "in.mkv")
     line = f"'{sys.executable}' -m scenivid stylize in.mkv - --style none >&-"
     done = subprocess.run(["bash", "-c", line], cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert done.returncode == 1 and "no standard output" in done.stderr
+    assert done.returncode == 1 and "standard output is not available" in done.stderr
 
 
 def test_an_ascii_locale_takes_any_name(tmp_path: Path) -> None:

@@ -184,7 +184,7 @@ def test_a_log_is_never_appended_to_a_video(tmp_path: Path, capsys: pytest.Captu
     os.mkfifo(tmp_path / "pipe")
     for place in (video, tmp_path / "pipe"):
         assert _status("stylize", video, tmp_path / "out.mp4", "--log-file", place) == 1
-        assert "is no text file" in capsys.readouterr().err
+        assert "is not a text file" in capsys.readouterr().err
     assert video.stat().st_size == 12
 
 

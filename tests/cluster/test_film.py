@@ -74,7 +74,7 @@ def test_what_cant_be_joined_is_made_by_one_worker_and_says_so(
     stylize(film, whole, settings)
     report = stylize_in_parts(film, alone, settings, Alone())
     assert same(whole, alone) and not left_in_parts(alone)
-    assert any("made by one worker" in note for note in report.notes)
+    assert any("processed by a single worker" in note for note in report.notes)
 
 
 @pytest.mark.parametrize("suffix", [".mkv", ""])

@@ -274,12 +274,14 @@ def test_storage_that_isnt_shared_is_said_before_any_work(
         return sees(self, there, mark, reply, token)
 
     monkeypatch.setattr(ray_actor.Body, "sees", elsewhere)
-    with pytest.raises(OutputError, match=r"doesn't see .*in\.mp4 as it is here: source and output must lie"):
+    with pytest.raises(
+        OutputError, match=r"doesn't see the same .*in\.mp4 as this machine: source and output must be"
+    ):
         RayPlace("local", 2, "cpu", [source], tmp_path)
 
 
 def test_a_cluster_without_room_is_said(ray: Pretended) -> None:
-    with pytest.raises(ConfigError, match="4 cores and 0 GPUs, which is no room for 5 workers"):
+    with pytest.raises(ConfigError, match="4 cores and 0 GPUs, which is not enough for 5 workers"):
         RayPlace("192.0.2.1:6379", 5, "cpu")
 
 

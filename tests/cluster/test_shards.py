@@ -43,7 +43,7 @@ def test_a_share_begins_with_its_own_jobs_and_goes_on_with_the_next_ones(
     orders = ["".join(job.source.stem for job in Shard(number, 2).order(jobs)) for number in (1, 2)]
     assert orders == ["acebd", "bdace"]
     for wrong in ("0/2", "3/2", "1", "a/b", "1/0"):
-        with pytest.raises(ConfigError, match="is no share"):
+        with pytest.raises(ConfigError, match="is not a valid shard"):
             Shard.parse(wrong)
 
 
@@ -93,7 +93,7 @@ def test_a_claim_keeps_others_away_until_it_expires(tmp_path: Path, clock: Simpl
         check()
         assert record.with_suffix(".claim.1").exists()
         record.with_suffix(".claim.2").write_text("elsewhere 2\n")  # ours has been taken for dead
-        with pytest.raises(OutputError, match="taken this job over"):
+        with pytest.raises(OutputError, match="taken over this job"):
             check()
     assert [path.name for path in record.parent.glob("*.claim.*")] == [f"{record.stem}.claim.2"]
 

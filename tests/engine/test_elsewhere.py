@@ -86,7 +86,7 @@ def test_each_frame_gets_its_own_painting_whatever_rate_it_has(film: Path, name:
     assert (pixels.int() - read(painted)[0].int()).abs().max() <= 1
     with open_video(output) as reader:
         assert len(reader.info.audio) == 1
-    assert any("8 frames a second" in note for note in report.notes) == (name == "painted.mkv")
+    assert any("8 frames per second" in note for note in report.notes) == (name == "painted.mkv")
 
 
 def test_what_jumps_is_steadied(film: Path) -> None:
@@ -141,7 +141,7 @@ def test_frames_without_a_painting_are_drawn_from_those_beside_them(
     def off(name: str, consistency: float) -> np.ndarray:
         output = film.with_name(name)
         report = scenivid.steady_film(film, painted, output, replace(settings, consistency=consistency))
-        assert "13 frames of the source without a painting" in report.notes[0]
+        assert "13 frames of the source without a stylized frame" in report.notes[0]
         return (read(output)[0].float() - wanted).abs().mean((1, 2, 3)).numpy()
 
     held, drawn = off("held.mkv", 0.0), off("drawn.mkv", 0.5)
@@ -192,7 +192,7 @@ def test_a_part_of_the_source_finds_its_paintings(film: Path) -> None:
             path.unlink()
     report = scenivid.steady_film(film, painted, output, replace(part, overwrite=True))
     assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
-    assert "the part asked for alone" in report.notes[0]
+    assert "only the requested part" in report.notes[0]
 
 
 def test_paintings_may_come_through_a_pipe(film: Path) -> None:
@@ -214,7 +214,7 @@ def test_another_clip_is_refused_unless_it_is_meant(film: Path) -> None:
     for number, picture in enumerate(pixels):
         cv2.imwrite(str(painted / f"{number}.png"), np.moveaxis(picture, 0, 2))
     output = film.with_name("out.mkv")
-    with pytest.raises(InputError, match="doesn't show what"):
+    with pytest.raises(InputError, match="doesn't match the content"):
         scenivid.steady_film(film, painted, output, ALONE)
     assert not output.exists()
     scenivid.steady_film(film, painted, output, ALONE, checked=False)
@@ -222,7 +222,7 @@ def test_another_clip_is_refused_unless_it_is_meant(film: Path) -> None:
 
 def test_what_cant_be_right_is_said(film: Path) -> None:
     output = film.with_name("out.mkv")
-    with pytest.raises(InputError, match="another shape"):
+    with pytest.raises(InputError, match="aspect ratios differ"):
         scenivid.steady_film(film, paint(film, "square", (64, 64)), output, ALONE)
     painted = paint(film, "third", every=3)
     with pytest.raises(InputError, match=r"has 9 frames, and the source 27.*--duration.*--painted-fps"):

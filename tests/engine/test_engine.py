@@ -47,7 +47,7 @@ def test_a_part_of_one_frame_may_become_a_picture(clip: Path) -> None:
     picture = clip.with_name("out.png")
     stylize(clip, picture, replace(settings, start=times[1] - times[0], duration=short))
     assert torch.equal(read(picture)[0], before[1:2])
-    with pytest.raises(OutputError, match="holds one picture"):
+    with pytest.raises(OutputError, match="can store only one image"):
         stylize(clip, clip.with_name("two.png"), replace(settings, duration=times[2] - times[0]))
 
 

@@ -108,6 +108,6 @@ def test_options_that_mean_nothing_to_the_style_or_output_are_errors(clip: Path)
     with pytest.raises(ConfigError, match=r"--onnx-\* options are for ONNX networks, and none is none"):
         stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, onnx=OnnxOptions(layout="nhwc")))
     for name in ("out.mkv", "out.y4m", "out"):
-        with pytest.raises(ConfigError, match=f"--stream is for the standard output .*{name} is none"):
+        with pytest.raises(ConfigError, match=f"--stream applies only to standard output .*{name}: omit it"):
             stylize(clip, clip.with_name(name), replace(IDENTITY, codec=None, stream="y4m"))
     assert set(clip.parent.iterdir()) == before

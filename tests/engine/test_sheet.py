@@ -44,7 +44,7 @@ def test_a_sheet_holds_the_source_and_every_style_here(two_styles: tuple[str, st
     shown = np.asarray(Image.open(output).convert("RGB"))
     frame = first_frame(clip, Fraction(2, 25), CPU)[0].pixels[0].permute(1, 2, 0).numpy()
     assert np.array_equal(shown[2:66, 2:98], frame)
-    with pytest.raises(OutputError, match="exists already"):
+    with pytest.raises(OutputError, match="already exists"):
         sheet(clip, output, SheetSettings(look=CPU))
     assert not list(tmp_path.glob("*.part"))
 
@@ -67,7 +67,7 @@ def test_one_broken_style_is_left_out_with_a_warning(
     broken.write_bytes((tmp_path / "one.safetensors").read_bytes()[:-9])
     wanted = SheetSettings((str(broken), "two"), width=64, look=CPU)
     assert sheet(clip, tmp_path / "s.webp", wanted) == ("two",)
-    assert "left out" in caplog.text
+    assert "skipped" in caplog.text
     with pytest.raises(CheckpointError):
         sheet(clip, tmp_path / "t.webp", SheetSettings((str(broken),), look=CPU))
 

@@ -127,7 +127,7 @@ def test_none_is_no_estimator_and_mistakes_are_named() -> None:
     assert open_estimator("none", CPU) is None
     with pytest.raises(ConfigError, match="raft-large, raft-small, dis, none"):
         open_estimator("farneback", CPU)
-    with pytest.raises(ConfigError, match="belong to raft"):
+    with pytest.raises(ConfigError, match="apply only to raft"):
         open_estimator("dis", CPU, Path("w.pth"))
 
 
@@ -167,7 +167,7 @@ def test_a_damaged_download_is_refused_and_leaves_nothing(
 
 
 def test_files_that_are_no_raft_are_refused(tmp_path: Path, weights: Path) -> None:
-    with pytest.raises(CheckpointError, match="doesn't hold raft-large"):
+    with pytest.raises(CheckpointError, match="doesn't contain raft-large"):
         open_estimator("raft-large", CPU, weights)
     with pytest.raises(CheckpointError, match="no such file"):
         open_estimator("raft-small", CPU, tmp_path / "absent.pth")

@@ -153,7 +153,7 @@ def test_a_style_is_learnt_and_kept_and_goes_on_until_ctrl_c(
         if len(calls) == 3:
             os.kill(os.getpid(), signal.SIGINT)
 
-    with pytest.raises(Cancelled, match="the same command goes on"):
+    with pytest.raises(Cancelled, match="run the same command to resume"):
         learn_style(pictures, replace(settings, minutes=30), tell)
     assert len(calls) <= 4 and "mine" in zoo.installed()  # the best so far
     after = read_checkpoint(settings.folder / CHECKPOINT)
@@ -191,7 +191,7 @@ def test_pictures_are_held_out_where_there_are_enough(tmp_path: Path) -> None:
     assert many.held_out and len(many.held_pictures) == 1 and len(many.pictures) == 5
     assert not {entry.path for entry in many.photos} & {entry.path for entry in many.held_photos}
     few = gather([tmp_path / "looks" / "0.png"], tmp_path / "photos", tmp_path / "run")
-    assert not few.held_out and "too few pictures to hold one out" in few.notes[0]
+    assert not few.held_out and "too few images to hold one out" in few.notes[0]
 
 
 def test_a_clip_gives_its_frames(tmp_path: Path, clip: Path) -> None:
@@ -205,12 +205,12 @@ def test_what_cannot_be_learnt_is_one_clear_error(tmp_path: Path) -> None:
     (tmp_path / "text.png").write_text("no picture")
     with pytest.raises(ConfigError, match="is an embedded style: choose another"):
         learn_style([picture], LearnSettings("aozora", out=tmp_path / "run"))
-    with pytest.raises(ConfigError, match="can't name a model"):
+    with pytest.raises(ConfigError, match="is not a valid model name"):
         learn_style([picture], LearnSettings("a/b", out=tmp_path / "run"))
     with pytest.raises(ConfigError, match="minutes must be above 0"):
         LearnSettings("mine", minutes=0)
     for path, says in (
-        (tmp_path / "none.png", "no such picture"),
+        (tmp_path / "none.png", "no such image"),
         (tmp_path / "text.png", "can't be decoded"),
     ):
         with pytest.raises(DataError, match=says):

@@ -353,7 +353,7 @@ def test_nobody_sees_it_who_does_not_know_the_word_or_comes_by_another_name() ->
 def test_an_address_that_is_taken_is_one_line() -> None:
     with LiveServer("a", "b") as server:
         port = int(server.address.split(":")[2].split("/")[0])
-        with pytest.raises(OutputError, match="can't listen at"):
+        with pytest.raises(OutputError, match="can't listen on"):
             LiveServer("a", "b", port=port)
 
 

@@ -104,7 +104,7 @@ def test_a_whole_file_replaces_what_is_there_and_a_half_one_nothing(tmp_path: Pa
     with atomic.whole(path) as part:
         part.write_bytes(b"second")
     assert path.read_bytes() == b"second"
-    with pytest.raises(OutputError, match="folder of this name"), atomic.whole(tmp_path / "new"):
+    with pytest.raises(OutputError, match="folder with this name"), atomic.whole(tmp_path / "new"):
         pass
 
 

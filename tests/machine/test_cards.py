@@ -99,7 +99,7 @@ def test_a_card_older_than_cuda_13_is_used_only_by_torch_for_cuda_12(
     found = {finding.subject: finding for finding in examine()}["CUDA"]
     assert resolve_device("auto").type == device and found.good == (device == "cuda")
     if device == "cpu":
-        says = 'GTX 1080.*needs compute capability 7.5, and here it is 6.1: pip install .*"torch<2.15"'
+        says = 'GTX 1080.*needs compute capability 7.5, but this machine has 6.1: pip install .*"torch<2.15"'
         assert re.search(says, found.text)
         with pytest.raises(ConfigError, match=says):
             resolve_device("cuda")
@@ -112,7 +112,7 @@ def test_without_a_driver_or_a_card_there_is_none(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.parametrize(
     ("built", "cuda", "says", "build"),
-    [(None, 13000, "for CPUs only", "cu130"), ("13.0", 12040, "needs a driver for CUDA 13.0", "cu126")],
+    [(None, 13000, "supports only CPUs", "cu130"), ("13.0", 12040, "needs a driver for CUDA 13.0", "cu126")],
 )
 def test_a_card_that_torch_cant_use_is_named_with_the_command(
     monkeypatch: pytest.MonkeyPatch, built: str | None, cuda: int, says: str, build: str
@@ -121,7 +121,7 @@ def test_a_card_that_torch_cant_use_is_named_with_the_command(
     monkeypatch.setattr(torch.version, "cuda", built)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 0)
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
-    with pytest.raises(ConfigError, match=f"RTX 4070 is here, .*{says}.*: pip install .*/{build}"):
+    with pytest.raises(ConfigError, match=f"RTX 4070 was found, .*{says}.*: pip install .*/{build}"):
         resolve_device("cuda")
     monkeypatch.setattr("scenivid.doctor._packages", lambda thorough: iter(()))
     found = {finding.subject: finding for finding in examine()}["CUDA"]

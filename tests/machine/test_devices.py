@@ -82,7 +82,7 @@ def test_a_network_that_tensorrt_compiles_for_too_long_runs_on_cuda(
     compiled = OnnxOptions(tensorrt=True)
     assert opening.open_onnx(Path("a.onnx"), torch.device("cuda"), compiled)
     assert "took more than 600 s to open: trying without TensorRT" in caplog.text
-    with pytest.raises(ConfigError, match="is for NVIDIA's cards"):
+    with pytest.raises(ConfigError, match="needs an NVIDIA GPU"):
         opening.open_onnx(Path("a.onnx"), torch.device("cpu"), compiled)
     assert repr(compiled) == repr(OnnxOptions())  # records of what is done compare it
 

@@ -26,9 +26,9 @@ ROOT = Path(__file__).resolve().parents[2]
 @pytest.mark.parametrize(
     ("settings", "says"),
     [
-        ({"codec": "h264"}, "no meaning"),
-        ({"resume": True}, "--resume is for files"),
-        ({"stream": "png", "pixel_format": "yuv420p"}, "no meaning"),
+        ({"codec": "h264"}, "apply to"),
+        ({"resume": True}, "--resume needs files"),
+        ({"stream": "png", "pixel_format": "yuv420p"}, "apply to"),
         ({"stream": "avi"}, "must be one of"),
     ],
 )

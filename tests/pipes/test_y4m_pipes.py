@@ -92,14 +92,14 @@ def test_no_more_is_read_from_a_pipe_than_asked_for(tmp_path: Path, y4m: Path, f
 
 def test_a_part_that_a_pipe_never_reaches_is_an_error(tmp_path: Path, y4m: Path, feed: Feed) -> None:
     feed(y4m.read_bytes())
-    with pytest.raises(InputError, match="no frame begins"):
+    with pytest.raises(InputError, match="no frame in the requested range"):
         stylize(PIPE, tmp_path / "out.mp4", replace(SETTINGS, start=Fraction(60)))
     assert [path.name for path in tmp_path.iterdir()] == ["in.y4m"]
 
 
 def test_a_frame_rate_is_for_pictures(y4m: Path, feed: Feed) -> None:
     feed(y4m.read_bytes())
-    with pytest.raises(ConfigError, match="frame times of its own"):
+    with pytest.raises(ConfigError, match="its own timestamps"):
         stylize(PIPE, Path("out.mp4"), replace(SETTINGS, fps=Fraction(30)))
 
 
@@ -137,5 +137,5 @@ def test_ffmpeg_reads_what_the_header_says(
 
 def test_what_can_not_be_said_in_a_stream_is_a_note(clip: Path, taken: io.BytesIO) -> None:
     report = stylize(clip, PIPE, SETTINGS)  # its frames come at uneven times, but in order
-    assert not [note for note in report.notes if "uneven" in note]
+    assert not [note for note in report.notes if "variable frame rate" in note]
     assert report.output == PIPE

@@ -104,7 +104,7 @@ def test_a_data_set_and_pairs_are_gone_on_with(stored: Path) -> None:
 def test_a_batch_knows_what_is_done(stored: Path) -> None:
     settings = scenivid.StylizeSettings(style="none", device="cpu")
     (result,) = scenivid.run_jobs(scenivid.find_jobs(stored / "shots", stored / "made", settings))
-    assert (result.status, result.message) == ("skipped", "exists already")
+    assert (result.status, result.message) == ("skipped", "already exists")
 
 
 @december

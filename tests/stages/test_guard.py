@@ -183,7 +183,7 @@ def test_a_resumed_run_gives_the_bytes_of_a_whole_one(film: Path, monkeypatch: p
     resuming = replace(settings, resume=True)
     with pytest.raises(KeyboardInterrupt):
         stylize(film, parts, resuming, stop, stylizer=Leafy())
-    with pytest.raises(ConfigError, match="guard was on, is off"):
+    with pytest.raises(ConfigError, match="guard was on, is now off"):
         stylize(film, parts, replace(resuming, guard="off"), stylizer=Leafy())
     told: list[int] = []
     stylize(film, parts, resuming, lambda done, _: told.append(done), stylizer=Leafy())

@@ -155,5 +155,5 @@ def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> No
     before, now = (
         build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).settled for tensors in (True, None)
     )
-    with pytest.raises(ConfigError, match="planes was None, is True"):
+    with pytest.raises(ConfigError, match="planes was None, is now True"):
         Work(tmp_path, Fingerprint("a", "b", {}), settled=dict(before)).settle(now)

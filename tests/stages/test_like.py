@@ -204,7 +204,7 @@ def test_a_batch_takes_a_palette(footage: Path, picture: Path, tmp_path: Path) -
 
 def test_a_picture_that_is_none_is_one_clear_error(tmp_path: Path, footage: Path) -> None:
     (tmp_path / "text.png").write_text("no picture")
-    for name, says in (("text.png", "not an image"), ("none.png", "no such file")):
+    for name, says in (("text.png", "not a readable image"), ("none.png", "no such file")):
         with pytest.raises(InputError, match=says):
             palette_in(tmp_path / name)
         with pytest.raises(InputError, match=says):

@@ -71,7 +71,7 @@ def test_a_record_from_before_it_was_there_is_one_without_it(tmp_path: Path) -> 
     now = Fingerprint.of(film, StylizeSettings(), None)
     before = replace(now, settings={name: value for name, value in now.settings.items() if name != "twos"})
     assert before.differences(now) == []
-    assert before.differences(Fingerprint.of(film, TWOS, None)) == ["twos was False, is True"]
+    assert before.differences(Fingerprint.of(film, TWOS, None)) == ["twos was False, is now True"]
 
 
 def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
@@ -82,5 +82,5 @@ def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
 
 
 def test_it_does_not_go_with_kept_hdr() -> None:
-    with pytest.raises(ConfigError, match="--twos and --hdr keep"):
+    with pytest.raises(ConfigError, match="--twos can't be combined with --hdr keep"):
         StylizeSettings(twos=True, hdr="keep")

@@ -149,7 +149,7 @@ def test_a_classifier_is_refused(tmp_path: Path) -> None:
 
 def test_files_of_another_kind_are_refused(tmp_path: Path) -> None:
     (tmp_path / "text.onnx").write_text("not a network")
-    for name, says in (("text.onnx", "not a usable ONNX file"), ("none.onnx", "no file")):
+    for name, says in (("text.onnx", "not a usable ONNX file"), ("none.onnx", "no such file")):
         with pytest.raises(CheckpointError, match=says) as caught:
             zoo.load_style(str(tmp_path / name), CPU)
         assert "\n" not in str(caught.value)

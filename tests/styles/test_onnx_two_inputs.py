@@ -177,18 +177,18 @@ def test_a_style_picture_is_asked_for_and_refused_where_it_means_nothing(
     tmp_path: Path, picture: Path
 ) -> None:
     path = adain(tmp_path / "n.onnx")
-    with pytest.raises(ConfigError, match="name one with --style-image"):
+    with pytest.raises(ConfigError, match="give one with --style-image"):
         open_onnx(path, CPU, OnnxOptions())
     with pytest.raises(InputError, match="no such file"):
         open_onnx(path, CPU, OnnxOptions(), tmp_path / "none.png")
-    with pytest.raises(ConfigError, match="takes none; --like gives any style"):
+    with pytest.raises(ConfigError, match="doesn't; --like gives any style"):
         zoo.load_style("aozora", CPU, style_image=picture)
-    with pytest.raises(ConfigError, match="takes none; --like gives any style"):
+    with pytest.raises(ConfigError, match="doesn't; --like gives any style"):
         zoo.load_style("aozora", CPU, style_predictor=path)
 
 
 def test_footage_without_a_style_takes_no_style_picture(clip: Path, picture: Path) -> None:
-    with pytest.raises(ConfigError, match="none takes none"):
+    with pytest.raises(ConfigError, match="none doesn't"):
         run(clip, "out.mkv", replace(IDENTITY, style="none", style_image=picture))
 
 

@@ -116,7 +116,7 @@ def test_lite_has_no_state() -> None:
 def test_precision_suits_the_device() -> None:
     assert choose_dtype("fp32", CPU) is torch.float32
     assert choose_dtype("auto", CPU) in (torch.float32, torch.bfloat16)
-    with pytest.raises(ConfigError, match="fp16 is not for CPUs"):
+    with pytest.raises(ConfigError, match="fp16 is not supported on CPUs"):
         choose_dtype("fp16", CPU)
     with pytest.raises(ConfigError, match="expected auto, fp32"):
         choose_dtype("fp8", CPU)

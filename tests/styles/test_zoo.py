@@ -115,7 +115,7 @@ def test_damaged_and_missing_files_are_refused(official: Path, tmp_path: Path) -
 
 @pytest.mark.parametrize("name", ["../up", "a/b", "", ".hidden", "none", "x" * 65, "a.b", "con", "LPT1"])
 def test_names_cannot_leave_the_folder(official: Path, name: str) -> None:
-    with pytest.raises(ConfigError, match="can't name a model"):
+    with pytest.raises(ConfigError, match="is not a valid model name"):
         import_checkpoint(official, name)
 
 

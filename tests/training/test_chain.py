@@ -210,9 +210,9 @@ def test_the_evening_learns_from_two_kinds_of_pairs_and_compares() -> None:
 
 
 def test_what_the_page_lacks_is_named_before_anything_is_trained(toy: Recipe, tmp_path: Path) -> None:
-    with pytest.raises(DataError, match=r"clip: .*no\.mp4 isn't there"):
+    with pytest.raises(DataError, match=r"clip: .*no\.mp4 doesn't exist"):
         run(replace(toy, clip=tmp_path / "no.mp4"), tmp_path / "out")
-    with pytest.raises(ConfigError, match="no style 'magic'"):
+    with pytest.raises(ConfigError, match="unknown style 'magic'"):
         run(replace(toy, beside=("magic",)), tmp_path / "out")
     assert not (tmp_path / "out").exists()
 
@@ -235,7 +235,7 @@ def test_a_dry_run_names_what_is_missing_and_no_stage_makes(
     said = capsys.readouterr().err
     missing = [line.partition("missing: ")[2] for line in said.splitlines() if "missing: " in line]
     assert {line.partition(":")[0] for line in missing} == {"images", "photos", "paintings"}
-    assert said.count("GB") >= 3 and said.count("images a process at 32 px") == 3  # as the first stage's
+    assert said.count("GB") >= 3 and said.count("images per process at 32 px") == 3  # as the first stage's
 
 
 def test_the_options_of_the_chain_are_refused_elsewhere(capsys: pytest.CaptureFixture[str]) -> None:

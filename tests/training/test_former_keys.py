@@ -74,8 +74,8 @@ def test_a_word_of_the_command_line_counts_more_than_the_file_under_either_name(
 
 @pytest.mark.parametrize(
     ("words", "says"),
-    [(["init=a", "start=b"], "former name of start"), (["gan.ema_images=many"], "makes no sense"),
-     (["gan.ema_images=0"], "makes no sense"), (["gan=3"], "gan must be a table")],
+    [(["init=a", "start=b"], "former name of start"), (["gan.ema_images=many"], "has an invalid value"),
+     (["gan.ema_images=0"], "has an invalid value"), (["gan=3"], "gan must be a table")],
 )  # fmt: skip
 def test_what_makes_no_sense_is_one_line(words: list[str], says: str) -> None:
     with pytest.raises(ConfigError, match=says):

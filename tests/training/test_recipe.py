@@ -59,8 +59,8 @@ def test_toml_text_gives_the_same_recipe_back(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("override", "says"),
     [
-        ("rat=1", "unknown recipe key rat; known here: program, run, inner, rate"),
-        ("inner.flap=1", "inner.flap; known here: flip, sizes"),
+        ("rat=1", "unknown recipe key rat; valid keys: program, run, inner, rate"),
+        ("inner.flap=1", "inner.flap; valid keys: flip, sizes"),
         ("rate=fast", "rate must be float, got 'fast'"),
         ("inner.flip=1", "inner.flip must be bool"),
         ("run.steps=2.5", "run.steps must be int"),
@@ -146,7 +146,7 @@ def test_only_what_alters_learning_counts_as_a_difference() -> None:
     before = to_dict(Recipe())
     assert differences(load_recipe(Recipe, None, ["workers=9", "run.steps=5"]), before) == []
     changed = differences(load_recipe(Recipe, None, ["rate=1.0", "run.seed=3"]), before)
-    assert changed == ["rate was 0.0002, is 1.0", "run.seed was 0, is 3"]
+    assert changed == ["rate was 0.0002, is now 1.0", "run.seed was 0, is 3"]
 
 
 def test_a_run_that_has_begun_keeps_its_settings_but_not_its_places(tmp_path: Path) -> None:
@@ -162,7 +162,7 @@ def test_a_run_older_than_a_setting_goes_on_where_that_stands_at_its_default() -
     before = to_dict(Recipe())
     del before["rate"]
     assert differences(Recipe(), before) == []
-    assert differences(load_recipe(Recipe, None, ["rate=1.0"]), before) == ["rate was 0.0002, is 1.0"]
+    assert differences(load_recipe(Recipe, None, ["rate=1.0"]), before) == ["rate was 0.0002, is now 1.0"]
 
 
 def test_what_a_table_leaves_out_stays_as_the_program_has_it() -> None:

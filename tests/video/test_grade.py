@@ -94,12 +94,12 @@ def test_sdr_has_no_levels_of_hdr(tmp_path: Path) -> None:
 
 def test_what_cant_hold_hdr_says_so_before_any_work(tmp_path: Path) -> None:
     source = make_clips.hlg(tmp_path / "in.mp4").path
-    with pytest.raises(OutputError, match="h264 can't hold HDR: choose hevc or av1"):
+    with pytest.raises(OutputError, match="h264 can't store HDR: choose hevc or av1"):
         stylize(source, tmp_path / "out.mp4", replace(SETTINGS, codec="h264"))
     for output in ("out.gif", "out"):
-        with pytest.raises((ConfigError, OutputError), match="can't hold HDR"):
+        with pytest.raises((ConfigError, OutputError), match="can't store HDR"):
             stylize(source, tmp_path / output, SETTINGS)
-    with pytest.raises(ConfigError, match="don't go together"):
+    with pytest.raises(ConfigError, match="can't be combined"):
         stylize(source, tmp_path / "out.mp4", replace(SETTINGS, lut=swapped(tmp_path / "a.cube")))
     assert sorted(path.name for path in tmp_path.iterdir()) == ["a.cube", "in.mp4"]
 

@@ -85,15 +85,15 @@ def test_a_curve_before_a_cube_loses_no_levels(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        ("words", "no colour table"),
+        ("words", "not a LUT"),
         ("LUT_3D_SIZE 2\n0 0 0\n", "1 colours instead of 8"),
         ("LUT_3D_SIZE 2\n" + CUBE * 2, "16 colours instead of 8"),
         ("LUT_3D_SIZE 300\n", "2..256"),
         ("LUT_3D_SIZE\n", "2..256"),
         ("LUT_3D_SIZE 2\n" + CUBE.replace("0.5", "0,5"), "numbers"),
         ("LUT_3D_SIZE 2\nLUT_3D_INPUT_RANGE 1 0\n" + CUBE, "range is empty"),
-        ("LUT_3D_SIZE 2\nDOMAIN_MIN a b c\n" + CUBE, "isn't in numbers"),
-        ("LUT_3D_SIZE 2\nDOMAIN_MIN 0 0\n" + CUBE, "isn't in numbers"),
+        ("LUT_3D_SIZE 2\nDOMAIN_MIN a b c\n" + CUBE, "is not numeric"),
+        ("LUT_3D_SIZE 2\nDOMAIN_MIN 0 0\n" + CUBE, "is not numeric"),
     ],
 )
 def test_what_is_wrong_with_a_table_is_said(tmp_path: Path, text: str, said: str) -> None:

@@ -22,7 +22,7 @@ def test_frames_carry_the_shape_there_and_back(tmp_path: Path, suffix: str) -> N
     made = make_clips.anamorphic(tmp_path / "in.mp4")
     assert probe(made.path).sample_aspect == SHAPE
     notes = copy(made.path, tmp_path / "frames" / f"%03d{suffix}")
-    assert not any("pixels of shape" in note for note in notes)
+    assert not any("pixel aspect ratio" in note for note in notes)
     assert probe(tmp_path / "frames" / f"001{suffix}").sample_aspect == SHAPE
     copy(tmp_path / "frames" / f"%03d{suffix}", tmp_path / "back.mp4")
     assert probe(tmp_path / "back.mp4").sample_aspect == SHAPE
@@ -33,7 +33,7 @@ def test_frames_carry_the_shape_there_and_back(tmp_path: Path, suffix: str) -> N
 def test_where_there_is_no_place_for_it_a_note_says_so(tmp_path: Path) -> None:
     made = make_clips.anamorphic(tmp_path / "in.mp4")
     for output in ("frames/%03d.webp", "moving.webp", "moving.gif"):
-        (note,) = [note for note in copy(made.path, tmp_path / output) if "pixels of shape 4:3" in note]
+        (note,) = [note for note in copy(made.path, tmp_path / output) if "pixel aspect ratio 4:3" in note]
         assert f".{output.rpartition('.')[2]}" in note
 
 

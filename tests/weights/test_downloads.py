@@ -92,7 +92,7 @@ def test_a_file_is_fetched_once_and_leaves_nothing_beside_it(weights: Published,
         (CONTENT[:-1] + b"!", None, "damaged"),
         (CONTENT[:500], len(CONTENT), "of 102400 bytes|IncompleteRead"),
         (b"", None, "0 of"),
-        (CONTENT, -5, "could not be fetched|damaged|bytes"),
+        (CONTENT, -5, "could not be downloaded|damaged|bytes"),
     ],
     ids=["another file", "cut short", "empty", "a length that is none"],
 )

@@ -42,7 +42,7 @@ def test_its_files_are_taken_out(wheel, monkeypatch):
 
 def test_another_file_of_that_name_is_not_used(wheel):
     other = replace(wheel, files={"some_weights/model.bin": "0" * 64})
-    with pytest.raises(CheckpointError, match=r"model\.bin .* isn't the file expected"):
+    with pytest.raises(CheckpointError, match=r"model\.bin .* doesn't match its checksum"):
         fetch_wheel(other)
     assert not other.here
 

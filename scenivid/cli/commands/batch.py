@@ -81,14 +81,14 @@ def command(
     jobs = find_jobs(source, output, settings, kind, passed_over)
     share = None if shard is None else Shard.parse(shard)
     if share is not None and settings.overwrite:
-        raise click.UsageError("--shard and --overwrite don't go together: empty the output folder first")
+        raise click.UsageError("--shard can't be combined with --overwrite: empty the output folder first")
     make_room(output)
     claims = Claims(claim_expires)
     results: list[Result] = []
 
     def kept() -> str:
         finished = f"{sum(one.status != 'failed' for one in results)} of {len(jobs)} sources are finished"
-        return finished if settings.overwrite else f"{finished}, and the same command goes on with the others"
+        return finished if settings.overwrite else f"{finished}; run the same command to process the rest"
 
     try:
         with keeping(kept), ExitStack() as opened:

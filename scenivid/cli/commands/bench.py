@@ -75,7 +75,9 @@ def command(
     if as_json:
         click.echo(json.dumps(found.as_json()))
         return
-    terminal.table(("yardstick", "", ""), [(s.name, f"{s.value:.1f}", s.unit) for s in found.yardsticks])
+    terminal.table(
+        ("reference measurement", "", ""), [(s.name, f"{s.value:.1f}", s.unit) for s in found.yardsticks]
+    )
     sizes = list(dict.fromkeys(timing.size for timing in found.timings))
     rows = []
     for stage in dict.fromkeys(timing.stage for timing in found.timings):
@@ -83,11 +85,11 @@ def command(
             t.size: f"{t.ms_per_frame:.1f} ({found.copies(t):.0f})" for t in found.timings if t.stage == stage
         }
         rows.append((stage, *(cells.get(size, "") for size in sizes)))
-    terminal.table(("stage alone, CPU ms a frame (copies of a float plane)", *sizes), rows)
+    terminal.table(("stage, CPU ms per frame (in copies of one float plane)", *sizes), rows)
     runs = [(one.size, one) for one in found.runs]
     runs += [(f"{one.size} fp32", one) for one in found.runs_fp32]
     terminal.table(
-        ("whole run", "CPU ms", "ms/MP", "x FFmpeg", "frames/s", "cores", "start s", "peak MB"),
+        ("whole run", "CPU ms", "ms/MP", "x FFmpeg", "frames/s", "cores", "startup s", "peak MB"),
         [(name, f"{one.ms_per_frame:.0f}", f"{one.ms_per_frame / one.pixels * 1e6:.0f}",
           f"{one.ratio:.1f}",
           f"{one.frames_per_s:.1f}", f"{one.cores_busy:.2f}", f"{one.start_s:.1f}", f"{one.peak_mb:.0f}")
@@ -95,12 +97,14 @@ def command(
     )  # fmt: skip
     if found.peak_share is not None:
         terminal.out(
-            f"the network reaches {100 * found.peak_share:.0f} % of the fastest matrix multiplication"
+            f"the network reaches {100 * found.peak_share:.0f} % of this machine's peak matrix "
+            "multiplication speed"
         )
     about = dict(found.machine)
     terminal.out(str(Processor(about.pop("processor"), about.pop("instructions"))))
     terminal.out(", ".join(f"{key} {value}" for key, value in about.items()))
     usual = found.usual()
     terminal.out(
-        f"a minute of {usual.size.partition('x')[2]}p footage takes about {spoken(usual.minute_s)} here"
+        f"a minute of {usual.size.partition('x')[2]}p footage takes about {spoken(usual.minute_s)} on this "
+        "machine"
     )

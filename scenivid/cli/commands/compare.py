@@ -47,7 +47,7 @@ def command(
     from scenivid.video.compare import compare
 
     if stacked and wipe:
-        raise click.UsageError("--stacked or --wipe, not both")
+        raise click.UsageError("--stacked can't be combined with --wipe")
     notes = compare(
         first,
         second,

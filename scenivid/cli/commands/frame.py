@@ -60,7 +60,7 @@ def command(
     from scenivid.painted.suggest import suggest as suggested
 
     if (at is None) == (suggest is None):
-        raise click.UsageError("say which frame: --at TIME, or --suggest N")
+        raise click.UsageError("choose a frame with --at TIME, or use --suggest N")
     look = StylizeSettings(paint=paint, lut=lut, overwrite=overwrite)  # type: ignore[arg-type]
     if suggest is None:
         path, seen = save_frame(source, at or Fraction(0), output, look)
@@ -71,8 +71,8 @@ def command(
         rows = list(zip(found.files, found.times, strict=True))
         of, all_shots = len(set(found.shots)), found.shot_count
         terminal.say(
-            f"{counted(len(rows), 'frame')}, of {of} of the film's {counted(all_shots, 'shot')}; "
-            f"like them is {100 * found.shown:.0f} % of what it shows"
+            f"{counted(len(rows), 'frame')} from {of} of the video's {counted(all_shots, 'shot')}, covering "
+            f"{100 * found.shown:.0f} % of its content"
         )
     if as_json:
         click.echo(json.dumps({"frames": [{"file": str(path), "time": float(time)} for path, time in rows]}))

@@ -51,7 +51,7 @@ def list_(as_json: bool) -> None:
         [(entry.name, entry.card.description, _briefly(entry.card), entry.place) for entry in found],
     )
     if before := earlier_editions():
-        terminal.out(f"earlier editions: {', '.join(before)}")
+        terminal.out(f"earlier model versions: {', '.join(before)}")
 
 
 @command.command("info", cls=Command, examples=("scenivid styles info aozora",))
@@ -245,7 +245,10 @@ def learn(
             learnt = learn_style_from_pairs(*pairs, settings, began, progress)
     for key, value in learnt.figures.items():
         terminal.say(f"{key.replace('_', ' ')}: {value}")
-    terminal.say(f"{learnt.path}; sheet: {learnt.sheet}; card: scenivid styles info {settings.name}", "done")
+    terminal.say(
+        f"{learnt.path}; contact sheet: {learnt.sheet}; model card: scenivid styles info {settings.name}",
+        "done",
+    )
     if as_json:
         click.echo(json.dumps({"style": str(learnt.path), "sheet": str(learnt.sheet), **learnt.figures}))
     else:

@@ -71,7 +71,9 @@ def _as_painted(source: Path, output: Path, painted: Path, minutes: float, setti
     """The settings with which a film is painted like some of its frames."""
     given = click.get_current_context().get_parameter_source("style")
     if given is ParameterSource.COMMANDLINE:
-        raise click.UsageError("--painted brings its own style: leave --style out")
+        raise click.UsageError(
+            "--painted can't be combined with --style: the painted keyframes define the style"
+        )
     from scenivid.painted.film import painted_settings
     from scenivid.video.patterns import check_output
 

@@ -71,14 +71,16 @@ def command(
     settings = ServerSettings(host, port, folders, home, at_once, device, multi_user, names)
 
     def ready(address: str) -> None:
-        terminal.say(f"scenivid is at {address} (Ctrl-C stops it; jobs go on next time)", "ready")
+        terminal.say(
+            f"scenivid is running at {address} (press Ctrl-C to stop; jobs resume at the next start)", "ready"
+        )
         parts = urlsplit(address)
         elsewhere = opened_elsewhere(host, parts.port or 0, parts.path.removeprefix("/"))
         if elsewhere is not None:
-            terminal.say(f"on phones and others in this network: {elsewhere}", "elsewhere")
-            terminal.say("whoever has this address can use it")
+            terminal.say(f"on phones and other devices in this network: {elsewhere}", "elsewhere")
+            terminal.say("anyone who has this address can use it")
         elif phone:
-            terminal.say("no phone reaches this machine: it is in no network")
+            terminal.say("phones can't reach this machine: it is not connected to a network")
         if phone and elsewhere is not None and sys.stderr.isatty():
             terminal.picture(qr_lines(elsewhere))
         if browse or (browse is None and sys.stderr.isatty() and has_desktop()):

@@ -46,9 +46,11 @@ def settings_for(source: Path, painted: Path, settings: StylizeSettings, checked
     """The settings of a run whose frames come from `painted`; for the errors see `steady_film`."""
     pipes = is_pipe(source), is_pipe(painted)
     if all(pipes) and source == painted:
-        raise ConfigError("the source and its painting can't come through one pipe: save one of them first")
+        raise ConfigError(
+            "the source and the stylized video can't both be read from one pipe: save one of them first"
+        )
     if settings.resume and any(pipes):
-        raise ConfigError("--resume is for files: a pipe gives and takes everything once")
+        raise ConfigError("--resume needs files: a pipe can't be read or written again")
     if checked and not any(pipes):
         check_alike(source, painted, settings)
     return replace(settings, style="none", painted_film=painted if pipes[1] else painted.absolute())

@@ -54,8 +54,8 @@ def check_alike(source: Path, painted: Path, settings: StylizeSettings) -> None:
     known = [values for values in found if values is not None]
     if known and max(abs(np.mean(known, axis=0))) < _LEAST:
         raise InputError(
-            f"{painted.name} doesn't show what {source.name} shows: is it of another clip, or another part? "
-            "(--unchecked if it is meant)"
+            f"{painted.name} doesn't match the content of {source.name}: is it from another clip or another "
+            "part? (pass --unchecked if this is intended)"
         )
 
 

@@ -93,7 +93,9 @@ def match(source: Frames, first: int, stop: int, painted: Frames) -> Match:
         found, late = np.searchsorted(painted.places, wanted, "right") - 1, wanted > painted.places[-1]
     if np.count_nonzero(late) > FEW:
         raise _too_short(part, painted, int(np.argmax(late)))
-    notes = [] if whole or shown is source else [f"{painted.name} is taken to show the part asked for alone"]
+    notes = (
+        [] if whole or shown is source else [f"{painted.name} is assumed to cover only the requested part"]
+    )
     notes += _notes_on(found, late, shown, painted, by_time, stop == len(source.seconds) or shown is part)
     return Match(first, found.astype(np.int64), np.diff(found, prepend=-1) > 0, tuple(notes))
 
@@ -143,9 +145,11 @@ def _notes_on(
     left_out += len(painted.seconds) - 1 - int(found[-1]) if to_the_end else 0
     said = []
     if again:
-        said.append(f"{_frames(again)} of the source without a painting")
+        said.append(f"{_frames(again)} of the source without a stylized frame")
     if late.any():
-        said.append(f"the last painting stands for {_frames(np.count_nonzero(late))} more at the end")
+        said.append(
+            f"the last stylized frame is reused for {_frames(np.count_nonzero(late))} more at the end"
+        )
     if left_out:
         said.append(f"{_frames(left_out, 'painted frame')} left out")
     rates = [len(film.seconds) / max(film.length, 1e-3) for film in (source, painted)]
@@ -153,7 +157,7 @@ def _notes_on(
     if not said and not differ:
         return []
     how = "by time" if by_time else "one by one"
-    pace = f" ({rates[1]:.4g} frames a second, the source {rates[0]:.4g})" if differ else ""
+    pace = f" ({rates[1]:.4g} frames per second, the source {rates[0]:.4g})" if differ else ""
     return [f"{painted.name} is matched {how}{pace}" + "".join(f"; {text}" for text in said)]
 
 
@@ -166,8 +170,10 @@ def _too_short(part: Frames, painted: Frames, there: int) -> InputError:
     has, wanted = _frames(len(painted.seconds)), str(len(part.seconds))
     if painted.timed:
         has, wanted = f"{has} in {painted.length:.3f} s", f"{wanted} in {part.length:.3f} s"
-    until = f"stop there with --duration {milliseconds(Fraction(part.seconds[there]))}, or " if there else ""
+    until = (
+        f"stop at its end with --duration {milliseconds(Fraction(part.seconds[there]))}, or " if there else ""
+    )
     return InputError(
-        f"{painted.name} has {has}, and the source {wanted}: paint the rest, or {until}"
-        "say with --painted-fps how many a second they are"
+        f"{painted.name} has {has}, and the source {wanted}: stylize the rest, or {until}give their frame "
+        "rate with --painted-fps"
     )

@@ -58,7 +58,7 @@ class Painting:
                 self._match = match(films[0], *part_of(films[0], settings), films[1])
                 self.notes += self._match.notes
             elif settings.painted_fps is not None:
-                raise ConfigError("--painted-fps is for files: what a pipe holds is taken one by one")
+                raise ConfigError("--painted-fps needs a file: frames from a pipe are matched one by one")
         except BaseException:
             self._film.close()
             raise
@@ -100,8 +100,8 @@ class Painting:
         if self._match is None and number > self._film.number + FEW:
             name = "the standard input" if str(self._path) == "-" else self._path
             raise InputError(
-                f"{name} gave {self._film.number + 1} painted frames, and the source goes on: paint the rest,"
-                " or stop there with --duration"
+                f"{name} ended after {self._film.number + 1} stylized frames, but the source is longer: "
+                "stylize the rest, or stop at its end with --duration"
             )
         return sized(clip, self._film.reader.info, size)
 
@@ -191,5 +191,9 @@ def _compared(path: Path, painted: VideoInfo, source: VideoInfo) -> list[str]:
     ratio = min((float(shape / other) for other in shapes), key=lambda ratio: abs(ratio - 1))
     sizes = f"{path.name} is {painted.width}x{painted.height}, the source {source.width}x{source.height}"
     if abs(ratio - 1) > _STRETCHED[0]:
-        raise InputError(f"{sizes}: another shape; paint whole frames, or cut the source the same way first")
-    return [f"{sizes}: it is stretched to that shape"] if abs(ratio - 1) > _STRETCHED[1] else []
+        raise InputError(
+            f"{sizes}: the aspect ratios differ; stylize whole frames, or crop the source the same way first"
+        )
+    return (
+        [f"{sizes}: it is stretched to the source's aspect ratio"] if abs(ratio - 1) > _STRETCHED[1] else []
+    )

@@ -61,7 +61,7 @@ class Film:
             self._now = clip
             self._number = self._number + 1 if seconds is None else number_at(self.reader, clip.pts[0])
         if self._now is None:
-            raise InputError(f"{self._path} holds no frame")
+            raise InputError(f"{self._path} contains no frame")
         return self._now
 
     def _open(self, at: Fraction | None = None) -> VideoReader:

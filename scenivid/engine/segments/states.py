@@ -135,8 +135,8 @@ def _class(name: str) -> type[Any]:
     """A dataclass of this package, and nothing else, whatever the file says."""
     module, _, kind = name.rpartition(":")  # earlier versions stored the module, too
     if module and module.partition(".")[0] != "scenivid":
-        raise ValueError(f"{name} is none of scenivid's")
+        raise ValueError(f"{name} is not a scenivid class")
     found = content_of(module or f"scenivid.{_CLASSES[name]}", kind)
     if not (isinstance(found, type) and dataclasses.is_dataclass(found)):
-        raise ValueError(f"{name} is no dataclass")
+        raise ValueError(f"{name} is not a dataclass")
     return found

@@ -104,7 +104,7 @@ class Work:
             return
         names = sorted(self.settled.keys() | settled.keys())
         changed = [
-            f"{name} was {self.settled.get(name)}, is {settled.get(name)}"
+            f"{name} was {self.settled.get(name)}, is now {settled.get(name)}"
             for name in names
             if self.settled.get(name) != settled.get(name)
         ]
@@ -237,7 +237,7 @@ def read_work(folder: Path, made: Fingerprint) -> Work | None:
     try:
         values = json.loads((folder / _JOURNAL).read_text(encoding="utf-8"))
         if values["version"] != _VERSION:
-            raise _other([f"the output was begun by another version of scenivid ({values['version']})"])
+            raise _other([f"the output was started by another version of scenivid ({values['version']})"])
         before = Fingerprint(**values["made"])
         pieces = [Piece(**piece) for piece in values["pieces"]]
         settled = dict(values["settled"])
@@ -262,6 +262,6 @@ def read_work(folder: Path, made: Fingerprint) -> Work | None:
 
 def _other(changed: Sequence[str]) -> ConfigError:
     return ConfigError(
-        f"this can't be resumed: {'; '.join(changed)}; "
-        "restore that, or begin again without --resume (what is there is then removed)"
+        f"this can't be resumed: {'; '.join(changed)}; restore that, or begin again without --resume (the "
+        "unfinished output is then deleted)"
     )

@@ -54,7 +54,7 @@ class AbstractionParams:
         if min(self.before, self.far, self.after) < 1:
             raise ConfigError("abstraction: before, far and after must be at least 1")
         if not 0 <= self.kept <= 1:
-            raise ConfigError("abstraction: kept must lie between 0 and 1")
+            raise ConfigError("abstraction: kept must be between 0 and 1")
         object.__setattr__(self, "spans", checked(self.spans, len(self.layers()) - 1, "abstraction"))
 
     def at(self, strength: float) -> AbstractionParams:

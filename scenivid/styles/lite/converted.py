@@ -38,7 +38,9 @@ def in_engine(style: Stylizer, wanted: str, size: tuple[int, int], threads: Thre
         raise ConfigError(f"engine must be one of {', '.join(ENGINES)}, got {wanted!r}")
     if not isinstance(style, LiteStylizer):
         if wanted in ("openvino", "onnx"):
-            raise ConfigError(f"--engine {wanted} is for lite styles; {style.card.name} is none")
+            raise ConfigError(
+                f"--engine {wanted} applies only to lite styles, and {style.card.name} is not one"
+            )
         return style, "own"
     if wanted == "torch" or (wanted != "openvino" and find_spec("openvino") is None):
         return style, "torch"

@@ -55,7 +55,7 @@ def with_layout(
         except CheckpointError:
             continue
         return trial
-    raise CheckpointError(f"{path} is not an image-to-image network: it takes neither NCHW nor NHWC pictures")
+    raise CheckpointError(f"{path} is not an image-to-image network: it takes neither NCHW nor NHWC images")
 
 
 def try_small(
@@ -100,7 +100,9 @@ def find_range(
     _log.info("%s: value range %s (%s)", path.name, ranked[0], scores)
     if scores[ranked[1]] - scores[ranked[0]] < 0.02:
         _log.warning(
-            "%s: its value range is a guess (%s); if colours look wrong, set it by hand", path.name, ranked[0]
+            "%s: its value range is a guess (%s); if colours look wrong, set --onnx-range",
+            path.name,
+            ranked[0],
         )
     return ranked[0]
 
@@ -156,7 +158,7 @@ def open_onnx(
         InputError: It can't be read.
     """
     if options.tensorrt and device.type != "cuda":
-        raise ConfigError(f"--onnx-tensorrt is for NVIDIA's cards, and {path.name} runs on {device}")
+        raise ConfigError(f"--onnx-tensorrt needs an NVIDIA GPU, but {path.name} runs on {device}")
     try:
         return _open(path, device, options, style_image, predictor)
     except CheckpointError as exc:
@@ -177,7 +179,7 @@ def _open(
             raise no_style_wanted(path)
         return _opened(path, lambda _: session, options)
     if style_image is None:
-        raise ConfigError(f"{path} takes its style from a picture: name one with --style-image")
+        raise ConfigError(f"{path} takes its style from an image: give one with --style-image")
     picture = read_style_image(style_image)
 
     def session_for(value_range: str, style: Tensor = picture) -> Any:
@@ -212,7 +214,7 @@ def _opened(path: Path, session_for: Callable[[str], Any], options: OnnxOptions)
     dtype = TYPES[inputs[0].type]
     meta = session.get_modelmeta().custom_metadata_map
     if (_number(meta.get("scenivid_version"), int) or 1) > VERSION:
-        raise CheckpointError(f"{path} was written by a newer scenivid: update")
+        raise CheckpointError(f"{path} was written by a newer scenivid: update scenivid")
     if options.value_range == "auto" and meta.get("scenivid_range") in RANGES:
         options = replace(options, value_range=meta["scenivid_range"])
     if options.value_range == "auto" and dtype is np.uint8:
@@ -236,8 +238,8 @@ def _opened(path: Path, session_for: Callable[[str], Any], options: OnnxOptions)
     )
     if output.shape[-2] < picture.shape[-2] / 2 or output.shape[-1] < picture.shape[-1] / 2:
         raise CheckpointError(
-            f"{path} is not an image-to-image network: from a picture of {list(picture.shape[-2:])} "
-            f"it makes {list(output.shape[-2:])}"
+            f"{path} is not an image-to-image network: for an input of {list(picture.shape[-2:])} it "
+            f"returns {list(output.shape[-2:])}"
         )
     return OnnxStylizer(card, session, options, size, shape[0] is None, dtype, output.shape[1] == 4)
 

@@ -64,7 +64,7 @@ def report(name: str, device: torch.device, running: Sequence[str]) -> str:
         return text
     if wanted == _CUDA:
         package = onnxruntime_for(torch.version.cuda)
-    return f"{text}, as {wanted} isn't there: pip uninstall onnxruntime, then pip install {package}"
+    return f"{text}, because {wanted} is not available: pip uninstall onnxruntime, then pip install {package}"
 
 
 def settings_for(name: str, device: torch.device) -> dict[str, str]:
@@ -115,7 +115,7 @@ def open_session(path: Path, device: torch.device, tensorrt: bool = False) -> An
     except ImportError as exc:
         raise DependencyError('ONNX styles need onnxruntime: pip install "scenivid[onnx]"') from exc
     if not path.is_file():
-        raise CheckpointError(f"no file {path}")
+        raise CheckpointError(f"no such file: {path}")
     onnxruntime.disable_telemetry_events()  # official builds for Windows have them on
     _bound_memory()
     options = onnxruntime.SessionOptions()
@@ -135,7 +135,7 @@ def open_session(path: Path, device: torch.device, tensorrt: bool = False) -> An
     try:
         return _with_timeout(build, lambda: None, limit_s)
     except TimeoutError as exc:
-        raise CheckpointError(f"{path} took more than {limit_s:.0f} s to open: it is not used") from exc
+        raise CheckpointError(f"{path} took more than {limit_s:.0f} s to open, so it is not used") from exc
     except Exception as exc:  # onnxruntime's errors share no narrower class
         raise CheckpointError(f"{path} is not a usable ONNX file ({_first_line(exc)})") from exc
 
@@ -162,7 +162,7 @@ def _with_providers(
         else:
             if name in session.get_providers():
                 return session
-        _log.warning("%s can't run %s (%s): trying the next", name, path.name, reason)
+        _log.warning("%s can't run %s (%s): trying the next execution provider", name, path.name, reason)
     raise AssertionError("the CPU is always wanted")
 
 
@@ -196,8 +196,8 @@ def run_session(session: Any, array: NDArray[Any], name: str, limit_s: float = F
     except Exception as exc:  # onnxruntime's errors share no narrower class
         reason = _first_line(exc)
         if "memory" in str(exc).lower() or isinstance(exc, MemoryError):
-            reason = "it wants more memory than there is: use --tile or a smaller --paint"
-        raise CheckpointError(f"{name} refused a frame of shape {shape} ({reason})") from exc
+            reason = "it needs more memory than is available: use --tile or a smaller --paint"
+        raise CheckpointError(f"{name} rejected a frame of shape {shape} ({reason})") from exc
 
 
 def check_growth(output: tuple[int, ...], height: int, width: int, name: str) -> None:
@@ -211,7 +211,7 @@ def check_growth(output: tuple[int, ...], height: int, width: int, name: str) ->
     """
     if min(output) < 1 or output[0] > MOST_GROWTH * height or output[1] > MOST_GROWTH * width:
         raise CheckpointError(
-            f"{name} is not an image-to-image network: from {height} x {width} pixels it makes "
+            f"{name} is not an image-to-image network: for {height} x {width} pixels it returns "
             f"{' x '.join(map(str, output))} (at most {MOST_GROWTH} times as many in each direction)"
         )
 

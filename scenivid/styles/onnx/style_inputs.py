@@ -99,7 +99,9 @@ class StyleInputs:
             if free and free[-1] > 0:  # the file leaves the length open
                 shape[free[-1]] = vector.size
             if vector.size != int(np.prod(shape)):
-                raise CheckpointError(f"{self.name} wants {shape} numbers of style, got {list(vector.shape)}")
+                raise CheckpointError(
+                    f"{self.name} expects a style vector of shape {shape}, got {list(vector.shape)}"
+                )
             values[self.style.name] = vector.reshape(shape).astype(TYPES.get(self.style.type, np.float32))
         return Bound(self.session, self.content, values)
 
@@ -149,9 +151,8 @@ def read_style_image(path: Path) -> Tensor:
 def no_style_wanted(path: str | Path) -> ConfigError:
     """The error for a style picture given to a network that takes none."""
     return ConfigError(
-        "--style-image and --style-predictor are for ONNX networks that take a style picture, and "
-        f"{path} takes none; "
-        "--like gives any style the palette and tone of a picture"
+        "--style-image and --style-predictor apply only to ONNX networks that take a style image, and "
+        f"{path} doesn't; --like gives any style the palette and tone of an image"
     )
 
 
@@ -161,8 +162,8 @@ def _predictor(path: Path, device: torch.device, given: Path | None, length: int
     other = _beside(path, device, lambda session: _fits(_vector_length(session), length))
     if other is None:
         raise CheckpointError(
-            f"{path} paints with a vector of {length if length > 0 else 'some'} numbers: give the network "
-            "that makes it with --style-predictor, or put it beside this one"
+            f"{path} needs a style vector of {length if length > 0 else 'some'} numbers: give the network "
+            "that predicts it with --style-predictor, or put that in the same folder"
         )
     _log.info("%s: its style vectors come from %s", path.name, other[0].name)
     return other[1]
@@ -251,8 +252,8 @@ def _beside(path: Path, device: torch.device, wanted: Callable[[Any], bool]) -> 
     if len(found) > 1:
         names = ", ".join(other.name for other, _ in found)
         raise CheckpointError(
-            f"{path} fits several networks beside it ({names}): give the painting half as --style, the other "
-            "as --style-predictor"
+            f"{path} matches several networks in its folder ({names}): give the stylizing network as "
+            "--style and the other as --style-predictor"
         )
     return found[0] if found else None
 

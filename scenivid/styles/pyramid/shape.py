@@ -52,7 +52,7 @@ class PyramidParams:
         if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):
             raise ConfigError(f"pyramid: widths must be {LEVELS} multiples of 8")
         if not all(0 <= share <= 1 for share in (self.kept, self.shading, self.patches)):
-            raise ConfigError("pyramid: kept, shading and patches must lie between 0 and 1")
+            raise ConfigError("pyramid: kept, shading and patches must be between 0 and 1")
         object.__setattr__(self, "spans", checked(self.spans, len(self.blocks()), "pyramid"))
 
     @property

@@ -54,7 +54,7 @@ class RedrawParams:
         if self.width < 8 or self.width % 8 or self.layers < 0:
             raise ConfigError("redraw: width must be a multiple of 8, layers at least 0")
         if not 0 <= self.detail <= 1:
-            raise ConfigError("redraw: detail must lie between 0 and 1")
+            raise ConfigError("redraw: detail must be between 0 and 1")
         object.__setattr__(self, "spans", checked(self.spans, len(self.shapes()) // 2 - 1, "redraw"))
 
     def at(self, strength: float) -> RedrawParams:

@@ -103,6 +103,6 @@ def finish(recipe: Recipe, out: Path, style: Path, seconds: dict[str, float]) ->
     settings = StylizeSettings(style=str(style), overwrite=True)
     report = stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
-    _log.info("stylised %d frames of %s", report.frames, source)
+    _log.info("stylized %d frames of %s", report.frames, source)
     page = write_page(recipe, out, figures, seconds, rows=("photographs", *own))
-    _log.info("the chain's page: %s", page)
+    _log.info("the chain's report: %s", page)

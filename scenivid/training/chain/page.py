@@ -93,12 +93,13 @@ _ENOUGH = 0.5
 """Share of its steps below which a stage makes the page say that there were too few."""
 _ABOUT = {
     "stylegan": "A StyleGAN2 of the photographs. In samples, the first row is real.",
-    "finetune": "The same, moved to the style under constraints. Rows: source, fine-tuned; the last is real.",
+    "finetune": "The same model, fine-tuned to the style under semantic constraints. Rows: source, "
+    "fine-tuned; the last is real.",
     "pairs": "The same latents through both; pairs whose segmentations disagree are dropped.",
     "redraw": "More pairs: photographs, and what a finished style makes of them.",
     "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
     "plain": "The same without StylePatchNCE, for comparison.",
-    "lite": "A small, fast network, taught by the translator. Rows: photographs, translator, lite.",
+    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, lite.",
 }
 
 
@@ -116,7 +117,7 @@ def write_page(
     try:
         import jinja2
     except ImportError as exc:
-        raise DependencyError("the chain's page needs jinja2: pip install 'scenivid[train]'") from exc
+        raise DependencyError("the chain's report needs jinja2: pip install 'scenivid[train]'") from exc
     source = (resources.files("scenivid.training.chain") / "page.html").read_text(encoding="utf-8")
     template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
     planned = stage_recipes(recipe, out)

@@ -89,7 +89,8 @@ class Recipe:
             raise ConfigError("minutes must be above 0; none = until every stage has done its steps")
         if self.lite.strengths or self.lite.network.line:
             raise ConfigError(
-                "lite: what a translator teaches has one strength and no lines (network.line = false)"
+                "lite: a network distilled from a translator has one strength and no lines (network.line = "
+                "false)"
             )
 
     @property

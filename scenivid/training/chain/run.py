@@ -68,11 +68,11 @@ class ChainState:
             try:
                 held = json.loads(self.path.read_text(encoding="utf-8"))
                 if held.get("version", 1) > VERSION:
-                    raise DataError(f"{self.path} was written by a newer scenivid: update")
+                    raise DataError(f"{self.path} was written by a newer scenivid: update scenivid")
                 self.entries |= {name: Entry(**held[name]) for name in stages if name in held}
             except (ValueError, TypeError, AttributeError) as exc:
                 raise DataError(
-                    f"{self.path} can't be read ({exc}); delete it to look at every stage anew"
+                    f"{self.path} can't be read ({exc}); delete it to check every stage again"
                 ) from exc
 
     def finished(self, stage: str) -> bool:
@@ -183,17 +183,23 @@ def _check(recipe: Recipe) -> None:
     """Have what the page needs before hours of training."""
     for name, path in (("clip", recipe.clip), ("heldout", recipe.heldout)):
         if path is not None and not path.exists():
-            raise DataError(f"{name}: {path} isn't there; give another, or leave it out")
+            raise DataError(f"{name}: {path} doesn't exist; give another path, or omit it")
     for style in recipe.beside:
         if find_here(style) is None:
-            raise ConfigError(f"beside: no style {style!r}; `scenivid styles list` names those there are")
+            raise ConfigError(
+                f"beside: unknown style {style!r}; `scenivid styles list` shows the available styles"
+            )
 
 
 def _going_on(stage: str, recipe: Any, out: Path) -> Any:
     """The recipe of a stage, as it has begun: presets change from release to release."""
     begun = as_begun(recipe, out / stage)
     if changed := differences(recipe, to_dict(begun)):
-        _log.info("%s goes on as it began, though the recipe has changed: %s", stage, "; ".join(changed))
+        _log.info(
+            "%s continues with its original settings, although the recipe has changed: %s",
+            stage,
+            "; ".join(changed),
+        )
     return begun
 
 

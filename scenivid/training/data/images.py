@@ -94,7 +94,7 @@ def scan(folder: Path, smallest: int = 32) -> tuple[Entry, ...]:
         DataError: no such folder, or not one usable image in it.
     """
     if not folder.is_dir():
-        raise DataError(f"{folder} is not a folder; it should hold the training images")
+        raise DataError(f"{folder} is not a folder; it should contain the training images")
     found = [entry for entry in entries(folder) if PurePosixPath(entry.name).suffix not in _BESIDE]
     with ThreadPoolExecutor(8) as pool:
         verdicts = list(pool.map(partial(_inspect, smallest=smallest), found))
@@ -102,7 +102,7 @@ def scan(folder: Path, smallest: int = 32) -> tuple[Entry, ...]:
     skipped = Counter(skip for skip, _ in verdicts if skip is not None)
     converted = Counter(how for skip, how in verdicts if skip is None and how is not None)
     if not good:
-        raise DataError(f"{folder} holds no usable image ({_summary(skipped) or 'it is empty'})")
+        raise DataError(f"{folder} contains no usable image ({_summary(skipped) or 'it is empty'})")
     if skipped or converted:
         said = [f"{sum(skipped.values())} skipped ({_summary(skipped)})"] if skipped else []
         said += (

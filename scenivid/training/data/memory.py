@@ -34,7 +34,7 @@ class MemorySet:
             try:
                 self.images.append(_reduced(decode(entry), round(augment.size * augment.zoom_max)))
             except DataError as exc:
-                _log.warning("%s; left out", exc)
+                _log.warning("%s; skipped", exc)
         if not self.images:
             raise DataError(f"none of {len(entries)} images can be decoded")
 

@@ -122,8 +122,8 @@ def find_pairs(folder: Path, smallest: int = 32) -> tuple[tuple[Entry, Entry], .
     alone = len(sources.keys() ^ targets.keys())
     if not keys:
         raise DataError(
-            f"{folder} holds no pairs: expected manifest.jsonl, or source/ and target/ with the same names, "
-            "or shards with KEY.source.png and KEY.target.png"
+            f"{folder} contains no pairs: expected manifest.jsonl, or source/ and target/ with the same "
+            "names, or shards with KEY.source.png and KEY.target.png"
         )
     if alone:
         _log.warning("%s: %d pairs used, %d images without a partner skipped", folder, len(keys), alone)
@@ -215,7 +215,7 @@ def _shuffled(seed: int, salt: int, count: int, position: int) -> int:
 
 @lru_cache(maxsize=1000)
 def _warn_once(message: str) -> None:
-    _log.warning("%s; another image takes its place", message)
+    _log.warning("%s; using another image instead", message)
 
 
 def _from_manifest(folder: Path) -> tuple[tuple[Entry, Entry], ...]:
@@ -228,13 +228,13 @@ def _from_manifest(folder: Path) -> tuple[tuple[Entry, Entry], ...]:
         except (json.JSONDecodeError, KeyError, TypeError) as exc:
             raise DataError(f'{path} line {number} is not {{"source": …, "target": …}}: {exc!r}') from exc
         if row.get("version", 1) > PAIRS_VERSION:
-            raise DataError(f"{path} was written by a newer scenivid: update")
+            raise DataError(f"{path} was written by a newer scenivid: update scenivid")
         if not row.get("kept", True):
             continue
         missing = [name for name in names if not (folder / name).is_file()]
         if missing:
-            raise DataError(f"{path} line {number} names {missing[0]}, which is not there")
+            raise DataError(f"{path} line {number} names {missing[0]}, which doesn't exist")
         pairs.append((Entry(folder / names[0], names[0]), Entry(folder / names[1], names[1])))
     if not pairs:
-        raise DataError(f"{path} keeps no pair")
+        raise DataError(f"{path} lists no selected pair")
     return tuple(pairs)

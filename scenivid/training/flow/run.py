@@ -223,7 +223,7 @@ def load_photos(folder: Path, motion: MotionRecipe) -> list[NDArray[np.uint8]]:
         images.append(np.ascontiguousarray(image, np.uint8))
     if not images:
         raise DataError(
-            f"{folder} holds no usable image: give photographs at least {motion.height} pixels high"
+            f"{folder} contains no usable image: give photographs at least {motion.height} pixels high"
         )
     return images
 

@@ -119,12 +119,13 @@ class Recipe:
             raise ConfigError(f"crop must be a multiple of {Lite.multiple} and at most pairs.size")
         if bool(self.strengths) != self.network.dial:
             raise ConfigError(
-                "strengths are for a network with a dial (network.dial = true), and it needs some"
+                "strengths must be given if, and only if, the network has a strength input (network.dial = "
+                "true)"
             )
         if not all(GENTLEST <= strength < 1 for strength in self.strengths):
             raise ConfigError(f"strengths must be at least {GENTLEST} and below 1")
         if self.teacher is not None and self.strengths:
-            raise ConfigError("a teacher paints at full strength only: leave strengths empty")
+            raise ConfigError("a teacher works only at full strength: leave strengths empty")
         if len(self.painting_zoom) != 2:
             raise ConfigError("painting_zoom takes two numbers")
         if not 0 <= self.moved <= self.batch:

@@ -131,7 +131,7 @@ def run(
         return weights
     world, began = open_world(), time.monotonic()
     if world.size > 1 and recipe.begin_with is not None:
-        raise ConfigError("begin_with is for one process: several could know of different pairs")
+        raise ConfigError("begin_with needs a single process: several processes could see different pairs")
     stores = open_stores(recipe, out)
     share = 1.0 if recipe.begin_with is None else recipe.begin_with / len(stores[0].jobs)
     paint_all(

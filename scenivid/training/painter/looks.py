@@ -91,7 +91,7 @@ def look_named(name: str) -> Look:
         ConfigError: there is none.
     """
     if name not in LOOKS:
-        raise ConfigError(f"the painter knows no look called {name!r}; there are {', '.join(sorted(LOOKS))}")
+        raise ConfigError(f"unknown painter style {name!r}; available: {', '.join(sorted(LOOKS))}")
     return LOOKS[name]
 
 

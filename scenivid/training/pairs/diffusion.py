@@ -76,12 +76,12 @@ class DiffusionSettings:
 
     def __post_init__(self) -> None:
         if not 0 < self.strength <= 1:
-            raise ConfigError("diffusion.strength must lie above 0 and up to 1")
+            raise ConfigError("diffusion.strength must be above 0 and at most 1")
         if self.side % 16:
             raise ConfigError("diffusion.side must be a multiple of 16")
         # As diffusers' own `get_timesteps`: what isn't a whole step is not made.
         if self.kind != "edit" and int(self.steps * self.strength) < 1:
-            raise ConfigError("diffusion: steps x strength must be at least 1, or nothing is painted")
+            raise ConfigError("diffusion: steps x strength must be at least 1, or no denoising step is run")
 
 
 class DiffusionPairs:
@@ -151,7 +151,7 @@ class DiffusionPairs:
         given = words if self._known is None else {k: v for k, v in words.items() if k in self._known}
         pictures: Tensor = torch.as_tensor(self.pipeline(**given).images).float().cpu()
         if pictures.shape[:2] != (count, 3):
-            raise DataError(f"the pipeline gave {tuple(pictures.shape)} for {count} pictures")
+            raise DataError(f"the pipeline returned {tuple(pictures.shape)} for {count} images")
         return pictures.clamp(0, 1)
 
 
@@ -262,7 +262,7 @@ def _cached(model: str) -> Path | None:
         for file in files:
             if (folder / file).is_file():
                 return folder / file
-        raise CheckpointError(f"{name} holds no model of diffusers (no model_index.json, no config.json)")
+        raise CheckpointError(f"{name} contains no diffusers model (no model_index.json, no config.json)")
     if folder.is_absolute() or name.startswith((".", "~")) or name.count("/") != 1:
         raise CheckpointError(f"no such folder: {name}")
     for file in files:
@@ -298,7 +298,7 @@ def _library() -> Any:
 def _advice(models: list[str]) -> str:
     named = " and ".join(models)
     where = "give its folder as diffusion.model or diffusion.controlnet"
-    return f"{named} can't be had: download it elsewhere ({_HUB}) and {where}"
+    return f"{named} is not available: download it elsewhere ({_HUB}) and {where}"
 
 
 def _parameters(pipeline: Any) -> frozenset[str] | None:

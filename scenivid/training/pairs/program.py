@@ -43,7 +43,9 @@ class _Count:
 
     def load_state_dict(self, state: Mapping[str, int]) -> None:
         if state["count"] != self.size:
-            raise ValueError(f"begun by {state['count']} processes, now {self.size}: start as many again")
+            raise ValueError(
+                f"started with {state['count']} processes, now {self.size}: resume with the same number"
+            )
 
 
 class PairsProgram:
@@ -124,8 +126,8 @@ class PairsProgram:
                 self._sheet([int(str(row["index"])) for row in chosen], self.out / f"{name}.jpg")
         if rows and not kept:
             raise DataError(
-                f"not one of {len(rows)} pairs passed the selection; see {self.out / 'dropped.jpg'} "
-                "and loosen selection.min_classes or selection.best_share"
+                f"none of the {len(rows)} pairs passed the selection; see {self.out / 'dropped.jpg'} and "
+                "loosen selection.min_classes or selection.best_share"
             )
 
     def _row(self, number: int) -> dict[str, object]:

@@ -152,7 +152,7 @@ def open_segmenter(
         return _load_mask2former(device, weights)
     if name == "deeplab":
         return _load_deeplab(device, weights)
-    raise ConfigError(f"no segmenter named {name!r}; choose clusters, dino, mask2former or deeplab")
+    raise ConfigError(f"unknown segmenter {name!r}; choose clusters, dino, mask2former or deeplab")
 
 
 def weights_of(name: SegmenterName | Literal["none"], own: Path | None = None) -> list[Needed]:
@@ -214,7 +214,7 @@ def _load_mask2former(device: torch.device | str, weights: Path | None) -> Mask2
         network = library.Mask2FormerForUniversalSegmentation.from_pretrained(place, local_files_only=True)
     except (OSError, ValueError) as exc:
         reason = str(exc).splitlines()[0]
-        raise CheckpointError(f"{place} doesn't hold a Mask2Former ({reason})") from exc
+        raise CheckpointError(f"{place} doesn't contain a Mask2Former ({reason})") from exc
     return Mask2FormerSegmenter(network, processor, device)
 
 

@@ -116,7 +116,9 @@ class FolderPairs:
 
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         if first + count > len(self):
-            raise DataError(f"the folder holds {len(self)} pairs; asked for {first} to {first + count - 1}")
+            raise DataError(
+                f"the folder contains {len(self)} pairs; requested {first} to {first + count - 1}"
+            )
         items = [self._set[i] for i in range(first, first + count)]
         real, anime = (torch.stack([item[side] for item in items]) for side in ("source", "target"))
         return to_float(real), to_float(anime)

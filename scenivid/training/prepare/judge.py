@@ -22,14 +22,14 @@ Reason = Literal[
 ]
 REASONS: dict[str, str] = {
     "unreadable": "can't be decoded",
-    "missing": "is in the list but not in the film",
+    "missing": "is in the list but not in the video",
     "small": "too few pixels inside the bars",
     "dark": "hardly any light",
     "blank": "one colour, or nearly",
-    "text card": "lettering on an even ground, or letters all over",
-    "blurred": "no sharp edge, even reduced",
-    "faces": "faces take too much of it",
-    "near-duplicate": "looks like one that was kept",
+    "text card": "text on a plain background, or text throughout",
+    "blurred": "no sharp edges, even when downscaled",
+    "faces": "faces cover too much of it",
+    "near-duplicate": "near-duplicate of an image that was kept",
 }
 """In the order in which they are looked for: the first that holds is the one that counts."""
 
@@ -59,12 +59,12 @@ class Rules:
 
     def __post_init__(self) -> None:
         if self.alike is not None and not 0 <= self.alike <= 32:
-            raise ConfigError("rules.alike must lie between 0 and 32 (of 64 bits)")
+            raise ConfigError("rules.alike must be between 0 and 32 (of 64 bits)")
         if self.smallest < 16:
             raise ConfigError("rules.smallest must be at least 16 pixels")
         for name in ("darkest", "flattest", "blurriest", "faces_share"):
             if not 0 <= getattr(self, name) <= 1:
-                raise ConfigError(f"rules.{name} must lie between 0 and 1")
+                raise ConfigError(f"rules.{name} must be between 0 and 1")
 
 
 @dataclass(frozen=True)

@@ -68,7 +68,8 @@ class Maker:
         if end is not None:
             if source.bytes not in (0, end.bytes):
                 _log.warning(
-                    "%s has changed since it was used; its pictures are those of before", source.name
+                    "%s has changed since it was used; its images from the earlier version are kept",
+                    source.name,
                 )
             return True
         if not source.film:
@@ -150,7 +151,7 @@ class Maker:
                 self._add(row, verdict, image, box, float(reader.info.sample_aspect), small)
         for number in sorted(n for n in wanted if n >= count):
             self._store.miss(
-                Row(source.name, number, reason="missing", detail=f"the film has {count} frames")
+                Row(source.name, number, reason="missing", detail=f"the video has {count} frames")
             )
         return count
 

@@ -42,9 +42,9 @@ class Counts:
     def lines(self) -> list[str]:
         """The counts as lines of text."""
         said = [
-            f"{self.films} films ({self.frames} frames) and {self.photographs} photographs: "
+            f"{self.films} videos ({self.frames} frames) and {self.photographs} photographs: "
             f"{self.kept + sum(self.dropped.values())} shots and photographs, {self.kept} kept, "
-            f"{self.pictures} pictures"
+            f"{self.pictures} images"
         ]
         width = max((len(reason) for reason in self.dropped), default=0)
         said += [

@@ -63,9 +63,9 @@ class Recipe:
 
     def __post_init__(self) -> None:
         if not 0 <= self.crops <= 9:
-            raise ConfigError("crops must lie between 0 and 9")
+            raise ConfigError("crops must be between 0 and 9")
         if not 32 <= self.size <= 4096:
-            raise ConfigError("size must lie between 32 and 4096 pixels")
+            raise ConfigError("size must be between 32 and 4096 pixels")
         if self.shard < 0 or self.every_s < 0:
             raise ConfigError("shard and every_s must not be negative")
 
@@ -101,7 +101,7 @@ def run(
     for line in counts.lines():
         _log.info("%s", line)
     if asked:
-        raise Cancelled(f"stopped: the same command goes on; see {out / PAGE}", 128 + asked[0])
+        raise Cancelled(f"stopped: run the same command to resume; see {out / PAGE}", 128 + asked[0])
     if finished and not counts.kept:
         raise DataError(f"nothing was kept; {out / PAGE} shows why: loosen the rules (--set rules.…)")
     return out
@@ -191,7 +191,7 @@ def _listed(sources: Sequence[Source], wanted: dict[str, tuple[int, ...]]) -> li
         _log.warning("not among the inputs: %s", ", ".join(missing))
     found = [films[name] for name in wanted if name in films]
     if not found:
-        raise DataError(f"none of the list's films is among the inputs (such as {missing[0]}.mp4)")
+        raise DataError(f"none of the listed videos is among the inputs (such as {missing[0]}.mp4)")
     return found
 
 
@@ -215,7 +215,8 @@ def _same_settings(recipe: Recipe, out: Path) -> None:
         changed = differences(recipe, json.loads(path.read_text(encoding="utf-8")))
         if changed:
             raise ConfigError(
-                f"{out} holds a data set of other settings ({'; '.join(changed)}): choose another --out"
+                f"{out} contains a data set with different settings ({'; '.join(changed)}): choose another "
+                "--out"
             )
     out.mkdir(parents=True, exist_ok=True)
     path.write_text(json.dumps(to_dict(recipe), indent=2) + "\n", encoding="utf-8")

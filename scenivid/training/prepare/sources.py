@@ -71,7 +71,7 @@ def find_sources(
             found.append(Source(name, entry, film))
     if not found:
         places = ", ".join(map(str, inputs)) or "no inputs"
-        raise DataError(f"no films and no photographs in {places}: give files, or folders of them")
+        raise DataError(f"no videos or photographs in {places}: give files, or folders of them")
     return found
 
 
@@ -93,7 +93,9 @@ def read_list(path: Path) -> dict[str, tuple[int, ...]]:
         for numbers in held.values()
     )
     if not good or not held:
-        raise ConfigError(f'{path} is no list of frames: expected {{"name of a film": [numbers from 0], …}}')
+        raise ConfigError(
+            f'{path} is not a list of frames: expected {{"name of a video": [numbers from 0], …}}'
+        )
     return {name: tuple(sorted(set(numbers))) for name, numbers in held.items()}
 
 
@@ -105,7 +107,7 @@ def _below(place: Path, apart: Path | None) -> Iterator[Entry]:
             yield Entry(place, place.name)
         return
     if not place.is_dir():
-        raise DataError(f"{place} is not there: give films, photographs or folders of them")
+        raise DataError(f"{place} doesn't exist: give videos, photographs or folders of them")
     out = apart.resolve() if apart is not None else None
     for entry in entries(place):
         if out is not None and out in entry.path.resolve().parents:

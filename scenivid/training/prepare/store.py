@@ -137,7 +137,7 @@ class Store:
                 with whole(path) as tar:
                     _pack(tar, list(zip(part, files, strict=True)), facts)
             elif not path.exists():
-                raise DataError(f"pictures of {path} are missing: delete {self.out} and begin again")
+                raise DataError(f"images of {path} are missing: delete {self.out} and begin again")
             if full:  # one that isn't may grow in a later run: its pictures stay
                 for file in files:
                     file.unlink(missing_ok=True)
@@ -164,7 +164,7 @@ class Store:
             try:
                 held = json.loads(line)
                 if held.get("version", 1) > VERSION:
-                    raise DataError(f"{self._path} was written by a newer scenivid: update")
+                    raise DataError(f"{self._path} was written by a newer scenivid: update scenivid")
                 if "end" in held:
                     end = End(**_tuples(held["end"]))
                     self.ends[end.key] = end

@@ -51,7 +51,7 @@ def read_checkpoint(path: Path, data: bytes | None = None) -> dict[str, Any]:
     if not isinstance(held, dict) or not {"step", "recipe", "state", "rng"} <= held.keys():
         raise CheckpointError(f"{path} is not a checkpoint of a scenivid training run")
     if held.get("version", 1) > VERSION:
-        raise CheckpointError(f"{path} was written by a newer scenivid: update")
+        raise CheckpointError(f"{path} was written by a newer scenivid: update scenivid")
     return held
 
 
@@ -74,7 +74,9 @@ def resume(program: Program, recipe: Any, out: Path, world: World) -> int:
         return 0
     changed = differences(recipe, held["recipe"])
     if changed:
-        raise ConfigError(f"{out} holds a run of another recipe ({'; '.join(changed)}); choose another --out")
+        raise ConfigError(
+            f"{out} contains a run with a different recipe ({'; '.join(changed)}); choose another --out"
+        )
     parts = program.state()
     if parts.keys() != held["state"].keys():
         raise CheckpointError(f"{path} holds {sorted(held['state'])}, this program has {sorted(parts)}")
@@ -87,5 +89,5 @@ def resume(program: Program, recipe: Any, out: Path, world: World) -> int:
         set_rng_state(held["rng"])
     else:
         seed_all(held["step"] + 7919 * world.rank)
-    _log.info("going on from step %d of %s", held["step"], path)
+    _log.info("resuming from step %d of %s", held["step"], path)
     return int(held["step"])

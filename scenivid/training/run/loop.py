@@ -187,7 +187,7 @@ def train(
             if stop and not last:
                 if asked:
                     raise Cancelled(
-                        f"stopped at step {step} of {run.steps}; the same command goes on from there",
+                        f"stopped at step {step} of {run.steps}; run the same command to resume",
                         status=128 + asked[0],
                     )
                 return Outcome(step, finished=False)
@@ -201,8 +201,8 @@ def _means(sums: Mapping[str, Tensor | float], counts: Mapping[str, int], step: 
     broken = [name for name, value in means.items() if not math.isfinite(value)]
     if broken:
         raise DivergedError(
-            f"{', '.join(broken)} stopped being finite before step {step}; "
-            "lower the learning rate or the loss weight (the last checkpoint is still good)"
+            f"{', '.join(broken)} became NaN or infinite before step {step}; lower the learning rate or the "
+            "loss weight (the last checkpoint is still good)"
         )
     _log.info("step %d: %s", step, ", ".join(f"{name} {value:.4g}" for name, value in means.items()))
     return means

@@ -39,7 +39,7 @@ def naming_packages() -> Iterator[None]:
     try:
         yield
     except DependencyError as exc:
-        _log.warning("missing: a package: %s", exc)
+        _log.warning("missing package: %s", exc)
 
 
 def ask_for(needed: Iterable[Needed]) -> None:

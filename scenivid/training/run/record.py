@@ -40,7 +40,7 @@ def differences(recipe: Any, before: Mapping[str, Any]) -> list[str]:
             old[key] = value
     free = _keys(type(recipe), _is_harmless)
     return [
-        f"{key} was {old.get(key, 'not set')!r}, is {now.get(key, 'not set')!r}"
+        f"{key} was {old.get(key, 'not set')!r}, is now {now.get(key, 'not set')!r}"
         for key in sorted(now.keys() | old.keys())
         if key not in free and now.get(key, "not set") != old.get(key, "not set")
     ]

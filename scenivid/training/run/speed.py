@@ -109,8 +109,8 @@ def _dtype(device: torch.device, precision: Precision) -> torch.dtype:
         return torch.float32
     if precision == "bf16" and not multiplies_bfloat16(device):
         if device.type != "cuda":
-            _log.info("this processor only emulates bfloat16, slowly: float32 in its place")
+            _log.info("this processor only emulates bfloat16, slowly: using float32 instead")
             return torch.float32
-        _log.info("this GPU has no bfloat16: float16 with a loss scale in its place")
+        _log.info("this GPU has no bfloat16: using float16 with loss scaling instead")
         return torch.float16
     return torch.float16 if precision == "fp16" else torch.bfloat16

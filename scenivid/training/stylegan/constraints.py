@@ -61,7 +61,7 @@ class Constraints:
         if (self.source_text is None) != (self.target_text is None):
             raise ConfigError("constraints: give both source_text and target_text, or neither")
         if self.source_text is not None and self.encoder != "clip":
-            raise ConfigError(f"constraints: {self.encoder} has no texts; use the encoder clip")
+            raise ConfigError(f"constraints: {self.encoder} has no text encoder; use the encoder clip")
         if self.patches < 2 or self.direction_images < 1:
             raise ConfigError("constraints: patches must be at least 2, direction_images 1")
 

@@ -90,7 +90,9 @@ def load_discriminator(path: Path, params: StyleGAN2Params) -> Discriminator:
     """
     state = read_checkpoint(path).get("d")
     if state is None:
-        raise CheckpointError(f"{path}: holds no discriminator (key d); fine-tuning needs the source's own")
+        raise CheckpointError(
+            f"{path}: contains no discriminator (key d); fine-tuning needs the source's own"
+        )
     discriminator = Discriminator(params)
     load_state(discriminator, state, str(path))
     return discriminator

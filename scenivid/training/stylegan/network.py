@@ -43,7 +43,7 @@ class StyleGAN2Params:
         if self.size not in SIZES:
             raise ConfigError(f"StyleGAN2 size must be one of {', '.join(map(str, SIZES))}; got {self.size}")
         if not 1 / 64 <= self.channel_multiplier <= 8:
-            raise ConfigError(f"channel_multiplier must lie in 1/64..8; got {self.channel_multiplier}")
+            raise ConfigError(f"channel_multiplier must be in 1/64..8; got {self.channel_multiplier}")
         if self.style_dim < 1 or self.mapping_layers < 1:
             raise ConfigError("style_dim and mapping_layers must be at least 1")
 
@@ -278,7 +278,7 @@ def load_generator(path: Path) -> Generator:
     content = read_checkpoint(path)
     state = content.get("g_ema", content.get("g"))
     if state is None:
-        raise CheckpointError(f"{path}: holds a discriminator but no generator (g_ema or g)")
+        raise CheckpointError(f"{path}: contains a discriminator but no generator (g_ema or g)")
     generator = Generator(params_of(state, str(path)))
     load_state(generator, state, str(path))
     return generator.eval()

@@ -36,7 +36,7 @@ def describe(
     with torch.device("meta"):
         parts = {"generator": Generator(params), "discriminator": Discriminator(params)}
     peak = peak_bytes(lambda: rehearse(params, gan, realism, constraints), resolve_device("auto"))
-    return f"{estimate(parts, peak)}\n{steps:,} steps of {gan.batch} images a process at {params.size} px"
+    return f"{estimate(parts, peak)}\n{steps:,} steps of {gan.batch} images per process at {params.size} px"
 
 
 def rehearse(

@@ -51,6 +51,6 @@ class GanSettings:
         if min(self.batch, self.r1_every, self.path_every, self.path_shrink, self.ada_images) < 1:
             raise ConfigError("gan: batch, r1_every, path_every, path_shrink, ada_images: at least 1 each")
         if not 0 <= self.mixing <= 1 or not 0 <= self.ema < 1:
-            raise ConfigError("gan: mixing must lie in 0..1 and ema in [0, 1)")
+            raise ConfigError("gan: mixing must be in 0..1 and ema in [0, 1)")
         if self.features < 0 or self.features_side < 32:
             raise ConfigError("gan: features must be at least 0 and features_side 32")

@@ -99,11 +99,11 @@ class Recipe:
         if min(self.batch, self.accumulate, self.epochs, self.discriminator_width) < 1:
             raise ConfigError("batch, accumulate, epochs and discriminator_width must be at least 1")
         if not 0 <= self.ema < 1 or not 0 <= self.constant <= 1 or len(self.betas) != 2:
-            raise ConfigError("ema must lie in [0, 1), constant in [0, 1], and betas takes two numbers")
+            raise ConfigError("ema must be in [0, 1), constant in [0, 1], and betas takes two numbers")
         if self.pairs_first and not self.weights.pair_l1 + self.weights.pair_edges:
             raise ConfigError("pairs_first needs weights.pair_l1 or weights.pair_edges")
         if self.lite.dial:
-            raise ConfigError("lite.dial: only `train lite` trains a dial")
+            raise ConfigError("lite.dial: only `train lite` trains a strength input")
         object.__setattr__(self, "lite", replace(self.lite, line=False))  # the paper's losses know no lines
         multiple = Lite.multiple if self.generator == "lite" else Translator.multiple
         if self.augment.size % multiple:

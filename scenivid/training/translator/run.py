@@ -40,8 +40,8 @@ def describe(recipe: Recipe) -> str:
         parts = build(replace(recipe, start=None), supervised=bool(recipe.pairs))
     joint = recipe.batch * recipe.accumulate
     return estimate(parts, peak_bytes(lambda: rehearse(recipe), resolve_device(recipe.device))) + (
-        f"\n{recipe.run.steps:,} steps of {joint} images a process at {recipe.augment.size} px, "
-        f"{recipe.run.steps * joint:,} images in all; supervised: {'yes' if recipe.pairs else 'no'}"
+        f"\n{recipe.run.steps:,} steps of {joint} images per process at {recipe.augment.size} px, "
+        f"{recipe.run.steps * joint:,} images in total; supervised: {'yes' if recipe.pairs else 'no'}"
     )
 
 

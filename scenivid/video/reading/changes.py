@@ -64,15 +64,17 @@ def say_what_changed(
         return
     if now.number != before.number or now.size <= before.size:
         done = "replaced" if now.number != before.number else "changed"
-        findings.loss(f"the file was {done} while it was read, and the result may mix both: make it again")
+        findings.loss(
+            f"the file was {done} while it was being read, so the result may mix both versions: run again"
+        )
     elif frames is not None:
         try:
             more = count() - frames
         except InputError:  # it is being written
             more = 1
         if more > 0:
-            held = "1 frame more is" if more == 1 else f"{more} frames more are"
-            findings.loss(f"the file grew while it was read: {held} in it now; make the result again", more)
+            held = "1 more frame is" if more == 1 else f"{more} more frames are"
+            findings.loss(f"the file grew while it was being read: {held} in it now; run again", more)
 
 
 def _is_written(path: Path) -> bool:

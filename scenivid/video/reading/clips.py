@@ -133,8 +133,8 @@ def _place(plane: Plane, frame: VideoFrame, info: VideoInfo, findings: Findings)
     if not findings.resized:
         findings.resized = True
         findings.note(
-            f"the picture size changes from {info.width}x{info.height} to {width}x{height}"
-            f" at {float((frame.pts or 0) * info.time_base - info.start):.3f} s: fitted into the first"
+            f"the frame size changes from {info.width}x{info.height} to {width}x{height} at "
+            f"{float((frame.pts or 0) * info.time_base - info.start):.3f} s: scaled to fit the first size"
         )
     scale = min(info.height / height, info.width / width)
     sides = [

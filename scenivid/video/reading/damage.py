@@ -52,11 +52,11 @@ def say_what_is_missing(
     if marked:
         texts.append(f"data are missing in {marked} packet{'s' if marked > 1 else ''}")
     if timeline.wild:
-        texts.append(f"{timeline.wild} frame times make no sense and were made anew")
+        texts.append(f"{timeline.wild} timestamps are invalid and were regenerated")
     if not timeline.structure.whole:
         texts.append(f"the structure of the {kind} file is broken")
     elif not timeline.structure.closed and not timeline.incomplete and to_the_end:
-        texts.append(f"the {kind} file ends in the middle of something")
+        texts.append(f"the {kind} file is truncated")
     lost = max(len(failed), (timeline.structure.listed or 0) - len(timeline) if to_the_end else 0)
     if timeline.announced and to_the_end:
         lost = max(lost, timeline.announced - len(timeline))
@@ -79,7 +79,7 @@ def _missing(timeline: Timeline, window: range, texts: list[str]) -> int:
         at = milliseconds(timeline.seconds(window.start + found[0].index - 1))
         places = "a gap" if len(found) == 1 else f"{len(found)} gaps"
         frames = "1 frame" if lost == 1 else f"{lost} frames"
-        texts.append(f"{places} in the frame times, the first after {at} s: {frames} missing")
+        texts.append(f"{places} in the timestamps, the first after {at} s: {frames} missing")
     return lost
 
 

@@ -71,17 +71,17 @@ def decord_reader(
     if losses:
         known.note(f"decord loses {losses}; --decoder pyav keeps it")
     if timeline.counted:
-        raise InputError(f"{info.path}: its frame times are known by decoding only; use --decoder pyav")
+        raise InputError(f"{info.path}: its timestamps are only available by decoding; use --decoder pyav")
 
     def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
         try:
             with _Decord() as decord:
                 yield from _clips(decord, info, timeline, window, batch)
         except DependencyError as exc:  # before the first frame
-            findings.note(f"{exc}: PyAV reads instead")
+            findings.note(f"{exc}: using PyAV instead")
             yield from instead(batch, findings, window)
 
-    return VideoReader(info, "decord (asked for)", len(window), produce, known, known.strict)
+    return VideoReader(info, "decord (requested)", len(window), produce, known, known.strict)
 
 
 def is_ordinary(info: VideoInfo, timeline: Timeline) -> bool:
@@ -108,7 +108,7 @@ def checked_decord_reader(
                     with contextlib.closing(instead(1, findings, range(done, done + 1))) as exact:
                         _compare(clip, next(exact, None), info)
                     if findings.chained:
-                        raise InputError(f"{info.path}: decord leaves interlaced frames as they are")
+                        raise InputError(f"{info.path}: decord doesn't deinterlace")
                 yield clip
                 done += len(clip)
         if done < window.stop:
@@ -122,7 +122,7 @@ def _compare(clip: Clip, exact: Clip | None, info: VideoInfo) -> None:
     side = min(_BLOCK, info.width, info.height)
     found = [_blocks(one.array[0], side) for one in (clip, exact) if one is not None]
     if len(found) < 2 or np.abs(found[0] - found[1]).mean() > _APART:
-        raise InputError(f"{info.path}: decord gives other colours")
+        raise InputError(f"{info.path}: decord decodes different colours")
 
 
 def _blocks(picture: Pixels, side: int) -> Pixels:
@@ -139,7 +139,7 @@ def _clips(
     whole = len(timeline) <= most_frames(info)
     if timeline.open_groups and (window.start or not whole):
         # decord counts frames from a key frame on, and would count the lost ones too
-        raise InputError(f"{info.path}: its groups of pictures lean on each other; use --decoder pyav")
+        raise InputError(f"{info.path}: it has open GOPs; use --decoder pyav")
     _open(decord, info, timeline)
     done = window.start
     held: list[Pixels] = []
@@ -237,7 +237,7 @@ def _open(decord: _Decord, info: VideoInfo, timeline: Timeline) -> None:
     try:
         answer, _ = decord.ask({"open": address(info.path), "restore": _restore(info)})
     except InputError as exc:
-        raise InputError(f"{info.path}: {exc} what is in it; use --decoder pyav") from exc
+        raise InputError(f"{info.path}: {exc} its contents; use --decoder pyav") from exc
     times = np.array(answer["times"])
     if len(times) != len(timeline):
         raise InputError(
@@ -247,7 +247,7 @@ def _open(decord: _Decord, info: VideoInfo, timeline: Timeline) -> None:
     # decord counts from the first frame, in float32.
     ours = np.array([float(timeline.seconds(index)) for index in range(len(timeline))])
     if np.abs(ours - (times - times[0])).max() > 1e-3 + 1e-6 * ours[-1]:
-        raise InputError(f"{info.path}: decord's frame times aren't the container's; use --decoder pyav")
+        raise InputError(f"{info.path}: decord's timestamps differ from the container's; use --decoder pyav")
 
 
 def _read(decord: _Decord, span: range, info: VideoInfo, timeline: Timeline) -> Pixels:

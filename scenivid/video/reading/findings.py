@@ -53,6 +53,6 @@ class Findings:
             InputError: `strict` was asked for.
         """
         if self.strict:
-            raise InputError(f"{self._path}: {text} (only a note without --strict)")
+            raise InputError(f"{self._path}: {text} (without --strict, this is only a warning)")
         self.frames_lost += lost
         self.note(text)

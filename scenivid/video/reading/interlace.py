@@ -34,9 +34,9 @@ def deinterlaced(frames: Iterator[VideoFrame], findings: Findings, wanted: bool)
     for frame in frames:
         if frame.interlaced_frame:
             findings.note(
-                "interlaced: whole frames were made of its fields (bwdif); --deinterlace off leaves them"
+                "interlaced: deinterlaced with bwdif; --deinterlace off disables this"
                 if wanted
-                else "interlaced: its combs were left (--deinterlace off)"
+                else "interlaced: not deinterlaced, so combing remains (--deinterlace off)"
             )
             film.see(frame)
             findings.chained = findings.chained or wanted
@@ -52,8 +52,8 @@ def deinterlaced(frames: Iterator[VideoFrame], findings: Findings, wanted: bool)
         yield from graph.push(None)
     if film.telecined:
         findings.note(
-            "telecined: every fifth frame repeats fields, as film of 24 frames a second does on video of 30;"
-            " undo it first (fieldmatch, decimate) for the best result"
+            "telecined: every fifth frame repeats fields, as in 24 fps film transferred to 30 fps video; "
+            "apply inverse telecine first (fieldmatch, decimate) for the best result"
         )
 
 

@@ -52,7 +52,7 @@ def pipe_reader(
         )
         pictures = _without_times(container)
         if how.rate_hz is not None and not pictures:
-            raise ConfigError(f"{path} has frame times of its own: --fps is for pictures")
+            raise ConfigError(f"{path} has its own timestamps: --fps applies only to images")
         stream = video_stream(container, path)
         check_size(stream, path, how.max_pixels)
         # A live stream shall not wait for other frames.
@@ -61,7 +61,7 @@ def pipe_reader(
         frames = decode(container, stream, path, failed=lambda: missed.append(1))
         head = next(frames, None)
         if head is None:
-            raise InputError(f"{path}: no frame came out of this pipe")
+            raise InputError(f"{path}: no frame was received from this pipe")
         info = replace(describe(container, stream, head, path), frames=None, duration=None)
         first = [head]
         if pictures:
@@ -89,7 +89,7 @@ def pipe_reader(
                 findings.damage(text, len(missed))
             if not came:
                 raise InputError(
-                    f"{path}: no frame begins in the part asked for (start {float(start or 0):.3f} s)"
+                    f"{path}: there is no frame in the requested range (start {float(start or 0):.3f} s)"
                 )
 
     return reader_of(whole, info, "pyav (a pipe)", None, None, how.strict)

@@ -99,7 +99,9 @@ def watched(frames: Iterator[VideoFrame], info: VideoInfo, findings: Findings) -
         yield frame
     if patched:
         frames_were = "frame was" if patched == 1 else "frames were"
-        findings.damage(f"{patched} damaged {frames_were} patched by the decoder, the first at {first:.3f} s")
+        findings.damage(
+            f"{patched} damaged {frames_were} concealed by the decoder, the first at {first:.3f} s"
+        )
 
 
 def _frames(

@@ -102,7 +102,7 @@ class VideoReader:
     def stored_clips(self, batch: int) -> Iterator[StoredClip]:
         """`clips` as the file stores them, where that is 8 bits of 4:2:0."""
         if self._produce_stored is None:
-            raise ValueError(f"{self.info.path} can't be read as it is stored")
+            raise ValueError(f"{self.info.path} can't be read in its stored pixel format")
         findings = self._begin(batch)
         yield from self._read_ahead(self._produce_stored(batch, findings), findings)
 

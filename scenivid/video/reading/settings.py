@@ -41,4 +41,4 @@ class ReadSettings:
         if self.on_error not in ON_ERROR:
             raise ConfigError(f"on_error must be one of {', '.join(ON_ERROR)}, got {self.on_error!r}")
         if self.rate_hz is not None and not 0 < self.rate_hz <= 1000:
-            raise ConfigError(f"fps must lie above 0 and up to 1000, got {float(self.rate_hz):g}")
+            raise ConfigError(f"fps must be above 0 and at most 1000, got {float(self.rate_hz):g}")

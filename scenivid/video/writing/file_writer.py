@@ -195,7 +195,7 @@ class FileWriter(VideoWriter):
     def _finish(self) -> None:
         ticks = self._ticks
         if ticks.first is None:
-            raise OutputError(f"{self._target} can't be written: the source gave no frame")
+            raise OutputError(f"{self._target} can't be written: the source has no frames")
         if self._pieces is not None:
             self.end_piece()
             self._join(self._pieces, ticks.first)
@@ -206,8 +206,8 @@ class FileWriter(VideoWriter):
         if not ticks.exact:
             tick = self._container.tick or self._unit
             self.notes.append(
-                f"{self._container.suffix} counts time in steps of {float(tick * 1000):g} ms: "
-                "frame times are rounded to the nearest"
+                f"{self._container.suffix} has a time base of {float(tick * 1000):g} ms: timestamps are "
+                "rounded to it"
             )
         self._muxer.finish(ticks.count, self._overwrite)
         self.notes += self._muxer.notes
@@ -227,7 +227,9 @@ class FileWriter(VideoWriter):
         start = self._info.start
         if self._container.from_zero:
             if start != 0:
-                self.notes.append(f"{self._container.suffix} begins at 0 s, the source at {float(start):g} s")
+                self.notes.append(
+                    f"{self._container.suffix} starts at 0 s, but the source starts at {float(start):g} s"
+                )
             return Fraction(0)
         if self._trimmed:
             return max(start, Fraction(0))
@@ -235,8 +237,8 @@ class FileWriter(VideoWriter):
         if start >= 0 and earliest >= -_PRIMING:
             return None
         self.notes.append(
-            f"all times are moved on by {float(-earliest):g} s: the source begins before 0, "
-            f"which {self._container.suffix} can't hold"
+            f"all timestamps are shifted by {float(-earliest):g} s: the source starts before 0, which "
+            f"{self._container.suffix} can't store"
         )
         return start - earliest
 

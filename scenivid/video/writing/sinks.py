@@ -77,7 +77,7 @@ class StandardOutput:
     def __init__(self) -> None:
         """Raises ConfigError where it is a terminal, or where there is none."""
         if sys.stdout is None or sys.__stdout__ is None:
-            raise ConfigError("there is no standard output here: name a file")
+            raise ConfigError("standard output is not available: name a file")
         if sys.stdout.isatty():
             raise ConfigError("the standard output is a terminal: pipe it into a program, or name a file")
         self._file: IO[bytes] = sys.stdout.buffer

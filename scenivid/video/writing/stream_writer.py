@@ -54,11 +54,14 @@ class _Streamed(VideoWriter):
             if kind is not None:
                 return
             if not self._count:
-                raise OutputError(f"{self._sink.name} can't be written: the source gave no frame")
+                raise OutputError(f"{self._sink.name} can't be written: the source has no frames")
             self._sink.finish()
             if self._uneven:
                 rate = f"{float(self._info.rate_hz):g}"
-                self.notes.append(f"frame times are uneven: the stream has one rate, {rate} frames a second")
+                self.notes.append(
+                    f"the source has a variable frame rate: the stream is written at a constant {rate} "
+                    "frames per second"
+                )
         finally:
             self._sink.abandon()
 
@@ -70,7 +73,7 @@ class Y4mWriter(_Streamed):
 
     def __init__(self, sink: Sink, info: VideoInfo, encoding: Encoding) -> None:
         """`encoding`: what is stored, 'y4m' of `encoding_for`."""
-        super().__init__(sink, info, "Y4M holds the picture only")
+        super().__init__(sink, info, "Y4M stores only video")
         self.notes += encoding.notes
         tags = tags_for(replace(info.color, tagged=True), encoding.pix_fmt)
         self.depth = encoding.depth
@@ -105,7 +108,7 @@ class PicturesWriter(_Streamed):
 
     def __init__(self, sink: Sink, info: VideoInfo, kind: str) -> None:
         """`kind`: 'png', 'ppm' or 'jpeg'."""
-        super().__init__(sink, info, "a stream of pictures holds nothing else")
+        super().__init__(sink, info, "an image stream stores only images")
         deep = info.bit_depth > 8 and not info.color.hdr and kind in _DEEP
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = kind
@@ -113,7 +116,7 @@ class PicturesWriter(_Streamed):
             self.notes.append(f"{kind} stores 8 bits")
         self.notes += lost_shape(info, f".{kind}")
         if info.alpha and kind != "png":
-            self.notes.append(f"{kind} can't hold transparency: it was laid on black")
+            self.notes.append(f"{kind} can't store transparency: the frames were composited over black")
 
     def write(self, clip: Clip | StoredClip) -> None:
         """Append frames; see `VideoWriter.write`."""

@@ -92,10 +92,10 @@ def open_writer(
     asked = (settings.codec, settings.crf, settings.preset, settings.pixel_format)
     if (folder or still) and any(value is not None for value in asked):
         raise ConfigError(
-            f"{output} is no video file: --codec, --crf, --preset and --pixel-format have no meaning for it"
+            f"{output} is not a video file: --codec, --crf, --preset and --pixel-format don't apply to it"
         )
     if webp and asked != (None, settings.crf, None, None):
-        raise ConfigError(f"{output}: --codec, --preset and --pixel-format have no meaning for WebP")
+        raise ConfigError(f"{output}: --codec, --preset and --pixel-format don't apply to WebP")
     if not folder and not still and not webp:
         container = container_for(output.with_suffix(".apng") if apng else output)
         codec = codec_for(container, settings.codec, info.color.kept)
@@ -149,11 +149,11 @@ def is_standard_output(output: Path) -> bool:
 
 def _no_stream_wanted(output: Path, settings: WriterSettings) -> None:
     if settings.stream is not None:
-        raise ConfigError(f"--stream is for the standard output (-), and {output} is none: leave it out")
+        raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
 
 
 def _no_hdr(output: Path) -> ConfigError:
-    return ConfigError(f"{output} can't hold HDR: name a video (.mp4, .mov, .mkv), or leave --hdr out")
+    return ConfigError(f"{output} can't store HDR: name a video (.mp4, .mov, .mkv), or omit --hdr")
 
 
 def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> VideoWriter:
@@ -164,9 +164,9 @@ def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> Vid
         _no_stream_wanted(output, settings)
     kind = check_stream(settings.stream) if piped else "y4m"
     if settings.codec is not None or settings.crf is not None or settings.preset is not None:
-        raise ConfigError(f"--codec, --crf and --preset have no meaning for a stream of {kind}")
+        raise ConfigError(f"--codec, --crf and --preset don't apply to a stream of {kind}")
     if kind != "y4m" and settings.pixel_format is not None:
-        raise ConfigError(f"--pixel-format has no meaning for a stream of {kind}")
+        raise ConfigError(f"--pixel-format doesn't apply to a stream of {kind}")
     target = output if piped else check_output(output, info.path, settings.overwrite)
     encoding = None
     if kind == "y4m":

@@ -157,9 +157,9 @@ def test_other_settings_dont_mix(clip: Path, settings: StylizeSettings) -> None:
     output, resuming = clip.with_name("out.mp4"), replace(settings, resume=True)
     stop(clip, output, resuming, 12)
     changes: list[tuple[dict[str, Any], str]] = [
-        ({"strength": 0.5}, "strength was 1.0, is 0.5"),
-        ({"crf": 20.0}, "crf was None, is 20.0"),
-        ({"encoder": "cpu"}, "encoder was auto, is cpu"),
+        ({"strength": 0.5}, "strength was 1.0, is now 0.5"),
+        ({"crf": 20.0}, "crf was None, is now 20.0"),
+        ({"encoder": "cpu"}, "encoder was auto, is now cpu"),
     ]
     for change, says in changes:
         with pytest.raises(ConfigError, match=says):
@@ -200,7 +200,7 @@ def test_a_lost_piece_is_said_before_anything_is_painted(clip: Path) -> None:
     stop(clip, output, PLAIN, 12)
     (work_folder(output) / "000001.data").write_bytes(b"")
     painted: list[int] = []
-    with pytest.raises(OutputError, match=r"piece 1 is not whole.*begin again without --resume"):
+    with pytest.raises(OutputError, match=r"segment 1 is incomplete.*begin again without --resume"):
         stylize(clip, output, PLAIN, lambda done, total: painted.append(done))
     assert not painted
 

@@ -93,7 +93,7 @@ def test_an_image_cut_short_is_replaced_by_the_next(folder: Path, caplog: pytest
     (folder / "deep" / "4.jpg").write_bytes(whole[: len(whole) - 60])
     items = ImageSet(scan(folder), Augment(size=16), seed=0)
     assert all(items[index].shape == (3, 16, 16) for index in range(10))
-    assert "another image takes its place" in caplog.text
+    assert "using another image instead" in caplog.text
 
 
 def test_an_epoch_shows_each_image_once_and_the_next_in_another_order(folder: Path) -> None:

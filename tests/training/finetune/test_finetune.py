@@ -211,7 +211,7 @@ def test_the_dry_run_checks_the_source(
 def test_settings_that_make_no_sense_are_refused() -> None:
     with pytest.raises(ConfigError, match="both source_text and target_text"):
         Constraints(source_text="photo")
-    with pytest.raises(ConfigError, match="no texts"):
+    with pytest.raises(ConfigError, match="no text encoder"):
         Constraints(encoder="vgg19", source_text="photo", target_text="anime")
     with pytest.raises(ConfigError, match="trained_blocks"):
         load_recipe(Recipe, None, ["gan.trained_blocks=0"])

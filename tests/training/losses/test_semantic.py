@@ -145,7 +145,7 @@ def test_vgg19_takes_the_published_layout_strictly(tmp_path: Path) -> None:
     torch.testing.assert_close(maps[-1], features[:26](scaled))
     del kept["features.25.bias"]
     torch.save(kept, tmp_path / "short.pth")
-    with pytest.raises(CheckpointError, match="doesn't hold VGG19"):
+    with pytest.raises(CheckpointError, match="doesn't contain VGG19"):
         load_vgg19(weights=tmp_path / "short.pth")
 
 

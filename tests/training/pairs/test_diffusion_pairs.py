@@ -230,7 +230,7 @@ def test_without_the_models_it_is_refused_at_once_or_planned(
         run(toy(photos), tmp_path / "out")
     run(toy(photos), tmp_path / "out", dry_run=True)
     assert "would be downloaded" in caplog.text and not (tmp_path / "out").exists() and not pipeline.asked
-    for wrong, says in (("/nowhere/model", "no such folder"), (str(tmp_path), "holds no model of diffusers")):
+    for wrong, says in (("/nowhere/model", "no such folder"), (str(tmp_path), "contains no diffusers model")):
         with pytest.raises(CheckpointError, match=says):
             run(toy(photos, f"diffusion.model={json.dumps(wrong)}"), tmp_path / "out")
 
@@ -276,7 +276,7 @@ def test_a_pipeline_that_gives_something_else_is_named(photos: Path) -> None:
         def __getitem__(self, index: int) -> Tensor:
             return torch.zeros(3, 32, 32, dtype=torch.uint8)
 
-    with pytest.raises(DataError, match="for 2 pictures"):
+    with pytest.raises(DataError, match="for 2 images"):
         DiffusionPairs(Photos(), Odd(), DiffusionSettings(side=32), 32).pairs(0, 2)  # type: ignore[arg-type]
 
 

@@ -188,7 +188,7 @@ def test_the_user_s_own_folder_is_a_source(photos: Path, tmp_path: Path) -> None
     source = FolderPairs(tmp_path / "mine", 48)
     real, anime = source.pairs(0, 3)
     assert torch.equal(real, anime)
-    with pytest.raises(DataError, match="holds 3 pairs"):
+    with pytest.raises(DataError, match="contains 3 pairs"):
         source.pairs(2, 2)
 
 

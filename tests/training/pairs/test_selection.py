@@ -193,7 +193,7 @@ def test_mask2former_without_weights_names_them(tmp_path: Path, monkeypatch: pyt
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path))
     for words, says in (
         ({}, "mask2former-swin-base-ade-semantic"),
-        ({"weights": tmp_path}, "doesn't hold a Mask2"),
+        ({"weights": tmp_path}, "doesn't contain a Mask2"),
     ):
         with pytest.raises(CheckpointError, match=says) as raised:
             open_segmenter("mask2former", **words)  # type: ignore[arg-type]

@@ -130,7 +130,7 @@ def test_a_finished_run_has_nothing_left_to_do_and_takes_more_inputs(inputs: Pat
     assert (folder / "frames.jsonl").read_text() == before
     run(made(inputs), folder)
     assert report(folder)["films"] == 2 and report(folder)["photographs"] == 5
-    with pytest.raises(ConfigError, match="size was 96, is 64"):
+    with pytest.raises(ConfigError, match="size was 96, is now 64"):
         run(Recipe(inputs=(inputs / "photos",), size=64), folder)
 
 
@@ -171,10 +171,10 @@ def test_a_list_of_frames_gives_exactly_these(inputs: Path, tmp_path: Path) -> N
 def test_a_list_that_fits_no_film_is_refused(inputs: Path, tmp_path: Path) -> None:
     chosen = tmp_path / "list.json"
     chosen.write_text('{"Another Film": [1]}')
-    with pytest.raises(DataError, match="none of the list's films"):
+    with pytest.raises(DataError, match="none of the listed videos"):
         run(made(inputs, frames=chosen), tmp_path / "out")
     chosen.write_text('{"one": ["x"]}')
-    with pytest.raises(ConfigError, match="no list of frames"):
+    with pytest.raises(ConfigError, match="not a list of frames"):
         run(made(inputs, frames=chosen), tmp_path / "out")
 
 

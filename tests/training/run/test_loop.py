@@ -125,7 +125,7 @@ def test_another_recipe_in_the_same_folder_is_refused(tmp_path: Path) -> None:
     recipe = Recipe()
     train(Toy(recipe), recipe, tmp_path, recipe.run)
     other = Recipe(rate=0.5)
-    with pytest.raises(ConfigError, match=r"rate was 0\.01, is 0\.5"):
+    with pytest.raises(ConfigError, match=r"rate was 0\.01, is now 0\.5"):
         train(Toy(other), other, tmp_path, other.run)
 
 
@@ -150,7 +150,7 @@ def test_a_loss_that_is_not_finite_stops_the_run_and_keeps_the_last_checkpoint(t
         def step(self, index: int) -> dict[str, Tensor | float]:
             return super().step(index) | ({"loss": float("nan")} if index == 3 else {})
 
-    with pytest.raises(DivergedError, match="loss stopped being finite before step 4"):
+    with pytest.raises(DivergedError, match="loss became NaN or infinite before step 4"):
         train(Breaks(recipe), recipe, tmp_path, recipe.run)
     assert read_checkpoint(tmp_path / "checkpoint.pt")["step"] == 3
 

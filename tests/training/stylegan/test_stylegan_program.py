@@ -97,9 +97,9 @@ def test_a_dry_run_writes_nothing_and_checks_the_data(
 
 def test_its_networks_are_no_style(photos: Path, tmp_path: Path) -> None:
     networks = run(toy_recipe(photos, "run.steps=1"), tmp_path / "out")
-    with pytest.raises(CheckpointError, match="StyleGAN2: it makes pictures of its own"):
+    with pytest.raises(CheckpointError, match="StyleGAN2: it generates images"):
         import_checkpoint(networks, "gan", tmp_path / "models")
-    with pytest.raises(CheckpointError, match=r"holds no style; .*train pairs.* stylegan2\.pt"):
+    with pytest.raises(CheckpointError, match=r"contains no style; .*train pairs.* stylegan2\.pt"):
         import_checkpoint(tmp_path / "out" / "checkpoint.pt", "gan", tmp_path / "models")
 
 

@@ -123,7 +123,7 @@ def test_its_checkpoint_can_be_imported_as_a_style(
 def test_the_paper_at_its_size_on_paper(unweighed: None) -> None:
     told = describe(load_recipe(Recipe, None, ["pairs=somewhere"]))
     assert "g: 11,378,179 parameters" in told
-    assert "1,800,000 steps of 1 images a process at 256 px" in told
+    assert "1,800,000 steps of 1 images per process at 256 px" in told
 
 
 def test_settings_that_cannot_work_are_refused() -> None:

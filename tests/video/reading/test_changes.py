@@ -50,10 +50,10 @@ def test_a_recording_that_goes_on_is_said_to_have_grown(tmp_path: Path) -> None:
     reader = open_video(path)
     frames = read_while(reader, grow)
     assert 0 < frames < 30 and reader.frames_lost == 30 - frames
-    assert any(f"grew while it was read: {30 - frames} frames more" in note for note in reader.notes)
+    assert any(f"grew while it was being read: {30 - frames} more frames" in note for note in reader.notes)
 
     path, rest = recording(tmp_path / "a.mkv")
-    with pytest.raises(InputError, match="grew while it was read"):
+    with pytest.raises(InputError, match="grew while it was being read"):
         read_while(open_video(path, how=ReadSettings(strict=True)), grow)
 
     path, rest = recording(tmp_path / "a.mkv")
@@ -82,7 +82,7 @@ def test_a_file_that_is_replaced_is_said_to_be(tmp_path: Path) -> None:
     shutil.copy(path, other)
     reader = open_video(path)
     assert read_while(reader, lambda: other.replace(path)) == 30
-    assert any("was replaced while it was read" in note for note in reader.notes)
+    assert any("was replaced while it was being read" in note for note in reader.notes)
 
 
 def test_frames_that_a_renderer_adds_meanwhile_are_counted(tmp_path: Path) -> None:

@@ -137,7 +137,7 @@ def test_a_program_stream_that_ends_between_two_frames_of_a_packet_is_told(tmp_p
     data = path.read_bytes()
     path.write_bytes(data[: data.rindex(b"\0\0\1\0")])  # where a frame begins
     count, notes, _ = read(path)
-    assert count < FRAMES and notes[0] == "damaged: the mpeg file ends in the middle of something"
+    assert count < FRAMES and notes[0] == "damaged: the mpeg file is truncated"
 
 
 def test_a_file_cut_short_can_be_used_as_far_as_it_goes(tmp_path: Path) -> None:

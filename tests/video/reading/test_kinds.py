@@ -174,8 +174,8 @@ def test_the_smallest_video_is_read(tmp_path: Path, suffix: str) -> None:
     ("names", "note"),
     [
         (["a1.png", "a2.png", "a3.png"], ""),
-        (["a1.png", "a2.png", "a5.png", "a7.png"], "3 numbers missing among the names of the frames: 3-4, 6"),
-        (["a0998.png", "a1000.png"], "1 number missing among the names of the frames: 999"),
+        (["a1.png", "a2.png", "a5.png", "a7.png"], "3 numbers missing from the image sequence: 3-4, 6"),
+        (["a0998.png", "a1000.png"], "1 number missing from the image sequence: 999"),
         (["2024.png", "3.png"], ""),
         (["x.png", "y.png"], ""),
         (["1-a.png", "4-b.png"], ""),
@@ -196,8 +196,8 @@ def test_a_folder_takes_a_rate_and_says_what_is_missing(tmp_path: Path) -> None:
     folder = numbered(tmp_path / "frames", (1, 2, 4))
     clip, notes = read(folder, rate_hz=Fraction(30000, 1001))
     assert clip.pts == tuple(index * Fraction(1001, 30000) for index in range(3))
-    assert notes == ("1 number missing among the names of the frames: 3",)
-    with pytest.raises(ConfigError, match="frame times of its own"):
+    assert notes == ("1 number missing from the image sequence: 3",)
+    with pytest.raises(ConfigError, match="its own timestamps"):
         read(make_clips.plain(tmp_path / "a.mp4").path, rate_hz=Fraction(24))
 
 
@@ -247,8 +247,8 @@ def test_colours_that_need_a_word_get_one(tmp_path: Path) -> None:
         tags = {"matrix": matrix, "color_range": 0, "primaries": primaries, "transfer": transfer}
         return " ".join(color_info(layout, width, width // 2, **tags).remarks)
 
-    assert "without a transfer curve" in remarks(deep, 3840, 9, 9, 2)
-    assert "without a transfer curve" in remarks(deep, 1920, 2, 9, 2)
+    assert "without a transfer function" in remarks(deep, 3840, 9, 9, 2)
+    assert "without a transfer function" in remarks(deep, 1920, 2, 9, 2)
     assert "may be BT.2020" in remarks(deep, 3840, 2, 2, 2)
     assert remarks(deep, 3840, 9, 9, 16) == remarks(flat, 3840, 2, 2, 2) == remarks(flat, 640, 1, 1, 1) == ""
 

@@ -89,9 +89,9 @@ def test_a_playlist_is_no_video_and_nothing_it_names_is_touched(shelf: Shelf, he
 def test_a_pipe_into_which_nobody_writes_is_given_up(here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(container, "PATIENCE", 0.05)
     os.mkfifo(here / "x.mp4")
-    with pytest.raises(InputError, match="nobody has written"):
+    with pytest.raises(InputError, match="no data arrived"):
         open_video(here / "x.mp4")
-    with pytest.raises(InputError, match="can't be looked at"):
+    with pytest.raises(InputError, match="can't be inspected"):
         probe(here / "x.mp4")
 
 

@@ -192,7 +192,7 @@ def test_a_batch_below_one_is_refused(one_of_each: Source) -> None:
 @pytest.mark.parametrize(
     ("start", "duration", "message"),
     [
-        (Fraction(60), None, "no frame begins"),
+        (Fraction(60), None, "no frame in the requested range"),
         (Fraction(-1), None, "negative"),
         (None, Fraction(0), "positive"),
     ],
@@ -285,7 +285,7 @@ def test_pyav_reads_any_part_of_groups_of_b_frames(
 def test_decord_reads_open_groups_only_from_their_beginning(shelf: Shelf) -> None:
     made = shelf.take(make_clips.open_groups)
     assert [index_of(frame.numpy()) for frame in Source(made, "decord").read(5).pixels] == list(range(FRAMES))
-    with pytest.raises(InputError, match="lean on each other"):
+    with pytest.raises(InputError, match="open GOPs"):
         Source(made, "decord").read(5, made.pts[6])
     with open_video(made.path, start=made.pts[6]) as reader:
         assert reader.decoder == "pyav (auto)"

@@ -55,10 +55,10 @@ def made(maker: Callable[..., make_clips.Fingerprint], **arguments: object) -> C
         ("missing.mp4", lambda path: path, "no such file"),
         ("words.mp4", words, "not a video file"),
         ("empty.mp4", nothing, "an empty file"),
-        ("folder", empty_folder, "no frames in it"),
-        ("sound.wav", make_clips.sound_only, r"no video stream in it \(only audio\)"),
-        ("none.mkv", made(make_clips.no_frames), "holds no frames"),
-        ("none.mp4", made(make_clips.no_frames), "no video stream|holds no frames"),
+        ("folder", empty_folder, "contains no frames"),
+        ("sound.wav", make_clips.sound_only, r"contains no video stream \(only audio\)"),
+        ("none.mkv", made(make_clips.no_frames), "contains no frames"),
+        ("none.mp4", made(make_clips.no_frames), "no video stream|contains no frames"),
         ("half.mp4", make_clips.without_index, "its index .* is missing"),
         (
             "cut.mp4",
@@ -165,7 +165,7 @@ def test_a_pipe_is_read_once_by_pyav(shelf: Shelf, tmp_path: Path) -> None:
     assert tuple(time for clip in clips for time in clip.pts) == made.pts
     with pytest.raises(InputError, match="only by --decoder pyav"):
         open_video(fifo, "decord")
-    with pytest.raises(InputError, match="without using it up"):
+    with pytest.raises(InputError, match="without consuming it"):
         probe(fifo)
 
 
@@ -213,7 +213,7 @@ def test_a_change_of_size_is_fitted_into_the_first_with_a_note(tmp_path: Path, d
         notes = reader.notes
     assert [make_clips.index_of(frame.numpy()) for frame in frames] == [*range(12), *range(12)]
     assert all(frame.shape == (3, 64, 112) for frame in frames)
-    assert notes == ("the picture size changes from 112x64 to 128x64 at 0.480 s: fitted into the first",)
+    assert notes == ("the frame size changes from 112x64 to 128x64 at 0.480 s: scaled to fit the first size",)
 
 
 def test_tracks_that_come_to_light_in_the_middle_end_no_reading_in_an_error() -> None:

@@ -142,7 +142,10 @@ def test_a_damaged_image_is_named_without_noise(
     save(tmp_path / f"1{suffix}", picture(0))
     path = save(tmp_path / f"2{suffix}", rng.integers(0, 256, (64, 112, 3), dtype=np.uint8))
     path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
-    with open_video(tmp_path) as reader, pytest.raises(InputError, match=rf"2\{suffix}: not an image"):
+    with (
+        open_video(tmp_path) as reader,
+        pytest.raises(InputError, match=rf"2\{suffix}: not a readable image"),
+    ):
         list(reader.clips(2))
     assert capfd.readouterr().err == ""
 

@@ -42,7 +42,7 @@ def test_a_phone_turned_during_a_call_shows_no_squashed_faces(tmp_path: Path, st
         else:
             (rgb,) = reader.clips(9)
             frames, notes = rgb.pixels.numpy()[:, 1], reader.notes
-    assert notes == ("the picture size changes from 160x90 to 90x160 at 0.200 s: fitted into the first",)
+    assert notes == ("the frame size changes from 160x90 to 90x160 at 0.200 s: scaled to fit the first size",)
     for frame, (width, height) in zip(frames, shapes, strict=True):
         white = np.argwhere(frame > 170)
         tall, wide = np.ptp(white, axis=0) + 1

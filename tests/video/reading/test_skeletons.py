@@ -269,7 +269,7 @@ def test_a_wild_time_is_not_believed(tmp_path: Path, frame: int, words: tuple[st
     with open_video(path) as reader:
         clips = list(reader.clips(8))
         times = [time for clip in clips for time in clip.pts]
-        assert any("make no sense" in note for note in reader.notes)
+        assert any("are invalid" in note for note in reader.notes)
     assert len(times) == FRAMES
     assert max(after - before for before, after in pairwise(times)) <= Fraction(2, 25)
 
@@ -279,7 +279,7 @@ def test_a_frame_before_a_key_frame_is_shown_before_it(tmp_path: Path, suffix: s
     path = wild(tmp_path / f"a{suffix}", 3, 20)  # the header agrees
     with open_video(path) as reader:
         times = [time for clip in reader.clips(8) for time in clip.pts]
-        assert any("make no sense" in note for note in reader.notes)
+        assert any("are invalid" in note for note in reader.notes)
     assert len(times) == FRAMES
     assert max(after - before for before, after in pairwise(times)) <= Fraction(3, 25)
 

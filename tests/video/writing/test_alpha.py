@@ -118,7 +118,7 @@ def test_a_codec_with_transparency_keeps_it(
 def test_elsewhere_the_picture_lies_on_black_with_a_note(tmp_path: Path, codec: str, name: str) -> None:
     clip = _clip()
     notes = _written(clip, tmp_path / name, _info(), codec)
-    assert any("can't hold transparency: it was laid on black" in note for note in notes)
+    assert any("can't store transparency: the frames were composited over black" in note for note in notes)
     wanted = clip.pixels[0].permute(1, 2, 0).numpy() * (clip.alpha[0].permute(1, 2, 0).numpy() / 255)
     found = _decoded(tmp_path / name, "rgb24")[0]
     assert np.abs(found - wanted).mean() <= 4
@@ -128,7 +128,7 @@ def test_elsewhere_the_picture_lies_on_black_with_a_note(tmp_path: Path, codec: 
 def test_a_still_without_transparency_lies_on_black_with_a_note(tmp_path: Path, suffix: str) -> None:
     clip = _clip(1)
     notes = _written(clip, tmp_path / f"out{suffix}", _info(frames=1))
-    assert any("can't hold transparency" in note for note in notes)
+    assert any("can't store transparency" in note for note in notes)
     found = cv2.imread(str(tmp_path / f"out{suffix}"))
     assert (found[0, 0] <= 4).all() and found[HEIGHT // 2, WIDTH // 2].max() > 60
 
@@ -142,7 +142,7 @@ def test_an_opaque_clip_of_a_transparent_source_stays_opaque(tmp_path: Path) -> 
 def test_a_gif_is_transparent_or_opaque_and_says_so(tmp_path: Path) -> None:
     clip = _clip()
     notes = _written(clip, tmp_path / "a.gif", _info())
-    assert any("only transparent and opaque" in note for note in notes)
+    assert any("no partial transparency" in note for note in notes)
     frames = _decoded(tmp_path / "a.gif", "rgba")
     assert len(frames) == COUNT
     for frame, alpha in zip(frames, clip.alpha, strict=True):

@@ -11,7 +11,7 @@ from captioned import PADDING, captioned, words
 from identity import copy
 
 ENGLISH, SPANISH = words((10, 30, "HELLO"), (45, 55, "BYE")), words((20, 40, "HOLA"), second=True)
-SAID = "closed captions inside the picture's stream became a subtitle track"
+SAID = "closed captions embedded in the video stream were converted to a subtitle track"
 
 
 def _tracks(path: Path) -> list[list[tuple[str, float, float]]]:
@@ -92,7 +92,7 @@ def test_captions_that_cant_be_read_are_named(tmp_path: Path) -> None:
     """The third kind of words is CTA-708."""
     source = captioned(tmp_path / "in.mp4", [words(), words(), ENGLISH])
     assert copy(source, tmp_path / "out.mp4") == [
-        "1 closed caption track (CTA-708) left out: can't be stored in .mp4"
+        "1 closed caption track (CTA-708) omitted: can't be stored in .mp4"
     ]
     both = captioned(tmp_path / "both.mp4", [ENGLISH, words(), ENGLISH])
     assert copy(both, tmp_path / "both.mkv")[-1] == SAID

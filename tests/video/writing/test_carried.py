@@ -136,7 +136,7 @@ def test_everything_is_kept_or_a_note_says_that_it_is_not(tmp_path: Path, loaded
     pictures = suffix not in {known.suffix for known in CONTAINERS} or container_for(output).from_zero
     kept = {thing: not pictures and found(output) for thing, (found, _) in THINGS.items()}
     left_out = {
-        thing: any(name in note and "left out" in note for note in notes)
+        thing: any(name in note and "omitted" in note for note in notes)
         for thing, (_, name) in THINGS.items()
     }
     assert kept == {thing: not missing for thing, missing in left_out.items()}, notes

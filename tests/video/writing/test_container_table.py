@@ -177,7 +177,7 @@ def _carried(source: Path, output: Path) -> Row:
     gaps = [a - after[0] - (b - before[0]) for a, b in zip(after, before, strict=True)]
     assert max(map(abs, gaps)) <= Fraction(1, 1000)
     moved = after[0] - before[0]
-    assert abs(moved) <= Fraction(1, 1000) or any("all times are moved on" in note for note in notes)
+    assert abs(moved) <= Fraction(1, 1000) or any("all timestamps are shifted" in note for note in notes)
 
     heard = []
     for one, other in zip(_tracks(source, "audio"), _tracks(output, "audio"), strict=True):
@@ -188,7 +188,7 @@ def _carried(source: Path, output: Path) -> Row:
             assert all(a.endswith(b) for a, b in zip(data, same, strict=True))
             heard.append(f"{codec}: {len(data)} packets identical")
         else:
-            assert any(f"audio track ({codec})" in note and "was encoded" in note for note in notes)
+            assert any(f"audio track ({codec})" in note and "was re-encoded" in note for note in notes)
             heard.append(f"{codec} → {kept}, as long")
     written = [_lines(path) for path in (source, output)]
     assert [line for line, _ in written[0]] == [line for line, _ in written[1]]

@@ -35,7 +35,7 @@ def test_sound_that_begins_late_is_kept_where_it_was(
 ) -> None:
     source = late(tmp_path / name, *sound)
     notes = copy(source, tmp_path / output)
-    assert not any("left out" in note for note in notes), notes
+    assert not any("omitted" in note for note in notes), notes
     assert [track.sample_rate_hz for track in probe(source).audio] == [44100]
     with av.open(str(tmp_path / output)) as made:
         begins = {s.type: next(made.decode(s)).time for s in (made.streams.video[0], made.streams.audio[0])}
@@ -58,4 +58,4 @@ def test_a_track_without_a_packet_is_called_empty(tmp_path: Path) -> None:
     silent = [one for one in packets if int.from_bytes(one[1:3], "big") & 0x1FFF != 0x101]
     source.write_bytes(b"".join(silent))
     (note,) = copy(source, tmp_path / "a.mp4")
-    assert note.startswith("1 empty audio track (mp") and note.endswith("left out: there is no sound in it")
+    assert note.startswith("1 empty audio track (mp") and note.endswith("omitted: it contains no audio")

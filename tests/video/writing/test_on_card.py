@@ -83,11 +83,11 @@ def test_one_note_says_which_encoders_were_tried_and_why_none_is_used(
     encoding = encoding_for("av1", info, None, "cpu", encoder="gpu")
     (note,) = encoding.notes
     assert encoding.encoder == "libsvtav1" and note.endswith("encoding on the CPU")
-    assert note.startswith("av1_nvenc, av1_qsv, av1_amf can't be used (no such card, or no driver for it)")
+    assert note.startswith("av1_nvenc, av1_qsv, av1_amf can't be used (no such GPU, or no driver for it)")
     (note,) = encoding_for("vp9", info, None, "cpu", encoder="gpu").notes
-    assert note == "no graphics card encodes vp9: encoding on the CPU"
+    assert note == "no GPU encoder supports vp9: encoding on the CPU"
     (note,) = encoding_for("h264", replace(info, width=63), None, "cpu", encoder="gpu").notes[1:]
-    assert note == f"no graphics card encodes 63x{info.height} as yuv444p: encoding on the CPU"
+    assert note == f"no GPU encoder supports 63x{info.height} as yuv444p: encoding on the CPU"
 
 
 @pytest.mark.parametrize(
@@ -153,7 +153,7 @@ def test_a_card_with_room_for_one_encoder_leaves_it_to_the_cpu(
 ) -> None:
     card(monkeypatch, room=1)
     encoding = encoding_for("h264", info, None, "cuda")
-    assert encoding.encoder == "libx264" and "takes no more encoders at once" in encoding.notes[0]
+    assert encoding.encoder == "libx264" and "no free encoder session" in encoding.notes[0]
 
 
 @pytest.mark.parametrize("settings", [WriterSettings(device="cuda"), WriterSettings(encoder="gpu")])

@@ -43,7 +43,7 @@ def test_text_subtitles_are_turned_into_what_the_container_holds(
 ) -> None:
     made = make_clips.many_tracks(tmp_path / f"in{source}")
     notes = copy(made.path, tmp_path / f"out{output}")
-    assert any("subtitle track" in note and f"turned into {codec}" in note for note in notes)
+    assert any("subtitle track" in note and f"converted to {codec}" in note for note in notes)
     assert _lines(tmp_path / f"out{output}") == [("Line 0", 0.1, 0.1), ("Line 1", 0.25, 0.1)]
     with av.open(str(tmp_path / f"out{output}")) as container:
         assert container.streams.subtitles[0].codec_context.codec.canonical_name == codec
@@ -126,7 +126,7 @@ def test_a_timecode_begins_where_the_part_begins(tmp_path: Path, clocked: Path) 
 
 def test_a_timecode_that_matroska_has_no_track_for_is_noted(tmp_path: Path, clocked: Path) -> None:
     notes = copy(clocked, tmp_path / "out.mkv")
-    assert any("timecode track left out" in note and "10:00:00:00" in note for note in notes)
+    assert any("timecode track omitted" in note and "10:00:00:00" in note for note in notes)
     with av.open(str(tmp_path / "out.mkv")) as container:
         assert container.streams.video[0].metadata["TIMECODE"] == "10:00:00:00"
     notes = copy(clocked, tmp_path / "part.mkv", start=Fraction(1))
@@ -164,4 +164,4 @@ def test_a_data_track_that_is_left_out_is_named(tmp_path: Path) -> None:
                 packet.stream = tracks[packet.stream.index]
                 other.mux(packet)
     notes = copy(source, tmp_path / "out.mp4")
-    assert any("1 data track (klv) left out: can't be stored in .mp4" in note for note in notes)
+    assert any("1 data track (klv) omitted: can't be stored in .mp4" in note for note in notes)

@@ -76,7 +76,7 @@ def test_sound_that_does_not_fit_is_encoded_in_step_with_the_picture(
     made = _click(tmp_path / f"in{source}", codec, source)
     notes = copy(made, tmp_path / f"out{output}")
     (said,) = [note for note in notes if "audio track" in note]
-    assert f"was encoded as {'Opus' if becomes == 'opus' else 'AAC'}: {output} can't hold" in said
+    assert f"was re-encoded as {'Opus' if becomes == 'opus' else 'AAC'}: {output} can't store" in said
     with av.open(str(tmp_path / f"out{output}")) as container:
         assert container.streams.audio[0].codec_context.codec.canonical_name == becomes
     (before, rate, begin), (after, new_rate, start) = _tone(made), _tone(tmp_path / f"out{output}")
@@ -130,7 +130,7 @@ def test_a_damaged_sound_packet_costs_only_itself(tmp_path: Path) -> None:
     made = write_clip(tmp_path / "plain.mkv", ticks=tuple(range(25)), sounds=sounds, matrix=1)
     source = _spoiled(made.path, tmp_path / "in.mkv", 5)
     notes = copy(source, tmp_path / "out.mp4")
-    assert notes == ["audio track (eac3): 1 packet damaged and left out"]
+    assert notes == ["audio track (eac3): 1 packet damaged and dropped"]
     (before,), (after,) = packets(made.path, "audio"), packets(tmp_path / "out.mp4", "audio")
     kept = [*before[:5], *before[6:]]
     assert [data for data, _, _ in after] == [data for data, _, _ in kept]
@@ -147,7 +147,7 @@ def test_a_repeated_sound_packet_is_dropped(tmp_path: Path, output: str) -> None
 
     source = remuxed(made.path, tmp_path / "in.mkv", twice)
     notes = copy(source, tmp_path / f"out{output}")
-    assert "audio track (aac): 1 packet repeated and left out" in notes
+    assert "audio track (aac): 1 packet duplicated and dropped" in notes
     (before,), (after,) = packets(made.path, "audio"), packets(tmp_path / f"out{output}", "audio")
     assert [data for data, _, _ in after] == [data for data, _, _ in before]
 
@@ -168,7 +168,7 @@ def test_sound_whose_times_run_back_is_moved_on(tmp_path: Path, muxer: str) -> N
                     output.mux(written)
         assert times == sorted(set(times)) and len(times) == len(packets(made.path, "audio")[0])
         assert track.notes() == [
-            "audio track (aac): 1 packet with times that stand still or run back, moved on"
+            "audio track (aac): 1 packet with non-increasing timestamps, shifted forward"
         ]
         track.close()
 
@@ -194,7 +194,7 @@ def test_sound_that_can_not_be_read_on_ends_early_with_a_note(
     opened = tracks.open_container
     monkeypatch.setattr(tracks, "open_container", lambda path, known: Broken(opened(path)))
     notes = copy(made.path, tmp_path / "out.mp4")
-    assert any("in.mp4: sound and subtitles end early" in note for note in notes)
+    assert any("in.mp4: audio and subtitles end early" in note for note in notes)
     assert len(read(tmp_path / "out.mp4")) == make_clips.FRAMES
 
 

@@ -47,7 +47,7 @@ def test_a_video_becomes_numbered_frames(tmp_path: Path) -> None:
     names = sorted(path.name for path in (tmp_path / "out").iterdir())
     assert names == [f"{n:06d}.png" for n in range(1, make_clips.FRAMES + 1)]
     assert read(tmp_path / "out").pixels.equal(read(made.path).pixels)
-    assert any("no times" in note for note in notes)
+    assert any("no timestamps" in note for note in notes)
 
 
 def test_deep_video_becomes_deep_frames(tmp_path: Path) -> None:
@@ -60,8 +60,8 @@ def test_deep_video_becomes_deep_frames(tmp_path: Path) -> None:
 def test_sound_is_missed_with_a_note(tmp_path: Path) -> None:
     made = make_clips.many_tracks(tmp_path / "in.mp4")
     notes = copy(made.path, tmp_path / "out")
-    assert "2 audio tracks left out: a folder holds frames only" in notes
-    assert "1 subtitle track left out: a folder holds frames only" in notes
+    assert "2 audio tracks omitted: an image sequence stores only frames" in notes
+    assert "1 subtitle track omitted: an image sequence stores only frames" in notes
 
 
 def test_a_trimmed_folder_keeps_the_names_of_its_frames(tmp_path: Path) -> None:
@@ -91,7 +91,7 @@ def test_in_an_old_folder_of_frames_only_those_of_the_run_are_replaced_and_only_
     old = _folder(tmp_path / "out", ["2.png", "7.png"])
     (old / "inner").mkdir()
     kept = (old / "7.png").read_bytes()
-    with pytest.raises(OutputError, match="exists already"):
+    with pytest.raises(OutputError, match="already exists"):
         open_writer(tmp_path / "out", probe(source), WriterSettings())
     notes = copy(source, tmp_path / "out", overwrite=True)
     assert sorted(path.name for path in old.iterdir()) == ["1.png", "2.png", "7.png", "inner"]
@@ -176,7 +176,7 @@ def test_a_deep_still_stays_deep_where_the_format_can(tmp_path: Path) -> None:
 
 def test_many_frames_are_no_still(tmp_path: Path) -> None:
     source = _folder(tmp_path / "in", ["1.png", "2.png"])
-    with pytest.raises(OutputError, match=r"one picture.*has 2"):
+    with pytest.raises(OutputError, match=r"one image.*has 2"):
         open_writer(tmp_path / "out.png", probe(source), WriterSettings())
     assert sorted(path.name for path in tmp_path.iterdir()) == ["in"]
 
@@ -203,4 +203,4 @@ def test_a_photograph_keeps_its_profile_and_camera_data(tmp_path: Path, suffix: 
 
 def test_where_camera_data_are_lost_a_note_says_so(tmp_path: Path) -> None:
     _photograph(tmp_path / "in.jpg")
-    assert any("camera data left out" in note for note in copy(tmp_path / "in.jpg", tmp_path / "out.bmp"))
+    assert any("EXIF metadata omitted" in note for note in copy(tmp_path / "in.jpg", tmp_path / "out.bmp"))

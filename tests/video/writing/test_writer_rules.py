@@ -88,7 +88,7 @@ def test_without_frames_there_is_no_file(source: Path, place: Path) -> None:
 def test_an_existing_output_is_replaced_only_on_request(source: Path, place: Path) -> None:
     old = place / "out.mp4"
     old.write_bytes(b"old")
-    with pytest.raises(OutputError, match=r"exists already.*--overwrite"):
+    with pytest.raises(OutputError, match=r"already exists.*--overwrite"):
         open_writer(old, probe(source), WriterSettings())
     assert old.read_bytes() == b"old"
     copy(source, old, overwrite=True)
@@ -99,7 +99,7 @@ def test_an_existing_output_is_replaced_only_on_request(source: Path, place: Pat
 def test_an_output_that_appears_meanwhile_is_not_replaced(source: Path, place: Path) -> None:
     info = probe(source)
     with (
-        pytest.raises(OutputError, match="appeared"),
+        pytest.raises(OutputError, match="created by another program"),
         open_writer(place / "out.mp4", info, WriterSettings()) as writer,
     ):
         writer.write(_clip(info))
@@ -164,7 +164,7 @@ def test_a_file_without_a_suffix_is_not_taken_for_a_folder(source: Path, place: 
 
 
 def test_a_codec_makes_no_sense_for_a_folder(source: Path, place: Path) -> None:
-    with pytest.raises(ConfigError, match="no video file"):
+    with pytest.raises(ConfigError, match="not a video file"):
         open_writer(place / "frames", probe(source), WriterSettings(codec="h264"))
 
 
@@ -249,7 +249,7 @@ def test_a_full_disk_is_one_line_and_leaves_nothing(source: Path, place: Path) -
     assert (done.returncode, done.stderr) == (0, "")
     lines = done.stdout.splitlines()
     assert [line.split(" ")[:2] for line in lines] == [[name, "OutputError:"] for name, *_ in CASES]
-    assert all("limit of the disk" in line for line in lines)
+    assert all("size limit of the file system" in line for line in lines)
     assert list(place.iterdir()) == []
 
 

@@ -66,7 +66,7 @@ def test_matroska_rounds_other_times_and_says_so(tmp_path: Path) -> None:
     notes = copy(made.path, tmp_path / "out.mkv")
     found = read(tmp_path / "out.mkv").pts
     assert all(abs(a - b) <= Fraction(1, 2000) for a, b in zip(found, made.pts, strict=True))
-    assert any("steps of 1 ms" in note for note in notes)
+    assert any("time base of 1 ms" in note for note in notes)
 
 
 @pytest.mark.parametrize("maker", [make_clips.plain, make_clips.variable_rate], ids=["cfr", "vfr"])
@@ -93,7 +93,7 @@ def test_gif_begins_at_zero_and_says_so(tmp_path: Path) -> None:
     made = make_clips.start_offset(tmp_path / "in.mp4")
     notes = copy(made.path, tmp_path / "out.gif")
     assert read(tmp_path / "out.gif").pts == tuple(pts - made.pts[0] for pts in made.pts)
-    assert any("begins at 0 s" in note for note in notes)
+    assert any("starts at 0 s" in note for note in notes)
 
 
 def test_batch_size_does_not_show(tmp_path: Path) -> None:
@@ -156,7 +156,7 @@ def test_times_below_zero_are_moved_on_with_the_sound(tmp_path: Path, suffix: st
     source, out = read(made.path), tmp_path / f"out{suffix}"
     assert len(source) == 50 and source.pts[0] < 0 < source.pts[-1]
     notes = copy(made.path, out)
-    assert any("all times are moved on by" in note for note in notes)
+    assert any("all timestamps are shifted by" in note for note in notes)
     moved = read(out).pts
     assert len(moved) == 50 and moved[0] >= 0
     gaps = [abs((a - moved[0]) - (b - source.pts[0])) for a, b in zip(moved, source.pts, strict=True)]

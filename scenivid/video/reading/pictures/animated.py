@@ -51,7 +51,7 @@ def describe_webp(path: Path, how: ReadSettings) -> tuple[VideoInfo, tuple[int, 
         raise too_large(path, width, height, how.max_pixels)
     lengths = _lengths(head)
     if not lengths:
-        raise InputError(f"{path}: not an image that can be read (damaged or empty)")
+        raise InputError(f"{path}: not a readable image (damaged or empty)")
     total = sum(lengths) * _MILLISECOND
     info = VideoInfo(
         path=path,
@@ -92,7 +92,7 @@ def webp_reader(
     end = None if duration is None else begin + duration
     wanted = [index for index, time in enumerate(times) if time >= begin and (end is None or time < end)]
     if not wanted:
-        raise InputError(f"{path}: no frame begins in the part asked for (start {float(begin):.3f} s)")
+        raise InputError(f"{path}: there is no frame in the requested range (start {float(begin):.3f} s)")
 
     def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
         held: list[npt.NDArray[np.uint8]] = []

@@ -77,7 +77,7 @@ def _described(path: Path, how: ReadSettings) -> tuple[Grid, VideoInfo, VideoInf
         stream = next(stream for stream in container.streams.video if stream.id == grid.tiles[0])
         tile = replace(describe(container, stream, frame, path), rotation=0, alpha=False)
     if tile.width * grid.columns < grid.width or tile.height * grid.rows < grid.height:
-        raise InputError(f"{path}: damaged: its tiles don't cover the picture")
+        raise InputError(f"{path}: damaged: its tiles don't cover the image")
     quarters = sum(count for what, count in grid.turns if what == "turn")
     size = (grid.width, grid.height) if quarters % 2 == 0 else (grid.height, grid.width)
     info = replace(tile, width=size[0], height=size[1], frames=1, duration=None, start=Fraction(0))
@@ -92,7 +92,7 @@ def _tiles(
     packets: dict[int, Packet[Any]] = {}
     for number in grid.tiles:
         if number not in streams:
-            raise InputError(f"{path}: damaged: a tile of the picture is missing")
+            raise InputError(f"{path}: damaged: a tile of the image is missing")
         check_size(streams[number], path, how.max_pixels)
     try:
         for packet in container.demux(list(streams.values())):

@@ -65,7 +65,7 @@ def frame_paths(folder: Path) -> list[Path]:
         meant = set(matching(pattern, [path.name for path in found]))
         found = [path for path in found if path.name in meant]
     if not found:
-        raise InputError(f"{folder}: no frames in it (looked for {', '.join(SUFFIXES)})")
+        raise InputError(f"{folder}: contains no frames (looked for {', '.join(SUFFIXES)})")
     return sorted(found, key=lambda path: (natural_key(path.name), path.name))
 
 
@@ -136,7 +136,7 @@ def images_reader(info: VideoInfo, window: range, how: ReadSettings) -> VideoRea
         more = len({path.name for path in frame_paths(info.path)} - set(info.names))
         if more:
             frames = "1 frame was" if more == 1 else f"{more} frames were"
-            findings.loss(f"{frames} added to the folder while it was read: make the result again", more)
+            findings.loss(f"{frames} added to the folder while it was being read: run again", more)
 
     reader = VideoReader(info, "images", len(window), produce, known, how.strict, seeks=True)
     reader.ended = ended
@@ -156,7 +156,7 @@ def missing_numbers(names: Sequence[str]) -> str:
         return ""  # numbers that don't count frames
     spans = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)
-    return f"{total} number{'s' if total > 1 else ''} missing among the names of the frames: {spans}"
+    return f"{total} number{'s' if total > 1 else ''} missing from the image sequence: {spans}"
 
 
 def is_animated(path: Path) -> bool:
@@ -215,7 +215,7 @@ def read_picture(path: Path, max_pixels: int = MAX_PIXELS) -> npt.NDArray[Any]:
         raise InputError(f"{path}: no permission to read it") from exc
     image = _decode(data) if data.size else None
     if image is None:
-        raise InputError(f"{path}: not an image that can be read (damaged or empty)")
+        raise InputError(f"{path}: not a readable image (damaged or empty)")
     if image.dtype not in (np.uint8, np.uint16):
         raise InputError(f"{path}: {image.dtype} samples; 8 and 16 bits are supported")
     if image.ndim == 2:
@@ -238,8 +238,8 @@ def _check_size(path: Path, max_pixels: int) -> None:
         width, height = int(found[1]) if found else max_pixels + 1, 1
         if width > max_pixels:
             raise InputError(
-                f"{path}: a picture of {width / 1e6:.0f} million pixels, more than the {max_pixels / 1e6:g}"
-                " million allowed; raise --max-pixels if it is meant"
+                f"{path}: an image of {width / 1e6:.0f} million pixels, more than the {max_pixels / 1e6:g} "
+                "million allowed; raise --max-pixels if this is intended"
             ) from exc
     except (FileNotFoundError, PermissionError):
         raise
@@ -295,13 +295,13 @@ def _checked(path: Path, info: VideoInfo, max_pixels: int) -> npt.NDArray[Any]:
     height, width = image.shape[:2]
     if (width, height) != (info.width, info.height):
         raise InputError(
-            f"{path}: {width}x{height}, while {info.names[0]} is {info.width}x{info.height};"
-            " all frames of a folder must have one size; scenivid batch takes pictures of any"
+            f"{path}: {width}x{height}, while {info.names[0]} is {info.width}x{info.height}; all frames of "
+            "an image sequence must have the same size; scenivid batch accepts images of any size"
         )
     if (image.dtype == np.uint16) != (info.bit_depth > 8):
         raise InputError(
-            f"{path}: {image.dtype} samples, while {info.names[0]} has {info.bit_depth} bits;"
-            " all frames of a folder must have one depth"
+            f"{path}: {image.dtype} samples, while {info.names[0]} has {info.bit_depth} bits; all frames of "
+            "an image sequence must have the same bit depth"
         )
     if info.alpha and image.shape[2] == 3:
         opaque = np.full((height, width, 1), np.iinfo(image.dtype).max, image.dtype)

@@ -166,7 +166,7 @@ def _counted(
         for frame in frames:
             stamps.append(Stamp(frame.pts, frame.dts, frame.duration))
     if not stamps:
-        raise InputError(f"{path}: damaged, not one frame can be decoded")
+        raise InputError(f"{path}: damaged, no frame can be decoded")
     step = max(1, round(1 / (rate_hz * time_base)))
     times = times_of_frames(stamps, step, None if longest is None else ceil((longest + _SLACK) / time_base))
     wild = astray(stamps, times, max(8 * step, ceil(_SLACK / time_base)))

@@ -122,7 +122,7 @@ class Muxer:
             self._mark_shape()
             cover = self._tracks.cover
             if cover is not None and not add_cover(self._part, cover):
-                self.notes.append(f"1 cover left out: can't be stored in {self._container.suffix}")
+                self.notes.append(f"1 cover image omitted: can't be stored in {self._container.suffix}")
         self.notes += self._tracks.notes
         self._tracks.close()
         with (
@@ -133,7 +133,7 @@ class Muxer:
         if shown != frames:
             raise OutputError(
                 f"{self._target} was not written: it would show {shown} of {frames} frames "
-                f"({self._container.suffix} can't hold their times; try .mkv)"
+                f"({self._container.suffix} can't store their timestamps; try .mkv)"
             )
         atomic.publish(self._part, self._target, overwrite)
 
@@ -152,8 +152,8 @@ class Muxer:
             return
         if self._container.muxer not in MATROSKA or not set_pixel_shape(self._part, aspect):
             self.notes.append(
-                f"pixels of shape {aspect.numerator}:{aspect.denominator} "
-                f"can't be marked in {self._container.suffix}"
+                f"the pixel aspect ratio {aspect.numerator}:{aspect.denominator} can't be stored in "
+                f"{self._container.suffix}"
             )
 
 

@@ -94,7 +94,8 @@ def encoding_for(
     notes: list[str] = []
     if info.color.hdr:
         notes.append(
-            f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits; --hdr keep keeps it"
+            f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits; use --hdr keep to "
+            "preserve it"
         )
     wanted = 8 if info.color.hdr else info.bit_depth
     depth = next((count for count in entry.depths if count >= wanted), entry.depths[-1])
@@ -107,9 +108,11 @@ def encoding_for(
         depth = bits(VideoFormat(pix_fmt))
         wanted = max(wanted, depth)  # what is painted has more levels than the source
     if info.alpha and not has_alpha(VideoFormat(pix_fmt)):
-        notes.append(f"{codec} as {pix_fmt} can't hold transparency: it was laid on black")
+        notes.append(f"{codec} as {pix_fmt} can't store transparency: the frames were composited over black")
     if info.alpha and codec == "gif":
-        notes.append("gif knows only transparent and opaque: what is half transparent became either")
+        notes.append(
+            "GIF has no partial transparency: semi-transparent pixels became fully transparent or opaque"
+        )
     deep = depth > 8 and wanted > 8
     if names := on_card.names_for(entry, device, encoder):
         assert quality is not None
@@ -120,7 +123,7 @@ def encoding_for(
             return Encoding(entry, found.name, found.pix_fmt, found.options, deep, tuple(notes))
         notes.append(f"{'; '.join(refused)}: encoding on the CPU")
     elif encoder == "gpu":
-        notes.append(f"no graphics card encodes {codec}: encoding on the CPU")
+        notes.append(f"no GPU encoder supports {codec}: encoding on the CPU")
     chosen = _software(entry)
     options = _joined(
         chosen.options,
@@ -137,9 +140,7 @@ def encoding_for(
 def _quality(codec: Codec, crf: float | None) -> float | None:
     if codec.crf is None:
         if crf is not None:
-            raise ConfigError(
-                f"--crf means nothing to {codec.name}, which has one quality only: leave it out"
-            )
+            raise ConfigError(f"--crf doesn't apply to {codec.name}, which has a fixed quality: omit it")
         return None
     low, high, default = codec.crf
     if crf is None:
@@ -155,7 +156,7 @@ def _preset(codec: Codec, preset: str | None) -> str | None:
     if preset not in PRESETS:
         raise ConfigError(f"preset must be one of {', '.join(PRESETS)}, got {preset!r}")
     if codec.preset is None:
-        raise ConfigError(f"--preset means nothing to {codec.encoders[0].name}: leave it out")
+        raise ConfigError(f"--preset doesn't apply to {codec.encoders[0].name}: omit it")
     return preset
 
 

@@ -80,7 +80,7 @@ def first_that_opens(
         device: 'cuda:1' encodes on the second card, if that is NVENC.
     """
     if names and (pix_fmt not in _FORMATS or odd(info)):
-        return None, [f"no graphics card encodes {info.width}x{info.height} as {pix_fmt}"]
+        return None, [f"no GPU encoder supports {info.width}x{info.height} as {pix_fmt}"]
     refused: dict[str, list[str]] = {}
     for name in names:
         stored = "nv12" if name.endswith("_qsv") and pix_fmt == "yuv420p" else _FORMATS[pix_fmt]
@@ -104,16 +104,16 @@ def opens(name: str) -> bool:
 def _why_not(encoder: CardEncoder, info: VideoInfo) -> str:
     """Why an encoder can't be used; empty if it can."""
     if encoder.name.endswith("_qsv") and info.time_base < _QUICK_SYNC_TICK:
-        return "it can't keep frame times finer than 1/90000 s"
+        return "it can't keep timestamps finer than 1/90000 s"
     held = []
     try:
         for _ in range(_AT_ONCE):
             held.append(_opened(encoder.name, (info.width, info.height), encoder.pix_fmt, encoder.options))
     except (FFmpegError, ValueError) as exc:
         if held:
-            return "it takes no more encoders at once"
+            return "it has no free encoder session"
         if isinstance(exc, av.error.PermissionError | av.error.UnknownError):
-            return "no such card, or no driver for it"
+            return "no such GPU, or no driver for it"
         return getattr(exc, "strerror", None) or "not in this build of PyAV"
     return ""
 

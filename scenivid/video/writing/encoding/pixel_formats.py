@@ -53,12 +53,13 @@ def losses(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: int) 
         )
         way = f"--pixel-format {kept} keeps more" if _has(codec, kept) else "ffv1 in .mkv keeps all"
         notes.append(
-            f"stored as {_colons(chroma)}, {depth} bits, which players show (source: {source}); {way}"
+            f"stored as {_colons(chroma)}, {depth} bits, for compatibility with players (source: {source}); "
+            f"{way}"
         )
     if odd(info) and chroma == "444" and info.chroma != "444" and not codec.odd_420:
         notes.append(
-            f"{info.width}x{info.height} is stored as 4:4:4 so that no row is lost "
-            f"({codec.name} with 4:2:0 needs even sizes); some players can't show it"
+            f"{info.width}x{info.height} is stored as 4:4:4 so that no row is lost ({codec.name} with 4:2:0 "
+            "needs even sizes); some players can't play it"
         )
     return notes
 
@@ -74,12 +75,12 @@ def asked_for(name: str, codec: Codec, info: VideoInfo) -> str:
     if "420" in found and odd(info) and not codec.odd_420:
         raise ConfigError(
             f"--pixel-format {name}: {codec.name} with 4:2:0 needs even sizes, the source is "
-            f"{info.width}x{info.height}; leave it out"
+            f"{info.width}x{info.height}; omit it"
         )
     if "422" in found and info.width % 2 and not codec.odd_422:
         raise ConfigError(
             f"--pixel-format {name}: {codec.name} with 4:2:2 needs an even width, the source is "
-            f"{info.width}x{info.height}; leave it out"
+            f"{info.width}x{info.height}; omit it"
         )
     return found
 

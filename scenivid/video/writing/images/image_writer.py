@@ -121,12 +121,12 @@ class FolderWriter(VideoWriter):
         try:
             if kind is None and self._whole:
                 if not self._count:
-                    raise OutputError(f"{self._target} can't be written: the source gave no frame")
+                    raise OutputError(f"{self._target} can't be written: the source has no frames")
                 atomic.publish(self._part, self._target, self._overwrite)
                 others = len(_visible(self._target)) - self._count
                 if others > 0:
                     self.notes.append(
-                        f"{others} other file{'s' if others > 1 else ''} in {self._target} left as found"
+                        f"{others} other file{'s' if others > 1 else ''} in {self._target} left unchanged"
                     )
         finally:
             if self._own:
@@ -140,8 +140,8 @@ class StillWriter(VideoWriter):
         """Raises OutputError where the source is more than one picture."""
         if info.frames != 1:
             raise OutputError(
-                f"{target} holds one picture, the source has {info.frames or 'many'}: "
-                "name a video file, or a folder of frames (without a suffix)"
+                f"{target} can store only one image, but the source has {info.frames or 'many'}: name a "
+                "video file, or a folder (without a suffix) for an image sequence"
             )
         self._suffix = target.suffix.lower()
         deep = info.bit_depth > 8 and self._suffix in _DEEP
@@ -150,11 +150,13 @@ class StillWriter(VideoWriter):
         self.notes = [] if deep or info.bit_depth == 8 else [f"{self._suffix} stores 8 bits"]
         self._tags = _tags_of(info, info.path, strip_location)
         if self._tags != ImageTags() and with_tags(b"", self._suffix, self._tags) is None:
-            self.notes.append("camera data left out: only .png, .jpg and .webp keep them here")
+            self.notes.append("EXIF metadata omitted: it is kept only in .png, .jpg and .webp")
         elif self._tags.located:
             self.notes.append(location.KEPT)
         if info.alpha and self._suffix not in _TRANSPARENT:
-            self.notes.append(f"{self._suffix} can't hold transparency: it was laid on black")
+            self.notes.append(
+                f"{self._suffix} can't store transparency: the frames were composited over black"
+            )
         self.notes += lost_shape(info, self._suffix)
         self._target, self._overwrite, self._shape = target, overwrite, info.sample_aspect
         self._part = atomic.make_file(target)
@@ -162,7 +164,7 @@ class StillWriter(VideoWriter):
     def write(self, clip: Clip | StoredClip) -> None:
         """Write the picture; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth or len(clip) != 1:
-            raise ValueError(f"expected one picture of {self.depth.__name__}, got {len(clip)}")
+            raise ValueError(f"expected one image of {self.depth.__name__}, got {len(clip)}")
         with atomic.writing(self._target):
             alpha = None if clip.opacity is None else clip.opacity[0]
             data = encoded(clip.array[0], alpha, self._suffix, shape=self._shape)
@@ -174,7 +176,7 @@ class StillWriter(VideoWriter):
         try:
             if kind is None:
                 if not self._part.stat().st_size:
-                    raise OutputError(f"{self._target} can't be written: the source gave no frame")
+                    raise OutputError(f"{self._target} can't be written: the source has no frames")
                 atomic.publish(self._part, self._target, self._overwrite)
         finally:
             atomic.discard(self._part)
@@ -219,7 +221,7 @@ def lost_shape(info: VideoInfo, suffix: str) -> list[str]:
     shape = info.sample_aspect
     if shape == 1 or suffix in SHAPED:
         return []
-    return [f"pixels of shape {shape.numerator}:{shape.denominator} can't be marked in {suffix}"]
+    return [f"the pixel aspect ratio {shape.numerator}:{shape.denominator} can't be stored in {suffix}"]
 
 
 def only_pictures(info: VideoInfo, why: str) -> list[str]:
@@ -241,8 +243,8 @@ def _names(info: VideoInfo) -> tuple[str, ...]:
 
 def _notes(info: VideoInfo) -> list[str]:
     moving = info.container != "frames"
-    notes = ["a folder of frames keeps no times and no metadata"] if moving else []
-    return notes + only_pictures(info, "a folder holds frames only")
+    notes = ["an image sequence stores no timestamps or metadata"] if moving else []
+    return notes + only_pictures(info, "an image sequence stores only frames")
 
 
 def _visible(folder: Path) -> list[Path]:
@@ -254,5 +256,5 @@ def _only_frames(folder: Path) -> None:
     for path in _visible(folder):
         if path.suffix.lower() not in SUFFIXES or not path.is_file():
             raise OutputError(
-                f"{folder} holds {path.name}, which is no frame: choose another folder, or a new one"
+                f"{folder} contains {path.name}, which is not a frame: choose another folder, or a new one"
             )

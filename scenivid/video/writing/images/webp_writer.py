@@ -41,14 +41,14 @@ class WebpWriter(VideoWriter):
         """
         if max(info.width, info.height) > webp.LARGEST_SIDE:
             raise OutputError(
-                f"{target}: WebP holds at most {webp.LARGEST_SIDE} pixels a side, the source is "
+                f"{target}: WebP allows at most {webp.LARGEST_SIDE} pixels per side, but the source is "
                 f"{info.width}x{info.height}; use .apng"
             )
         if crf is not None and not 0 <= crf <= 100:
             raise ConfigError(f"--crf {crf:g} is outside 0..100, the range of webp")
         self.depth = np.uint8
         self.encoder = "webp"
-        self.notes = only_pictures(info, ".webp holds a moving picture only") + lost_shape(info, ".webp")
+        self.notes = only_pictures(info, ".webp stores only an animated image") + lost_shape(info, ".webp")
         if info.bit_depth > 8 and not info.color.hdr:
             self.notes.append(".webp stores 8 bits")
         self._target, self._info, self._overwrite = target, info, overwrite
@@ -88,9 +88,9 @@ class WebpWriter(VideoWriter):
     def _finish(self) -> None:
         self._flush()
         if not self._ticks.count:
-            raise OutputError(f"{self._target} can't be written: the source gave no frame")
+            raise OutputError(f"{self._target} can't be written: the source has no frames")
         if not self._ticks.exact:
-            self.notes.append(".webp counts time in steps of 1 ms: frame times are rounded to the nearest")
+            self.notes.append(".webp has a time base of 1 ms: timestamps are rounded to it")
         with atomic.writing(self._target):
             length = self._file.seek(0, os.SEEK_END)
             self._file.seek(4)
@@ -108,4 +108,4 @@ class WebpWriter(VideoWriter):
         with atomic.writing(self._target):
             self._file.write(data)
             if self._file.tell() > _LARGEST:
-                raise OutputError(f"{self._target}: a WebP file ends at 4 GB; use .apng, or a video")
+                raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")

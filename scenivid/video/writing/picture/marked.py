@@ -50,7 +50,7 @@ def storable(marks: SideData, container: Container) -> SideData:
 def lost_marks(marks: SideData, kept: SideData, container: Container) -> list[str]:
     """A note about all that is left out."""
     names = marks.without(kept)
-    return [f"marks left out: {', '.join(names)} can't be stored in {container.suffix}"] if names else []
+    return [f"side data omitted: {', '.join(names)} can't be stored in {container.suffix}"] if names else []
 
 
 def add_marked(

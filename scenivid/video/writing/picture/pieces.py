@@ -112,7 +112,7 @@ def read_index(folder: Path, piece: Piece) -> Stored:
     except (OSError, ValueError, TypeError) as exc:
         raise _damaged(folder, exc) from exc
     if not whole or len(rows) != piece.frames:
-        raise _damaged(folder, f"piece {piece.number} is not whole")
+        raise _damaged(folder, f"segment {piece.number} is incomplete")
     return Stored(sizes, pts, keys)
 
 
@@ -131,7 +131,7 @@ def read_packets(folder: Path, piece: Piece) -> Iterator[Packet[Any]]:
             packet.pts, packet.is_keyframe = pts, key
             yield packet
     if digest.hexdigest() != piece.sha256:
-        raise _damaged(folder, f"piece {piece.number} has changed")
+        raise _damaged(folder, f"segment {piece.number} has changed")
 
 
 def sync(file: IO[Any]) -> None:

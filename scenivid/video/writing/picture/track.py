@@ -98,7 +98,7 @@ class PictureTrack:
         yield from self._encoded(None)
         packet, self._held = self._held, None
         if packet is None or packet.pts is None:
-            raise OutputError(f"{self._stream.codec_context.name} gave no data")
+            raise OutputError(f"{self._stream.codec_context.name} produced no data")
         if not self._exact_end:
             yield self._measured(packet)
             return

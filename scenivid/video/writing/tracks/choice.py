@@ -49,7 +49,7 @@ def choose(
 ) -> Choice:
     """Decide for every track of `source` but the picture that is styled, and for what else it carries."""
     if container.from_zero:
-        return Choice(notes=only_pictures.left_out(info, f"{container.suffix} holds a moving picture only"))
+        return Choice(notes=only_pictures.left_out(info, f"{container.suffix} stores only an animated image"))
     choice = Choice()
     left_out: dict[str, list[str]] = {}
     chapters = bool(source.chapters())
@@ -99,19 +99,21 @@ def choose(
         stream = captions.streams.subtitles[0]
         if (track := _route(stream, None, container)) is not None:
             choice.captions.append((track, deque(p for p in packets_of(captions, stream) if p.size)))
-            choice.notes.append("closed captions inside the picture's stream became a subtitle track")
+            choice.notes.append(
+                "closed captions embedded in the video stream were converted to a subtitle track"
+            )
         else:
             left_out.setdefault("closed caption", []).append("CTA-608")
     reasons = {
-        "other video": "one picture is styled",
-        "empty audio": "there is no sound in it",
+        "other video": "only one video track is stylized",
+        "empty audio": "it contains no audio",
         "location": "--strip-location",
     }
     for kind, names in left_out.items():
         noun = kind if kind in {"attachment", "cover"} else f"{kind} track"
         tracks = f"{len(names)} {noun}{'s' if len(names) > 1 else ''} ({', '.join(names)})"
         why = reasons.get(kind, f"can't be stored in {container.suffix}")
-        choice.notes.append(f"{tracks} left out: {why}")
+        choice.notes.append(f"{tracks} omitted: {why}")
     return choice
 
 

@@ -78,7 +78,7 @@ class Track(ABC):
 
     def notes(self) -> list[str]:
         """What could not be kept."""
-        return [f"{self._label}: {self.dropped} damaged packets left out"] if self.dropped else []
+        return [f"{self._label}: {self.dropped} damaged packets dropped"] if self.dropped else []
 
     def close(self) -> None:  # noqa: B027
         """Release what is open."""
@@ -144,9 +144,9 @@ class CopiedTrack(Track):
     def notes(self) -> list[str]:
         """What was wrong with the packets."""
         kinds = (
-            (self.dropped, "damaged and left out"),
-            (self.repeated, "repeated and left out"),
-            (self.retimed, "with times that stand still or run back, moved on"),
+            (self.dropped, "damaged and dropped"),
+            (self.repeated, "duplicated and dropped"),
+            (self.retimed, "with non-increasing timestamps, shifted forward"),
         )
         return [
             f"{self._label}: {count} packet{'s' if count > 1 else ''} {what}"

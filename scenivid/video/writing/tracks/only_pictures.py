@@ -16,13 +16,13 @@ from scenivid.video.writing.tracks.captions import captions_of
 def left_out(info: VideoInfo, why: str) -> list[str]:
     """Sentences about all that the source carries beside its pictures, each with the reason."""
     notes = [
-        f"{count} {kind} track{'s' if count > 1 else ''} left out: {why}"
+        f"{count} {kind} track{'s' if count > 1 else ''} omitted: {why}"
         for count, kind in ((len(info.audio), "audio"), (info.subtitles, "subtitle"))
         if count
     ]
     others = [f"{count} {name}{'s' if count > 1 else ''}" for name, count in _others(info).items()]
     others += info.side_data.without(SideData())
-    return notes + ([f"{', '.join(others)} left out: {why}"] if others else [])
+    return notes + ([f"{', '.join(others)} omitted: {why}"] if others else [])
 
 
 def _others(info: VideoInfo) -> Counter[str]:

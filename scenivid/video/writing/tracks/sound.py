@@ -49,7 +49,7 @@ class EncodedSound(Track):
             FFmpegError, ValueError: the source's codec can't be decoded, or its channels not encoded.
         """
         if not stream.codec_context.sample_rate or not stream.codec_context.channels:
-            raise ValueError("nothing is known of the sound")
+            raise ValueError("the audio format is unknown")
         super().__init__(stream)
         self._decoder = stream.codec_context
         self._name, self._encoder, self._suffix = stream.codec_context.name, encoder, suffix
@@ -99,7 +99,7 @@ class EncodedSound(Track):
     def notes(self) -> list[str]:
         """What has become of the track."""
         codec = _NAMES[self._encoder]
-        told = f"{self._label} was encoded as {codec}: {self._suffix} can't hold {self._name}"
+        told = f"{self._label} was re-encoded as {codec}: {self._suffix} can't store {self._name}"
         return [told, *super().notes()]
 
     def _packed(self, frame: AudioFrame) -> AudioFrame:
@@ -193,7 +193,7 @@ def _layout(encoder: str, stream: AudioStream, rate_hz: int) -> str:
         except (FFmpegError, ValueError):
             continue
         return name
-    raise ValueError(f"{encoder} takes none of these {count} channels")
+    raise ValueError(f"{encoder} doesn't support these {count} channels")
 
 
 def _timeless(frame: AudioFrame) -> AudioFrame:

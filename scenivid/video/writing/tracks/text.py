@@ -52,7 +52,7 @@ class ConvertedText(Track):
             FFmpegError, ValueError: the source's kind can't be decoded, or is made of pictures.
         """
         if not stream.codec_context.codec.text_sub:
-            raise ValueError("pictures can't be turned into text")
+            raise ValueError("bitmap subtitles can't be converted to text")
         stream.codec_context.open(strict=False)
         trial = av.CodecContext.create(encoder, "w")
         assert isinstance(trial, SubtitleCodecContext)
@@ -109,8 +109,8 @@ class ConvertedText(Track):
     def notes(self) -> list[str]:
         """What has become of the track."""
         lost = ", without its styles" if self._styled else ""
-        turned = f"{self._label} was turned into {self._encoder}{lost}"
-        return [f"{turned}: {self._suffix} can't hold {self._name}", *super().notes()]
+        turned = f"{self._label} was converted to {self._encoder}{lost}"
+        return [f"{turned}: {self._suffix} can't store {self._name}", *super().notes()]
 
 
 def _prepare(encoder: SubtitleCodecContext, decoder: SubtitleCodecContext) -> None:

@@ -88,7 +88,7 @@ class Tracks:
             return
         if not info.path.is_file():
             self._choice.notes.append(
-                f"{info.path} can't be read twice: sound, subtitles and metadata are left out"
+                f"{info.path} can't be read twice: audio, subtitles and metadata are omitted"
             )
             return
         self._source = open_container(info.path, known=True)
@@ -148,8 +148,8 @@ class Tracks:
             kept["timecode"] = begins = later(timecode, after, self._info.rate_hz)
             if self._choice.timecode is not None and not self._container.exact_end:
                 self._choice.notes.append(
-                    f"timecode track left out: {self._container.suffix} can't hold it, "
-                    f"its start {begins} is kept as a tag"
+                    f"timecode track omitted: {self._container.suffix} can't store it, so its start "
+                    f"{begins} is kept as a tag"
                 )
         return kept
 
@@ -244,11 +244,11 @@ class Tracks:
             except (FFmpegError, OSError) as exc:
                 if failures == _PATIENCE:
                     reason = exc.strerror or exc
-                    self._choice.notes.append(f"{self._info.path}: sound and subtitles end early ({reason})")
+                    self._choice.notes.append(f"{self._info.path}: audio and subtitles end early ({reason})")
                     return
                 reading = continuous(packets_of(self._source, streams), self._clock)
         if failures:
-            self._choice.notes.append(f"{self._info.path}: {failures} damaged places in sound or subtitles")
+            self._choice.notes.append(f"{self._info.path}: {failures} errors in the audio or subtitles")
 
     def _timed(self, packet: Packet[Any]) -> bool:
         """Give the packet both its times; False for one without any."""
