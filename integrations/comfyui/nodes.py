@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+import torch
 from torch import Tensor
 
 import scenivid
+from scenivid.stages.composite.effects import SKIES
 
 from .host import CONSISTENCY, DEVICE, arrays, batch_of
 from .painted import ScenividChooseFrames, ScenividPaintLike, ScenividSteadyPainted
@@ -22,12 +24,23 @@ _DIALS = {
                       "tooltip": "Shorter side at which frames are painted; 0: what the style learnt"}),
     "device": DEVICE,
 }  # fmt: skip
+_DEFAULT = "style default"
+_EFFECTS = {
+    "sky": ([_DEFAULT, *SKIES], {"tooltip": "Replace the sky; auto follows the time of day"}),
+    "glow": ("FLOAT", {"default": _OWN, "min": _OWN, "max": 1.0, "step": 0.05,
+                       "tooltip": "Bloom and diffusion; below 0 the style's own"}),
+    "faces": ([_DEFAULT, "keep", "anime"], {"tooltip": "Draw people as characters; downloads face models"}),
+    "face_strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
+    "only": (["everything", "people", "background"], {"tooltip": "The rest stays as filmed"}),
+    "mask": ("MASK", {"tooltip": "One mask, or one for each image: 1 is stylized, 0 stays as filmed"}),
+}  # fmt: skip
+"""Optional inputs, so that saved workflows without them still load."""
 
 
 def _styles() -> list[str]:
-    from scenivid.styles.zoo import embedded, installed
+    from scenivid.styles.zoo import entries
 
-    return [*embedded(), *installed()]
+    return [entry.name for entry in entries() if entry.path is not None]
 
 
 class ScenividStylizeFrames:
@@ -43,7 +56,8 @@ class ScenividStylizeFrames:
     def INPUT_TYPES(cls) -> dict[str, Any]:
         """What ComfyUI shows."""
         return {
-            "required": {"images": ("IMAGE",), "style": (_styles(),), "consistency": CONSISTENCY, **_DIALS}
+            "required": {"images": ("IMAGE",), "style": (_styles(),), "consistency": CONSISTENCY, **_DIALS},
+            "optional": _EFFECTS,
         }
 
     def stylize(
@@ -55,17 +69,21 @@ class ScenividStylizeFrames:
         ink: float = _OWN,
         paint: int = 0,
         device: str = "auto",
+        mask: Tensor | None = None,
+        **effects: Any,
     ) -> tuple[Tensor]:
         """Stylize.
 
         Args:
             images: [T, H, W, 3 or 4], float in [0, 1].
+            mask: [T or 1, h, w], float in [0, 1].
+            effects: the other optional inputs.
 
         Returns:
             The same shape, float32 in [0, 1], on the same device.
         """
-        settings = _settings(style, consistency, strength, ink, paint, device)
-        return (_stylized(images, [arrays(images)], settings),)
+        settings = _settings(style, consistency, strength, ink, paint, device, effects)
+        return (_stylized(images, [arrays(images)], settings, mask),)
 
 
 class ScenividStylizePictures:
@@ -80,7 +98,7 @@ class ScenividStylizePictures:
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
         """What ComfyUI shows."""
-        return {"required": {"images": ("IMAGE",), "style": (_styles(),), **_DIALS}}
+        return {"required": {"images": ("IMAGE",), "style": (_styles(),), **_DIALS}, "optional": _EFFECTS}
 
     def stylize(
         self,
@@ -90,10 +108,12 @@ class ScenividStylizePictures:
         ink: float = _OWN,
         paint: int = 0,
         device: str = "auto",
+        mask: Tensor | None = None,
+        **effects: Any,
     ) -> tuple[Tensor]:
         """Stylize; see `ScenividStylizeFrames`."""
-        settings = _settings(style, 0.0, strength, ink, paint, device)
-        return (_stylized(images, [[each] for each in arrays(images)], settings),)
+        settings = _settings(style, 0.0, strength, ink, paint, device, effects)
+        return (_stylized(images, [[each] for each in arrays(images)], settings, mask),)
 
 
 NODE_CLASS_MAPPINGS = {
@@ -113,7 +133,13 @@ NODE_DISPLAY_NAME_MAPPINGS = {
 
 
 def _settings(
-    style: str, consistency: float, strength: float, ink: float, paint: int, device: str
+    style: str,
+    consistency: float,
+    strength: float,
+    ink: float,
+    paint: int,
+    device: str,
+    effects: dict[str, Any],
 ) -> scenivid.StylizeSettings:
     return scenivid.StylizeSettings(
         style=style,
@@ -122,9 +148,26 @@ def _settings(
         ink=None if ink < 0 else ink,
         paint=paint or "auto",
         device=device,
+        **{name: value for name, value in effects.items() if not _is_unset(value)},
     )
 
 
-def _stylized(images: Tensor, videos: Iterable[Any], settings: scenivid.StylizeSettings) -> Tensor:
+def _is_unset(value: str | float) -> bool:
+    return value in (_DEFAULT, "everything") if isinstance(value, str) else value < 0
+
+
+def _stylized(
+    images: Tensor, videos: Iterable[Any], settings: scenivid.StylizeSettings, mask: Tensor | None
+) -> Tensor:
     """The result of every video in `videos`, all of one size, as one batch like `images`."""
-    return batch_of((pixels for video in videos for pixels, _ in scenivid.frames(video, settings)), images)
+    if mask is not None:
+        mask = mask.reshape(-1, 1, *mask.shape[-2:]).to(images.device, torch.float32)
+        if len(mask) not in (1, len(images)):
+            raise scenivid.InputError(
+                f"expected 1 mask or {len(images)}, one for each image, got {len(mask)}"
+            )
+    result = batch_of((pixels for video in videos for pixels, _ in scenivid.frames(video, settings)), images)
+    if mask is None:
+        return result
+    share = torch.nn.functional.interpolate(mask, images.shape[1:3], mode="bilinear").clamp(0, 1)
+    return torch.lerp(images.float(), result, share[:, 0, :, :, None])

@@ -31,10 +31,12 @@ from scenivid.styles.graph_style import GraphStyle
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.redraw.enlarged import enlarged_size
 from scenivid.styles.tiling import auto_tile
+from scenivid.video.reading.pictures.images import RATE_HZ
 
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
     from scenivid.styles.stylizer import Stylizer
+    from scenivid.video.reading.reader import VideoReader
 
 
 _BATCH_PIXELS = 2**24
@@ -71,6 +73,8 @@ class Request:
     """Cache of styles, shared between runs."""
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""
+    reader: VideoReader | None = None
+    """The source's reader, if it has one: a mask's frames are matched with its frames."""
 
 
 def build(request: Request) -> Chain:
@@ -94,11 +98,7 @@ def build(request: Request) -> Chain:
         return _unchanged(
             replace(request, settings=settings, stored=request.stored if on_cpu else None), shots
         )
-    composite = None
-    if effects := request.settings.effects:
-        from scenivid.stages.composite.stage import Composite
-
-        composite = Composite(effects, settings.strength, request.notes)
+    composite = _composite(request)
     apart = _apart(settings, style, on_cpu)
     if by_planes(replace(settings, key_frames=apart)):
         settings = replace(settings, flow="dis" if settings.flow == "auto" else settings.flow)
@@ -128,7 +128,7 @@ def build(request: Request) -> Chain:
         1 if twos else _key_frames(request, apart, can),
         None if painting is None else painting.own,
         twos,
-        composited=bool(effects),
+        composited=composite is not None,
     )
     settled = {
         "device": str(device),
@@ -173,6 +173,21 @@ def _style(
     if style is None and settings.paints:  # a palette or compositing alone is as steady as the source
         return Untouched(), replace(settings, consistency=0.0, paint="full")
     return style, settings
+
+
+def _composite(request: Request) -> Stage | None:
+    """The compositing stage, if the settings ask for any of its layers."""
+    settings = request.settings
+    if not (effects := settings.effects):
+        return None
+    from scenivid.engine.user_mask import UserMask
+    from scenivid.stages.composite.stage import Composite
+
+    mask = None
+    if effects.mask is not None:
+        mask = UserMask(effects.mask, request.size, request.reader, settings.fps or RATE_HZ)
+        mask.check(settings.start)
+    return Composite(effects, settings.strength, request.notes, mask)
 
 
 def _unchanged(request: Request, shots: Shots) -> Chain:

@@ -131,6 +131,7 @@ class Session:
                 pieces=piece_lengths(info.rate_hz),
                 loaded=loaded or Loaded(),
                 notes=self._notes,
+                reader=reader,
             )
             self._chain = build(request)
             self.settled = {

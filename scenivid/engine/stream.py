@@ -28,6 +28,7 @@ from scenivid.video.reading.pictures.images import RATE_HZ
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
     from scenivid.styles.stylizer import Stylizer
+    from scenivid.video.reading.reader import VideoReader
 
 _DEPTHS: dict[np.dtype[Any], Depth] = {np.dtype(kind): kind for kind in (np.uint8, np.uint16)}
 
@@ -76,7 +77,7 @@ def frames(
         opened(settings, reader) as painting,
     ):
         grade = Grade(reader.info, lut=settings.lut)
-        yield from _stylized(map(grade.before, reader.clips(1)), settings, stylizer, painting)
+        yield from _stylized(map(grade.before, reader.clips(1)), settings, stylizer, painting, reader)
 
 
 class FrameStylizer:
@@ -124,7 +125,7 @@ class FrameStylizer:
         self._lock, self._stack = threading.Lock(), ExitStack()
         self._next: Clip | None = None
         self._results: Iterator[Any] | None = None
-        self._count = 0
+        self._count, self._rate_hz = 0, Fraction(settings.fps or RATE_HZ)
 
     def __call__(self, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
         """The next frame, stylised.
@@ -145,7 +146,7 @@ class FrameStylizer:
             if self._results is None:
                 running = self._chain.running(self._chain.parts(self._fed()), Stopwatch())
                 self._results = self._stack.enter_context(running)
-            self._next = _clip(pixels, Fraction(self._count))
+            self._next = _clip(pixels, self._count / self._rate_hz)
             self._count += 1
             try:
                 return _pictures(next(self._results).source)[0].pixels
@@ -189,6 +190,7 @@ def _stylized(
     settings: StylizeSettings,
     stylizer: Stylizer | None,
     painting: Painting | None = None,
+    reader: VideoReader | None = None,
 ) -> Generator[StyledFrame, None, None]:
     """Send clips of one frame through the stages."""
     with closing(_closable(clips)) as left:
@@ -198,7 +200,7 @@ def _stylized(
         device = device_of(settings.device)
         _, _, *size = first.array.shape
         depth = _DEPTHS[first.array.dtype]
-        chain = build(Request(settings, (size[0], size[1]), device, depth, stylizer, painting))
+        chain = build(Request(settings, (size[0], size[1]), device, depth, stylizer, painting, reader=reader))
         whole = _joined(first, left, chain.batch)
         with set_up(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
             for part in results:

@@ -56,6 +56,14 @@ class Holding(Stage, Protocol):
         """The parts still held back, once no more come."""
 
 
+@runtime_checkable
+class Closing(Protocol):
+    """A stage that opens files while parts pass."""
+
+    def close(self) -> None:
+        """Close them; called once no thread runs the stage any more."""
+
+
 class Stopwatch:
     """Adds up the seconds that each stage works; waiting for others doesn't count."""
 
@@ -137,6 +145,9 @@ def running(
             thread.close()
         if serial:
             _close(results)
+        for stage in stages:
+            if isinstance(stage, Closing):
+                stage.close()
 
 
 def _timed(

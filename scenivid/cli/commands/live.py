@@ -23,7 +23,7 @@ from scenivid.machine.names import as_stored
 EXAMPLES = ("scenivid live examples/clip.mp4 --no-open",)
 
 
-_COMMON = "style strength ink consistency rate size loop duration host port open"
+_COMMON = "style strength ink sky faces only consistency rate size loop duration host port open"
 _HEADINGS = {"Viewer": "host port open", **FILMS}
 
 
@@ -32,6 +32,7 @@ _HEADINGS = {"Viewer": "host port open", **FILMS}
 @some_options(
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
     " engine paint key-frames max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
+    " sky glow faces face-strength only mask"
 )
 @click.option(
     "--rate",

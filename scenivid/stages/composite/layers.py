@@ -2,13 +2,28 @@
 
 from __future__ import annotations
 
+from functools import cache
+from typing import TYPE_CHECKING
+
 from scenivid.stages.composite.effects import Effects
 from scenivid.stages.composite.scene import Layer
+from scenivid.stages.planes import Plane
+
+if TYPE_CHECKING:
+    from scenivid.stages.composite.sky.presence import Segmenter
 
 
 def drawing_layers(effects: Effects) -> list[Layer]:
     """The layers that draw, back to front. Modules are imported only when their layer is used."""
     layers: list[Layer] = []
+    if effects.sky is not None:
+        from scenivid.stages.composite.sky.layer import Sky
+
+        layers.append(Sky(effects.sky, sky_segmenter()))
+    if effects.glow > 0:
+        from scenivid.stages.composite.light import Glow
+
+        layers.append(Glow(effects.glow))
     return layers
 
 
@@ -16,3 +31,17 @@ def masking_layers(effects: Effects) -> list[Layer]:
     """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
     layers: list[Layer] = []
     return layers
+
+
+@cache
+def sky_segmenter() -> Segmenter:
+    """The built-in sky segmenter, loaded once for all runs of a process."""
+    from scenivid.perception.sky import SkySegmenter, has_sky
+
+    network = SkySegmenter()
+
+    def segment(rgb: Plane) -> tuple[Plane, bool]:
+        probability = network(rgb)
+        return probability, has_sky(probability)
+
+    return segment

@@ -13,10 +13,11 @@ from scenivid.stages.bars import Barred
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
 from scenivid.stages.composite.layers import drawing_layers, masking_layers
-from scenivid.stages.composite.scene import Grey, Scene
+from scenivid.stages.composite.scene import Grey, Layer, Scene
 from scenivid.stages.formats import as_wanted
 from scenivid.stages.frame import Frame
 from scenivid.stages.look.bars import Bars
+from scenivid.stages.pipeline import Closing
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch
@@ -30,14 +31,21 @@ class Composite:
 
     name, workers = "composite", 1
 
-    def __init__(self, effects: Effects, strength: float, notes: list[str]) -> None:
+    def __init__(
+        self, effects: Effects, strength: float, notes: list[str], mask: Layer | None = None
+    ) -> None:
         """Load what the layers need.
 
+        Args:
+            mask: a last layer that applies `effects.mask`.
+
         Raises:
-            InputError: a sky or mask file can't be used.
+            InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
         self._drawing, self._masking = drawing_layers(effects), masking_layers(effects)
+        if mask is not None:
+            self._masking.append(mask)
         self._opacity = min(1.0, strength / _FULL_FROM)
         self._notes = notes
         self._flow = Dis(Effort.ROUGH)
@@ -60,6 +68,12 @@ class Composite:
         self._previous = state[0]
         for layer, saved in zip((*self._drawing, *self._masking), state[1], strict=True):
             layer.restore(saved)
+
+    def close(self) -> None:
+        """Close the files that layers have open."""
+        for layer in self._masking:
+            if isinstance(layer, Closing):
+                layer.close()
 
     def _batch(self, batch: Batch, original: Clip | StoredClip) -> Clip:
         if batch.ready is not None:

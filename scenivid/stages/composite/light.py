@@ -1,0 +1,65 @@
+"""Light: smooth changes of colour that are designed on a reduced frame and applied at full size; and glow."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from scenivid.flow.consistency import working_size
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.filters import blurred, luma_of, smoothstep
+from scenivid.stages.composite.scene import Scene
+from scenivid.stages.plane_tools import cv, resized
+from scenivid.stages.planes import Plane
+
+_GLOW_SIDE = 240
+"""Long side at which glow is computed, in pixels; it has no finer detail."""
+
+
+def skin_likeness(rgb: Plane) -> Plane:
+    """1 for the hues of skin, however dark or light it is, and 0 for other colours; [h, w, 3] to [h, w]."""
+    red, green, blue = cv.split(rgb)
+    warmth = red - blue
+    hue = (green - blue) / np.maximum(warmth, 1e-3)  # 0 is red and 1 is yellow
+    return smoothstep(warmth / (red + 0.04), 0.03, 0.13) * smoothstep(np.abs(hue - 0.26), 0.52, 0.36)
+
+
+def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
+    """Apply `rgb * gain + offset` to a canvas, keeping its detail.
+
+    Args:
+        rgb: the canvas at a reduced size, [h, w, 3]; `gain` and `offset` have the same shape.
+    """
+    scale = luma_of(gain)
+    rest = cv.transform(rgb * (gain - cv.merge([scale] * 3)) + offset, canvas.from_rgb)
+    dense = scale
+    for plane, added in zip((canvas.luma, *canvas.chroma), cv.split(rest), strict=True):
+        if dense.shape != plane.shape:
+            dense = resized(scale, plane.shape)
+        plane *= dense
+        plane += resized(added, plane.shape)
+
+
+class Glow:
+    """Bloom around highlights and a soft diffusion, as in the compositing of anime."""
+
+    def __init__(self, strength: float) -> None:
+        """`strength`: 0..1."""
+        self._strength = strength
+
+    def __call__(self, scene: Scene) -> None:
+        rgb = scene.result.read(size=working_size(*scene.result.size, _GLOW_SIDE))
+        side = max(rgb.shape)
+        bright = rgb * smoothstep(luma_of(rgb), 0.5, 1.0)[..., None]
+        bloom = 0.24 * blurred(bright, side / 110) + 0.3 * blurred(bright, side / 26)
+        bloom = np.maximum(bloom - 0.42 * bright, 0)  # bright areas keep their shading, and don't wash out
+        # Diffusion lets light spill into darker neighbours only, so even areas keep their tone.
+        spill = 0.3 * np.maximum(blurred(rgb * rgb, side / 70) - rgb * rgb, 0)
+        spared = 1 - 0.7 * blurred(skin_likeness(rgb), side / 240)
+        light = blurred(bloom + spill, side / 240) * (self._strength * spared)[..., None]
+        regrade(scene.result, rgb, 1 - light, light)  # the screen blend mode
+
+    def state(self) -> object:
+        return None
+
+    def restore(self, state: None) -> None:
+        """Do nothing: this layer has no state."""

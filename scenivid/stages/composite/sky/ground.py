@@ -1,0 +1,69 @@
+"""The new sky's light on the ground: haze, reflections, and the colours of light and shade."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.flow.consistency import working_size
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.filters import blurred, luma_of, smoothstep
+from scenivid.stages.composite.light import regrade, skin_likeness
+from scenivid.stages.composite.scene import Scene
+from scenivid.stages.composite.sky.matte import Matte
+from scenivid.stages.composite.sky.palettes import Palette
+from scenivid.stages.plane_tools import cv, resized
+from scenivid.stages.planes import Plane
+
+SIDE = 320
+"""Long side at which light is computed, in pixels."""
+
+
+@dataclass(frozen=True, eq=False)
+class Skylight:
+    """What the sky casts on the ground."""
+
+    colour: Plane
+    """Of the nearest sky, RGB, [h, w, 3]."""
+    haze: Plane
+    """Share of that colour in what lies next to the sky, [h, w]."""
+    mirror: Plane
+    """How much each place looked like a reflection of the old sky (water, glass, wet roads), [h, w]."""
+
+
+def skylight(scene: Scene, matte: Matte, sky: Canvas) -> Skylight:
+    """The light of `sky`, which covers the matte's rows."""
+    height, width = size = working_size(*scene.source.size, SIDE)
+    side, rows = max(size), max(1, round(len(matte.alpha) * height / scene.source.size[0]))
+    alpha, colour = np.zeros(size, np.float32), np.zeros((*size, 3), np.float32)
+    alpha[:rows], colour[:rows] = resized(matte.alpha, (rows, width)), sky.read(size=(rows, width))
+    colour *= alpha[..., None]
+    mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
+    colour = (blurred(colour, side / 14) + 0.02 * mean) / (blurred(alpha, side / 14) + 0.02)[..., None]
+
+    # A reflection is a darker version of the sky's colour, and smoother vertically than walls or foliage.
+    source, old = resized(scene.small, size), resized(matte.colour, size)
+    light, old_light = luma_of(source) + 0.03, luma_of(old) + 0.03
+    hues = source / light[..., None] - old / old_light[..., None]
+    alike = smoothstep(cv.transform(hues * hues, np.ones((1, 3), np.float32)), 0.16, 0.0)
+    upright = blurred(np.abs(cv.Sobel(light, -1, 1, 0, scale=1 / 8)), side / 100)
+    mirror = alike * smoothstep(light / old_light, 0.15, 0.5) * smoothstep(upright, 0.03, 0.004)
+    return Skylight(colour, 0.26 * blurred(alpha, side / 30), blurred(mirror, side / 300))
+
+
+def relight(canvas: Canvas, palette: Palette, amount: float, sky: Skylight | None = None) -> None:
+    """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled."""
+    rgb = canvas.read(size=working_size(*canvas.size, SIDE))
+    skin, luma = cv.blur(skin_likeness(rgb), (3, 3)), luma_of(rgb)
+    lit = smoothstep(luma, 0.3, 0.85)
+    shares = cv.merge([(1 - skin) * (1 - lit), (1 - skin) * lit, skin])
+    gain = cv.transform(shares, 1 + amount * (np.stack([palette.shade, palette.light, palette.skin], 1) - 1))
+    if sky is None:
+        regrade(canvas, rgb, gain, np.zeros_like(gain))
+        return
+    haze, mirror = (cv.merge([share * (1 - skin)] * 3) for share in (sky.haze, 0.5 * sky.mirror))
+    # A reflection takes the sky's hue, and keeps its own brightness.
+    reflected = sky.colour * (luma_of(rgb * gain) / (luma_of(sky.colour) + 0.02))[..., None]
+    offset = haze * sky.colour + mirror * (reflected - rgb * gain)
+    regrade(canvas, rgb, gain * (1 - haze), offset)

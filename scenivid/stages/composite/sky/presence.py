@@ -1,0 +1,77 @@
+"""Where the sky is in each frame of a shot, and whether the shot has one at all."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.stages.composite.scene import Scene
+from scenivid.stages.plane_tools import cv, resized
+from scenivid.stages.planes import Plane
+
+Segmenter = Callable[[Plane], tuple[Plane, bool]]
+"""RGB, [h, w, 3], to the probability of sky at any size, and whether the image surely has sky."""
+_EVERY = 4
+"""Frames between runs of the segmenter; optical flow carries its result in between."""
+_SURPRISE = 0.002
+"""Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
+_FOLLOW = 0.3
+"""Share of the segmenter's latest result in each frame's probability."""
+_CONFIRM_S, _LOSE_S = 0.25, 1.5
+"""How long the segmenter must disagree before a sky appears in the middle of a shot, or is given up."""
+_FADE_S = 0.5
+"""Duration of the crossfade when it does."""
+
+
+@dataclass(frozen=True, eq=False)
+class Presence:
+    """The sky of a shot up to some frame."""
+
+    probability: Plane
+    """Filtered over time, at the size of `Scene.small`."""
+    latest: Plane
+    """The segmenter's last result, carried to this frame."""
+    age: int
+    """Frames since the segmenter ran."""
+    sure: bool
+    """Whether it was sure then that there is sky."""
+    accepted: bool
+    """Whether the sky is replaced."""
+    doubt_s: float
+    """How long `sure` has differed from `accepted`."""
+    opacity: float
+    """Of the new sky, 0..1."""
+
+
+def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
+    """Update with the next frame; `before` is None at a cut."""
+    size = scene.small.shape[:2]
+    if before is None:
+        found, sure = segment(scene.small)
+        found = resized(found, size)
+        return Presence(found, found, 0, sure, sure, 0.0, float(sure))
+    probability, latest = cv.split(scene.carried(cv.merge([before.probability, before.latest])))
+    age, sure = before.age + 1, before.sure
+    changed = _changed(scene, size)
+    if age >= _EVERY or (before.opacity > 0 and (changed * probability).mean() > _SURPRISE):
+        found, sure = segment(scene.small)
+        latest, age = resized(found, size), 0
+    probability += np.maximum(changed, _FOLLOW) * (latest - probability)
+
+    accepted = before.accepted
+    # A sky that shrinks to a sliver or leaves the frame is no reason for doubt.
+    agrees = sure == accepted or (accepted and (latest > 0.5).mean() < 0.04)
+    doubt_s = 0.0 if agrees else before.doubt_s + elapsed_s
+    if doubt_s > (_LOSE_S if accepted else _CONFIRM_S):
+        accepted, doubt_s = not accepted, 0.0
+    opacity = min(1.0, max(0.0, before.opacity + (1 if accepted else -1) * elapsed_s / _FADE_S))
+    return Presence(probability, latest, age, sure, accepted, doubt_s, opacity)
+
+
+def _changed(scene: Scene, size: tuple[int, ...]) -> Plane:
+    """0..1: where the optical flow doesn't explain the frame, so that history is of no use."""
+    assert scene.previous is not None
+    error = np.abs(scene.carried(scene.previous.astype(np.float32)) - scene.grey)
+    return resized(np.clip(cv.blur(error, (3, 3)) / 20 - 0.6, 0, 1), size)

@@ -1,0 +1,50 @@
+"""Synthetic landscapes with a known sky and a known camera, for tests of compositing."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+
+import cv2
+import numpy as np
+
+from scenivid.pixels import Clip
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.scene import Scene
+
+OVERCAST = np.array([0.9, 0.91, 0.94], np.float32)
+
+
+def landscape(height, width, seed=0, skyline=0.55):
+    """Textured green hills under a sky without any texture; RGB float32, [h, w, 3]."""
+    rng = np.random.default_rng(seed)
+    texture = cv2.resize(rng.random((height // 5, width // 5), np.float32), (width, height), None, 0, 0, 2)
+    ground = np.clip(texture, 0, 1)[..., None] * np.float32([0.2, 0.4, 0.2]) + np.float32([0.05, 0.1, 0.05])
+    angle = np.arange(width) * 2 * np.pi / width
+    ridge = height * (skyline + 0.03 * np.sin(5 * angle + seed) + 0.015 * np.sin(13 * angle))
+    sky = np.clip(ridge - np.arange(height)[:, None], 0, 1).astype(np.float32)[..., None]
+    return sky * OVERCAST + (1 - sky) * ground
+
+
+def by_colour(rgb):
+    """A coarse segmenter for these landscapes: like the real one, it is blind to thin things."""
+    small = cv2.resize(rgb, None, fx=0.25, fy=0.25, interpolation=cv2.INTER_AREA)
+    probability = cv2.GaussianBlur(
+        (small[..., 2] > 0.55 * small[..., 2].max() + 0.01).astype("f4"), (0, 0), 0.7
+    )
+    probability *= small[..., 2].max() > small[..., 1].max()
+    return probability, bool(probability.mean() > 0.05)
+
+
+def as_bytes(rgb):
+    return np.rint(np.clip(rgb, 0, 1) * 255).astype(np.uint8)
+
+
+def canvas(rgb):
+    return Canvas.of(Clip(np.ascontiguousarray(as_bytes(rgb).transpose(2, 0, 1))[None], (Fraction(0),)))
+
+
+def drawn(layer, rgb):
+    """A layer's result on one unstylized image, and its notes."""
+    scene = Scene(canvas(rgb), canvas(rgb))
+    layer(scene)
+    return scene.result.read(), scene.notes
