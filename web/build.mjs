@@ -3,7 +3,7 @@
  */
 import { build } from "esbuild";
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
@@ -34,20 +34,29 @@ const packed = name => (name.endsWith(".gz") ? readFileSync(join(out, name)) : g
 const hash = createHash("sha256");
 for (const name of names) hash.update(name).update(readFileSync(join(out, name)));
 for (const name of readdirSync(join(here, "src"))) hash.update(readFileSync(join(here, "src", name)));
+const version = hash.digest("hex").slice(0, 12);
 const styles = names.filter(name => name.startsWith("styles/"));
 // Larger of the two runtimes: what a first visit loads at most.
 const needed = [...styles, ...names.filter(name => name.startsWith("runtime-gpu") || name === "worker.js")];
+const precached = ["page.js", ...names.filter(name => !name.startsWith("runtime") && !name.endsWith(".gz") && !["index.html", "licences.txt", "sample/clip.mp4"].includes(name))];
+// Files that must match each other go into a folder named after the release.
+const versioned = name => /^(page\.|worker\.js|runtime|styles)/.test(name);
+const address = name => (versioned(name) ? `${version}/${name}` : name);
 const files = {
-  version: hash.digest("hex").slice(0, 12),
+  version,
   bytes: needed.reduce((sum, name) => sum + packed(name), 0),
-  page: [".", "page.js", ...names.filter(name => !name.startsWith("runtime") && !name.endsWith(".gz") && !["index.html", "licences.txt", "sample/clip.mp4"].includes(name))],
-  styles,
+  page: [".", ...precached.map(address)],
+  styles: styles.map(address),
 };
 const define = { FILES: JSON.stringify(files) };
 await build({ ...options, define, entryPoints: ["src/page.ts", { in: "src/offline-worker.ts", out: "offline" }] });
 
-const first = files.page.filter(name => name !== ".").reduce((sum, name) => sum + (name === "worker.js" ? 0 : packed(name)), packed("index.html"));
-console.log(`${out}: page ${(first / 1e6).toFixed(2)} MB, then ${(files.bytes / 1e6).toFixed(2)} MB to paint, packed`);
+const first = precached.reduce((sum, name) => sum + (name === "worker.js" ? 0 : packed(name)), packed("index.html"));
+mkdirSync(join(out, version));
+for (const name of readdirSync(out).filter(versioned)) renameSync(join(out, name), join(out, version, name));
+const index = join(out, "index.html");
+writeFileSync(index, readFileSync(index, "utf8").replace(/"(page\.(?:js|css))"/g, `"${version}/$1"`));
+console.log(`${out}: ${(first / 1e6).toFixed(2)} MB for the first screen, then ${(files.bytes / 1e6).toFixed(2)} MB to stylize (compressed)`);
 
 /** The licences of all packages whose code is in the page. */
 function licences({ inputs }) {

@@ -21,6 +21,8 @@ BROWSERS = "chromium", "chromium-browser", "google-chrome"
 BROWSER = os.environ.get("SCENIVID_BROWSER") or next(filter(None, map(shutil.which, BROWSERS)), None)
 FLAGS = (
     "--enable-unsafe-swiftshader",  # WebGL without a graphics card
+    "--enable-unsafe-webgpu",
+    "--use-webgpu-adapter=swiftshader",  # the app uses a software adapter only if a test hides that it is one
     "--use-fake-device-for-media-stream",
     "--use-fake-ui-for-media-stream",
 )
@@ -33,10 +35,31 @@ class Quiet(SimpleHTTPRequestHandler):
         """Say nothing."""
 
 
+class Patched(Quiet):
+    """Isolates the app without a service worker, and runs `prelude` in its worker first."""
+
+    prelude = ""
+
+    def end_headers(self) -> None:
+        self.send_header("Cross-Origin-Opener-Policy", "same-origin")
+        self.send_header("Cross-Origin-Embedder-Policy", "require-corp")
+        super().end_headers()
+
+    def do_GET(self) -> None:
+        if not self.path.endswith("/worker.js"):
+            return super().do_GET()
+        self.send_response(200)
+        self.send_header("Content-Type", "text/javascript")
+        self.end_headers()
+        self.wfile.write(f"{self.prelude};\n".encode() + Path(self.translate_path(self.path)).read_bytes())
+        return None
+
+
 @contextmanager
-def served(folder: Path = BUILT) -> Iterator[str]:
+def served(folder: Path = BUILT, prelude: str | None = None) -> Iterator[str]:
     """The address of a folder on this machine."""
-    server = ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Quiet, directory=str(folder)))
+    handler = Quiet if prelude is None else type("Handler", (Patched,), {"prelude": prelude})
+    server = ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(handler, directory=str(folder)))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     try:
         yield f"http://127.0.0.1:{server.server_port}/"

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import shutil
-import subprocess
 import sys
 from collections.abc import Iterator
 from fractions import Fraction
@@ -31,14 +29,8 @@ SIZE = 160, 96
 
 
 @pytest.fixture(scope="module")
-def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """The page as `make web` builds it."""
-    folder = os.environ.get("SCENIVID_PAGE") or str(tmp_path_factory.mktemp("page"))
-    if "SCENIVID_PAGE" not in os.environ:
-        subprocess.run(["npm", "ci", "--prefix", "web", "--silent"], cwd=ROOT, check=True)
-        subprocess.run([sys.executable, "web/export_styles.py", folder], cwd=ROOT, check=True)
-        subprocess.run(["node", "web/build.mjs", folder], cwd=ROOT, check=True)
-    with served(Path(folder)) as address:
+def address(built: Path) -> Iterator[str]:
+    with served(built) as address:
         yield address
 
 

@@ -6,7 +6,7 @@ import type { Painter } from "./painter.ts";
 import type { Known, Size, Style } from "./styles.ts";
 
 export class Artist {
-  private readonly compositor: Compositor;
+  private compositor: Compositor;
   private readonly painter: Painter;
   private readonly known: Known;
   private coherence: Coherence | null = null;
@@ -27,12 +27,24 @@ export class Artist {
     const { planes, style } = this.last!, colours = await coloursAt(style, strength);
     this.compositor.paint(planes, colours, null);
     this.compositor.finish(colours.share);
+    this.check();
     return this.compositor.canvas;
   }
 
   /** Forget the frames before: a film begins. */
   begin(): void {
     this.coherence = null;
+    if (this.lost) this.compositor = new Compositor(this.known.engine);
+  }
+
+  /** Whether the WebGL context is lost, and with it the last frame; `begin` makes a new one. */
+  get lost(): boolean {
+    return this.compositor.graphics.lost;
+  }
+
+  /** @throws Trouble if the WebGL context is lost */
+  check(): void {
+    this.compositor.graphics.check();
   }
 
   /**
@@ -46,13 +58,15 @@ export class Artist {
     const { compositor } = this;
     compositor.load(image, frame, style);
     const painting = this.painter.paint(style.name, compositor.seen());
-    const carried = shown ? this.carried() : null;
-    const colours = await coloursAt(style, strength), planes = await painting;
+    const prepared = (async () => [shown ? this.carried() : null, await coloursAt(style, strength)] as const)();
+    await Promise.allSettled([painting, prepared]); // no inference is left running after an error
+    const planes = await painting, [carried, colours] = await prepared;
     this.last = { planes, style };
     compositor.paint(planes, colours, carried);
     const before = shown && (await shown());
     compositor.finish(colours.share, carried && before);
     before?.close();
+    this.check();
     return compositor.canvas;
   }
 

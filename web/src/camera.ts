@@ -1,6 +1,7 @@
 /** The device's camera: what it sees is painted at once, and a photo or a film of it becomes the source. */
 import { element, showAfter } from "./stage.ts";
-import type { Look, Studio } from "./worker.ts";
+import type { Studio } from "./studio.ts";
+import type { Look } from "./worker.ts";
 
 const video = element<HTMLVideoElement>("camera");
 /** Shorter side, in pixels, of what is painted live. */
@@ -14,10 +15,10 @@ export class Camera {
   /** @throws DOMException where the camera isn't there, or not allowed */
   async open(): Promise<void> {
     this.close();
-    this.stream = await navigator.mediaDevices.getUserMedia({
-      video: { facingMode: this.facing, width: { ideal: 1920 }, height: { ideal: 1080 } },
-      audio: { echoCancellation: false, noiseSuppression: false },
-    });
+    const wanted = { video: { facingMode: this.facing, width: { ideal: 1920 }, height: { ideal: 1080 } } };
+    const audio = { echoCancellation: false, noiseSuppression: false };
+    // A request for both fails as a whole if the microphone is missing, busy or blocked.
+    this.stream = await navigator.mediaDevices.getUserMedia({ ...wanted, audio }).catch(() => navigator.mediaDevices.getUserMedia(wanted));
     video.srcObject = this.stream;
     await video.play();
     element("stage").style.setProperty("--ratio", String(video.videoWidth / video.videoHeight));
@@ -51,6 +52,10 @@ export class Camera {
     return new File([await canvas.convertToBlob({ type: "image/png" })], "photo.png", { type: "image/png" });
   }
 
+  get hasAudio(): boolean {
+    return Boolean(this.stream?.getAudioTracks().length);
+  }
+
   get filming(): boolean {
     return this.recorder !== null;
   }
@@ -65,7 +70,7 @@ export class Camera {
     const recorder = this.recorder!;
     this.recorder = null;
     return new Promise(resolve => {
-      recorder.addEventListener("dataavailable", ({ data }) => resolve(new File([data], "film", { type: data.type })));
+      recorder.addEventListener("dataavailable", ({ data }) => resolve(new File([data], "recording", { type: data.type })));
       recorder.stop();
     });
   }

@@ -16,7 +16,7 @@ export interface Planes extends Size {
 const SETTLED = 0.7;
 
 export class Compositor {
-  private readonly graphics = new Graphics();
+  readonly graphics = new Graphics();
   private readonly passes: Record<keyof Shaders | "resize" | "gather" | "colour" | "steady", Pass>;
   private readonly engine: Engine;
   private held: Held | null = null;

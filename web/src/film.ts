@@ -1,61 +1,65 @@
 /** Clips and pictures in, films out: containers and codecs by Mediabunny, over the browser's own WebCodecs. */
 import {
-  ALL_FORMATS, BlobSource, CanvasSink, Conversion, getFirstEncodableVideoCodec, Input, Mp4OutputFormat, Output, Quality, StreamTarget,
-  type InputVideoTrack, type StreamTargetChunk,
+  ALL_FORMATS, BlobSource, Conversion, getFirstEncodableVideoCodec, Input, Mp4OutputFormat, Output, Quality, StreamTarget,
+  VideoSampleSink, type InputVideoTrack, type StreamTargetChunk,
 } from "mediabunny";
+import { audioOptions, audioWarning } from "./audio.ts";
 import { lastShown, seeWhatIsEncoded } from "./encoder.ts";
 import type { Size } from "./styles.ts";
+import { isHdr } from "./tonemap.ts";
+import { Trouble } from "./trouble.ts";
 
 /** Shorter side of a finished film, in pixels, at most. */
 const SHORT_SIDE = 1080;
 /** Codecs of finished films, the most widely played first. */
 const CODECS = ["avc", "vp9", "av1", "hevc"] as const;
 
-/** What people can do something about; the page shows its text. */
-export class Trouble extends Error {}
-
 export interface Clip extends Size {
   /** Seconds. */
   duration: number;
   /** Frames a second, on average. */
   rate: number;
-  sound: boolean;
+  /** What the result will lack, for the user; null if nothing. */
+  warning: string | null;
 }
 
 export class Film {
   readonly clip: Clip;
   private readonly file: Blob;
   private readonly track: InputVideoTrack;
-  private readonly sink: CanvasSink;
+  private readonly sink: VideoSampleSink;
 
   private constructor(file: Blob, clip: Clip, track: InputVideoTrack) {
     [this.file, this.clip, this.track] = [file, clip, track];
-    this.sink = new CanvasSink(track, { width: clip.width, height: clip.height, fit: "fill", poolSize: 2 });
+    this.sink = new VideoSampleSink(track);
   }
 
   /** @throws Trouble for what is no film, or one that this browser can't decode */
   static async open(file: File): Promise<Film> {
     const input = new Input({ source: new BlobSource(file), formats: ALL_FORMATS });
     const track = await input.getPrimaryVideoTrack().catch(() => null);
-    if (!track) throw new Trouble(`${file.name} holds no film that a browser could read.`);
+    if (!track) throw new Trouble(`${file.name} contains no video that a browser can read.`);
     if (!(await track.canDecode()))
-      throw new Trouble(`This browser can't decode ${track.codec?.toUpperCase() ?? "the codec"} of ${file.name}. Safari and Chrome on a phone usually can.`);
+      throw new Trouble(`This browser can't decode the ${track.codec?.toUpperCase() ?? "unknown"} video in ${file.name}. Try Safari, Chrome on a phone, or the installed scenivid program.`);
     const duration = await track.computeDuration(), first = await track.getFirstTimestamp();
     const { averagePacketRate } = await track.computePacketStats(100);
     const { width, height } = fitted({ width: track.displayWidth, height: track.displayHeight });
-    const sound = (await input.getPrimaryAudioTrack()) !== null;
-    return new Film(file, { width, height, duration: duration - first, rate: averagePacketRate, sound }, track);
+    const audio = await input.getPrimaryAudioTrack();
+    const warning = audio && !(await audioOptions(audio)) ? await audioWarning(audio) : null;
+    return new Film(file, { width, height, duration: duration - first, rate: averagePacketRate, warning }, track);
   }
 
   /** The frame that is seen at a time, in seconds from the first one. */
-  async frame(time: number): Promise<OffscreenCanvas | HTMLCanvasElement> {
-    const found = await this.sink.getCanvas((await this.track.getFirstTimestamp()) + time);
-    if (!found) throw new Trouble("There is no frame at this place.");
-    return found.canvas;
+  async frame(time: number): Promise<ImageBitmap> {
+    const sample = await this.sink.getSample((await this.track.getFirstTimestamp()) + time);
+    if (!sample) throw new Trouble("There is no frame at this position.");
+    const { width, height } = this.clip;
+    const upright = await sample.transform({ width, height, fit: "fill", alpha: "discard" }).finally(() => sample.close());
+    return createImageBitmap(upright.toCanvasImageSource()).finally(() => upright.close());
   }
 
   /**
-   * Write a film: each frame as `paint` returns it, at its own time, and the sound as it is.
+   * Write a film: each frame as `paint` returns it, at its own time, with the audio and without metadata, which may hold the location.
    *
    * @param paint is also given the frame before, as the film shows it, where that is known
    * @param into where the file goes, piece by piece
@@ -69,26 +73,34 @@ export class Film {
     const { width, height } = this.clip;
     await seeWhatIsEncoded(width, height);
     const codec = await getFirstEncodableVideoCodec([...CODECS], { width, height });
-    if (!codec) throw new Trouble(`This browser can't encode a film of ${width} × ${height}. Chrome and Edge can.`);
+    if (!codec) throw new Trouble(`This browser can't encode a video of ${width} × ${height}. Chrome and Edge can.`);
     const input = new Input({ source: new BlobSource(this.file), formats: ALL_FORMATS });
     const output = new Output({ format: new Mp4OutputFormat({ fastStart: false }), target: new StreamTarget(into, { chunked: true, chunkSize: 2 ** 20 }) });
     const first = part && (await this.track.getFirstTimestamp());
+    const audio = await input.getPrimaryAudioTrack();
+    let inFlight: Promise<unknown> = Promise.resolve();
     const conversion = await Conversion.init({
-      input, output, tracks: "primary", showWarnings: false,
+      input, output, tracks: "primary", showWarnings: false, tags: {},
+      audio: (audio && (await audioOptions(audio))) ?? { discard: true },
       trim: part && first !== null ? { start: first + part.start, end: first + part.end } : undefined,
       video: {
         width, height, fit: "fill", codec, quality: new Quality("high"), forceTranscode: true, allowTransformationMetadata: false,
         process: async sample => {
-          const frame = sample.toVideoFrame();
+          const sdr = isHdr(sample) ? await sample.transform({}) : null;
+          const frame = (sdr ?? sample).toVideoFrame();
+          sdr?.close();
           try {
-            return await paint(frame, lastShown);
+            signal.throwIfAborted();
+            return await (inFlight = paint(frame, lastShown));
           } finally {
             frame.close();
           }
         },
       },
     });
-    if (!conversion.isValid) throw new Trouble("This browser can't write the film: it lacks a codec.");
+    const dropped = conversion.discardedTracks.find(({ reason }) => reason !== "discarded_by_user");
+    if (dropped || !conversion.isValid)
+      throw new Trouble(`This browser lacks a codec for the ${dropped?.track.type ?? "video"} track. Try Chrome, Edge or the installed scenivid program.`);
     conversion.onProgress = tell;
     const stop = () => void conversion.cancel();
     signal.addEventListener("abort", stop);
@@ -97,6 +109,7 @@ export class Film {
       await conversion.execute();
     } finally {
       signal.removeEventListener("abort", stop);
+      await inFlight.catch(() => {}); // a cancelled conversion doesn't wait for its last frame
     }
   }
 }

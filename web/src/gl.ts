@@ -1,4 +1,5 @@
 /** WebGL 2 as a row of passes: each draws one picture from others. */
+import { Trouble } from "./trouble.ts";
 
 const CORNERS = `#version 300 es
 void main() { gl_Position = vec4(vec2[](vec2(-1, -1), vec2(3, -1), vec2(-1, 3))[gl_VertexID], 0, 1); }`;
@@ -27,6 +28,16 @@ export class Graphics {
       throw new Error("WebGL 2 isn't there");
     this.gl = gl;
     gl.pixelStorei(gl.UNPACK_ALIGNMENT, 1);
+  }
+
+  /** Browsers drop a context when the GPU is reset or runs out of memory; it then draws nothing, without an error. */
+  get lost(): boolean {
+    return this.gl.isContextLost();
+  }
+
+  /** @throws Trouble if the context is lost */
+  check(): void {
+    if (this.lost) throw new Trouble("The browser reset its graphics, so the result was discarded. Close other tabs, keep this one in front, and try again.");
   }
 
   /** An empty texture, sampled linearly unless its numbers have 32 bits. */
@@ -87,6 +98,7 @@ export class Graphics {
     gl.framebufferTexture2D(gl.FRAMEBUFFER, gl.COLOR_ATTACHMENT0, gl.TEXTURE_2D, texture.handle, 0);
     gl.readPixels(0, 0, texture.width, texture.height, gl.RGBA, gl.UNSIGNED_BYTE, pixels);
     gl.deleteFramebuffer(frame);
+    this.check();
     return pixels;
   }
 }

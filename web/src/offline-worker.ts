@@ -7,11 +7,13 @@ import { files } from "./files.ts";
 const worker = self as unknown as ServiceWorkerGlobalScope;
 const NAME = `scenivid-${files.version}`;
 
-worker.addEventListener("install", event => {
-  event.waitUntil(caches.open(NAME).then(cache => cache.addAll(files.page)));
-});
+/** Code and models are in a folder named after their release, so that no cache can mix two releases. */
+const RELEASE_FOLDER = /\/[0-9a-f]{12}\//;
+
+worker.addEventListener("install", event => event.waitUntil(install()));
 worker.addEventListener("activate", event => {
-  const old = caches.keys().then(names => names.filter(name => name.startsWith("scenivid-") && name !== NAME));
+  // The previous release stays: a tab may still be running it.
+  const old = caches.keys().then(names => names.filter(name => name.startsWith("scenivid-") && name !== NAME).slice(0, -1));
   event.waitUntil(old.then(names => Promise.all(names.map(name => caches.delete(name)))).then(() => worker.clients.claim()));
 });
 worker.addEventListener("fetch", event => {
@@ -19,9 +21,17 @@ worker.addEventListener("fetch", event => {
   if (request.method === "GET" && new URL(request.url).origin === location.origin) event.respondWith(answer(request));
 });
 
+async function install(): Promise<void> {
+  const cache = await caches.open(NAME);
+  await cache.addAll(files.page.map(address => new Request(address, { cache: "no-cache" })));
+  const index = await (await cache.match("."))!.text();
+  if (!index.includes(files.version)) throw new Error("the server is between two releases"); // the browser tries again at the next visit
+  await worker.skipWaiting();
+}
+
 async function answer(request: Request): Promise<Response> {
   const cache = await caches.open(NAME);
-  const kept = await cache.match(request, { ignoreSearch: true });
+  const kept = await (RELEASE_FOLDER.test(request.url) ? caches : cache).match(request, { ignoreSearch: true });
   if (kept) return isolated(kept);
   const fresh = await fetch(request);
   if (fresh.status === 200) await cache.put(request, fresh.clone());

@@ -8,15 +8,16 @@ const cellular = () => {
 
 /** What choosing a clip loads, said before it does. */
 export function loadSize(): string {
-  if (localStorage.getItem("loaded") === files.version) return "Works without a network.";
+  if (localStorage.getItem("loaded") === files.version) return "Works offline.";
   const size = `${(files.bytes / 1e6).toFixed(1)} MB`;
-  return cellular() ? `You are on a mobile network: the first clip loads ${size}, once.` : `The first clip loads ${size}, once.`;
+  return cellular() ? `You are on a mobile network. The first use downloads ${size}.` : `The first use downloads ${size}.`;
 }
 
 /** Start the service worker. Its headers count from the next load on, so the page is loaded anew as long as it is `untouched`. */
 export async function isolate(untouched: () => boolean): Promise<void> {
   const workers = navigator.serviceWorker;
   if (!workers) return;
+  if (workers.controller) workers.addEventListener("controllerchange", () => untouched() && location.reload()); // a new release
   await workers.register("offline.js").catch(() => null);
   await workers.ready;
   if (self.crossOriginIsolated || sessionStorage.getItem("isolated") || !untouched()) return;

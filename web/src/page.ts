@@ -46,6 +46,8 @@ function enter(next: State): void {
   if (next !== "done") result.removeAttribute("src");
   if (next !== "camera") camera.close();
   trouble.hidden = true;
+  const warning = next === "camera" && !camera.hasAudio ? "No microphone is available, so recordings have no audio." : source?.kind === "film" && source.warning;
+  Object.assign(element("warning"), { hidden: !warning, textContent: warning || "" });
   say();
 }
 
@@ -56,7 +58,7 @@ function say(): void {
   else if (now === "start") hint.textContent = loadSize();
   else if (now === "source" && source?.kind === "film" && pace) {
     const { start, end } = part() ?? { start: 0, end: source.duration };
-    hint.textContent = `About ${spoken(((end - start) * source.rate * pace) / 1000)} for ${spoken(end - start)} of film`;
+    hint.textContent = `About ${spoken(((end - start) * source.rate * pace) / 1000)} for ${spoken(end - start)} of video`;
   } else hint.textContent = "";
 }
 
@@ -92,7 +94,7 @@ async function open(chosenFile: File): Promise<void> {
     name = chosenFile.name.replace(/\.[^.]*$/, "");
     at.value = "0";
     at.max = String(source.kind === "film" ? Math.max(0, source.duration - 1 / source.rate) : 0);
-    go.textContent = source.kind === "film" ? "Make the film" : "Make the picture";
+    go.textContent = source.kind === "film" ? "Stylize video" : "Stylize image";
     enter("source");
     wipeTo(0.5);
     for (const style of NAMES) thumb(style).width = 4;
@@ -122,7 +124,7 @@ async function see(moved: boolean): Promise<void> {
         showBefore(before);
         await thumbs(before);
       }
-      if (all) wait("Painting…");
+      if (all) wait("Stylizing…");
       const start = performance.now();
       const after = await studio.paint(time, wished);
       if (all) pace = performance.now() - start;
@@ -164,7 +166,7 @@ async function make(): Promise<void> {
   element("cancel").hidden = kind === "picture";
   began = performance.now();
   progress(0, 0);
-  const awake = await navigator.wakeLock?.request("screen").catch(() => null);
+  const awake = navigator.wakeLock?.request("screen").catch(() => null);
   try {
     const type = kind === "film" ? "video/mp4" : "image/png", ending = kind === "film" ? "mp4" : "png";
     const blob = kind === "film" ? await studio.convert(look(), wished) : await studio.save(look());
@@ -173,6 +175,7 @@ async function make(): Promise<void> {
     if (save.href) URL.revokeObjectURL(save.href);
     save.href = URL.createObjectURL(made);
     save.download = made.name;
+    save.textContent = kind === "film" ? "Save video" : "Save image";
     element("send").hidden = !navigator.canShare?.({ files: [made] });
     enter("done");
     if (kind === "film") {
@@ -184,7 +187,7 @@ async function make(): Promise<void> {
     enter("source");
     if (!["AbortError", "ConversionCanceledError"].includes((error as Failure).kind)) wrong(error);
   } finally {
-    await awake?.release();
+    await (await awake)?.release();
   }
 }
 
@@ -215,7 +218,7 @@ async function openCamera(): Promise<void> {
   } catch (error) {
     wait(null);
     const { name } = error as DOMException;
-    const text = name === "NotAllowedError" ? "The camera is not allowed on this page: the browser's settings for this site change that." : name === "NotFoundError" ? "There is no camera here." : null;
+    const text = name === "NotAllowedError" ? "Camera access is blocked. Allow it in the browser's settings for this site." : name === "NotFoundError" ? "No camera was found." : null;
     wrong(text ? { message: text, kind: "Trouble" } : error);
   }
 }
@@ -275,7 +278,7 @@ element("sample").addEventListener("click", async () => {
   const answer = await fetch("sample/clip.mp4").catch(() => null);
   if (answer?.ok) await open(new File([await answer.blob()], "clip.mp4", { type: "video/mp4" }));
 });
-const left = () => (saved ||= confirm("This isn't saved yet. Leave it?"));
+const left = () => (saved ||= confirm("The result has not been saved. Discard it?"));
 element("again").addEventListener("click", () => {
   if (!left()) return;
   source = null;
@@ -298,7 +301,7 @@ element("record").addEventListener("click", async ({ currentTarget }) => {
   const button = currentTarget as HTMLButtonElement;
   const file = camera.filming ? await camera.filmed() : camera.film();
   button.setAttribute("aria-pressed", String(camera.filming));
-  button.textContent = camera.filming ? "Stop" : "Film";
+  button.textContent = camera.filming ? "Stop" : "Record";
   if (file) await open(file);
 });
 window.addEventListener("dragover", event => event.preventDefault());

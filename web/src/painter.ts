@@ -3,6 +3,16 @@ import type * as Runtime from "onnxruntime-web";
 import type { Planes } from "./compositor.ts";
 import { unpacked } from "./packed.ts";
 
+/** Milliseconds after which threads that don't start count as a failure. */
+const THREADS_TIMEOUT_MS = 60_000;
+
+export interface Backend {
+  gpu: boolean;
+  /** Threads of WebAssembly; more than one only where the page is cross-origin isolated. */
+  threads: number;
+}
+
+/** Calls must not overlap: on WebGPU the runtime suspends inside `run` without a lock, and never resumes. */
 export class Painter {
   /** Where it runs, for people. */
   readonly where: string;
@@ -16,14 +26,13 @@ export class Painter {
     this.where = provider === "webgpu" ? "WebGPU" : `WebAssembly, ${numThreads} thread${numThreads === 1 ? "" : "s"}`;
   }
 
-  /** @param threads of WebAssembly; more than one only where the page is isolated */
-  static async open(threads: number): Promise<Painter> {
-    const gpu = await hasGpu();
+  static async open({ gpu, threads }: Backend): Promise<Painter> {
+    const name = gpu ? "runtime-gpu" : "runtime", binary = await unpacked(`${name}.wasm.gz`);
     const runtime: typeof Runtime = gpu ? await import("onnxruntime-web/jspi") : await import("onnxruntime-web/wasm");
-    const name = gpu ? "runtime-gpu" : "runtime";
     runtime.env.wasm.numThreads = threads;
+    if (threads > 1) runtime.env.wasm.initTimeout = THREADS_TIMEOUT_MS;
     runtime.env.wasm.wasmPaths = { mjs: new URL(`${name}.mjs`, self.location.href).href };
-    runtime.env.wasm.wasmBinary = await unpacked(`${name}.wasm.gz`);
+    runtime.env.wasm.wasmBinary = binary;
     runtime.env.logLevel = "error";
     return new Painter(runtime, gpu ? "webgpu" : "wasm");
   }
@@ -49,10 +58,4 @@ export class Painter {
     }
     return opened;
   }
-}
-
-async function hasGpu(): Promise<boolean> {
-  if (!("Suspending" in WebAssembly)) return false;
-  const adapter = await navigator.gpu?.requestAdapter().catch(() => null);
-  return Boolean(adapter && !adapter.info.isFallbackAdapter); // which is a processor that pretends
 }

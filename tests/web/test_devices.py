@@ -1,0 +1,194 @@
+"""The browser app with the files that phones record, and on devices where something fails."""
+
+import shutil
+from contextlib import contextmanager
+from fractions import Fraction
+
+import av
+import numpy as np
+import pytest
+
+sync_api = pytest.importorskip("playwright.sync_api", reason="no playwright: pip install 'scenivid[dev]'")
+from browser_page import BROWSER, choose, finished, launched, served  # noqa: E402
+
+from scenivid import StylizeSettings, frames  # noqa: E402
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(BROWSER is None, reason="no Chromium here"),
+    pytest.mark.skipif(shutil.which("npm") is None, reason="no npm here: it builds the page"),
+]
+HLG, PQ, BT2020 = 18, 16, 9
+"""Code points of ITU-T H.273."""
+LOCATION = "+48.8577+002.2950/"
+HARDWARE_ADAPTER = "Object.defineProperty(GPUAdapterInfo.prototype, 'isFallbackAdapter', {get: () => false})"
+LOSE_CONTEXT = """
+const draw = WebGL2RenderingContext.prototype.drawArrays;
+WebGL2RenderingContext.prototype.drawArrays = function (...values) {
+  if (--self.drawsLeft === 0) this.getExtension("WEBGL_lose_context").loseContext();
+  draw.apply(this, values);
+}"""
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with launched() as browser:
+        yield browser
+
+
+@contextmanager
+def opened(browser, folder, prelude="", script=""):
+    """The app without its service worker; `prelude` runs in its worker and `script` in its page."""
+    with served(folder, prelude) as address, browser.new_context(service_workers="block") as context:
+        page = context.new_page()
+        page.set_default_timeout(240_000)
+        page.add_init_script(script)
+        page.on("dialog", lambda dialog: dialog.accept())
+        page.goto(address)
+        yield page
+
+
+@pytest.fixture(scope="module")
+def app(browser, built):
+    with opened(browser, built, LOSE_CONTEXT) as page:
+        yield page
+
+
+@pytest.fixture
+def page(app):
+    yield app
+    app.click("#again")
+
+
+def clip(path, count=3, transfer=None, rotation=0, audio=None, rate_hz=44_100):
+    """Four patches of colour, 64 x 48, with a location."""
+    patches = np.array([[(150, 120, 90), (60, 110, 70)], [(190, 190, 200), (90, 100, 160)]], np.uint8)
+    frame = av.VideoFrame.from_ndarray(patches.repeat(24, 0).repeat(32, 1), "rgb24")
+    with av.open(str(path), "w") as file:
+        file.metadata["location"] = LOCATION
+        video = file.add_stream("libx264", rate=10, options={"crf": "8"})
+        video.width, video.height = 64, 48
+        if transfer:
+            video.pix_fmt, context = "yuv420p10le", video.codec_context
+            context.color_trc, context.color_primaries, context.colorspace = transfer, BT2020, BT2020
+            frame = frame.reformat(format="yuv420p10le", dst_colorspace=BT2020)
+        if rotation:
+            video.set_display_rotation(rotation)
+        sound = audio and file.add_stream(audio, rate=rate_hz, layout="stereo", options={"strict": "-2"})
+        for index in range(count):
+            frame.pts, frame.time_base = index, Fraction(1, 10)
+            file.mux(video.encode(frame))
+        file.mux(video.encode())
+        if sound:
+            tone = np.sin(np.arange(rate_hz * count // 10, dtype=np.float32) / 9) / 2
+            samples = av.AudioFrame.from_ndarray(np.stack([tone, tone]), "fltp", "stereo")
+            samples.rate, samples.pts = rate_hz, 0
+            file.mux([*sound.encode(samples), *sound.encode()])
+    return path
+
+
+def colours(pixels):
+    """The centres of the four patches."""
+    height, width = pixels.shape[:2]
+    return pixels[height // 4 :: height // 2, width // 4 :: width // 2, :3].astype(float)
+
+
+def decoded(path):
+    return [frame.pixels for frame in frames(path, StylizeSettings(style="none"))]
+
+
+@pytest.mark.parametrize(("transfer", "rotation"), [(HLG, 0), (HLG, 90), (PQ, 0)])
+def test_hdr_is_tone_mapped_as_stylize_does_in_preview_and_result(page, tmp_path, transfer, rotation):
+    source = clip(tmp_path / "hdr.mp4", transfer=transfer, rotation=rotation)
+    expected = decoded(source)[0]
+    choose(page, source)
+    preview = page.locator("#before").evaluate(
+        "canvas => [...canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data]"
+    )
+    page.locator("#strength").fill("0")
+    finished(page, tmp_path / "result.mp4")
+    # Chromium converts the signal to 8-bit RGB with rounded coefficients, and the result is compressed.
+    assert colours(np.reshape(preview, (*expected.shape[:2], 4))) == pytest.approx(colours(expected), abs=10)
+    assert colours(decoded(tmp_path / "result.mp4")[0]) == pytest.approx(colours(expected), abs=12)
+
+
+@pytest.mark.parametrize(("name", "codec"), [("pcm.mov", "pcm_s16le"), ("vorbis.mkv", "vorbis")])
+def test_audio_that_mp4_players_lack_is_encoded(page, tmp_path, name, codec):
+    choose(page, clip(tmp_path / name, audio=codec))
+    finished(page, tmp_path / "result.mp4")
+    assert page.locator("#warning").is_hidden()
+    with av.open(str(tmp_path / "result.mp4")) as file:
+        assert file.streams.audio[0].codec_context.name in ("aac", "opus")
+        samples = np.hstack([frame.to_ndarray() for frame in file.decode(audio=0)])
+    assert np.abs(samples).max() == pytest.approx(0.5, abs=0.15)
+
+
+def test_audio_that_is_left_out_is_announced_and_the_location_is_removed(page, tmp_path):
+    source, result = clip(tmp_path / "alac.mov", audio="alac"), tmp_path / "result.mp4"
+    choose(page, source)
+    assert "can't convert ALAC audio" in page.locator("#warning").inner_text()
+    finished(page, result)
+    assert page.locator("#warning").is_visible()
+    assert LOCATION.encode() in source.read_bytes()
+    assert LOCATION.encode() not in result.read_bytes()
+
+
+def test_a_lost_webgl_context_is_an_error_and_the_next_try_works(page, tmp_path):
+    choose(page, clip(tmp_path / "clip.mp4"))
+    [worker] = [worker for worker in page.workers if worker.url.endswith("/worker.js")]
+    worker.evaluate("self.drawsLeft = 6")
+    with pytest.raises(AssertionError, match="reset its graphics"):
+        finished(page, tmp_path / "result.mp4")
+    finished(page, tmp_path / "result.mp4")
+    assert [pixels.mean() > 60 for pixels in decoded(tmp_path / "result.mp4")] == [True] * 3
+
+
+def test_the_camera_works_without_a_microphone(page):
+    page.evaluate("""() => {
+      const devices = navigator.mediaDevices, ask = devices.getUserMedia.bind(devices);
+      devices.getUserMedia = ({audio}) =>
+        audio ? Promise.reject(new DOMException("", "NotFoundError")) : ask({video: {width: 64, height: 48}});
+    }""")
+    page.click("#film-it")
+    page.locator("#after").wait_for()
+    sync_api.expect(page.locator("#warning")).to_contain_text("No microphone", timeout=240_000)
+
+
+def test_on_webgpu_calls_may_overlap_and_cancel_reaches_a_queued_job(browser, built, tmp_path):
+    with opened(browser, built, script=HARDWARE_ADAPTER) as page:
+        choose(page, clip(tmp_path / "clip.mp4", count=2))
+        assert page.evaluate("document.body.dataset.where") == "WebGPU"
+        page.evaluate("""() => {
+          document.querySelector("#looks [value=cel]").click(); // its preview is still running
+          for (const id of ["go", "cancel"]) document.getElementById(id).click();
+        }""")
+        page.wait_for_function("document.body.dataset.state !== 'running'")
+        assert page.evaluate("document.body.dataset.state") == "source"
+        assert page.locator("#trouble").is_hidden()
+        finished(page, tmp_path / "result.mp4")
+        assert len(decoded(tmp_path / "result.mp4")) == 2
+
+
+def test_without_working_webgpu_and_threads_it_uses_one_thread(browser, built, tmp_path):
+    broken = "GPU.prototype.requestAdapter = async () => null; self.Worker = function () { throw Error() }"
+    cores = "Object.defineProperty(navigator, 'hardwareConcurrency', {value: 2})"
+    with opened(browser, built, broken, f"{HARDWARE_ADAPTER}; {cores}") as page:
+        choose(page, clip(tmp_path / "clip.mp4"))
+        assert page.evaluate("document.body.dataset.where") == "WebAssembly, 1 thread"
+
+
+def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
+    site = shutil.copytree(built, tmp_path / "site")
+    old, new = next(site.glob("*/worker.js")).parent.name, "0123456789ab"
+    with served(site) as address, browser.new_context() as context:
+        page = context.new_page()
+        page.set_default_timeout(240_000)
+        page.goto(address)
+        page.wait_for_function("self.crossOriginIsolated && document.readyState === 'complete'")
+        (site / old).rename(site / new)
+        page.set_input_files("#file", clip(tmp_path / "clip.mp4"))
+        sync_api.expect(page.locator("#trouble")).to_contain_text("Reload the page", timeout=240_000)
+        for file in site / "index.html", site / "offline.js", site / new / "page.js":
+            file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+        page.evaluate("void navigator.serviceWorker.ready.then(worker => worker.update())")
+        page.locator(f"script[src='{new}/page.js']").wait_for(state="attached")
