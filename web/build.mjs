@@ -4,7 +4,7 @@
 import { build } from "esbuild";
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
@@ -38,7 +38,9 @@ const version = hash.digest("hex").slice(0, 12);
 const styles = names.filter(name => name.startsWith("styles/"));
 // Larger of the two runtimes: what a first visit loads at most.
 const needed = [...styles, ...names.filter(name => name.startsWith("runtime-gpu") || name === "worker.js")];
-const precached = ["page.js", ...names.filter(name => !name.startsWith("runtime") && !name.endsWith(".gz") && !["index.html", "licences.txt", "sample/clip.mp4"].includes(name))];
+const imported = Object.values(worker.metafile.outputs).find(({ entryPoint }) => entryPoint === "src/worker.ts").imports;
+const chunks = imported.filter(({ kind }) => kind === "import-statement").map(({ path }) => basename(path));
+const precached = ["page.js", ...chunks, ...names.filter(name => !name.startsWith("runtime") && !name.endsWith(".gz") && !["index.html", "licences.txt", "sample/clip.mp4"].includes(name))];
 // Files that must match each other go into a folder named after the release.
 const versioned = name => /^(page\.|worker\.js|runtime|styles)/.test(name);
 const address = name => (versioned(name) ? `${version}/${name}` : name);

@@ -116,12 +116,15 @@ class Gate:
     def _refused(self, scope: Scope, headers: Headers) -> tuple[int, str] | None:
         host = headers.get("host", "")
         if not self._is_own_host(_name(host)):
-            return 403, f"this server doesn't go by {host[:80]!r}: start it with --name, or use its address"
+            return 403, f"unknown host {host[:80]!r}: start the server with --name, or use its IP address"
         if scope["method"] not in _SAFE:
             origin = headers.get("origin")
             foreign = origin is not None and urlsplit(origin).netloc != host
             if foreign or headers.get("sec-fetch-site") in ("cross-site", "same-site"):
-                return 403, "another page may not do this (a proxy must pass the Host on with its port)"
+                return (
+                    403,
+                    "cross-origin requests are refused (a proxy must forward the Host header with its port)",
+                )
         return None
 
     def _is_own_host(self, name: str) -> bool:
@@ -142,7 +145,7 @@ class Gate:
         if not (self.multi_user and path.startswith("/me/") and len(secret) >= SHORTEST_SECRET):
             return None
         if not self.known(user_of(secret)):
-            return HTMLResponse(_PAGE.format("This link leads to nobody's files."), 404)
+            return HTMLResponse(_PAGE.format("This link does not belong to any user."), 404)
         if scope["method"] != "POST" and headers.get("sec-fetch-site") in ("cross-site", "same-site"):
             button = '<form method="post"><button>Open the files of this link</button></form>'
             return HTMLResponse(_PAGE.format(button))  # another page may not choose whose files are seen
@@ -207,7 +210,7 @@ def _with_cookie(headers: Headers, cookie: str, value: str) -> Response:
 
 
 def _refusal(scope: Scope) -> Response:
-    text = "this server has a secret address: ask whoever runs it for the whole of it"
+    text = "this server has a secret address: ask its owner for the full address"
     if scope["path"].startswith("/api"):
         return JSONResponse({"error": f"{text}, or send its key as `Authorization: Bearer`"}, 401)
     return HTMLResponse(_PAGE.format(f"{text[0].upper()}{text[1:]}."), 401)

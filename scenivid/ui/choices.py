@@ -8,10 +8,13 @@ import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from fractions import Fraction
+from pathlib import Path
+from types import MappingProxyType
 from typing import Any
 
 from scenivid.engine.settings import OPTIONS, StylizeSettings, check
 from scenivid.errors import ConfigError
+from scenivid.stages.composite.effects import SKIES
 from scenivid.styles.zoo import entries
 from scenivid.ui.place import UPLOAD
 
@@ -27,12 +30,15 @@ FORMATS: Mapping[str, tuple[str, str | None]] = {
 }
 """Formats of results: suffix, and codec where it isn't the suffix's usual one."""
 PICTURES = ("png", "jpg")
-LOOK = ("style", "strength", "ink", "consistency", "paint")
+LOOK = ("style", "strength", "ink", "consistency", "paint", "sky", "glow", "faces", "face_strength", "only")
 """What a look consists of."""
 PAINTED = "painted"
 """Name of the style that painted frames make, and of the folder that holds them."""
 _MOST_PAINTED = 50
 """Painted frames that a film can have here."""
+Files = Mapping[str, Path]
+"""The files of `Choices.uploads`, by the name of the option."""
+NO_FILES: Files = MappingProxyType({})
 
 
 @dataclass(frozen=True)
@@ -54,11 +60,23 @@ class Choices:
     minutes: object = None
     """Without effect: earlier versions learnt from them for so long."""
     hdr: str | None = None
+    sky: str | None = None
+    """One of `SKIES`, or an upload. Here and below, None leaves it to the style."""
+    glow: float | None = None
+    faces: str | None = None
+    face_strength: float | None = None
+    only: str | None = None
+    mask: str | None = None
+    """An upload."""
 
     def __post_init__(self) -> None:
         if self.painted is not None:
             object.__setattr__(self, "painted", _names(self.painted))
             object.__setattr__(self, "style", PAINTED)
+        if not (self.sky is None or self.sky in SKIES or _is_upload(self.sky)):
+            raise ConfigError(f"sky must be one of {', '.join(SKIES)}, or an upload, got {self.sky!r}")
+        if not (self.mask is None or _is_upload(self.mask)):
+            raise ConfigError(f"mask must be an upload, got {self.mask!r}")
         check(self)
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
@@ -75,11 +93,16 @@ class Choices:
         known = [field.name for field in fields(cls)]
         for name in values:
             if name not in known:
-                raise ConfigError(f"unknown: {name!r}; known: {', '.join(known)}")
+                raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
         if choices.painted is None and choices.style not in styles():
-            raise ConfigError(f"no style {choices.style!r}; here: {', '.join(styles())}")
+            raise ConfigError(f"no style {choices.style!r}; available: {', '.join(styles())}")
         return choices
+
+    @property
+    def uploads(self) -> dict[str, str]:
+        """The options whose value is an upload, and those uploads."""
+        return {name: value for name in ("sky", "mask") if _is_upload(value := getattr(self, name))}
 
     def kind(self, still: bool) -> str:
         """The format of the result.
@@ -88,7 +111,7 @@ class Choices:
             ConfigError: a picture as a video, or the other way round.
         """
         if still and self.painted:
-            raise ConfigError("painted frames are for a film, and this is a picture: choose a style")
+            raise ConfigError("painted keyframes need a video, and this is an image: choose a style")
         wanted = self.format or ("png" if still else "mp4")
         if still != (wanted in PICTURES):
             kinds = [name for name in FORMATS if (name in PICTURES) == still]
@@ -99,35 +122,49 @@ class Choices:
         """Suffix of the result's name."""
         return FORMATS[self.kind(still)][0]
 
-    def arguments(self, still: bool, painted: str = PAINTED) -> list[str]:
+    def arguments(self, still: bool, painted: str = PAINTED, files: Files = NO_FILES) -> list[str]:
         """Options of `scenivid stylize`: every dial, as the user's own defaults may be others.
 
         Args:
             still: the source is a picture.
             painted: the folder that holds the painted frames, if there are any.
+            files: the paths that replace `uploads`.
         """
         found = ["--painted", painted] if self.painted else ["--style", self.style]
         for field in fields(self)[1:]:
-            value = getattr(self, field.name)
+            value = str(files[field.name]) if field.name in files else getattr(self, field.name)
             if field.name in OPTIONS and value is not None and (field.name in LOOK or value != field.default):
                 found += [f"--{field.name.replace('_', '-')}", written(value)]
         codec = FORMATS[self.kind(still)][1]
         return found + (["--codec", codec] if codec else [])
 
-    def command(self, source: str, output: str, still: bool) -> str:
+    def command(self, source: str, output: str, still: bool, files: Files = NO_FILES) -> str:
         """The command that gives the same result in a terminal."""
         names = [f"./{name}" if name.startswith("-") else name for name in (source, output)]
-        words = ["scenivid", "stylize", *names, *self.arguments(still)]
+        titles = {name: Path(path.name) for name, path in files.items()}
+        words = ["scenivid", "stylize", *names, *self.arguments(still, files=titles)]
         return " ".join(map(_quoted, words)) if sys.platform == "win32" else shlex.join(words)
 
-    def settings(self, device: str = "auto") -> StylizeSettings:
+    def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
         """The choices as settings of the engine, without the part and the format."""
-        return StylizeSettings(device=device, **{name: getattr(self, name) for name in LOOK})
+        values: dict[str, Any] = {name: value for name in LOOK if (value := getattr(self, name)) is not None}
+        values |= {name: files[name] for name in self.uploads}
+        return StylizeSettings(device=device, **values)
 
 
 def styles() -> list[str]:
     """Styles by name that are on this machine, and 'none'. Files have no names: the page opens none."""
     return [*(entry.name for entry in entries() if entry.path is not None), "none"]
+
+
+def as_text(files: Files) -> dict[str, str]:
+    """Files for JSON."""
+    return {name: str(path) for name, path in files.items()}
+
+
+def as_paths(files: Mapping[str, str]) -> dict[str, Path]:
+    """The inverse of `as_text`."""
+    return {name: Path(path) for name, path in files.items()}
 
 
 def written(value: float | str) -> str:
@@ -147,11 +184,15 @@ def _quoted(word: str) -> str:
     return "'" + re.sub("['‘’‚‛]", r"\g<0>\g<0>", word) + "'"
 
 
+def _is_upload(value: object) -> bool:
+    return isinstance(value, str) and value.startswith(UPLOAD)
+
+
 def _names(painted: object) -> tuple[str, ...]:
     if (
         not isinstance(painted, list | tuple)
         or not 0 < len(painted) <= _MOST_PAINTED
-        or not all(isinstance(name, str) and name.startswith(UPLOAD) for name in painted)
+        or not all(map(_is_upload, painted))
     ):
         raise ConfigError(f"painted must be a list of 1 to {_MOST_PAINTED} uploads, got {painted!r}")
     return tuple(painted)

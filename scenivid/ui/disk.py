@@ -5,8 +5,10 @@ from __future__ import annotations
 import shutil
 import threading
 from dataclasses import asdict, dataclass
+from pathlib import Path
 from typing import Any
 
+from scenivid.ui import looks
 from scenivid.ui.place import UPLOAD, Place, bytes_below
 from scenivid.ui.work.queue import Queue
 
@@ -31,10 +33,16 @@ class Usage:
         return asdict(self)
 
 
+def in_use(place: Place, queue: Queue) -> set[Path]:
+    """The files that jobs and saved looks need."""
+    saved = [look for user in place.users() for look in looks.everything(place, user)]
+    return queue.files() | {path for look in saved for path in look.files.values()}
+
+
 def usage(place: Place, queue: Queue, user: str) -> Usage:
     """Disk usage of a user's files."""
     removed = sum(queue.jobs.size(job) for job in queue.removed(user))
-    unused = sum(map(bytes_below, place.unused(user, queue.files())))
+    unused = sum(map(bytes_below, place.unused(user, in_use(place, queue))))
     folder = place.uploads(user)
     free = shutil.disk_usage(folder).free
     return Usage(bytes_below(place.jobs(user)), bytes_below(folder), removed + unused, free)
@@ -44,7 +52,7 @@ def make_free(place: Place, queue: Queue, user: str, keep: list[str]) -> Usage:
     """Remove for good what a user has removed, and uploads that neither a job uses nor `keep` names."""
     queue.purge(user)
     kept = {name.removeprefix(UPLOAD) for name in keep}
-    for folder in place.unused(user, queue.files()):
+    for folder in place.unused(user, in_use(place, queue)):
         if folder.name not in kept:
             shutil.rmtree(folder, ignore_errors=True)
     return usage(place, queue, user)
@@ -74,7 +82,7 @@ class Housekeeping:
         for source in self._queue.purge():
             if source not in self._queue.files():
                 self._place.let_go(source)
-        self._place.tidy(self._queue.files())
+        self._place.tidy(in_use(self._place, self._queue))
 
     def _run(self) -> None:
         while True:

@@ -2,6 +2,7 @@
 
 <home>/users/<user>/looks/<id>.toml     options of `scenivid stylize`, as in config.toml
                           <id>.jpg      the picture
+                          <id>.sky      the upload that is its sky, if any; the TOML has that file's name
 """
 
 from __future__ import annotations
@@ -9,19 +10,20 @@ from __future__ import annotations
 import contextlib
 import json
 import tomllib
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import atomic
-from scenivid.ui.choices import LOOK, Choices
+from scenivid.ui.choices import LOOK, NO_FILES, Choices, Files
 from scenivid.ui.place import Place, is_id, new_id
+from scenivid.ui.sources import Sources
 
 _MOST = 100
 """Looks that a user can keep."""
 _LONGEST = 60
-"""Characters of a look's name; the rest is cut off."""
+"""Characters of a preset's name; the rest is cut off."""
 
 
 @dataclass(frozen=True)
@@ -31,19 +33,23 @@ class Look:
     id: str
     name: str
     choices: Choices
+    files: Files = field(default_factory=dict)
 
     def as_json(self) -> dict[str, Any]:
         """Plain values, for the API."""
         address = f"/api/looks/{self.id}"
         return {
-            "id": self.id, "name": self.name, "look": _dials(self.choices), "command": batch(self.choices),
+            "id": self.id, "name": self.name, "look": _dials(self.choices),
+            "command": batch(self.choices, self.files),
             "picture": f"{address}/picture", "file": f"{address}/file",
         }  # fmt: skip
 
 
-def batch(choices: Choices) -> str:
+def batch(choices: Choices, files: Files = NO_FILES) -> str:
     """The command line that gives a folder of films this look."""
-    return choices.command("films", "stylized", False).replace("scenivid stylize", "scenivid batch", 1)
+    return choices.command("videos", "stylized", False, files).replace(
+        "scenivid stylize", "scenivid batch", 1
+    )
 
 
 def keep(place: Place, user: str, name: str, choices: Choices, picture: bytes) -> Look:
@@ -53,16 +59,19 @@ def keep(place: Place, user: str, name: str, choices: Choices, picture: bytes) -
         ConfigError: there are too many, or the name is none.
     """
     if choices.painted:
-        raise ConfigError("what you painted is for this film alone: a look is kept of a style")
+        raise ConfigError("painted keyframes belong to one video and can't be saved as a preset")
     name = " ".join(name.split())[:_LONGEST] or choices.style
     if not name.isprintable():
-        raise ConfigError("a look's name must be printable")
+        raise ConfigError("a preset's name must be printable")
     if len(everything(place, user)) >= _MOST:
-        raise ConfigError(f"{_MOST} looks are kept already: remove some first")
-    look = Look(new_id(), name, choices)
+        raise ConfigError(f"{_MOST} presets are saved already: delete some first")
+    look = Look(new_id(), name, choices, _files(place, user, choices))
     file = place.looks(user) / f"{look.id}.toml"
     file.with_suffix(".jpg").write_bytes(picture)
-    lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in _dials(choices).items()]
+    if "sky" in look.files:
+        file.with_suffix(".sky").write_text(choices.uploads["sky"], encoding="utf-8")
+    values = _dials(choices) | {option: path.name for option, path in look.files.items()}
+    lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in values.items()]
     with atomic.whole(file) as part:
         part.write_text("\n".join([f"# {name}", *lines, ""]), encoding="utf-8")
     return look
@@ -73,8 +82,8 @@ def everything(place: Place, user: str) -> list[Look]:
     files = sorted(place.looks(user).glob("*.toml"), key=lambda file: -file.stat().st_mtime_ns)
     found = []
     for file in files:
-        with contextlib.suppress(OSError, ValueError, TypeError, ConfigError):
-            found.append(_read(file))
+        with contextlib.suppress(OSError, ValueError, TypeError, ConfigError, InputError):
+            found.append(_read(place, user, file))
     return found
 
 
@@ -86,7 +95,7 @@ def file_of(place: Place, user: str, number: str, suffix: str) -> Path:
     """
     file = place.looks(user) / f"{number}{suffix}"
     if not is_id(number) or not file.is_file():
-        raise InputError(f"no look {number!r}")
+        raise InputError(f"no preset {number!r}")
     return file
 
 
@@ -97,14 +106,22 @@ def forget(place: Place, user: str, number: str) -> None:
         InputError: no such look.
     """
     file_of(place, user, number, ".toml").unlink()
-    (place.looks(user) / f"{number}.jpg").unlink(missing_ok=True)
+    for suffix in ".jpg", ".sky":
+        (place.looks(user) / f"{number}{suffix}").unlink(missing_ok=True)
 
 
-def _read(file: Path) -> Look:
+def _files(place: Place, user: str, choices: Choices) -> Files:
+    return {"sky": Sources(place).uploaded(user, sky)} if (sky := choices.uploads.get("sky")) else {}
+
+
+def _read(place: Place, user: str, file: Path) -> Look:
     text = file.read_text(encoding="utf-8")
     known = {field.name for field in fields(Choices)}
     values = {key: value for key, value in tomllib.loads(text).items() if key in known}
-    return Look(file.stem, text.partition("\n")[0].removeprefix("# "), Choices(**values))
+    if file.with_suffix(".sky").is_file():
+        values["sky"] = file.with_suffix(".sky").read_text(encoding="utf-8")
+    choices = Choices(**values)
+    return Look(file.stem, text.partition("\n")[0].removeprefix("# "), choices, _files(place, user, choices))
 
 
 def _dials(choices: Choices) -> dict[str, Any]:

@@ -12,8 +12,9 @@ _DAMAGE = re.compile(
 _AGAIN = re.compile(r",?:? ?(?:restore that, or )?begin again without --resume.*")
 _WORDS = {
     " (scenivid frame)": "",
-    "what `scenivid frame` has written": "a frame that you have downloaded here",
+    "what `scenivid frame` has written": "a frame that you saved here",
 }
+_FACE_MODELS = re.compile(r"'faces' models can't be downloaded.*?(?P<option>, or [^/\\]* --\w.*|$)")
 _MEMORY = "out of memory"
 _SMALLER_PAINT = 360
 """Painting size, in pixels, offered when memory ran out: two thirds of the usual one, for less than half of
@@ -44,11 +45,14 @@ def mending(error: str, start: float | None = None) -> Mending:
         if until > 0:
             settings = {"duration": round(until, 3)}
             offers.append({"label": f"Use the first {until:.1f} s", "settings": settings})
-        offers.append({"label": "Skip what is damaged", "settings": {"on_error": "skip"}})
+        offers.append({"label": "Skip damaged frames", "settings": {"on_error": "skip"}})
         return Mending(error[: found.start()] + error[found.end() :], tuple(offers))
     if found := _AGAIN.search(error):
-        return Mending(error[: found.start()], ({"label": "Begin again", "settings": {}},))
+        return Mending(error[: found.start()], ({"label": "Start over", "settings": {}},))
     if error.startswith(_MEMORY):
-        label = f"Paint at {_SMALLER_PAINT} pixels"
+        label = f"Stylize at {_SMALLER_PAINT}p"
         return Mending(_MEMORY, ({"label": label, "settings": {"paint": _SMALLER_PAINT}},))
+    if found := _FACE_MODELS.search(error):
+        offer = {"label": "Continue without them", "settings": {"faces": "keep", "only": None}}
+        return Mending(error[: found.start("option")], (offer,))
     return Mending(error)

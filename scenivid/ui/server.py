@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import mimetypes
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -18,6 +19,12 @@ from scenivid.ui.studio import Studio, open_studio
 PORT = 7860
 """Port of the window by default."""
 _STATIC = Path(__file__).with_name("static")
+_MIME_TYPES = {
+    ".js": "text/javascript", ".css": "text/css", ".html": "text/html", ".json": "application/json",
+    ".png": "image/png", ".mp4": "video/mp4",
+}  # fmt: skip
+"""Types of the static files. Python takes them from the Windows registry, where .js is often text/plain, and
+browsers don't run a module of that type: https://github.com/encode/starlette/issues/829"""
 
 
 @dataclass(frozen=True)
@@ -55,6 +62,8 @@ def build_app(studio: Studio, settings: ServerSettings) -> Any:
         from scenivid.ui.reach import Reach
     except ImportError as exc:
         raise _missing(exc) from exc
+    for suffix, kind in _MIME_TYPES.items():
+        mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
     open_to_others = reached_by_others(settings.host, settings.names)
     key = address_key(studio.place.home) if open_to_others else None
@@ -105,7 +114,9 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
         try:
             socket = config.bind_socket()
         except SystemExit as exc:  # how uvicorn says that it can't
-            raise ConfigError(f"{settings.host}:{settings.port} can't be listened at: is it taken?") from exc
+            raise ConfigError(
+                f"can't listen on {settings.host}:{settings.port}: is the port in use?"
+            ) from exc
         port = socket.getsockname()[1]
         with socket:
             socket.listen()  # who comes before the server has begun waits for it
@@ -125,4 +136,4 @@ def _beside(work: Callable[[], None]) -> Iterator[None]:
 
 
 def _missing(exc: ImportError) -> DependencyError:
-    return DependencyError(f"the window lacks a package: pip install 'scenivid[ui]' ({exc})")
+    return DependencyError(f"the web UI needs more packages: pip install 'scenivid[ui]' ({exc})")

@@ -61,11 +61,11 @@ class Sources:
         Raises:
             InputError: no such thing, not below the folders, or no video and no picture.
         """
-        path = self._uploaded(user, name) if name.startswith(UPLOAD) else self._named(name)
+        path = self.uploaded(user, name) if name.startswith(UPLOAD) else self._named(name)
         try:
             info = probed(path)
         except FileNotFoundError as exc:
-            raise InputError(f"{path.name} is gone") from exc
+            raise InputError(f"{path.name} no longer exists") from exc
         except InputError as exc:
             raise InputError(str(exc).replace(f"{path}", path.name)) from exc
         return described(name, path, info)
@@ -94,7 +94,12 @@ class Sources:
         """Forget what came of a file so far."""
         shutil.rmtree(part.parent, ignore_errors=True)
 
-    def _uploaded(self, user: str, name: str) -> Path:
+    def uploaded(self, user: str, name: str) -> Path:
+        """The file of an upload.
+
+        Raises:
+            InputError: there is none of this name.
+        """
         number = name.removeprefix(UPLOAD)
         if is_id(number):
             with contextlib.suppress(OSError):
@@ -102,13 +107,13 @@ class Sources:
                     if not path.name.endswith(PART):
                         self.place.touch(path)
                         return path
-        raise InputError(f"no file {name!r} was brought here: upload it first")
+        raise InputError(f"no upload {name!r}: upload the file first")
 
     def _named(self, name: str) -> Path:
         if not self.folders:
-            raise InputError("no folders were named at start (--folder): upload the file instead")
+            raise InputError("the server was started without --folder: upload the file instead")
         if not name or "\0" in name:
-            raise InputError("name a file")
+            raise InputError("enter a file name")
         try:
             path = Path(name)
             if not path.is_absolute():
@@ -119,7 +124,7 @@ class Sources:
             inside = False
         if not inside:  # the same for what isn't there: nobody learns which files there are
             places = ", ".join(str(folder) for folder in self.folders)
-            raise InputError(f"{name}: no such file below {places}")
+            raise InputError(f"{name}: no such file in {places}")
         if not (path.is_file() or path.is_dir()):
             raise InputError(f"{name}: neither a file nor a folder")
         return path

@@ -24,10 +24,11 @@ from PIL import Image
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
-from scenivid.errors import InputError, ScenividError
+from scenivid.errors import ConfigError, InputError, ScenividError
 from scenivid.pixels import Clip, interleaved, of_depth
-from scenivid.ui.choices import Choices, exact
-from scenivid.ui.place import new_id
+from scenivid.ui.choices import NO_FILES, Choices, Files, exact
+from scenivid.ui.face_models import require
+from scenivid.ui.place import nameable, new_id
 from scenivid.ui.sources import Source, described, poster_at, probed
 from scenivid.ui.work.learnt import settings_of
 from scenivid.video.glance import glance
@@ -95,7 +96,7 @@ class Stills:
         for (owner, *_), still in list(self._made.items()):
             if owner == user and still.token == token:
                 return still
-        raise InputError("this preview is forgotten: ask for it again")
+        raise InputError("this preview has expired: request it again")
 
     def ask(
         self,
@@ -106,9 +107,12 @@ class Stills:
         thumbnail: bool = False,
         small: bool = False,
         whole: bool = False,
+        files: Files = NO_FILES,
     ) -> Future[Still]:
         """`still`, in a thread of our own: the server's are few, and uploads and downloads need them."""
-        return self._threads[thumbnail].submit(self.still, user, source, at, choices, thumbnail, small, whole)
+        return self._threads[thumbnail].submit(
+            self.still, user, source, at, choices, thumbnail, small, whole, files
+        )
 
     def close(self) -> None:
         """Finish the one that is being made, and no other."""
@@ -124,6 +128,7 @@ class Stills:
         thumbnail: bool = False,
         small: bool = False,
         whole: bool = False,
+        files: Files = NO_FILES,
     ) -> Still:
         """The frame shown `at` seconds after the first, and the same stylized; as in a run's first frame.
 
@@ -135,6 +140,7 @@ class Stills:
             thumbnail: a small one, which lets all others go first.
             small: a small one, at once: the large one follows.
             whole: with all of the source's pixels, to be seen at 100 %.
+            files: the sky and the mask of `choices`.
 
         Raises:
             InputError: the source can't be read there.
@@ -145,7 +151,8 @@ class Stills:
         long_side = _WHOLE_LONG_SIDE if whole else _painted_at(source, choices.paint)
         frame_key = (source.path, state.st_mtime_ns, state.st_size, round(at, 3), long_side)
 
-        settings = settings_of(source.path, look, self._device)
+        settings = settings_of(source.path, look, self._device, files)
+        require(settings.effects)
 
         def make() -> Still:
             clip = _remember(self._frames, frame_key, lambda: _frame(source, at, long_side), _FRAMES)
@@ -157,19 +164,22 @@ class Stills:
             )
 
         key = user, frame_key, look, thumbnail or small, settings.carried
-        with self._alone(thumbnail):
+        with self._alone(thumbnail), _without_folders(files):
             return _remember(self._made, key, make, _PICTURES)
 
-    def frame_s(self, source: Source, choices: Choices) -> tuple[float, tuple[int, int]]:
+    def frame_s(
+        self, source: Source, choices: Choices, files: Files = NO_FILES
+    ) -> tuple[float, tuple[int, int]]:
         """Seconds that a frame takes once its style is loaded, and its height and width.
 
         Raises:
             InputError: the source can't be read.
             CheckpointError, ConfigError: the style can't be loaded or doesn't suit.
         """
-        settings = settings_of(source.path, choices, self._device)
+        settings = settings_of(source.path, choices, self._device, files)
+        require(settings.effects)
         long_side = _painted_at(source, choices.paint)
-        with self._alone(thumbnail=True):
+        with self._alone(thumbnail=True), _without_folders(files):
             clip = _frame(source, (source.duration or 0.0) / 3, long_side)
             height, width = clip.array.shape[2:]
             key = _pace_key(clip, settings)
@@ -187,7 +197,7 @@ class Stills:
                     Choices().settings(self._device),
                 )
         except ScenividError as exc:  # whoever asks for a still is told
-            _log.info("no still can be made: %s", exc)
+            _log.info("previews are unavailable: %s", exc)
 
     @contextmanager
     def _alone(self, thumbnail: bool) -> Iterator[None]:
@@ -220,9 +230,20 @@ class Stills:
         return Still(jpeg(before), jpeg(after), width, height, new_id())
 
 
+@contextmanager
+def _without_folders(files: Files) -> Iterator[None]:
+    """Keep the server's paths out of errors about uploads."""
+    try:
+        yield
+    except (InputError, ConfigError) as exc:
+        if not files:
+            raise
+        raise ConfigError(nameable(str(exc), *(path.parent for path in files.values()))) from exc
+
+
 def _pace_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
     """What the time of a painting depends on."""
-    return settings.style, settings.paint, *clip.array.shape[2:]
+    return settings.style, settings.paint, settings.effects, *clip.array.shape[2:]
 
 
 def poster(path: Path) -> bytes:

@@ -13,11 +13,12 @@ from typing import Any
 from scenivid.errors import ConfigError, InputError
 from scenivid.ink import DEFAULT_INK
 from scenivid.machine import locks
+from scenivid.styles.places import preset_of
 from scenivid.styles.zoo import entries
-from scenivid.ui.choices import Choices
+from scenivid.ui.choices import Choices, Files, as_text
 from scenivid.ui.disk import Housekeeping, make_free, usage
 from scenivid.ui.mending import mending
-from scenivid.ui.place import UPLOAD, Place
+from scenivid.ui.place import UPLOAD, Place, nameable
 from scenivid.ui.sources import Source, Sources, probed
 from scenivid.ui.stills import Stills
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
@@ -48,13 +49,13 @@ class Studio:
     ) -> BackgroundTask:
         """Begin five seconds with and without coherence; `watched`: they end when nobody asks for them."""
         if source.still:
-            raise ConfigError(f"{source.title} is a picture: it doesn't move")
+            raise ConfigError(f"{source.title} is an image: only videos have a video preview")
         choices.kind(source.still)
         plain = asdict(choices) | {"start": None, "duration": None, "format": None}
         state = source.path.stat()
         values = {
             "source": str(source.path), "at": at, "seconds": MOVING_S, "choices": plain,
-            "device": self.device,
+            "device": self.device, "files": as_text(self.files(user, choices)),
         }  # fmt: skip
         key = hashlib.sha256(json.dumps([values, state.st_mtime_ns, state.st_size]).encode()).hexdigest()[:16]
         return self.tasks.submit(user, "moving", key, self.place.previews(user), values, watched)
@@ -69,8 +70,20 @@ class Studio:
         found = [self.sources.find(user, name) for name in choices.painted or ()]
         for one in found:
             if not one.still:
-                raise ConfigError(f"{one.title} is no picture: paint over a frame, and bring that")
+                raise ConfigError(f"{one.title} is not an image: paint over a frame and upload that")
         return tuple(one.path for one in found)
+
+    def files(self, user: str, choices: Choices) -> Files:
+        """The sky and the mask that are named.
+
+        Raises:
+            InputError: one isn't here.
+            ConfigError: the sky is a video.
+        """
+        found = {option: self.sources.find(user, name) for option, name in choices.uploads.items()}
+        if "sky" in found and not found["sky"].still:
+            raise ConfigError(f"{found['sky'].title} is not an image: choose a PNG or JPEG for the sky")
+        return {option: source.path for option, source in found.items()}
 
     def learning(
         self, user: str, source: Source, at: float, choices: Choices, watched: bool = False
@@ -82,7 +95,7 @@ class Studio:
         """
         choices.kind(source.still)
         if not choices.painted:
-            raise ConfigError("name the painted frames: painted must be a list of uploads")
+            raise ConfigError("no keyframes were given: painted must be a list of uploads")
         values = {
             "source": str(source.path), "at": at, "length": source.duration, "device": self.device,
             "pictures": [str(path) for path in self.pictures(user, choices)],
@@ -95,7 +108,9 @@ class Studio:
         """A task for the API; with how much of a preview is there, or what is known of painted frames."""
         shown = task.as_json()
         if task.kind == "moving":
-            return shown | {"frames": ready(task.folder)}
+            folders = [Path(path).parent for path in task.values["files"].values()]
+            error = task.error and nameable(task.error, *folders)
+            return shown | {"error": error, "frames": ready(task.folder)}
         if task.kind == "learning":
             error = None if task.error is None else mending(task.error).text
             return shown | {"error": error, "notes": notes(task.folder), "followed": is_followed(task.key)}
@@ -113,9 +128,9 @@ class Studio:
         if job.state != "done":
             raise ConfigError(f"job {job.number} is {job.state}, not done")
         if kind == "flicker" and job.still:
-            raise ConfigError("a picture doesn't flicker")
+            raise ConfigError("flicker can only be measured in a video")
         if kind in WAYS and job.still:
-            raise ConfigError("only films are compared in a film")
+            raise ConfigError("a comparison video needs a video as its source")
         values = {
             "source": str(job.source_path), "result": str(folder / job.result),
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
@@ -145,7 +160,7 @@ class Studio:
         try:
             values = json.loads((self.queue.jobs.folder(job) / VIEWS).read_text(encoding="utf-8"))
         except (OSError, ValueError):
-            raise InputError(f"the views of job {job.number} aren't made yet") from None
+            raise InputError(f"the views of job {job.number} have not been created yet") from None
         return dict(values)
 
     def view_rate(self, job: Job) -> float:
@@ -156,7 +171,8 @@ class Studio:
         """The line to type for a source, with the names people know."""
         source = self.sources.find(user, name)
         title = source.title if name.startswith(UPLOAD) else str(source.path)
-        return {"command": choices.command(title, result_name(source, choices), source.still)}
+        files = self.files(user, choices)
+        return {"command": choices.command(title, result_name(source, choices), source.still, files)}
 
     def disk(self, user: str) -> dict[str, Any]:
         """What the user's files take."""
@@ -184,7 +200,7 @@ def open_studio(
     home.mkdir(parents=True, exist_ok=True, mode=0o700)
     with locks.hold(home / "server.lock") as alone:
         if not alone:
-            raise ConfigError(f"another scenivid ui works in {home}: stop it, or give another --home")
+            raise ConfigError(f"another scenivid ui is using {home}: stop it, or pass a different --home")
         queue, tasks = Queue(Jobs(place), at_once, device), BackgroundTasks()
         keeping = Housekeeping(place, queue)
         studio = Studio(place, Sources(place, folders), queue, tasks, Stills(device), device)
@@ -205,7 +221,7 @@ def style_cards() -> list[dict[str, Any]]:
     found = []
     for entry in entries():
         if entry.path is not None:
-            card = entry.card
+            card, preset = entry.card, preset_of(entry.name)
             found.append(
                 {
                     "name": entry.name,
@@ -214,6 +230,7 @@ def style_cards() -> list[dict[str, Any]]:
                     "lines": DEFAULT_INK if card.ink is None else card.ink,
                     "licence": card.licence,
                     "commercial_use": card.commercial_use,
+                    "effects": {"sky": preset.sky, "glow": preset.glow, "faces": preset.faces},
                 }
             )
     return found
@@ -228,5 +245,7 @@ def wanted(values: dict[str, Any], known: tuple[str, ...]) -> tuple[dict[str, An
     """
     own = {name: values[name] for name in known if name in values}
     if not isinstance(own.get("source"), str):
-        raise InputError("name a source: 'upload:…' as PUT /api/uploads/NAME said, or a path")
+        raise InputError(
+            "source is required: the 'upload:…' name that PUT /api/uploads/NAME returned, or a path"
+        )
     return own, Choices.of({name: value for name, value in values.items() if name not in known})

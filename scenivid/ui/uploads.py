@@ -53,7 +53,7 @@ def begin(place: Place, user: str, name: str, size: int) -> Upload:
         OutputError: it has no room.
     """
     if isinstance(size, bool) or not isinstance(size, int) or size <= 0:
-        raise ConfigError(f"size must be the file's bytes, got {size!r}: is the file empty?")
+        raise ConfigError(f"size must be a positive number of bytes, got {size!r}: is the file empty?")
     check_room(place, user, size)
     number = new_id()
     folder = place.uploads(user) / number
@@ -71,10 +71,10 @@ def check_painting(name: str, size: int) -> None:
     """
     title = clean_name(name)
     if not title.lower().endswith(_PAINTINGS):
-        raise ConfigError(f"{title} is no picture: save the painted frame as PNG or JPEG")
+        raise ConfigError(f"{title} is not an image: save the painted keyframe as PNG or JPEG")
     if isinstance(size, int) and size > _LARGEST_PAINTING:
         most = _gigabytes(_LARGEST_PAINTING)
-        raise ConfigError(f"{title} has {_gigabytes(size)}, a painted frame at most {most}: save it as JPEG")
+        raise ConfigError(f"{title} is {_gigabytes(size)}; a keyframe may be at most {most}: save it as JPEG")
 
 
 def find(place: Place, user: str, number: str) -> Upload:
@@ -89,7 +89,7 @@ def find(place: Place, user: str, number: str) -> Upload:
                 size = part.name.removesuffix(PART).rpartition(".")[2]
                 if size.isdecimal():
                     return Upload(f"{UPLOAD}{number}", part, int(size))
-    raise InputError(f"no upload {number!r} is under way: begin it again")
+    raise InputError(f"no upload {number!r} is in progress: start it again")
 
 
 def check_room(place: Place, user: str, size: int) -> None:
@@ -105,7 +105,9 @@ def check_room(place: Place, user: str, size: int) -> None:
             coming += other.size - other.received
     free = shutil.disk_usage(folder).free - SPARE - coming
     if size > free:
-        raise OutputError(f"no room for {_gigabytes(size)}: {_gigabytes(max(0, free))} are free")
+        raise OutputError(
+            f"not enough disk space for {_gigabytes(size)}: {_gigabytes(max(0, free))} are free"
+        )
 
 
 def _gigabytes(size: int) -> str:

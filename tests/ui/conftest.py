@@ -98,7 +98,7 @@ def visit(
         page.on("console", complain)
         page.on("pageerror", fail)
         page.goto(quick.address)
-        page.get_by_role("heading", name="Your film, painted").wait_for()
+        page.get_by_role("heading", name="Turn your video into anime").wait_for()
         return page
 
     yield visited

@@ -85,10 +85,11 @@ def test_cancel_and_resume(client: TestClient, upload: str, children: Pretended)
 @pytest.mark.parametrize(
     ("values", "says"),
     [
-        ({}, "name a source"), ({"source": 3}, "name a source"), ({"source": "upload:x"}, "upload it first"),
-        ({"source": "/etc/passwd"}, "no such file below"), ({"source": "in.mkv", "strength": 2}, "strength"),
+        ({}, "source is required"), ({"source": 3}, "source is required"),
+        ({"source": "upload:x"}, "upload the file first"),
+        ({"source": "/etc/passwd"}, "no such file in"), ({"source": "in.mkv", "strength": 2}, "strength"),
         ({"source": "in.mkv", "style": "/x.onnx"}, "no style"), ({"source": "in.mkv", "typo": 1}, "typo"),
-        ([1], "object"), ({"source": "x" * 70000}, "more JSON"),
+        ([1], "object"), ({"source": "x" * 70000}, "too large"),
     ],
     ids=lambda value: str(value)[:30],
 )  # fmt: skip
@@ -99,7 +100,7 @@ def test_a_wrong_request_is_answered_in_one_line(client: TestClient, values: obj
 
 
 def test_a_body_that_is_no_json_is_said_so(client: TestClient) -> None:
-    assert "no JSON" in client.post("/api/jobs", content=b"{").json()["error"]
+    assert "not valid JSON" in client.post("/api/jobs", content=b"{").json()["error"]
 
 
 def test_a_text_file_named_mp4_is_refused_and_not_kept(client: TestClient, studio: Studio) -> None:
@@ -171,7 +172,7 @@ def test_an_upload_never_lies_in_memory_as_a_whole(studio: Studio) -> None:
 
 def test_an_upload_that_has_no_room_is_refused_before_it_begins(client: TestClient) -> None:
     answer = client.put("/api/uploads/big.mp4", content=b"", headers={"Content-Length": str(10**16)})
-    assert answer.status_code == 507 and "no room" in answer.json()["error"]
+    assert answer.status_code == 507 and "not enough disk space" in answer.json()["error"]
 
 
 def test_users_see_their_own_files_only(studio: Studio, clip: Path) -> None:
@@ -303,8 +304,9 @@ def test_a_file_is_announced_and_goes_on_where_the_connection_was_lost(
 @pytest.mark.parametrize(
     ("values", "status", "says"),
     [
-        ({"name": "big.mp4", "size": 10**16}, 507, "no room"), ({"name": "a.mp4", "size": 0}, 422, "empty"),
-        ({"name": "a.mp4", "size": "9"}, 422, "size"), ({"size": 9}, 422, "name the file"),
+        ({"name": "big.mp4", "size": 10**16}, 507, "not enough disk space"),
+        ({"name": "a.mp4", "size": 0}, 422, "empty"),
+        ({"name": "a.mp4", "size": "9"}, 422, "size"), ({"size": 9}, 422, "name and size"),
     ],
 )  # fmt: skip
 def test_what_has_no_room_or_no_size_is_refused_before_its_first_byte(
@@ -333,4 +335,4 @@ def test_the_list_of_routes_names_every_body_and_every_dial(client: TestClient) 
     jobs = paths["/api/jobs"]["post"]["requestBody"]["content"]["application/json"]["schema"]
     assert set(jobs["properties"]) == {"source", *(field.name for field in fields(Choices))}
     bare = [path for path, how in paths.items() if "post" in how and "requestBody" not in how["post"]]
-    assert all(path.endswith(("cancel", "resume", "restore", "flicker", "views")) for path in bare)
+    assert all(path.endswith(("cancel", "resume", "restore", "flicker", "views", "faces")) for path in bare)

@@ -49,7 +49,7 @@ def test_source_and_result_play_in_step(page: sync_api.Page, clip: Path) -> None
     }""")
     assert apart < 0.02
     page.get_by_role("button", name="Pause").click()
-    page.get_by_label("One frame on").click()
+    page.get_by_label("Next frame").click()
     until(page, "[...document.querySelectorAll('.sv-compare video')].every(v => v.paused && !v.seeking)")
     times = page.locator(".sv-compare video").evaluate_all("all => all.map(video => video.currentTime)")
     assert abs(times[0] - times[1]) < 0.04  # a frame
@@ -75,13 +75,13 @@ def test_a_preview_moves_while_it_is_painted_and_stops_at_any_frame(page: sync_a
     expect(side).to_be_enabled()
     page.get_by_role("button", name="Pause").click()
     page.get_by_label("Frame", exact=True).fill("10")
-    page.get_by_label("One frame on").click()
+    page.get_by_label("Next frame").click()
     expect(page.get_by_label("Timecode")).to_have_value("0:00:00:11")
     before = "document.querySelector('canvas.sv-before').toDataURL()"
     source = page.evaluate(before)
     side.click()
     until(page, f"was => {before} !== was", arg=source)
-    expect(page.get_by_role("button", name="each frame alone")).to_be_visible()
+    expect(page.get_by_role("button", name="frame by frame")).to_be_visible()
     page.get_by_label("Frame", exact=True).fill("30")  # which isn't painted: back to the still
     page.locator("img.sv-after").wait_for()
 
@@ -113,19 +113,19 @@ def test_adjust_turns_the_dials_and_they_stand_after_a_reload(page: sync_api.Pag
     (own,) = (card["lines"] for card in style_cards() if card["name"] == "cel")
     assert float(lines.input_value()) == own  # where the style itself is
     page.get_by_label("Strength", exact=True).fill("0.5")
-    page.get_by_text("The same in a terminal").click()
+    page.get_by_text("Command line").click()
     command = page.locator("#sv-command code")
     plain = "scenivid stylize walk.mp4 walk-cel.mp4 --style cel --strength 0.5 --consistency 0.7 --paint auto"
     expect(command).to_have_text(plain)
     lines.fill("0.4")
-    page.get_by_label("finest, slower").check()
+    page.get_by_label("fine, slower").check()
     expect(command).to_have_text(re.compile(r"--ink 0\.4 .*--paint full"))
     page.reload()
     page.get_by_role("button", name="Adjust").click()
     assert page.get_by_label("Strength", exact=True).input_value() == "0.5"
     expect(page.get_by_role("radio", name="cel")).to_be_checked()
-    page.get_by_role("button", name="Back to how it was").click()
-    expect(page.locator("#sv-dials output").first).to_have_text("fully painted")
+    page.get_by_role("button", name="Reset").click()
+    expect(page.locator("#sv-dials output").first).to_have_text("full")
 
 
 def test_painting_during_an_upload_takes_the_look_of_that_moment(page: sync_api.Page, clip: Path) -> None:
@@ -134,7 +134,7 @@ def test_painting_during_an_upload_takes_the_look_of_that_moment(page: sync_api.
     page.locator("#sv-file").set_input_files(clip)
     page.get_by_role("radio", name="cel").check()
     page.locator("#sv-go").click()
-    page.get_by_text("Begins as soon as the file is here.").wait_for()
+    page.get_by_text("Starts when the upload is complete.").wait_for()
     page.get_by_role("radio", name="gouache").check()
     first(page, held).continue_()
     page.unroute("**/api/uploads/*")
@@ -159,7 +159,7 @@ def test_the_browsers_own_copy_may_load_later_than_its_upload(page: sync_api.Pag
 def test_an_upload_goes_on_after_a_lost_connection(page: sync_api.Page, clip: Path, wrong: list[str]) -> None:
     page.route("**/api/uploads/*", lambda route: route.abort())
     page.locator("#sv-file").set_input_files(clip)
-    page.locator("#sv-clips").get_by_text("the connection is lost").wait_for()
+    page.locator("#sv-clips").get_by_text("connection lost").wait_for()
     page.unroute("**/api/uploads/*")
     expect(page.locator("#sv-clips")).to_contain_text("160 × 96")
     wrong[:] = [text for text in wrong if "ERR_FAILED" not in text]
@@ -177,7 +177,7 @@ def test_what_cant_be_painted_is_said_at_once(page: sync_api.Page, tmp_path: Pat
         const transfer = { types: ["Files"], items: [], files: [file] };
         document.dispatchEvent(Object.assign(new Event("drop"), { dataTransfer: transfer }));
     }""")
-    expect(page.get_by_role("alert")).to_contain_text("no room for")
+    expect(page.get_by_role("alert")).to_contain_text("not enough disk space for")
     wrong[:] = [text for text in wrong if "status of 422" not in text and "status of 507" not in text]
 
 
@@ -185,7 +185,7 @@ def test_a_removed_film_comes_back(page: sync_api.Page, clip: Path) -> None:
     bring(page, clip)
     paint(page)
     film = page.locator(".sv-film")
-    film.get_by_role("button", name="Remove").click()
+    film.get_by_role("button", name="Delete").click()
     expect(film).to_have_count(0)
     page.locator("img.sv-after").wait_for()  # its files are gone: back to the still
     expect(page.locator("#sv-go")).to_be_visible()  # it could be painted again
@@ -203,10 +203,10 @@ def test_a_film_goes_on_in_the_page_after_its_server_started_again(
         bring(page, clip)
         page.locator("#sv-go").click()
         page.get_by_text("0:03 left").first.wait_for()
-    page.get_by_text("scenivid doesn't answer").wait_for()
+    page.get_by_text("scenivid is not responding").wait_for()
     with quick_server(tmp_path / "home", server.port):
-        expect(page.get_by_text("scenivid doesn't answer")).to_be_hidden()
-        page.get_by_role("link", name="Save the film").wait_for()
+        expect(page.get_by_text("scenivid is not responding")).to_be_hidden()
+        page.get_by_role("link", name="Save video").wait_for()
         page.close()
 
 
@@ -224,10 +224,10 @@ def test_two_windows_on_one_machine_dont_log_each_other_out(
             server_root = f"http://127.0.0.1:{server.port}/"
             assert page.url == server_root
             page.goto(server_root)
-            page.get_by_role("heading", name="Your film, painted").wait_for()
+            page.get_by_role("heading", name="Turn your video into anime").wait_for()
         page.goto(f"http://127.0.0.1:{one.port}/")
-        page.get_by_role("heading", name="Your film, painted").wait_for()
-        page.get_by_role("button", name="On your phone").click()
+        page.get_by_role("heading", name="Turn your video into anime").wait_for()
+        page.get_by_role("button", name="Open on phone").click()
         expect(page.locator("dialog code")).to_have_text(one.address)
         until(page, "document.querySelector('dialog img').naturalWidth > 20")
         page.close()
@@ -249,9 +249,9 @@ def test_android_gets_its_note_from_a_worker(
         bring(page, clip)
         QuickChild.hold.set()
         page.locator("#sv-go").click()
-        page.get_by_label("Tell me when it's done").check()
+        page.get_by_label("Notify me when finished").check()
         QuickChild.hold.clear()
-        until(page, "window.noted === 'All is done.'")
+        until(page, "window.noted === 'All jobs are finished.'")
         expect(page).to_have_title("scenivid")
 
 
@@ -261,13 +261,16 @@ def test_two_people_dont_see_each_others_films(visit: Visit, clip: Path) -> None
     paint(one)
     address = one.locator(".sv-film a").get_attribute("href")
     other.reload()
-    other.get_by_text("What you paint is kept here.").wait_for()
+    other.get_by_text("Your results appear here.").wait_for()
     assert other.locator(".sv-film").count() == 0
     assert other.request.get(f"{other.url.rstrip('/')}{address}").status == 404
 
 
 def test_the_browsers_language_decides(quick: QuickServer, browser: sync_api.Browser) -> None:
-    for language, invitation in (("de-AT", "Dein Film, gemalt"), ("fr-FR", "Your film, painted")):
+    for language, invitation in (
+        ("de-AT", "Mach dein Video zum Anime"),
+        ("fr-FR", "Turn your video into anime"),
+    ):
         with browser.new_context(locale=language) as context:
             page = context.new_page()
             page.goto(quick.address)
@@ -282,10 +285,10 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
     paint(page)
     page.get_by_role("button", name="Measure flicker").click()
     page.locator(".sv-figures summary").click()
-    for panel in ("Paint it yourself", "Adjust"):
+    for panel in ("Paint a keyframe", "Adjust"):
         page.get_by_role("button", name=panel, exact=True).click()
         assert _violations(page) == []
-    page.get_by_role("button", name="Dark colours").click()
+    page.get_by_role("button", name="Dark theme").click()
     page.mouse.move(0, 0)
     page.evaluate(
         "Promise.allSettled(document.getAnimations().filter(a => a.transitionProperty).map(a => a.finished))"
@@ -321,5 +324,5 @@ def test_every_language_has_every_word() -> None:
 def test_frames_of_a_film_are_all_there(page: sync_api.Page, clip: Path, tmp_path: Path) -> None:
     bring(page, clip)
     paint(page)
-    with av.open(str(saved(page, page.get_by_role("link", name="Save the film"), tmp_path))) as file:
+    with av.open(str(saved(page, page.get_by_role("link", name="Save video"), tmp_path))) as file:
         assert sum(1 for _ in file.decode(video=0)) == 36

@@ -34,7 +34,7 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
     assert page.evaluate("document.scrollingElement.scrollWidth") <= 390
     page.get_by_role("button", name="Done").click()
     paint(page)
-    for name, size in (("Before/after", (160, 96)), ("For phones", (160, 200))):
+    for name, size in (("Before/after", (160, 96)), ("Vertical", (160, 200))):
         path = saved(page, page.get_by_role("button", name=name), tmp_path)
         with av.open(str(path)) as file:
             context = file.streams.video[0].codec_context
@@ -43,7 +43,7 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
 
 
 def test_somebody_without_a_film_tries_ours(page: sync_api.Page) -> None:
-    page.get_by_role("button", name="Try it with this clip").click()
+    page.get_by_role("button", name="Try the example video").click()
     page.locator(".sv-compare").wait_for()
     expect(page.locator("#sv-clips")).to_contain_text("640 × 336")
 
@@ -54,14 +54,16 @@ def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(
     bring(page, h264_clip(tmp_path / "walk.mp4", frames=12))
     page.get_by_role("radio", name="cel").check()
     page.get_by_role("button", name="Adjust").click()
-    page.get_by_role("button", name="Keep this look").click()
+    page.get_by_role("button", name="Save as preset").click()
     kept = page.get_by_role("radio", name="cel 100 %")
     expect(kept).to_be_checked()
     page.get_by_role("radio", name="gouache").check()
     page.get_by_role("button", name="Compare: cel 100 %").click()
     expect(page.locator(".sv-compare figcaption")).to_have_text("cel 100 %gouache 100 %")
     kept.check()
-    assert saved(page, page.get_by_role("link", name="File: cel 100 %"), tmp_path).name == "cel 100 %.toml"
+    assert (
+        saved(page, page.get_by_role("link", name="Download: cel 100 %"), tmp_path).name == "cel 100 %.toml"
+    )
     for frame, name in (("3", "Start here"), ("6", "End here")):
         page.get_by_label("Frame", exact=True).fill(frame)
         page.get_by_role("button", name=name).click()
@@ -78,8 +80,8 @@ def test_a_studio_does_three_clips_with_one_look_at_one_press(page: sync_api.Pag
     clips = [h264_clip(tmp_path / f"{number}.mp4", frames=1, size=(64, 48)) for number in range(4)]
     bring(page, *clips)
     page.get_by_role("radio", name="cel").check()
-    page.get_by_label("Paint 3.mp4").uncheck()
-    expect(page.locator("#sv-go")).to_have_text("Paint 3 files")
+    page.get_by_label("Stylize 3.mp4").uncheck()
+    expect(page.locator("#sv-go")).to_have_text("Stylize 3 files")
     paint(page)
     shot(page, "studio")
     archive = saved(page, page.locator("#sv-act").get_by_role("link", name="Save all 3"), tmp_path)
@@ -96,17 +98,17 @@ def test_the_keyboard_alone_leads_from_a_file_to_its_download(page: sync_api.Pag
         raise AssertionError(f"Tab doesn't reach {name!r}")
 
     with page.expect_file_chooser() as asked:  # the browser must know in time
-        go_to("Choose a video or picture")
+        go_to("Choose a video or image")
         page.keyboard.press("Enter")
     asked.value.set_files(h264_clip(tmp_path / "walk.mp4", frames=3))
     page.locator(".sv-compare").wait_for()
     go_to("aozora")
     page.keyboard.press("ArrowRight")
     expect(page.get_by_role("radio", name="cel")).to_be_checked()
-    go_to("Paint the film")
+    go_to("Stylize video")
     page.keyboard.press("Enter")
     page.locator(".sv-now[data-state=done]").wait_for()
-    expect(page.get_by_role("link", name="Save the film")).to_be_focused()
+    expect(page.get_by_role("link", name="Save video")).to_be_focused()
     with page.expect_download() as begun:
         page.keyboard.press("Enter")
     assert begun.value.suggested_filename == "walk-cel.mp4"

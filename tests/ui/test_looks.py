@@ -29,7 +29,7 @@ def test_a_look_is_kept_as_options_of_the_command_line(place: Place) -> None:
     }  # fmt: skip
     assert looks.file_of(place, "me", kept.id, ".jpg").read_bytes() == b"jpeg"
     assert found.as_json()["command"] == (
-        "scenivid batch films stylized --style cel --strength 0.6 --ink 0.25 --consistency 0.4 --paint 720"
+        "scenivid batch videos stylized --style cel --strength 0.6 --ink 0.25 --consistency 0.4 --paint 720"
     )
 
 
@@ -37,7 +37,7 @@ def test_a_look_belongs_to_who_keeps_it_and_can_be_forgotten(place: Place) -> No
     kept = looks.keep(place, "me", "", Choices(), b"")
     assert looks.everything(place, "me")[0].name == "aozora" and looks.everything(place, "other") == []
     for user, number in (("other", kept.id), ("me", "../looks"), ("me", "0" * 16)):
-        with pytest.raises(InputError, match="no look"):
+        with pytest.raises(InputError, match="no preset"):
             looks.forget(place, user, number)
     looks.forget(place, "me", kept.id)
     assert looks.everything(place, "me") == [] and not list(place.looks("me").iterdir())

@@ -20,12 +20,12 @@ from scenivid.video.open import open_video
         ("a.mp4: damaged: frame 9 of 20 (at 0.533 s) can't be decoded; the 8 before it can"
          " (add --duration 0.533, or pass over it with --on-error skip)",
          "a.mp4: damaged: frame 9 of 20 (at 0.533 s) can't be decoded; the 8 before it can",
-         ["Use the first 0.5 s", "Skip what is damaged"]),
+         ["Use the first 0.5 s", "Skip damaged frames"]),
         ("a.mp4: damaged: a packet can't be decoded; pass over it with --on-error skip",
-         "a.mp4: damaged: a packet can't be decoded", ["Skip what is damaged"]),
+         "a.mp4: damaged: a packet can't be decoded", ["Skip damaged frames"]),
         ("out of memory: use a smaller --batch or --tile, or --device cpu", "out of memory",
-         ["Paint at 360 pixels"]),
-        ("x is damaged: begin again without --resume (bad magic)", "x is damaged", ["Begin again"]),
+         ["Stylize at 360p"]),
+        ("x is damaged: begin again without --resume (bad magic)", "x is damaged", ["Start over"]),
         ("a.mp4: not a video file", "a.mp4: not a video file", []),
     ],
 )  # fmt: skip

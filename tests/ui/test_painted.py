@@ -55,7 +55,7 @@ def test_a_frame_to_paint_over_tells_its_time(client: TestClient, film: str) -> 
 
 
 def test_what_can_be_no_painted_frame_is_refused_before_its_first_byte(client: TestClient) -> None:
-    for name, size, says in (("a.mp4", 10, "no picture"), ("a.png", 10**9, "at most 0.1 GB")):
+    for name, size, says in (("a.mp4", 10, "not an image"), ("a.png", 10**9, "at most 0.1 GB")):
         answer = client.post("/api/uploads", json={"name": name, "size": size, "painting": True})
         assert answer.status_code == 422 and says in answer.json()["error"]
         assert client.post("/api/uploads", json={"name": name, "size": size}).status_code == 201
@@ -86,16 +86,16 @@ def test_painted_frames_are_followed_and_jobs_get_them_in_a_folder(
 def test_what_doesnt_go_together_is_said(client: TestClient, film: str) -> None:
     picture = _bring(client, "a.png")
     for values, says in (
-        ({"source": film, "painted": [film]}, "in.mkv is no picture"),
-        ({"source": picture, "painted": [picture]}, "painted frames are for a film"),
+        ({"source": film, "painted": [film]}, "in.mkv is not an image"),
+        ({"source": picture, "painted": [picture]}, "painted keyframes need a video"),
         ({"source": film, "painted": []}, "1 to 50 uploads"),
     ):
         for route in ("painted", "jobs"):
             answer = client.post(f"/api/{route}", json=values)
             assert answer.status_code == 422 and says in answer.json()["error"]
-    assert "name the painted frames" in client.post("/api/painted", json={"source": film}).json()["error"]
+    assert "no keyframes were given" in client.post("/api/painted", json={"source": film}).json()["error"]
     still = client.post("/api/stills", json={"source": film, "painted": [picture]})
-    assert still.status_code == 422 and "aren't followed yet" in still.json()["error"]
+    assert still.status_code == 422 and "not been propagated yet" in still.json()["error"]
     look = client.post("/api/looks", json={"source": film, "painted": [picture]})
     assert look.status_code == 422
 
@@ -114,7 +114,7 @@ def test_a_painted_frame_paints_other_frames_and_what_doesnt_fit_is_one_clear_li
         "folder": str(folder), "source": str(film), "pictures": [str(mine)], "at": 0.0, "length": 0.6,
         "device": "cpu", "choices": {"painted": ["upload:a"], "minutes": 0.08, "paint": "auto"},
     }  # fmt: skip
-    with pytest.raises(ConfigError, match="aren't followed yet"):
+    with pytest.raises(ConfigError, match="not been propagated yet"):
         settings_of(film, choices, "cpu")
     told = []
     learn(values, Meter(lambda state: told.append(state.name)))

@@ -34,7 +34,7 @@ def test_a_job_is_a_run_of_the_command_line_that_can_be_resumed(
     result = studio.queue.jobs.folder(job) / "in-aozora.mp4"
     assert children.begun == [
         ["stylize", str(source.path), str(result), "--style", "aozora", "--strength", "0.5",
-         "--consistency", "0.7", "--paint", "auto", "--resume",
+         "--consistency", "0.7", "--paint", "auto", "--resume", "--strip-location",
          "--progress", "json", "--json", "--device", "cpu"]
     ]  # fmt: skip
     assert job.command == (

@@ -39,7 +39,7 @@ def test_nothing_else_is_read_and_nobody_learns_whether_it_is_there(
     outside = make_clip(tmp_path / "out.mkv")
     (named / "link.mkv").symlink_to(outside)
     (named / "link").symlink_to(tmp_path, target_is_directory=True)
-    with pytest.raises(InputError, match=r"no such file below|name a file"):
+    with pytest.raises(InputError, match=r"no such file in|enter a file name"):
         studio.sources.find("me", name)
 
 
@@ -56,7 +56,7 @@ def test_an_upload_belongs_to_who_brought_it(studio: Studio, clip: Path) -> None
     assert found.title == "evil name_.mkv" and studio.place.uploads("one") in found.path.parents
     assert studio.sources.find("one", name) == found
     for stranger, asked in (("other", name), ("one", "upload:../one"), ("one", "upload:" + "0" * 16)):
-        with pytest.raises(InputError, match="upload it first"):
+        with pytest.raises(InputError, match="upload the file first"):
             studio.sources.find(stranger, asked)
 
 

@@ -1,5 +1,6 @@
 """The browser app with the files that phones record, and on devices where something fails."""
 
+import os
 import shutil
 from contextlib import contextmanager
 from fractions import Fraction
@@ -154,27 +155,38 @@ def test_the_camera_works_without_a_microphone(page):
     sync_api.expect(page.locator("#warning")).to_contain_text("No microphone", timeout=240_000)
 
 
-def test_on_webgpu_calls_may_overlap_and_cancel_reaches_a_queued_job(browser, built, tmp_path):
+def cancel_behind_a_preview(page, tmp_path):
+    choose(page, clip(tmp_path / "clip.mp4", count=2))
+    page.evaluate("""() => {
+      document.querySelector("#looks [value=cel]").click(); // its preview is still running
+      for (const id of ["go", "cancel"]) document.getElementById(id).click();
+    }""")
+    page.wait_for_function("document.body.dataset.state !== 'running'")
+    assert page.evaluate("document.body.dataset.state") == "source"
+    assert page.locator("#trouble").is_hidden()
+    finished(page, tmp_path / "result.mp4")
+    assert len(decoded(tmp_path / "result.mp4")) == 2
+
+
+def test_cancel_reaches_a_queued_job(page, tmp_path):
+    cancel_behind_a_preview(page, tmp_path)
+
+
+@pytest.mark.skipif(
+    not os.environ.get("SCENIVID_TEST_WEBGPU"), reason="software WebGPU is slow: set SCENIVID_TEST_WEBGPU=1"
+)
+def test_overlapping_calls_do_not_hang_webgpu(browser, built, tmp_path):
     with opened(browser, built, script=HARDWARE_ADAPTER) as page:
-        choose(page, clip(tmp_path / "clip.mp4", count=2))
+        cancel_behind_a_preview(page, tmp_path)
         assert page.evaluate("document.body.dataset.where") == "WebGPU"
-        page.evaluate("""() => {
-          document.querySelector("#looks [value=cel]").click(); // its preview is still running
-          for (const id of ["go", "cancel"]) document.getElementById(id).click();
-        }""")
-        page.wait_for_function("document.body.dataset.state !== 'running'")
-        assert page.evaluate("document.body.dataset.state") == "source"
-        assert page.locator("#trouble").is_hidden()
-        finished(page, tmp_path / "result.mp4")
-        assert len(decoded(tmp_path / "result.mp4")) == 2
 
 
 def test_without_working_webgpu_and_threads_it_uses_one_thread(browser, built, tmp_path):
     broken = "GPU.prototype.requestAdapter = async () => null; self.Worker = function () { throw Error() }"
     cores = "Object.defineProperty(navigator, 'hardwareConcurrency', {value: 2})"
     with opened(browser, built, broken, f"{HARDWARE_ADAPTER}; {cores}") as page:
-        choose(page, clip(tmp_path / "clip.mp4"))
-        assert page.evaluate("document.body.dataset.where") == "WebAssembly, 1 thread"
+        page.set_input_files("#file", clip(tmp_path / "clip.mp4"))
+        assert page.wait_for_function("document.body.dataset.where").json_value() == "WebAssembly, 1 thread"
 
 
 def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
@@ -187,7 +199,7 @@ def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
         page.wait_for_function("self.crossOriginIsolated && document.readyState === 'complete'")
         (site / old).rename(site / new)
         page.set_input_files("#file", clip(tmp_path / "clip.mp4"))
-        sync_api.expect(page.locator("#trouble")).to_contain_text("Reload the page", timeout=240_000)
+        sync_api.expect(page.locator("#trouble")).to_contain_text("A new version", timeout=60_000)
         for file in site / "index.html", site / "offline.js", site / new / "page.js":
             file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
         page.evaluate("void navigator.serviceWorker.ready.then(worker => worker.update())")

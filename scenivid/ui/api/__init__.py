@@ -29,15 +29,15 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
     """Add the routes below /api."""
     router = APIRouter(prefix="/api")
 
-    @router.get("/styles", summary="Styles that are on this machine")
+    @router.get("/styles", summary="List the installed styles")
     def styles() -> list[dict[str, Any]]:
         return style_cards()
 
-    @router.get("/sources", summary="What a source is: ?source=upload:… or a path")
+    @router.get("/sources", summary="Get the properties of a source: ?source=upload:… or a path")
     def describe(request: Request, source: str) -> dict[str, Any]:
         return studio.sources.find(user_of(request), source).as_json()
 
-    @router.get("/here", summary="What this server offers")
+    @router.get("/here", summary="Get the configuration of this server")
     def here(request: Request) -> dict[str, Any]:
         studio.place.jobs(user_of(request))  # from now on the link is known
         folders = [str(folder) for folder in studio.sources.folders]
@@ -48,23 +48,25 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
             "painting": None,  # earlier versions lacked a package here
         }
 
-    @router.get("/phone.svg", summary="The address for your phone as a QR code")
+    @router.get("/phone.svg", summary="Get the address for phones as a QR code")
     def phone(request: Request) -> Response:
         address = reach.address(request)
         if address is None:
-            raise InputError("only this machine reaches the server: start it with `scenivid ui --phone`")
+            raise InputError(
+                "the server is only reachable from this machine: start it with `scenivid ui --phone`"
+            )
         return Response(qr_svg(address), media_type="image/svg+xml", headers={"Cache-Control": "no-store"})
 
     @router.post(
         "/command",
         openapi_extra=body({"source": SOURCE}, DIALS),
-        summary="The command line for a source and dials",
+        summary="Get the command line for a source and options",
     )
     async def command(request: Request) -> dict[str, Any]:
         own, choices = wanted(await json_of(request), ("source",))
         return await run_in_threadpool(studio.command, user_of(request), own["source"], choices)
 
-    @router.get("/disk", summary="Bytes that your files take, and that are free")
+    @router.get("/disk", summary="Get the disk space used by your files, and the free space")
     def disk(request: Request) -> dict[str, Any]:
         return studio.disk(user_of(request))
 
@@ -73,12 +75,12 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
         openapi_extra=body(
             {}, {"keep": {"type": "array", "items": SOURCE, "description": "names of sources"}}
         ),
-        summary="Remove what no job needs, but the sources in `keep`",
+        summary="Delete unused uploads, except the sources in `keep`",
     )
     async def free(request: Request) -> dict[str, Any]:
         keep = (await json_of(request)).get("keep", [])
         if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
-            raise ConfigError("keep must be names of sources")
+            raise ConfigError("keep must be a list of source names")
         return await run_in_threadpool(studio.free_disk, user_of(request), keep)
 
     add_uploads(router, studio)
@@ -89,7 +91,7 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
 
     @router.api_route("/{rest:path}", methods=_METHODS, include_in_schema=False)
     def nowhere(rest: str) -> None:
-        raise InputError(f"no /api/{rest} here; /api/openapi.json lists what there is")
+        raise InputError(f"no route /api/{rest}; /api/openapi.json lists the routes")
 
     app.include_router(router)
     app.add_exception_handler(ScenividError, _error_response)

@@ -26,11 +26,11 @@ async def json_of(request: Request) -> dict[str, Any]:
     async for chunk in request.stream():
         body += chunk
         if len(body) > _MOST_JSON:
-            raise ConfigError("more JSON than any request needs")
+            raise ConfigError("the request body is too large")
     try:
         values = json.loads(body)
     except ValueError as exc:
-        raise ConfigError(f"the body is no JSON: {exc}") from exc
+        raise ConfigError(f"the body is not valid JSON: {exc}") from exc
     if not isinstance(values, dict):
         raise ConfigError("the body must be a JSON object")
     return values
@@ -39,7 +39,7 @@ async def json_of(request: Request) -> dict[str, Any]:
 def seconds(value: object) -> float:
     """A place in a source."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= 1e6:
-        raise ConfigError(f"at must be seconds, got {value!r}")
+        raise ConfigError(f"at must be a time in seconds, got {value!r}")
     return float(value)
 
 
@@ -53,6 +53,6 @@ _TYPES = {
 def inline(path: Path) -> Response:
     """A file to be shown inside a page."""
     if not path.is_file():
-        raise InputError(f"{path.name} is gone")
+        raise InputError(f"{path.name} no longer exists")
     kind = _TYPES.get(path.suffix.lower(), "application/octet-stream")
     return FileResponse(path, media_type=kind, headers={"Cache-Control": "private, max-age=60"})

@@ -7,6 +7,7 @@ from dataclasses import fields
 from typing import Any
 
 from scenivid.engine.settings import OPTIONS, Option
+from scenivid.stages.composite.effects import SKIES
 from scenivid.ui.choices import FORMATS, Choices
 
 
@@ -26,7 +27,7 @@ def _schema(option: Option) -> dict[str, Any]:
 SECONDS = {"type": "number", "minimum": 0}
 SOURCE = {
     "type": "string",
-    "description": "`upload:…` as an upload is called, or a path below a named folder",
+    "description": "the name of an upload (`upload:…`), or a path inside a --folder",
 }
 TEXT = {"type": "string"}
 FLAG = {"type": "boolean"}
@@ -34,13 +35,15 @@ DIALS: dict[str, Any] = {
     field.name: _schema(OPTIONS[field.name]) for field in fields(Choices) if field.name in OPTIONS
 } | {
     "style": TEXT,
+    "sky": TEXT | {"description": f"{', '.join(SKIES)}, or an upload (`upload:…`) with your own image"},
+    "mask": TEXT | {"description": "an upload (image or video): white is stylized, black is left unchanged"},
     "format": {"type": "string", "enum": list(FORMATS)},
     "painted": {
         "type": "array",
         "items": TEXT,
-        "description": "uploads: painted frames of this film, in place of a style",
+        "description": "uploads with painted keyframes of this video, used instead of a style",
     },
-    "minutes": {"description": "without effect: nothing has to be learnt any more"},
+    "minutes": {"description": "ignored; accepted for compatibility"},
 }
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -28,7 +29,7 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
         "/jobs",
         status_code=201,
         openapi_extra=body({"source": SOURCE}, DIALS),
-        summary="Submit: a source and dials",
+        summary="Submit a job: a source and options",
     )
     async def submit(request: Request) -> dict[str, Any]:
         own, choices = wanted(await json_of(request), ("source",))
@@ -36,7 +37,8 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
 
         def queued() -> dict[str, Any]:
             source = studio.sources.find(user, own["source"])
-            return studio.shown(queue.submit(user, source, choices, studio.pictures(user, choices)))
+            pictures, files = studio.pictures(user, choices), studio.files(user, choices)
+            return studio.shown(queue.submit(user, source, choices, pictures, files))
 
         return await run_in_threadpool(queued)
 
@@ -45,41 +47,42 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
         openapi_extra=body(
             {"sources": {"type": "array", "items": SOURCE, "description": "names of sources"}}, DIALS
         ),
-        summary="Frames and seconds that jobs of these `sources` will take",
+        summary="Estimate the frames and seconds of jobs for these `sources`",
     )
     async def estimated(request: Request) -> dict[str, Any]:
         values = await json_of(request)
         names = values.pop("sources", None)
         if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
-            raise ConfigError("sources must be names of sources")
+            raise ConfigError("sources must be a list of source names")
         user, choices = user_of(request), Choices.of(values)
 
         def found() -> dict[str, Any]:
             sources = [studio.sources.find(user, name) for name in names]
-            return estimate(queue, sources, choices, studio.stills.frame_s)
+            measure = partial(studio.stills.frame_s, files=studio.files(user, choices))
+            return estimate(queue, sources, choices, measure)
 
         return await run_in_threadpool(found)
 
-    @router.get("/jobs", summary="All jobs, newest first")
+    @router.get("/jobs", summary="List all jobs, newest first")
     def jobs(request: Request) -> list[dict[str, Any]]:
         return [studio.shown(job) for job in queue.all(user_of(request))]
 
-    @router.get("/jobs/{number}", summary="Status")
+    @router.get("/jobs/{number}", summary="Get the status of a job")
     def status(number: str, request: Request) -> dict[str, Any]:
         return studio.shown(queue.get(user_of(request), number))
 
-    @router.post("/jobs/{number}/cancel", summary="Stop; what is finished stays")
+    @router.post("/jobs/{number}/cancel", summary="Cancel a job; its progress is kept")
     def cancel(number: str, request: Request) -> dict[str, Any]:
         return studio.shown(queue.cancel(user_of(request), number))
 
-    @router.post("/jobs/{number}/resume", summary="Go on where it stopped")
+    @router.post("/jobs/{number}/resume", summary="Resume a cancelled or failed job")
     def resume(number: str, request: Request) -> dict[str, Any]:
         return studio.shown(queue.resume(user_of(request), number))
 
     @router.delete(
         "/jobs/{number}",
         status_code=204,
-        summary="Forget it and its result; ?undo=true: it can come back for an hour",
+        summary="Delete a job and its result; with ?undo=true it can be restored for an hour",
     )
     def remove(number: str, request: Request, undo: bool = False) -> None:
         user = user_of(request)
@@ -88,7 +91,7 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
         if source not in queue.files():
             studio.place.let_go(source)
 
-    @router.post("/jobs/{number}/restore", summary="Bring back what was removed")
+    @router.post("/jobs/{number}/restore", summary="Restore a deleted job")
     def restore(number: str, request: Request) -> dict[str, Any]:
         return studio.shown(queue.restore(user_of(request), number))
 
@@ -99,7 +102,7 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
     """What jobs have made: files, figures, and what a browser plays."""
     queue = studio.queue
 
-    @router.get("/results.zip", summary="Results of all jobs that are done, or of ?job=…&job=…")
+    @router.get("/results.zip", summary="Download all finished results, or those of ?job=…&job=…")
     def results(request: Request, job: Annotated[list[str] | None, Query()] = None) -> Response:
         user = user_of(request)
         wanted = [queue.get(user, number) for number in job] if job else queue.all(user)[::-1]
@@ -111,14 +114,14 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
         headers = {"Content-Disposition": 'attachment; filename="scenivid.zip"'}
         return StreamingResponse(zipped(files), media_type="application/zip", headers=headers)
 
-    @router.get("/jobs/{number}/result", summary="The result, as a download")
+    @router.get("/jobs/{number}/result", summary="Download the result")
     def result(number: str, request: Request) -> FileResponse:
         job = queue.get(user_of(request), number)
         if job.state != "done":
             raise ConfigError(f"job {job.number} is {job.state}, not done")
         return FileResponse(queue.jobs.folder(job) / job.result, filename=job.result)
 
-    @router.get("/jobs/{number}/poster", summary="A picture of the result: JPEG")
+    @router.get("/jobs/{number}/poster", summary="Get a thumbnail of the result (JPEG)")
     def picture(number: str, request: Request) -> Response:
         job = queue.get(user_of(request), number)
         if job.state != "done":
@@ -130,7 +133,7 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
         "/jobs/{number}/comparisons",
         status_code=202,
         openapi_extra=body({"way": {"type": "string", "enum": list(WAYS)}}),
-        summary="Make a short film of before and after: a line that wipes, or upright for phones",
+        summary="Create a short before/after video: a wipe, or a vertical one for phones",
     )
     async def compare(number: str, request: Request) -> dict[str, Any]:
         way, user = (await json_of(request)).get("way"), user_of(request)
@@ -138,23 +141,27 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
             raise ConfigError(f"way must be one of {', '.join(WAYS)}, got {way!r}")
         return (await run_in_threadpool(studio.of_job, user, number, way)).as_json()
 
-    @router.get("/jobs/{number}/comparisons/{way}", summary="That film, as a download: MP4")
+    @router.get("/jobs/{number}/comparisons/{way}", summary="Download a before/after video (MP4)")
     def comparison(number: str, way: str, request: Request) -> FileResponse:
         job = queue.get(user_of(request), number)
         file = queue.jobs.folder(job) / f"{way}.mp4"
         if way not in WAYS or not file.is_file():
-            raise InputError(f"job {job.number} has no {way!r} comparison yet: POST makes it")
+            raise InputError(f"job {job.number} has no {way!r} comparison yet: create it with POST")
         return FileResponse(file, filename=f"{Path(job.result).stem}-{way}.mp4")
 
     @router.post("/jobs/{number}/flicker", status_code=202, summary="Measure how much the result flickers")
     def flicker(number: str, request: Request) -> dict[str, Any]:
         return studio.of_job(user_of(request), number, "flicker").as_json()
 
-    @router.post("/jobs/{number}/views", status_code=202, summary="Make what a browser plays")
+    @router.post(
+        "/jobs/{number}/views",
+        status_code=202,
+        summary="Create copies of source and result that browsers can play",
+    )
     def make_views(number: str, request: Request) -> dict[str, Any]:
         return studio.of_job(user_of(request), number, "views").as_json()
 
-    @router.get("/jobs/{number}/views", summary="Addresses of source and result to play side by side")
+    @router.get("/jobs/{number}/views", summary="Get the URLs of those copies")
     def views(number: str, request: Request) -> dict[str, Any]:
         job = queue.get(user_of(request), number)
         made = studio.views(job)
@@ -164,7 +171,7 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
             for name, view in made.items()
         }
 
-    @router.get("/jobs/{number}/views/{which}", summary="Source or result as a browser plays it")
+    @router.get("/jobs/{number}/views/{which}", summary="Get the playable source or result")
     def view(number: str, which: str, request: Request) -> Response:
         if which not in ("source", "result"):
             raise InputError("views are 'source' and 'result'")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import Any
 from urllib.parse import quote
 
@@ -21,7 +22,7 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
     """Add the routes below /looks."""
     place = studio.place
 
-    @router.get("/looks", summary="Looks that you keep")
+    @router.get("/looks", summary="List your presets")
     def everything(request: Request) -> list[dict[str, Any]]:
         return [look.as_json() for look in looks.everything(place, user_of(request))]
 
@@ -29,25 +30,31 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
         "/looks",
         status_code=201,
         openapi_extra=body({"source": SOURCE}, {"at": SECONDS, "name": TEXT, **DIALS}),
-        summary="Keep a look: name, dials, and the frame for its picture",
+        summary="Save a preset: a name, options, and the frame for its thumbnail",
     )
     async def keep(request: Request) -> dict[str, Any]:
         own, choices = wanted(await json_of(request), ("source", "at", "name"))
         user, at = user_of(request), seconds(own.get("at", 0))
         source = await run_in_threadpool(studio.sources.find, user, own["source"])
-        still = await asyncio.wrap_future(studio.stills.ask(user, source, at, choices, small=True))
+        choices = replace(choices, mask=None)  # a mask belongs to one video
+        files = await run_in_threadpool(studio.files, user, choices)
+        still = await asyncio.wrap_future(
+            studio.stills.ask(user, source, at, choices, small=True, files=files)
+        )
         name = str(own.get("name") or "")
         return (await run_in_threadpool(looks.keep, place, user, name, choices, still.after)).as_json()
 
-    @router.delete("/looks/{number}", status_code=204, summary="Forget a look")
+    @router.delete("/looks/{number}", status_code=204, summary="Delete a preset")
     def forget(number: str, request: Request) -> None:
         looks.forget(place, user_of(request), number)
 
-    @router.get("/looks/{number}/picture", summary="Its picture")
+    @router.get("/looks/{number}/picture", summary="Get the thumbnail of a preset")
     def picture(number: str, request: Request) -> Response:
         return inline(looks.file_of(place, user_of(request), number, ".jpg"))
 
-    @router.get("/looks/{number}/file", summary="Its dials as TOML, named as the options of the command line")
+    @router.get(
+        "/looks/{number}/file", summary="Download a preset as TOML, with the option names of the command line"
+    )
     def file(number: str, request: Request) -> Response:
         user = user_of(request)
         path = looks.file_of(place, user, number, ".toml")

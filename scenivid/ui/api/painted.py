@@ -21,7 +21,7 @@ from scenivid.ui.studio import Studio
 def add_painted(router: APIRouter, studio: Studio) -> None:
     """Add the routes /frames and /painted."""
 
-    @router.get("/frames", summary="A frame to paint over, as styles see it: PNG")
+    @router.get("/frames", summary="Download a frame to paint over (PNG)")
     def frame(source: str, request: Request, at: float = 0.0) -> Response:
         found = studio.sources.find(user_of(request), source)
         seen = frame_at(found.path, exact(seconds(at)) or Fraction(0), StylizeSettings())
@@ -36,7 +36,7 @@ def add_painted(router: APIRouter, studio: Studio) -> None:
             {"source": SOURCE, "painted": DIALS["painted"]},
             {"at": SECONDS, "minutes": DIALS["minutes"], "paint": DIALS["paint"], "watched": FLAG},
         ),
-        summary="Follow painted frames along their film; stills and previews show it once `followed` is true",
+        summary="Propagate painted keyframes; stills and previews are available once `followed` is true",
     )
     async def follow(request: Request) -> dict[str, Any]:
         return await begun(request, studio, studio.learning)

@@ -13,6 +13,7 @@ from starlette.concurrency import run_in_threadpool
 from scenivid.errors import InputError
 from scenivid.ui.api.answers import inline, json_of, seconds, user_of
 from scenivid.ui.api.bodies import DIALS, FLAG, SECONDS, SOURCE, body
+from scenivid.ui.face_models import FaceModels
 from scenivid.ui.sources import poster_at
 from scenivid.ui.studio import Studio, wanted
 from scenivid.ui.work.background import BackgroundTask
@@ -35,25 +36,32 @@ async def begun(request: Request, studio: Studio, begin: Callable[..., Backgroun
 
 
 def add_previews(router: APIRouter, studio: Studio) -> None:
-    """Add the routes below /stills and /previews."""
+    """Add the routes below /stills, /previews and /models."""
+    faces = FaceModels()
+    router.get("/models/faces", summary="State of the face models: missing, downloading, failed or ready")(
+        faces.status
+    )
+    router.post("/models/faces", status_code=202, summary="Start downloading the face models")(faces.download)
 
     @router.post(
         "/stills",
         openapi_extra=body(
             {"source": SOURCE}, {"at": SECONDS, "before": FLAG, **{name: FLAG for name in _SIZES}, **DIALS}
         ),
-        summary="A frame as it will look: JPEG; `before` for the frame as it is",
+        summary="Stylize one frame (JPEG); `before` returns the source frame",
     )
     async def still(request: Request) -> Response:
         own, choices = wanted(await json_of(request), ("source", "at", "before", *_SIZES))
         user = user_of(request)
         source = await run_in_threadpool(studio.sources.find, user, own["source"])
         at = seconds(own["at"]) if "at" in own else await run_in_threadpool(poster_at, source.path)
-        asked = studio.stills.ask(user, source, at, choices, **{name: bool(own.get(name)) for name in _SIZES})
+        files = await run_in_threadpool(studio.files, user, choices)
+        sizes = {name: bool(own.get(name)) for name in _SIZES}
+        asked = studio.stills.ask(user, source, at, choices, files=files, **sizes)
         found = await asyncio.wrap_future(asked)
         return Response(found.before if own.get("before") else found.after, media_type="image/jpeg")
 
-    @router.get("/stills/{token}/{which}", summary="A still that the page has asked for")
+    @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
     def made(token: str, which: str, request: Request) -> Response:
         found = studio.stills.fetch(user_of(request), token)
         content = found.before if which == "before" else found.after
@@ -63,21 +71,22 @@ def add_previews(router: APIRouter, studio: Studio) -> None:
         "/previews",
         status_code=202,
         openapi_extra=body({"source": SOURCE}, {"at": SECONDS, "watched": FLAG, **DIALS}),
-        summary="Begin five seconds with and without coherence",
+        summary="Start a five-second preview with and without deflickering",
     )
     async def moving(request: Request) -> dict[str, Any]:
         return await begun(request, studio, studio.moving)
 
-    @router.get("/previews/{number}", summary="Status of a preview, of views, of a measurement")
+    @router.get("/previews/{number}", summary="Get the status of a preview or another background task")
     def status(number: str, request: Request) -> dict[str, Any]:
         return studio.shown_task(studio.tasks.get(user_of(request), number))
 
-    @router.post("/previews/{number}/cancel", summary="Stop it")
+    @router.post("/previews/{number}/cancel", summary="Cancel a background task")
     def cancel(number: str, request: Request) -> dict[str, Any]:
         return studio.shown_task(studio.tasks.cancel(user_of(request), number))
 
     @router.get(
-        "/previews/{number}/{way}/{frame}", summary="A frame of it, from 0 on, as soon as it is painted: JPEG"
+        "/previews/{number}/{way}/{frame}",
+        summary="Get a frame of a preview as soon as it is ready, counted from 0 (JPEG)",
     )
     def frame(
         number: str, way: Literal["source", "with", "without"], frame: int, request: Request
@@ -85,9 +94,11 @@ def add_previews(router: APIRouter, studio: Studio) -> None:
         task = studio.tasks.get(user_of(request), number)
         return inline(frame_file(task.folder, way, frame))
 
-    @router.get("/previews/{number}/{which}", summary="'source', 'with' or 'without': MP4")
+    @router.get(
+        "/previews/{number}/{which}", summary="Get a finished preview: 'source', 'with' or 'without' (MP4)"
+    )
     def video(number: str, which: str, request: Request) -> Response:
         task = studio.tasks.get(user_of(request), number)
         if which not in ("source", "with", "without") or (task.kind, task.state) != ("moving", "done"):
-            raise InputError(f"this preview has no {which!r}, or not yet")
+            raise InputError(f"this preview has no {which!r} video yet")
         return inline(task.folder / f"{which}.mp4")

@@ -16,6 +16,7 @@ from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.ui import uploads
 from scenivid.ui.api.answers import json_of, user_of
 from scenivid.ui.api.bodies import FLAG, TEXT, body, file_body
+from scenivid.ui.disk import in_use
 from scenivid.ui.place import UPLOAD
 from scenivid.ui.studio import Studio
 
@@ -33,19 +34,21 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
             {"name": TEXT, "size": {"type": "integer", "minimum": 1, "description": "bytes"}},
             {"painting": FLAG},
         ),
-        summary="Announce a file: is there room for it?",
+        summary="Start a resumable upload; fails if there is no disk space for it",
     )
     async def announce(request: Request) -> dict[str, Any]:
         values = await json_of(request)
         name, size = values.get("name"), values.get("size")
         if not isinstance(name, str):
-            raise ConfigError("name the file, and say its size in bytes")
+            raise ConfigError("name and size (in bytes) are required")
         if values.get("painting"):
             uploads.check_painting(name, size)  # type: ignore[arg-type]
         begun = await run_in_threadpool(uploads.begin, place, user_of(request), name, size)  # type: ignore[arg-type]
         return begun.as_json()
 
-    @router.get("/uploads/{number}", summary="How much of it has come; of a whole file, what it is")
+    @router.get(
+        "/uploads/{number}", summary="Get the progress of an upload, or the properties of a finished one"
+    )
     def status(number: str, request: Request) -> dict[str, Any]:
         user = user_of(request)
         try:
@@ -56,7 +59,7 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
     @router.patch(
         "/uploads/{number}",
         openapi_extra=file_body(),
-        summary="Bring a piece of it: ?at=… is how much has come before",
+        summary="Upload a chunk; ?at=… is its offset in bytes",
     )
     async def piece(number: str, at: int, request: Request) -> Any:
         user = user_of(request)
@@ -65,7 +68,9 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
         async with locks[number]:  # of a connection that was lost, the rest may still be coming
             upload = uploads.find(place, user, number)
             if at != upload.received:
-                return JSONResponse({"error": "other bytes are next", **upload.as_json()}, 409)
+                return JSONResponse(
+                    {"error": "wrong offset: continue at `received`", **upload.as_json()}, 409
+                )
             try:
                 await _receive(request, upload.part, lambda: turns[number] == turn, upload.size - at)
             except ClientDisconnect:
@@ -74,15 +79,15 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
                 return upload.as_json()
             return await _finished(studio, user, upload.name, upload.whole())
 
-    @router.delete("/uploads/{number}", status_code=204, summary="Forget a file that no job uses")
+    @router.delete("/uploads/{number}", status_code=204, summary="Delete an upload that is not in use")
     def forget(number: str, request: Request) -> None:
         user = user_of(request)
         try:
             part = uploads.find(place, user, number).part
         except InputError:
             part = sources.find(user, f"{UPLOAD}{number}").path
-            if part in studio.queue.files():
-                raise ConfigError(f"{part.name} is used by a job: remove that first") from None
+            if part in in_use(place, studio.queue):
+                raise ConfigError(f"{part.name} is used by a job or a preset: delete that first") from None
         turns[number] += 1
         sources.drop_upload(part)
 
@@ -90,7 +95,7 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
         "/uploads/{name:path}",
         status_code=201,
         openapi_extra=file_body(),
-        summary="Bring a file: its bytes are the body",
+        summary="Upload a file as the request body",
     )
     async def upload(name: str, request: Request) -> Any:
         user = user_of(request)
@@ -126,8 +131,8 @@ async def _receive(request: Request, part: Path, wanted: Any = lambda: True, mos
                     return
                 if most is not None:
                     if len(chunk) > most:
-                        raise ConfigError("more came than was announced")
+                        raise ConfigError("the upload is larger than its announced size")
                     most -= len(chunk)
                 await file.write(chunk)
     except OSError as exc:
-        raise OutputError(f"the file can't be kept: {exc.strerror or exc}") from exc
+        raise OutputError(f"the file can't be stored: {exc.strerror or exc}") from exc

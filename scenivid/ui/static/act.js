@@ -3,6 +3,7 @@
 import { clock, latest, make, part, pause, post } from "./ask.js";
 import { open } from "./adjust.js";
 import { LOOK, look, rest } from "./dials.js";
+import { previewable } from "./effects.js";
 import { busy, follows, jobs, refresh, showJob } from "./films.js";
 import { mended } from "./mend.js";
 import { stopMoving } from "./moving.js";
@@ -12,7 +13,7 @@ import { changed, now, on } from "./state.js";
 import { t } from "./words.js";
 import { partOf, ticked } from "./tray.js";
 
-const SAME = [...LOOK, "start", "duration", "format", "hdr", "painted"];
+const SAME = [...LOOK, "start", "duration", "format", "hdr", "painted", "mask"];
 const box = part("#sv-act");
 const bar = make("progress", { max: 1, "aria-label": t("progress") });
 const far = make("span", { class: "sv-far" });
@@ -24,12 +25,12 @@ export function watchAct() {
   box.append(make("button", { type: "button", class: "sv-button", id: "sv-adjust-open", "aria-controls": "sv-adjust", onclick: () => open("#sv-adjust", part("#sv-adjust").hidden) }, t("adjust")),
     make("div", { class: "sv-now" }), make("p", { class: "sv-hidden", role: "status" }));
   on(["tray", "clip", "dials", "part", "jobs", "progress", "own"], draw);
-  on(["tray", "clip", "dials", "part", "jobs"], guess);
+  on(["tray", "clip", "dials", "part", "jobs", "models"], guess);
   on("adjust", () => part("#sv-adjust-open").setAttribute("aria-expanded", String(!part("#sv-adjust").hidden)));
   draw();
 }
 
-const wanted = (clip) => ({ ...look(clip), ...rest(clip.source?.still), ...(!clip.source?.still && partOf(clip)) });
+const wanted = (clip) => ({ ...look(clip), ...rest(clip.source?.still, clip), ...(!clip.source?.still && partOf(clip)) });
 
 /** The newest job that makes of a clip what is wanted of it now. */
 export function jobOf(clip) {
@@ -138,7 +139,12 @@ const guess = latest(async (stale) => {
   if (stale()) return;
   estimate.textContent = "";
   if (!here.length) return;
-  const one = here.length === 1 ? partOf(here[0]) : {};
-  const { seconds } = await post("/api/estimate", { sources: here.map((clip) => clip.source.name), ...look(), ...one }).catch(() => ({}));
-  if (seconds != null) estimate.textContent = seconds < 90 ? t("about_seconds", { n: Math.max(1, Math.round(seconds)) }) : t("about_minutes", { n: Math.round(seconds / 60) });
+  const requests = new Map(); // one for each set of options: clips may differ in their range and their mask
+  for (const clip of here) {
+    const options = JSON.stringify({ ...previewable(look(clip)), ...partOf(clip) });
+    requests.set(options, [...(requests.get(options) ?? []), clip.source.name]);
+  }
+  let seconds = 0;
+  for (const [options, sources] of requests) seconds += (await post("/api/estimate", { sources, ...JSON.parse(options) }).catch(() => ({}))).seconds ?? NaN;
+  if (seconds >= 0) estimate.textContent = seconds < 90 ? t("about_seconds", { n: Math.max(1, Math.round(seconds)) }) : t("about_minutes", { n: Math.round(seconds / 60) });
 });

@@ -1,10 +1,10 @@
 // "Adjust": everything but the look, in words and small pictures of this frame.
 import { ask, latest, make, part, pause, post, timecode } from "./ask.js";
-import { called, choose, choosePart, dials, look, rest, set, USUAL } from "./dials.js";
+import { called, choose, choosePart, dials, effects, look, rest, set, USUAL } from "./dials.js";
 import { drawLooks, style, thumbnail } from "./looks.js";
 import { mended } from "./mend.js";
 import { rate } from "./preview.js";
-import { shown } from "./stage.js";
+import { position } from "./stage.js";
 import { changed, moment, now, on } from "./state.js";
 import { t } from "./words.js";
 
@@ -32,8 +32,8 @@ export function watchAdjust() {
     drawKept(await drawLooks());
   });
   watchPart();
-  on(["dials", "part", "clip", "adjust"], draw);
-  on(["at", "dials", "clip", "adjust"], paint);
+  on(["dials", "part", "clip", "adjust", "styles"], draw);
+  on(["at", "dials", "clip", "adjust", "models"], paint);
   on(["dials", "part", "clip", "adjust"], command);
   on("against", mark);
   ask("/api/looks").then(drawKept);
@@ -60,6 +60,14 @@ function draw() {
     slider.nextSibling && slider.setAttribute("aria-valuetext", word);
     slider.closest(".sv-dial").querySelector("output").textContent = own ? `${word} · ${t("as_made")}` : word;
   }
+  const { glow, faces, face_strength } = effects();
+  for (const [name, value] of [["glow", glow], ["face_strength", face_strength ?? 1]]) {
+    const slider = form.elements[name];
+    slider.value = value;
+    slider.style.setProperty("--to", `${100 * value}%`);
+    slider.closest(".sv-dial").querySelector("output").textContent = `${Math.round(100 * value)} %`;
+  }
+  part("#sv-faces").hidden = faces !== "anime";
   for (const one of form.elements.paint) one.checked = one.value === String(dials.paint);
   const source = now.clip?.source;
   part("#sv-hdr-label").hidden = !source?.hdr;
@@ -78,14 +86,14 @@ function draw() {
 /** The ends of each dial, on this frame. */
 const paint = latest(async (stale) => {
   await pause(500);
-  for (const image of box.hidden ? [] : box.querySelectorAll("img[data-dial]")) {
+  for (const image of box.hidden ? [] : box.querySelectorAll(".sv-dial:not([hidden]) img[data-dial]")) {
     if (stale()) return;
     await thumbnail(image, { ...look(), [image.dataset.dial]: Number(image.dataset.value) });
   }
 });
 
 function watchPart() {
-  const seen = () => moment(Math.round((shown()?.start ?? 0) * rate()) + (shown()?.frame ?? 0), rate());
+  const seen = position;
   part("#sv-start").addEventListener("click", () => {
     const { start, duration } = rest(false);
     const end = duration ? (start ?? 0) + duration : 0;

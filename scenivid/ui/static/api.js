@@ -2,7 +2,7 @@
 import { make } from "./ask.js";
 const kind = ({ type, enum: some, oneOf, description, minimum, maximum }) =>
   description ?? (oneOf ? oneOf.map(kind).join(" or ") : some ? some.join(", ") : maximum === undefined ? type : `${minimum} to ${maximum}`);
-const field = (name, schema, needed) => make("li", {}, make("code", {}, name), `: ${kind(schema)}${needed ? "" : " (may be left out)"}`);
+const field = (name, schema, needed) => make("li", {}, make("code", {}, name), `: ${kind(schema)}${needed ? "" : " (optional)"}`);
 const { paths } = await (await fetch("/api/openapi.json")).json();
 for (const [path, methods] of Object.entries(paths)) {
   for (const [method, { summary, parameters = [], requestBody }] of Object.entries(methods)) {

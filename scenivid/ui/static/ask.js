@@ -95,8 +95,5 @@ export function size(bytes) {
   return `${bytes >= 10 || !unit ? Math.round(bytes) : bytes.toFixed(1)} ${units[unit]}`;
 }
 
-/** Show, or hide, a line about what went wrong. */
-export function alertIn(element, error) {
-  element.textContent = error ? error.message : "";
-  element.hidden = !error;
-}
+/** An error whose text is already in the user's language. */
+export const localError = (text) => Object.assign(new Error(text), { translated: true });

@@ -1,5 +1,6 @@
 // Files are dropped anywhere on the page, pasted, or chosen; of folders, what lies in them.
-import { alertIn, part } from "./ask.js";
+import { part } from "./ask.js";
+import { mended } from "./mend.js";
 import { addPainted, isForOwn } from "./own.js";
 import { add, addKnown } from "./tray.js";
 
@@ -39,8 +40,8 @@ export function watchDrop() {
   part("#sv-path").addEventListener("submit", async (event) => {
     event.preventDefault();
     const wrong = part("#sv-path .sv-alert");
-    alertIn(wrong, null);
-    await addKnown(part("#sv-path-name").value.trim()).catch((error) => alertIn(wrong, error));
+    mended(wrong, null);
+    await addKnown(part("#sv-path-name").value.trim()).catch((error) => mended(wrong, error));
   });
 }
 

@@ -1,5 +1,5 @@
 // The films that were painted, or are being painted. Each keeps its element, so that no focus is lost when it changes.
-import { alertIn, ask, clock, finished, make, part, post, size } from "./ask.js";
+import { ask, clock, finished, localError, make, part, post, size } from "./ask.js";
 import { copy } from "./adjust.js";
 import { choose, choosePart, set } from "./dials.js";
 import { mended } from "./mend.js";
@@ -29,7 +29,7 @@ export async function refresh() {
   const wrong = part("#sv-lost");
   try {
     const found = await ask("/api/jobs");
-    alertIn(wrong, null);
+    mended(wrong, null);
     lost = false;
     draw(found);
     const settled = found.map((job) => job.id + job.state).join();
@@ -39,7 +39,7 @@ export async function refresh() {
     if (found.some(busy)) next = 1000;
   } catch (error) {
     lost = !error.status;
-    alertIn(wrong, lost ? new Error(t("server_gone")) : error);
+    mended(wrong, lost ? localError(t("server_gone")) : error);
     next = 2000;
   }
   clearTimeout(timer);
@@ -71,13 +71,14 @@ function draw(found) {
 /** Play what a job has made, on the stage. */
 export async function showJob(job) {
   const wait = make("div", { class: "sv-waiting", role: "status" }, t("playable"));
+  const { clip } = now;
   const here = () => cards.get(job.id)?.gone === false; // it may be removed meanwhile
   shown()?.figure.append(wait);
   try {
     await finished(await post(`/api/jobs/${job.id}/views`));
     const views = await ask(`/api/jobs/${job.id}/views`);
-    if (!here()) return;
-    show(Object.assign(job.still ? compared(views) : new Player(views, views.result.rate || 24, job.settings.start || 0), { job: job.id }));
+    if (!here() || now.clip !== clip) return;
+    show(Object.assign(job.still ? compared(views) : new Player(views, views.result.rate || 24, job.settings.start || 0), { job: job.id, clip }));
   } catch (error) {
     if (here()) throw error;
   } finally {
@@ -158,7 +159,8 @@ class Card {
   async open() {
     const { source, settings } = this.job;
     await addKnown(source);
-    if (settings.painted) now.clip.own = { painted: settings.painted, learnt: true, taken: true };
+    if (settings.painted && String(now.clip.own?.painted) !== String(settings.painted)) now.clip.own = { painted: settings.painted, learnt: true };
+    now.clip.mask = settings.mask;
     choose(settings);
     if (settings.painted) now.clip.own.taken = true;
     choosePart(settings.start, settings.duration);

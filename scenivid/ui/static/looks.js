@@ -1,6 +1,7 @@
 // The looks: a strip of cards, each with the frame that is seen, whole, so that no face is cut off.
 import { ask, latest, make, part, pause } from "./ask.js";
-import { choose, chooseStyle, look, sameLook, styled } from "./dials.js";
+import { choose, chooseStyle, look, resetBy, sameLook, setStyles, styled } from "./dials.js";
+import { previewable } from "./effects.js";
 import { openOwn } from "./own.js";
 import { now, on } from "./state.js";
 import { t } from "./words.js";
@@ -17,9 +18,10 @@ export async function watchLooks() {
   const own = make("button", { type: "button", id: "sv-own-open", onclick: openOwn }, make("span", { class: "sv-plus", "aria-hidden": "true" }, "+"), make("span", {}, t("own")));
   part("#sv-looks").append(own);
   styles = await ask("/api/styles");
+  setStyles(styles);
   await drawLooks();
   on(["dials", "clip", "own"], mark);
-  on(["clip", "at", "own"], paint);
+  on(["clip", "at", "own", "dials", "models"], paint);
 }
 
 /** The cards anew: a look was kept, or forgotten. */
@@ -28,14 +30,20 @@ export async function drawLooks() {
   for (const { element } of cards) element.remove();
   cards = [
     ...styles.map(({ name, about, commercial_use: free }) =>
-      new Card(name, free ? about : `${about} (${t("not_commercial")})`, () => chooseStyle(name), () => styled(name), () => look().style === name)),
-    new Card(t("like_yours"), "", () => chooseStyle("painted"), () => now.clip?.own?.learnt && styled("painted"), () => look().style === "painted"),
+      new Card(name, free ? about : `${about} (${t("not_commercial")})`, () => chooseStyle(name), () => withEffects(name), () => look().style === name)),
+    new Card(t("like_yours"), "", () => chooseStyle("painted"), () => now.clip?.own?.learnt && withEffects("painted"), () => look().style === "painted"),
     ...kept.slice(0, SHOWN).map((one) => new Card(one.name, "", () => choose(one.look), () => one.look, () => sameLook(one.look, look()))),
   ];
   part("#sv-own-open").before(...cards.map((card) => card.element));
   mark();
   paint();
   return kept;
+}
+
+/** A style with the effects that it would have if it were chosen now. */
+function withEffects(name) {
+  const { sky, glow, faces, face_strength, only, mask } = look();
+  return { ...styled(name), sky, glow, faces, face_strength, only, mask, ...resetBy(name) };
 }
 
 class Card {
@@ -68,11 +76,12 @@ const paint = latest(async (stale) => {
 export async function thumbnail(image, wanted) {
   const source = now.clip?.source;
   if (!source) return;
-  const body = JSON.stringify({ source: source.name, at: source.still ? 0 : now.at, ...wanted, thumbnail: true });
+  const body = JSON.stringify({ source: source.name, at: source.still ? 0 : now.at, ...previewable(wanted), thumbnail: true });
+  if (image.asked === body && !wanted.painted) return;
   const answer = await fetch("/api/stills", { method: "POST", body }).catch(() => null);
   if (!answer?.ok) return;
   const [address, before] = [URL.createObjectURL(await answer.blob()), image.src];
-  image.src = address;
+  [image.src, image.asked] = [address, body];
   URL.revokeObjectURL(before);
   image.hidden = false;
 }

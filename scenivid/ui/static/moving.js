@@ -3,6 +3,7 @@
 import { clock, finished, make, post } from "./ask.js";
 import { label, shape, wiped } from "./compare.js";
 import { look } from "./dials.js";
+import { previewable } from "./effects.js";
 import { mended } from "./mend.js";
 import { show, shown } from "./stage.js";
 import { changed, moment, now, on, seeAt } from "./state.js";
@@ -26,7 +27,7 @@ export async function playMoving() {
   const film = (current = new Film(clip, at));
   shown()?.figure.append(film.waiting);
   try {
-    const begun = await post("/api/previews", { source: clip.source.name, at, watched: true, ...look() });
+    const begun = await post("/api/previews", { source: clip.source.name, at, watched: true, ...previewable(look()) });
     film.id = begun.id;
     if (film !== current) return film.stop(); // given up meanwhile
     const update = (status) => film === current && film.update(status);
@@ -123,7 +124,6 @@ class Film {
 
   close() {
     this.playing = false;
-    now.at = now.clip === this.clip ? moment(this.frame, this.rate) : now.at;
   }
 
   /** Somebody wants something else: what isn't painted yet never will be. */

@@ -1,9 +1,11 @@
 // "Paint a frame yourself": a frame goes out, comes back painted, and the rest of the clip follows it.
-import { alertIn, clock, finished, make, part, post } from "./ask.js";
+import { clock, finished, make, part, post } from "./ask.js";
+import { mended } from "./mend.js";
 import { open } from "./adjust.js";
 import { chooseStyle, look } from "./dials.js";
 import { playMoving } from "./moving.js";
 import { picture } from "./preview.js";
+import { position } from "./stage.js";
 import { changed, now, on } from "./state.js";
 import { bring } from "./upload.js";
 import { t } from "./words.js";
@@ -26,14 +28,16 @@ export function watchOwn() {
     input.value = "";
   });
   on(["clip", "at", "own"], draw);
+  on(["clip", "at", "screen"], () => {
+    if (moves(now.clip)) part("#sv-own-frame").href = `/api/frames?source=${encodeURIComponent(now.clip.source.name)}&at=${position()}`;
+  });
   draw();
 }
 
 async function draw() {
-  const { clip, at } = now;
+  const { clip } = now;
   part("#sv-own-open").hidden = !moves(clip);
   if (!moves(clip)) return;
-  part("#sv-own-frame").href = `/api/frames?source=${encodeURIComponent(clip.source.name)}&at=${at}`;
   part("#sv-own-more").hidden = !clip.own?.learnt;
   if (current?.clip !== clip) part("#sv-own-now").replaceChildren();
   const pictures = await Promise.all((clip.own?.painted ?? []).map((name) =>
@@ -47,7 +51,7 @@ async function draw() {
 export async function addPainted(files) {
   const { clip } = now;
   const wrong = part("#sv-own-way .sv-alert");
-  alertIn(wrong, null);
+  mended(wrong, null);
   if (!moves(clip) || !files.length) return;
   const [stop, names] = [new AbortController(), []];
   try {
@@ -57,7 +61,7 @@ export async function addPainted(files) {
     }
   } catch (error) {
     say();
-    return alertIn(wrong, error);
+    return mended(wrong, error);
   }
   const before = clip.own?.painted ?? [];
   await follow(clip, { painted: [...new Set([...before, ...names])], learnt: false, taken: false });
@@ -76,7 +80,7 @@ function leave(clip, index) {
 /** Carry the painted frames along their clip, and show it move as soon as the seconds in view are done. */
 async function follow(clip, own) {
   const wrong = part("#sv-own-way .sv-alert");
-  alertIn(wrong, null);
+  mended(wrong, null);
   const mine = (current = { clip, stop: () => post(`/api/previews/${mine.id}/cancel`).catch(() => {}) });
   const bar = make("progress", { "aria-label": t("following") });
   const text = make("span", {}, t("own_finding"));
@@ -84,8 +88,9 @@ async function follow(clip, own) {
   part("#sv-own-now").replaceChildren(
     make("div", { class: "sv-row" }, bar, text, make("button", { type: "button", class: "sv-plain", onclick: mine.stop }, t("stop"))), notes);
   let seen = false;
-  const see = () => {
+  const see = (marks) => {
     if (!seen) clip.own = { ...own, learnt: true };
+    if (clip.own) clip.own.marks = marks;
     changed("own");
     if (!seen && clip === now.clip) {
       chooseStyle("painted");
@@ -93,25 +98,25 @@ async function follow(clip, own) {
     }
     seen = true;
   };
-  const show = ({ progress, notes: said, followed }) => {
+  const show = ({ progress, notes: said, followed, marks }) => {
     if (current !== mine) return;
     notes.textContent = said.join(" · ");
-    if (followed && !seen) see();
+    if (followed && !seen) see(marks);
     if (progress?.name === "following the painting") [bar.max, bar.value] = [progress.total || 1, progress.done];
     else bar.removeAttribute("value"); // it looks through the film: first the seconds in view, then all
     text.textContent = progress?.eta_seconds && bar.value ? t("left", { time: clock(progress.eta_seconds) }) : seen ? t("following") : t("own_finding");
   };
   try {
-    const begun = await post("/api/painted", { source: clip.source.name, at: now.at, painted: own.painted, paint: look().paint, watched: true });
+    const begun = await post("/api/painted", { source: clip.source.name, at: position(), painted: own.painted, paint: look().paint, watched: true });
     mine.id = begun.id;
-    const { state, notes: said } = await finished(begun, show);
+    const { state, notes: said, marks } = await finished(begun, show);
     if (current !== mine) return;
     say(state === "done" ? said.join(" · ") : "");
-    if (state === "done") see();
+    if (state === "done") see(marks);
   } catch (error) {
     if (current !== mine) return;
     say();
-    alertIn(wrong, error);
+    mended(wrong, error);
   }
 }
 

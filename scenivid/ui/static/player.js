@@ -2,6 +2,7 @@
 // and whichever is ahead waits.
 import { make } from "./ask.js";
 import { shape, wiped } from "./compare.js";
+import { Pairs } from "./pairs.js";
 import { changed } from "./state.js";
 import { t } from "./words.js";
 
@@ -19,6 +20,8 @@ export class Player {
     Object.assign(this, { rate, start, playing: false, frames: 1 });
     this.videos = [video(result), video(source)];
     this.element = this.figure = wiped(...this.videos, [t("before"), t("after")]);
+    this.pairs = new Pairs(this.videos, rate);
+    this.videos[1].after(...this.pairs.canvases);
     const [lead] = this.videos;
     lead.addEventListener("loadedmetadata", () => {
       this.frames = Math.max(1, Math.round(lead.duration * rate));
@@ -26,14 +29,21 @@ export class Player {
       this.seek(0);
       this.play();
     });
-    for (const one of this.videos) one.addEventListener("seeked", () => changed("screen"));
+    for (const one of this.videos) one.addEventListener("seeked", this.arrived);
   }
+
+  /** A paused frame is shown by the videos themselves, at full resolution, as soon as both are there. */
+  arrived = () => {
+    if (!this.playing && !this.videos.some((video) => video.seeking)) this.pairs.uncover();
+    changed("screen");
+  };
 
   /** Seconds that a video is in. */
   at = (video) => video.currentTime - video.late;
 
   get frame() {
-    return Math.min(this.frames - 1, Math.floor(this.at(this.videos[0]) * this.rate + 0.01));
+    const paired = this.playing ? this.pairs.time : null;
+    return Math.min(this.frames - 1, paired === null ? Math.floor(this.at(this.videos[0]) * this.rate + 0.01) : Math.round(paired * this.rate));
   }
 
   seek(seconds) {
@@ -44,25 +54,27 @@ export class Player {
   }
 
   go(frame) {
-    this.pause();
+    this.playing = false;
+    this.pairs.stop();
     this.seek((Math.min(Math.max(0, frame), this.frames - 1) + 0.5) / this.rate); // the middle of a frame
+    changed("screen");
   }
 
   play() {
     if (this.playing) return;
     this.playing = true;
+    this.pairs.start();
     changed("screen");
     this.together();
   }
 
   pause() {
-    this.playing = false;
-    for (const video of this.videos) video.pause();
-    changed("screen");
+    this.go(this.frame); // both videos go to the same frame
   }
 
   close() {
-    this.pause();
+    this.playing = false;
+    this.pairs.stop();
     for (const video of this.videos) video.removeAttribute("src"), video.load(); // or the browser goes on loading
   }
 

@@ -2,9 +2,10 @@
 import { latest, make, part, pause, refusal } from "./ask.js";
 import { label, shape, wiped } from "./compare.js";
 import { called, look } from "./dials.js";
+import { previewable } from "./effects.js";
 import { mended } from "./mend.js";
 import { playMoving } from "./moving.js";
-import { show, shown } from "./stage.js";
+import { position, show, shown } from "./stage.js";
 import { changed, moment, now, on, seeAt } from "./state.js";
 import { t } from "./words.js";
 
@@ -16,6 +17,10 @@ let due = false; // somebody wants to see a still, and not what else is on the s
 
 export function watchPreview() {
   on("coming", arrive);
+  on(["dials", "against"], () => { // stay at the frame that a video was at
+    if (now.clip && !due) now.at = now.clip.at = position();
+  });
+  on("models", () => shown() === still && draw());
   on(["clip", "at", "dials", "against"], () => {
     due = true;
     draw();
@@ -81,8 +86,8 @@ const draw = latest(async (stale) => {
   if (shown() === still) changed("screen");
   const asked = { source: clip.source.name, at: clip.source.still ? 0 : at };
   const whole = part("#sv-whole").getAttribute("aria-pressed") === "true";
-  const after = { ...asked, ...look(), ...(whole && { whole }) };
-  const left = now.against ? { ...asked, ...now.against.look } : { ...asked, before: true, style: "none" };
+  const after = { ...asked, ...previewable(look()), ...(whole && { whole }) };
+  const left = now.against ? { ...asked, ...previewable(now.against.look) } : { ...asked, before: true, style: "none" };
   if (whole) left.whole = true;
   try {
     if (!stills.has(JSON.stringify(after))) {
@@ -109,6 +114,7 @@ async function put(clip, left, right) {
   label(still.figure, 0, names[1]);
   label(still.figure, 1, now.against ? called(right) : names[0]);
   if (due) show(still);
+  if (shown() === still) part("#sv-notes").replaceChildren(...pictures[0].notes.map((note) => make("span", { lang: "en" }, `${note} `)));
 }
 
 /** A decoded picture: it takes the place of the last one without a gap. */
@@ -126,6 +132,7 @@ async function fetched(wanted) {
   const answer = await fetch("/api/stills", { method: "POST", body: JSON.stringify(wanted) });
   if (!answer.ok) throw refusal(answer.status, await answer.json().catch(() => ({})), answer.statusText);
   const image = make("img", { src: URL.createObjectURL(await answer.blob()) });
+  image.notes = JSON.parse(answer.headers.get("Scenivid-Notes") ?? "[]");
   await image.decode();
   return image;
 }

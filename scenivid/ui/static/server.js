@@ -28,6 +28,7 @@ async function phone() {
   const text = phone ?? "scenivid ui --phone";
   const button = make("button", { type: "button", class: "sv-button", onclick: () => copy(button, text) }, t("copy"));
   box.replaceChildren(make("h2", { id: "sv-phone-title" }, t("phone_title")), make("p", {}, phone ? t("phone_scan") : t("phone_how")),
+    ...(phone?.startsWith("https:") ? [] : [make("p", { class: "sv-quiet" }, t("phone_share"))]),
     ...(phone ? [make("img", { src: "/api/phone.svg", alt: t("phone_code") })] : []), make("code", { tabindex: 0 }, text),
     make("div", { class: "sv-row" }, button, make("button", { type: "button", class: "sv-button sv-main", onclick: () => box.close() }, t("done"))));
   box.showModal();

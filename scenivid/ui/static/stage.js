@@ -2,15 +2,24 @@
 // its controls below it, 100 % and full screen.
 //
 // What is shown is a screen: {element, figure, frames, frame, rate, start, playing, play(), pause(), go(frame), close()}.
-import { alertIn, part, timecode } from "./ask.js";
+// One that has a position of its own also has its `clip`.
+import { part, timecode } from "./ask.js";
+import { mended } from "./mend.js";
 import { zoom } from "./compare.js";
-import { changed, on } from "./state.js";
+import { changed, moment, now, on } from "./state.js";
 import { t } from "./words.js";
 
 let screen = null;
 
 /** What is shown now. */
 export const shown = () => screen;
+
+/** Seconds in the clip at which the frame that is shown begins, be it a still, a preview or a result. */
+export function position() {
+  const rate = now.clip?.source?.rate_hz;
+  if (!rate || screen?.clip !== now.clip || !(screen.frames > 1)) return now.at;
+  return moment(Math.round((screen.start + screen.frame / screen.rate) * rate), rate);
+}
 
 /** Show a screen in place of the one before. */
 export function show(next) {
@@ -19,7 +28,8 @@ export function show(next) {
   screen = next;
   part("#sv-screen").replaceChildren(next.element);
   part("#sv-sound").hidden = !next.sound;
-  alertIn(part("#sv-wrong"), null);
+  mended(part("#sv-wrong"), null);
+  part("#sv-notes").replaceChildren();
   zoom(pressed("#sv-whole"), next.figure);
   changed("shown");
   changed("screen");

@@ -8,7 +8,7 @@ export const moment = (frame, rate) => Math.floor((frame / rate) * 1000 + 1e-6) 
 
 const listeners = new Map();
 
-/** Call `does` whenever `what` has changed: "clip", "at", "dials" (the look), "part", "against", "own" (painted frames of the clip), "tray", "jobs" (their states), "progress". */
+/** Call `does` whenever `what` has changed: "clip", "at", "dials" (the look), "part", "against", "own" (painted frames of the clip), "tray", "jobs" (their states), "progress", "styles", "models" (the face models are ready). */
 export function on(what, does) {
   for (const one of [what].flat()) listeners.set(one, [...(listeners.get(one) ?? []), does]);
 }

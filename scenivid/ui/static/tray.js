@@ -1,6 +1,7 @@
 // The clips that were brought: one is seen, those that are ticked are painted.
-import { ask, kept, make, part, size } from "./ask.js";
-import { choosePart, rest } from "./dials.js";
+import { ask, kept, localError, make, part, size, timecode } from "./ask.js";
+import { choosePart, dials, rest } from "./dials.js";
+import { explained } from "./mend.js";
 import { changed, moment, now, on } from "./state.js";
 import { bring, drop } from "./upload.js";
 import { t } from "./words.js";
@@ -12,7 +13,7 @@ let coming = Promise.resolve();
 export const ticked = () => clips.filter((clip) => clip.tick.checked && !clip.error);
 
 /** What the server calls them. */
-export const names = () => clips.filter((clip) => clip.source).flatMap((clip) => [clip.source.name, ...(clip.own?.painted ?? [])]);
+export const names = () => [dials.sky, ...clips.flatMap((clip) => [clip.source?.name, clip.mask, ...(clip.own?.painted ?? [])])].filter(Boolean);
 
 const known = (name) => ask(`/api/sources?source=${encodeURIComponent(name)}`);
 
@@ -21,9 +22,9 @@ export async function restoreTray() {
   const found = await Promise.all(before.map(({ name }) => known(name).catch(() => null)));
   for (const [index, source] of found.entries()) {
     if (!source) continue;
-    const { part = {}, own = null } = before[index];
+    const { part = {}, own = null, mask = null } = before[index];
     const whole = own && (await Promise.all(own.painted.map((name) => known(name).catch(() => null)))).every(Boolean);
-    const clip = Object.assign(new Clip(source.title), { source, part, own: whole ? own : null });
+    const clip = Object.assign(new Clip(source.title), { source, part, mask, own: whole ? own : null });
     clip.tick.checked = before[index].ticked ?? true;
     clips.push(clip);
   }
@@ -68,11 +69,17 @@ function see(clip) {
 }
 
 /** Which part of a clip is wanted: each has its own. */
-export const partOf = (clip) => (clip === now.clip && clip.source && !clip.source.still ? (({ start, duration }) => ({ start, duration }))(rest(false)) : clip.part);
+export function partOf(clip) {
+  const { start = null, duration = null } = clip === now.clip && clip.source && !clip.source.still ? rest(false) : clip.part;
+  return { start, duration };
+}
 
 function show() {
   const list = part("#sv-clips");
-  clips.forEach((clip, index) => {
+  const home = part(clips.length > 1 ? "#sv-app" : "header"); // several files need a row of their own
+  if (list.parentElement !== home) home.insertBefore(list, part(clips.length > 1 ? "#sv-stage" : "header nav"));
+  const sorted = [...clips].sort((one, other) => Boolean(one.error) - Boolean(other.error));
+  sorted.forEach((clip, index) => {
     if (list.children[index] !== clip.element) list.insertBefore(clip.element, list.children[index] ?? null);
     clip.show();
   });
@@ -85,12 +92,12 @@ function show() {
 
 function remember() {
   kept.set("tray", clips.filter((clip) => clip.source).map((clip) =>
-    ({ name: clip.source.name, ticked: clip.tick.checked, seen: clip === now.clip, part: partOf(clip), own: clip.own })));
+    ({ name: clip.source.name, ticked: clip.tick.checked, seen: clip === now.clip, part: partOf(clip), own: clip.own, mask: clip.mask })));
 }
 
 class Clip {
   constructor(title, file = null) {
-    Object.assign(this, { title, file, source: null, error: null, part: {}, own: null, stop: new AbortController(), wanted: [] });
+    Object.assign(this, { title, file, source: null, error: null, part: {}, own: null, mask: null, stop: new AbortController(), wanted: [] });
     this.tick = make("input", { type: "checkbox", checked: true, "aria-label": t("paint_this", { title }), onchange: show });
     this.about = make("span", { class: "sv-quiet" });
     this.name = make("button", { type: "button", class: "sv-clip-name", onclick: () => (see(this), show()) }, make("strong", {}, title), this.about);
@@ -103,14 +110,14 @@ class Clip {
   async come() {
     if (this.stop.signal.aborted) return;
     try {
-      if (!this.file.size) throw new Error(t("file_empty"));
+      if (!this.file.size) throw localError(t("file_empty"));
       this.source = await bring(this.file, (state) => this.show(state), this.stop.signal);
       for (const does of this.wanted.splice(0)) does();
     } catch (error) {
       if (this.stop.signal.aborted) return;
       this.error = error;
     }
-    if (this === now.clip) see(this);
+    if (this === now.clip) see((this.error && ticked()[0]) || this);
     show();
   }
 
@@ -130,8 +137,9 @@ class Clip {
     this.element.toggleAttribute("data-wrong", Boolean(error));
     this.name.setAttribute("aria-current", String(this === now.clip));
     this.bar.hidden = Boolean(source || error);
-    if (source) this.about.textContent = described(source);
-    else if (error) this.about.textContent = "";
+    if (error) Object.assign(this.tick, { checked: false, disabled: true });
+    if (source) this.about.textContent = described(source, partOf(this));
+    else if (error) this.about.replaceChildren(`${t("unusable")} `, ...explained({ ...error, message: error.message.replace(`${this.title}: `, "") }));
     else if (sent === undefined) this.about.textContent ||= size(file.size);
     else {
       this.bar.value = sent / file.size;
@@ -141,6 +149,12 @@ class Clip {
   }
 }
 
-const described = ({ width, height, still, duration }) => `${width} × ${height}${still ? "" : ` · ${duration?.toFixed(1)} s`}`;
+function described({ width, height, still, duration, rate_hz: rate }, part) {
+  if (still) return `${width} × ${height}`;
+  const [from, to] = [part.start ?? 0, part.duration ? (part.start ?? 0) + part.duration : duration];
+  const trimmed = part.start || part.duration;
+  return `${width} × ${height} · ${trimmed ? t("from_to", { from: timecode(from, rate), to: timecode(to, rate) }) : `${duration?.toFixed(1)} s`}`;
+}
 
 on(["part", "dials", "own"], () => now.clip && remember());
+on("part", () => now.clip?.source && now.clip.show());

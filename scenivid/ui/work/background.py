@@ -124,9 +124,7 @@ class BackgroundTasks(ChildRunner):
         with self._changed:
             task = self._known.get(number)
             if task is None or task.user != user:
-                raise InputError(
-                    f"no preview {number!r}: it may have been made before the server started again"
-                )
+                raise InputError(f"no preview {number!r}: previews are discarded when the server restarts")
             return self._keep_alive(task)
 
     def cancel(self, user: str, number: str) -> BackgroundTask:
@@ -215,7 +213,7 @@ class BackgroundTasks(ChildRunner):
             return "done", None
         if task.id in self._stop_requested:
             return "stopped", None
-        return "failed", child.error or f"ended with status {status}"
+        return "failed", child.error or f"exited with status {status}"
 
     def _progress(self, number: str, values: dict[str, Any]) -> None:
         with self._changed:

@@ -30,6 +30,7 @@ def make_comparison(way: str, values: Mapping[str, Any], meter: Meter) -> None:
         start=start,
         duration=min(duration or _LONGEST, _LONGEST),
         overwrite=True,
+        strip_location=True,
         progress=meter.begin(way),
     )
     meter.end()

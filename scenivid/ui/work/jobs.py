@@ -6,15 +6,15 @@ import json
 import logging
 import shutil
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
 from scenivid.errors import ConfigError, InputError, ScenividError
 from scenivid.machine import atomic
-from scenivid.ui.choices import PAINTED, Choices
+from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, as_paths, as_text
 from scenivid.ui.mending import mending
-from scenivid.ui.place import Place, bytes_below, clean_name, is_id, new_id
+from scenivid.ui.place import Place, bytes_below, clean_name, is_id, nameable, new_id
 from scenivid.ui.sources import Source
 
 State = Literal["queued", "running", "stopped", "failed", "done"]
@@ -59,20 +59,22 @@ class Job:
     """The last `scenivid.progress.State`, as JSON."""
     pictures: tuple[Path, ...] = ()
     """Painted frames that it follows."""
+    files: Files = field(default_factory=dict)
+    """Its sky and mask."""
 
     def arguments(self, folder: Path) -> list[str]:
-        """What the command line is called with."""
+        """What the command line is called with. Results are for sharing, so they have no location."""
         return [
             "stylize", str(self.source_path), str(folder / self.result),
-            *self.choices.arguments(self.still, str(folder / PAINTED)),
-            "--resume", "--progress", "json", "--json",
+            *self.choices.arguments(self.still, str(folder / PAINTED), self.files),
+            *([] if self.still else ["--resume"]), "--strip-location", "--progress", "json", "--json",
         ]  # fmt: skip
 
     @property
     def command(self) -> str:
         """The command that gives the same result in a terminal, with the user's own file names."""
         source = self.title if self.source.startswith("upload:") else str(self.source_path)
-        return self.choices.command(source, self.result, self.still)
+        return self.choices.command(source, self.result, self.still, self.files)
 
 
 def new_job(
@@ -82,6 +84,7 @@ def new_job(
     choices: Choices,
     now: float,
     pictures: tuple[Path, ...] = (),
+    files: Files = NO_FILES,
 ) -> Job:
     """A job to be done.
 
@@ -89,11 +92,11 @@ def new_job(
         ConfigError: the format doesn't suit the source, or the part asked for lies outside it.
     """
     if source.duration is not None and (choices.start or 0) >= source.duration:
-        raise ConfigError(f"start lies beyond the end of {source.title} ({source.duration:.1f} s)")
+        raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
     name = result_name(source, choices)
     return Job(
         new_id(), user, number, source.name, source.path, source.title, source.still, choices, name, now,
-        pictures=pictures,
+        pictures=pictures, files=dict(files),
     )  # fmt: skip
 
 
@@ -122,7 +125,7 @@ class Jobs:
         folder = self.folder(job)
         folder.mkdir(exist_ok=True)
         paths = {"source_path": str(job.source_path), "pictures": [str(path) for path in job.pictures]}
-        values = {"version": VERSION, **asdict(job), **paths}
+        values = {"version": VERSION, **asdict(job), **paths, "files": as_text(job.files)}
         with atomic.whole(folder / RECORD) as part:
             part.write_text(json.dumps(values), encoding="utf-8")
 
@@ -155,7 +158,7 @@ class Jobs:
                 try:
                     found.append(_read(folder / RECORD))
                 except (OSError, ValueError, TypeError, KeyError, ScenividError) as exc:
-                    _log.warning("job %s is left alone: %s", folder.name, exc)
+                    _log.warning("job %s is skipped: %s", folder.name, exc)
         return sorted(found, key=lambda job: job.created)
 
     def report(self, job: Job) -> dict[str, Any] | None:
@@ -171,6 +174,7 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
     """A job as the API shows it: no path of this machine in it but one that the user named."""
     done = job.state == "done"
     report = jobs.report(job) if done else None
+    folders = [path.parent for path in job.files.values()]
     wrong = None if job.error is None else mending(job.error, job.choices.start)
     return {
         "id": job.id,
@@ -190,7 +194,7 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
         "result": f"/api/jobs/{job.id}/result" if done else None,
         "result_name": job.result,
         "size": (jobs.folder(job) / job.result).stat().st_size if done else None,
-        "notes": list(report.get("notes", ())) if report else [],
+        "notes": [nameable(note, *folders) for note in report.get("notes", ())] if report else [],
         "frames": report.get("frames") if report else None,
         "seconds": report.get("seconds") if report else None,
         "flicker": jobs.flicker(job) if done else None,
@@ -223,10 +227,11 @@ def no_job(number: str) -> InputError:
 def _read(path: Path) -> Job:
     values = json.loads(path.read_text(encoding="utf-8"))
     if values.pop("version", 1) > VERSION:
-        raise ConfigError("a newer scenivid has written it: update")
+        raise ConfigError("it was written by a newer version of scenivid: upgrade")
     values["choices"] = Choices(**values["choices"])  # its style may have been removed since
     values["source_path"] = Path(values["source_path"])
     values["pictures"] = tuple(map(Path, values.get("pictures", ())))
+    values["files"] = as_paths(values.get("files", {}))
     return Job(**values)
 
 

@@ -13,7 +13,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.machine.places import cache_dir
 from scenivid.ui.archive import distinct
-from scenivid.ui.choices import Choices
+from scenivid.ui.choices import NO_FILES, Choices, Files
 
 _NOTES = "notes.json"
 
@@ -42,13 +42,13 @@ def _file(stem: str) -> Path:
     return cache_dir() / "painted" / f"{stem}.json"
 
 
-def settings_of(source: Path, choices: Choices, device: str) -> StylizeSettings:
+def settings_of(source: Path, choices: Choices, device: str, files: Files = NO_FILES) -> StylizeSettings:
     """`choices` for the engine, with what is known of painted frames if there are any.
 
     Raises:
         ConfigError: nothing is known of them.
     """
-    plain = choices.settings(device)
+    plain = choices.settings(device, files)
     if not choices.painted:
         return plain
     try:
@@ -57,7 +57,7 @@ def settings_of(source: Path, choices: Choices, device: str) -> StylizeSettings:
     except (OSError, ValueError, KeyError, TypeError):
         style = carried = Path()
     if not (style.is_file() and carried.is_file()):
-        raise ConfigError("these painted frames aren't followed yet: POST /api/painted does it")
+        raise ConfigError("these keyframes have not been propagated yet: call POST /api/painted first")
     return replace(plain, style=str(style), carried=carried)
 
 

@@ -14,14 +14,14 @@ import numpy as np
 from scenivid.engine.stream import StyledFrame, frames
 from scenivid.pixels import Clip, interleaved
 from scenivid.progress import Meter
-from scenivid.ui.choices import Choices, exact
+from scenivid.ui.choices import Choices, as_paths, exact
 from scenivid.ui.stills import jpeg, squared
 from scenivid.ui.work.learnt import settings_of
 from scenivid.ui.work.moving_files import WAYS, frame_file
-from scenivid.ui.work.views import smaller, smaller_info
+from scenivid.ui.work.views import FOR_BROWSERS, smaller, smaller_info
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
-from scenivid.video.writing.writer import VideoWriter, WriterSettings, open_writer
+from scenivid.video.writing.writer import VideoWriter, open_writer
 
 SHORT_SIDE = 540
 """Shorter side of a moving preview, in pixels: what styles paint at, so that strokes are as large as in the
@@ -31,7 +31,8 @@ result."""
 def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
     """Paint with coherence first, then without."""
     folder, choices = Path(values["folder"]), Choices.of(values["choices"])
-    settings = settings_of(Path(values["source"]), choices, values["device"])
+    files = as_paths(values.get("files", {}))
+    settings = settings_of(Path(values["source"]), choices, values["device"], files)
     part = (exact(values["at"]), exact(values["seconds"]))
     tell, times = meter.begin("preview"), []
     with open_video(Path(values["source"]), start=part[0], duration=part[1]) as reader, ExitStack() as films:
@@ -65,9 +66,8 @@ class _Film:
     ) -> None:
         self._folder, self._way, self._count, self._aspect = folder, way, 0, info.sample_aspect
         (folder / way).mkdir(exist_ok=True)
-        wanted = WriterSettings(crf=20, preset="veryfast", overwrite=True, pixel_format="yuv420p")
         self._writer: VideoWriter = open_writer(
-            folder / f"{way}.mp4", info, wanted, start=part[0], duration=part[1]
+            folder / f"{way}.mp4", info, FOR_BROWSERS, start=part[0], duration=part[1]
         )
 
     def add(self, clip: Clip) -> None:

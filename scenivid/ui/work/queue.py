@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, ScenividError, one_line
-from scenivid.ui.choices import PAINTED, Choices
+from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
 from scenivid.ui.place import nameable
 from scenivid.ui.sources import Source
 from scenivid.ui.work.child import Begin, Child, Process
@@ -62,7 +62,14 @@ class Queue(ChildRunner):
         self._served: dict[str, float] = {}
         """When each user's last job began."""
 
-    def submit(self, user: str, source: Source, choices: Choices, pictures: tuple[Path, ...] = ()) -> Job:
+    def submit(
+        self,
+        user: str,
+        source: Source,
+        choices: Choices,
+        pictures: tuple[Path, ...] = (),
+        files: Files = NO_FILES,
+    ) -> Job:
         """Queue a job.
 
         Args:
@@ -70,6 +77,7 @@ class Queue(ChildRunner):
             source: what is stylized.
             choices: how.
             pictures: the painted frames that `choices` names.
+            files: the sky and the mask that it names.
 
         Raises:
             ConfigError: it can't be done, or too many wait.
@@ -80,7 +88,7 @@ class Queue(ChildRunner):
             if sum(job.state == "queued" for job in own) >= MOST_WAITING:
                 raise ConfigError(f"{MOST_WAITING} jobs are waiting already: cancel some first")
             number = max((job.number for job in [*own, *self.removed(user)]), default=0) + 1
-            job = new_job(user, number, source, choices, self._clock(), pictures)
+            job = new_job(user, number, source, choices, self._clock(), pictures, files)
             self._keep(job)
             return job
 
@@ -112,7 +120,7 @@ class Queue(ChildRunner):
         with self._changed:
             removed = [job for job, _ in self._removed.values()]
             every = [*self._known.values(), *removed]
-            return {path for job in every for path in (job.source_path, *job.pictures)}
+            return {path for job in every for path in (job.source_path, *job.pictures, *job.files.values())}
 
     def cancel(self, user: str, number: str) -> Job:
         """Stop a job; `resume` goes on with it.
@@ -259,13 +267,14 @@ class Queue(ChildRunner):
                 self._keep(moved(job, "stopped", finished=self._clock()))
             elif not self._closing:
                 said = self._failure_reason(child, status)
-                error = nameable(said, folder / PAINTED, folder, job.source_path.parent)
+                uploads = [path.parent for path in (job.source_path, *job.files.values())]
+                error = nameable(said, folder / PAINTED, folder, *uploads)
                 self._keep(moved(job, "failed", error=error, finished=self._clock()))
 
     def _failure_reason(self, child: Process, status: int) -> str:
         if status < 0:
-            return child.error or f"ended by signal {-status}: out of memory, perhaps"
-        return child.error or f"ended with status {status}"
+            return child.error or f"killed by signal {-status}, possibly out of memory"
+        return child.error or f"exited with status {status}"
 
     def _progress(self, number: str, values: dict[str, Any]) -> None:
         with self._changed:

@@ -26,6 +26,9 @@ Progress = Callable[[int, int | None], None]
 SHORT_SIDE = 720
 """Shorter side, in pixels, of the copies made for browsers that can't play the original."""
 VIEWS = "views.json"
+FOR_BROWSERS = WriterSettings(
+    crf=20, preset="veryfast", overwrite=True, pixel_format="yuv420p", strip_location=True
+)
 _PLAYED = {"h264", "vp8", "vp9"}
 """Codecs that every browser plays. Not AV1: many of Apple's devices can't."""
 _CONTAINERS = ("mov", "mp4", "matroska,webm", "webm")
@@ -65,8 +68,7 @@ def shrunk(
     with open_video(source, start=start, duration=duration) as reader:
         info = reader.info
         plain = smaller_info(info, short_side)
-        wanted = WriterSettings(crf=20, preset="veryfast", overwrite=True, pixel_format="yuv420p")
-        with open_writer(output, plain, wanted, start=start, duration=duration) as writer:
+        with open_writer(output, plain, FOR_BROWSERS, start=start, duration=duration) as writer:
             done = 0
             for clip in reader.sdr_clips(8):
                 writer.write(smaller(clip, plain.width, plain.height))

@@ -1,0 +1,194 @@
+"""The web UI in a real browser: effects, several files, the timeline, and the layout on phones."""
+
+import av
+import numpy as np
+import pytest
+from pages import bring, needs_browser, paint, saved, shot, sync_api, until
+from PIL import Image
+from servers import h264_clip
+
+pytestmark = [pytest.mark.slow, needs_browser]
+expect = sync_api.expect
+PHONE = {"width": 390, "height": 700}
+STEP = 6
+"""Grey levels by which each frame of `counting` is brighter than the one before."""
+NUMBERS = f"""(query) => [...document.querySelectorAll(query)].map((element, side) => {{
+    const context = new OffscreenCanvas(1, 1).getContext("2d");
+    context.drawImage(element, 0, 0, 1, 1);
+    const [grey] = context.getImageData(0, 0, 1, 1).data;
+    return Math.round((side ? grey : 255 - grey) / {STEP});
+}})"""
+"""The frame numbers that result and source show; the test server's results are inverted."""
+
+
+@pytest.fixture
+def clip(tmp_path):
+    return h264_clip(tmp_path / "walk.mp4", frames=12)
+
+
+@pytest.fixture
+def counting(tmp_path):
+    with av.open(str(tmp_path / "count.mp4"), "w") as file:
+        stream = file.add_stream("libx264", rate=24, options={"crf": "1"})
+        stream.width, stream.height = 64, 48
+        for index in range(36):
+            pixels = np.full((48, 64, 3), STEP * index, np.uint8)
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels, "rgb24")))
+        file.mux(stream.encode())
+    return tmp_path / "count.mp4"
+
+
+def jobs(page):
+    """The settings of each job, by the name of its source."""
+    return {job["title"]: job["settings"] for job in page.request.get(f"{page.url}api/jobs").json()}
+
+
+def models(page, state):
+    """Answer for the face models; `state["now"]` is what a download leads to."""
+
+    def answer(route):
+        state["asked"] = state.get("asked") or route.request.method == "POST"
+        route.fulfill(json={"state": state["now"] if state["asked"] else "missing", "error": "no connection"})
+
+    page.route("**/api/models/faces", answer)
+    page.reload()
+
+
+def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
+    sky = tmp_path / "clouds.png"
+    Image.new("RGB", (960, 540), "orange").save(sky)
+    bring(page, clip)
+
+    def asked(**wanted):
+        return page.expect_request(
+            lambda sent: sent.url.endswith("/stills") and wanted.items() <= sent.post_data_json.items()
+        )
+
+    with asked(style="aozora", sky="dusk", small=True), asked(style="cel", sky="dusk", thumbnail=True):
+        page.get_by_role("radio", name="Dusk", exact=True).check()
+    page.get_by_role("radio", name="night", exact=True).check()  # a style brings its own sky and glow
+    expect(page.get_by_role("radio", name="Night", exact=True)).to_be_checked()
+    page.get_by_role("checkbox", name="Glow").uncheck()
+    for name in "sky", "mask":
+        page.locator(f"#sv-{name}-file").set_input_files(sky)
+        expect(page.locator(f"label[for=sv-{name}-file]")).to_have_text("clouds.png")
+    page.get_by_role("button", name="Adjust").click()
+    page.get_by_role("button", name="Save as preset").click()
+    preset = page.get_by_role("radio", name="night 100 %")
+    expect(preset).to_be_checked()
+    page.get_by_role("radio", name="Original").check()
+    page.reload()
+    preset.check()
+    paint(page)
+    settings = jobs(page)["walk.mp4"]
+    assert (settings["style"], settings["glow"]) == ("night", 0)
+    assert settings["sky"].startswith("upload:") and settings["mask"].startswith("upload:")
+
+
+def test_face_models_are_downloaded_on_request_and_a_failure_breaks_nothing(page, clip):
+    state = {"now": "downloading"}
+    models(page, state)
+    bring(page, clip)
+    expect(page.locator(".sv-look", has_text="anime").locator("img")).to_be_visible()
+    assert not state["asked"]
+    page.get_by_role("radio", name="anime", exact=True).check()
+    expect(page.locator("#sv-models")).to_contain_text("Downloading")
+    state["now"] = "failed"
+    expect(page.locator("#sv-models")).to_contain_text("could not be downloaded")
+    expect(page.locator("#sv-wrong")).to_be_hidden()
+    shot(page, "models")
+    page.get_by_role("button", name="Continue without them").click()
+    expect(page.get_by_role("checkbox", name="Anime faces")).not_to_be_checked()
+    expect(page.locator("#sv-models")).to_be_hidden()
+
+
+def test_a_trim_belongs_to_its_clip(page, clip, tmp_path):
+    bring(page, clip, h264_clip(tmp_path / "other.mp4", frames=12))
+    page.get_by_role("button", name="Adjust").click()
+    page.get_by_label("Frame", exact=True).fill("5")
+    page.get_by_role("button", name="End here").click()
+    expect(page.locator("#sv-clips li").first).to_contain_text("0:00:00:00 to 0:00:00:06")
+    paint(page)
+    assert {name: job["duration"] for name, job in jobs(page).items()} == {
+        "walk.mp4": 0.25,
+        "other.mp4": None,
+    }
+
+
+def test_on_a_phone_bad_files_are_listed_and_nothing_is_covered(page, clip, tmp_path, wrong):
+    page.set_viewport_size(PHONE)
+    (tmp_path / "notes.mp4").write_text("This is text.")
+    bring(page, tmp_path / "notes.mp4", clip)
+    bad = page.locator("#sv-clips li", has_text="notes.mp4")
+    expect(bad).to_contain_text("Can't be used: not a video file")
+    expect(bad.get_by_role("checkbox")).not_to_be_checked()
+    expect(page.locator("#sv-go")).to_have_text("Stylize video")
+    files, logo = page.locator("#sv-clips").bounding_box(), page.locator("h1").bounding_box()
+    assert files["width"] > 300 and files["y"] >= logo["y"] + logo["height"]
+    shot(page, "phone-files")
+    paint(page)
+    page.get_by_role("button", name="Adjust").click()
+    page.route("**/comparisons", lambda route: route.fulfill(status=507, json={"error": "the disk is full"}))
+    page.get_by_role("button", name="Before/after").click()
+    for query in "#sv-wrong", "#sv-at", "#sv-strength", "#sv-stage":
+        expect(page.locator(query)).to_be_in_viewport(ratio=0.99)
+        page.locator(query).click(trial=True)  # fails if something lies on top of it
+    shot(page, "phone-error")
+    wrong[:] = [text for text in wrong if "status of 422" not in text and "status of 507" not in text]
+
+
+def test_errors_are_in_the_users_language(quick, browser, tmp_path):
+    (tmp_path / "sky.mp4").write_text("This is text.")
+    with browser.new_context(locale="de") as context:
+        page = context.new_page()
+        page.goto(quick.address)
+        page.locator("body:not([hidden]) #sv-file").set_input_files(tmp_path / "sky.mp4")
+        expect(page.get_by_role("alert")).to_contain_text("Die Datei ist kein Video")
+
+
+def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_path):
+    bring(page, counting)
+    paint(page)
+    page.locator("canvas.sv-pair").first.wait_for()
+    pairs = page.evaluate(f"""async () => {{
+        const [seen, source] = [new Map(), document.querySelector("video.sv-before")];
+        while (seen.size < 12) {{
+            if (seen.size === 4 && !seen.pushed) seen.pushed = source.currentTime += 0.07;
+            await new Promise(requestAnimationFrame);
+            const pair = ({NUMBERS})("canvas.sv-pair");
+            seen.set(String(pair), pair);
+        }}
+        return [...seen.values()];
+    }}""")
+    assert all(result == source for result, source in pairs)
+    page.get_by_role("button", name="Paint a keyframe").click()
+    for _ in range(3):
+        page.evaluate("""() => {
+            document.querySelector("video.sv-before").currentTime += 0.07;
+            document.querySelector("#sv-play").click();
+        }""")
+        until(page, "[...document.querySelectorAll('.sv-compare video')].every(v => !v.seeking)")
+        frame = int(page.get_by_label("Frame", exact=True).input_value())
+        until(page, f"String(({NUMBERS})('.sv-compare video')) === '{frame},{frame}'")
+        page.get_by_role("button", name="Play").click()
+    page.get_by_label("Frame", exact=True).fill("17")
+    with Image.open(saved(page, page.get_by_role("link", name="Save this frame"), tmp_path)) as image:
+        assert round(np.mean(image) / STEP) == 17
+    page.get_by_role("radio", name="cel").check()  # the preview stays at that frame
+    page.locator("img.sv-after").wait_for()
+    assert page.evaluate(NUMBERS, ".sv-compare img") == [17, 17]
+
+
+def test_share_is_offered_only_where_the_browser_has_it(page, clip):
+    """Browsers lack Web Share on plain HTTP, which is what `--phone` serves."""
+    bring(page, clip)
+    page.evaluate("navigator.canShare = undefined")
+    paint(page)
+    expect(page.get_by_role("button", name="Share")).to_have_count(0)
+    page.get_by_role("button", name="Open on phone").click()
+    expect(page.locator("dialog")).to_contain_text("only over HTTPS")
+    page.keyboard.press("Escape")
+    page.evaluate("() => { navigator.canShare = () => true; }")
+    page.get_by_role("radio", name="cel").check()
+    paint(page)
+    expect(page.get_by_role("button", name="Share")).to_be_visible()
