@@ -17,11 +17,14 @@ def still(settings: StylizeSettings) -> StylizeSettings:
     return replace(settings, consistency=0.0, twos=False)
 
 
-def stylize_frame(frame: Clip, settings: StylizeSettings, loaded: Loaded | None = None) -> Clip:
+def stylize_frame(
+    frame: Clip, settings: StylizeSettings, loaded: Loaded | None = None, notes: list[str] | None = None
+) -> Clip:
     """A clip of one frame as a run paints it, 8 bits.
 
     Args:
         loaded: cache of styles, shared between calls.
+        notes: messages for the user are appended to it.
 
     Raises:
         CheckpointError: the style can't be loaded.
@@ -29,8 +32,11 @@ def stylize_frame(frame: Clip, settings: StylizeSettings, loaded: Loaded | None 
     """
     height, width = frame.array.shape[2:]
     device = device_of(settings.device)
-    chain = build(Request(still(settings), (height, width), device, loaded=loaded or Loaded()))
+    request = Request(still(settings), (height, width), device, loaded=loaded or Loaded())
+    chain = build(request)
     with set_up(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:
         (painted,) = [part.source for part in results]
     assert isinstance(painted, Clip)
+    if notes is not None:
+        notes += request.notes
     return painted

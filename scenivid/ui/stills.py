@@ -67,6 +67,8 @@ class Still:
     height: int
     token: str = ""
     """Token with which `fetch` finds it again."""
+    notes: tuple[str, ...] = ()
+    """Messages of the effects, such as that the frame has no sky."""
 
 
 class Stills:
@@ -221,13 +223,16 @@ class Stills:
         aspect: Fraction = Fraction(1),
     ) -> Still:
         began = time.perf_counter()
-        after = stylize_frame(clip, settings, self._loaded)
+        notes: list[str] = []
+        after = stylize_frame(clip, settings, self._loaded, notes)
         key = _pace_key(clip, settings)  # the first time has a style to load, and tells nothing
         self._took[key] = time.perf_counter() - began if key in self._took else inf
         after = squared(_fitted(after, long_side), aspect)
         before = squared(_fitted(clip, long_side), aspect)
         height, width = after.array.shape[2:]
-        return Still(jpeg(before), jpeg(after), width, height, new_id())
+        return Still(
+            jpeg(before), jpeg(after), width, height, new_id(), tuple(notes) if settings.effects else ()
+        )
 
 
 @contextmanager

@@ -124,7 +124,7 @@ def test_adjust_turns_the_dials_and_they_stand_after_a_reload(page: sync_api.Pag
     page.get_by_role("button", name="Adjust").click()
     assert page.get_by_label("Strength", exact=True).input_value() == "0.5"
     expect(page.get_by_role("radio", name="cel")).to_be_checked()
-    page.get_by_role("button", name="Reset").click()
+    page.get_by_role("button", name="Reset", exact=True).click()
     expect(page.locator("#sv-dials output").first).to_have_text("full")
 
 

@@ -67,7 +67,7 @@ def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(
     for frame, name in (("3", "Start here"), ("6", "End here")):
         page.get_by_label("Frame", exact=True).fill(frame)
         page.get_by_role("button", name=name).click()
-    page.get_by_text("0:00:00:03 to 0:00:00:07").wait_for()
+    page.get_by_text("0:00:00:03 to 0:00:00:07", exact=True).wait_for()
     paint(page)
     page.get_by_role("radio", name="gouache").check()
     expect(page.locator("#sv-go")).to_be_visible()  # which isn't painted yet

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Callable
 from typing import Any, Literal
 
@@ -14,6 +15,7 @@ from scenivid.errors import InputError
 from scenivid.ui.api.answers import inline, json_of, seconds, user_of
 from scenivid.ui.api.bodies import DIALS, FLAG, SECONDS, SOURCE, body
 from scenivid.ui.face_models import FaceModels
+from scenivid.ui.place import nameable
 from scenivid.ui.sources import poster_at
 from scenivid.ui.studio import Studio, wanted
 from scenivid.ui.work.background import BackgroundTask
@@ -59,7 +61,9 @@ def add_previews(router: APIRouter, studio: Studio) -> None:
         sizes = {name: bool(own.get(name)) for name in _SIZES}
         asked = studio.stills.ask(user, source, at, choices, files=files, **sizes)
         found = await asyncio.wrap_future(asked)
-        return Response(found.before if own.get("before") else found.after, media_type="image/jpeg")
+        notes = [nameable(note, *(path.parent for path in files.values())) for note in found.notes]
+        content = found.before if own.get("before") else found.after
+        return Response(content, media_type="image/jpeg", headers={"Scenivid-Notes": json.dumps(notes)})
 
     @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
     def made(token: str, which: str, request: Request) -> Response:
