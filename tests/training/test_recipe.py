@@ -146,7 +146,7 @@ def test_only_what_alters_learning_counts_as_a_difference() -> None:
     before = to_dict(Recipe())
     assert differences(load_recipe(Recipe, None, ["workers=9", "run.steps=5"]), before) == []
     changed = differences(load_recipe(Recipe, None, ["rate=1.0", "run.seed=3"]), before)
-    assert changed == ["rate was 0.0002, is now 1.0", "run.seed was 0, is 3"]
+    assert changed == ["rate was 0.0002, is now 1.0", "run.seed was 0, is now 3"]
 
 
 def test_a_run_that_has_begun_keeps_its_settings_but_not_its_places(tmp_path: Path) -> None:
