@@ -39,6 +39,8 @@ CHEEKS = [
 RIGID = [6, 168, 197, 195, 5, 4, 33, 133, 263, 362, 234, 454, 127, 356, 10, 151, 116, 345, 109, 338]
 """Points that expressions hardly move."""
 
+_SILHOUETTES = [[156, 143, 116, 123, 147, 192, 135, 169, 170], [383, 372, 345, 352, 376, 416, 364, 394, 395]]
+
 UNIT = 44
 """Pixels of the head grid per unit of head coordinates."""
 GRID = np.array([[1 / UNIT, 0, -2.75], [0, 1 / UNIT, -2.9]])
@@ -97,6 +99,16 @@ class Face:
     def mesh(self) -> Array:
         """The mesh in head coordinates, [468, 2]."""
         return mapped(inverted(self.matrix), self.points[:, :2])
+
+    @cached_property
+    def outline(self) -> Array:
+        """`OVAL` in head coordinates. In a turn, the far cheek's silhouette replaces the part behind it."""
+        oval = self.mesh[OVAL]
+        for edge, cheek, outwards in zip((slice(0, 8), slice(13, 21)), _SILHOUETTES, (-1, 1), strict=True):
+            order = self.mesh[cheek][np.argsort(self.mesh[cheek, 1])]
+            reach = np.interp(oval[edge, 1], order[:, 1], order[:, 0] * outwards, right=-9)
+            oval[edge, 0] = outwards * np.maximum(oval[edge, 0] * outwards, reach + 0.02)
+        return oval
 
     @cached_property
     def lids(self) -> Array:

@@ -4,17 +4,30 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+import cv2
 import numpy as np
 
 from scenivid.stages.composite.canvas import Box, Canvas
 from scenivid.stages.composite.people.face import Face
-from scenivid.stages.composite.people.geometry import Array, blurred, chained, ellipse, mapped, ramps, warped
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    blurred,
+    bounds,
+    chained,
+    ellipse,
+    inverted,
+    mapped,
+    ramps,
+    warped,
+)
 from scenivid.stages.composite.people.matte import Matte
 from scenivid.stages.composite.people.palette import Palette
 from scenivid.stages.composite.people.regions import LUMA, relative_tones
 from scenivid.stages.composite.scene import Scene
 from scenivid.stages.plane_tools import cv, resized
 
+_JAW_REACH = 2.0
+"""Head units on each side of the chin that `shape_jaw` moves."""
 _BAND = 32
 """Rows of the matte that are drawn at a time, so that only the pixels near what is drawn are touched."""
 
@@ -64,6 +77,34 @@ def flatten_skin(
         shaded = ramps(warped(light, to_matte, size), -0.24, -0.27)
         colours = cv.merge([shaded * float(slope) + float(base) for slope, base in paints])
         scene.result.over(box, colours, warped(weight, to_matte, size) * plain * (0.85 * opacity))
+
+
+def shape_jaw(result: Canvas, face: Face, amount: float) -> None:
+    """Narrow the jaw and shorten the chin a little, as character designs do, by warping what has been drawn.
+
+    Every face changes by the same few percent, so that faces differ as much as before.
+    """
+    mesh = face.mesh
+    middle, chin = float(mesh[[172, 397, 152], 0].mean()), float(mesh[152, 1])
+    corners = np.array([(x + middle, y) for x in (-_JAW_REACH, _JAW_REACH) for y in (0.1, chin + 1.1)])
+    box = bounds(mapped(face.matrix, corners), result.size)
+    if box is None:
+        return
+    for plane in (result.luma, *result.chroma):
+        step = result.size[0] // len(plane)
+        region = plane[box[1] // step : box[3] // step, box[0] // step : box[2] // step]
+        if not region.size:
+            continue
+        cells = (np.mgrid[:32, :32][::-1].transpose(1, 2, 0) + 0.5) / 32
+        x, y = mapped(inverted(face.matrix), box[:2] + cells * region.shape[::-1] * step).transpose(2, 0, 1)
+        x = x - middle
+        near = np.interp(abs(x), [0, 1.0, _JAW_REACH - 0.1], [1, 1, 0])
+        narrower = x * near * np.interp(y, [0.2, 1.2, chin, chin + 1.0], [0, 0.085, 0.13, 0])
+        shorter = near * np.interp(y, [0.2, 0.8, chin, chin + 1.0], [0, 0.035, 0.13, 0])
+        shift = np.dstack([narrower, shorter]) @ face.matrix[:, :2].T * (amount / step)
+        shift = resized(blurred(shift.astype(np.float32), 0.9), region.shape)
+        how = (cv2.INTER_CUBIC if plane is result.luma else cv2.INTER_LINEAR) | cv2.WARP_RELATIVE_MAP
+        region[:] = cv.remap(region, shift, None, how, borderMode=cv2.BORDER_REPLICATE)
 
 
 def _patches(

@@ -18,7 +18,6 @@ from scenivid.stages.composite.people.face import (
     JAW,
     LIP_BOTTOM,
     LIP_TOP,
-    OVAL,
     TO_GRID,
     UNIT,
     Face,
@@ -69,10 +68,10 @@ def skin_fields(head: Head, skin: Array, hair: Array, sheet: Sheet) -> Array:
 
 def jaw_line(face: Face, strength: float) -> Array:
     """From ear to ear, with the straighter cheeks and the more defined chin of a drawing."""
-    jaw = face.mesh[JAW].copy()
+    jaw = face.outline[: len(JAW)].copy()
     for start, end in ((4, 9), (11, 16)):
         jaw[start : end + 1] = mix(
-            jaw[start : end + 1], np.linspace(jaw[start], jaw[end], 6), 0.55 * strength
+            jaw[start : end + 1], np.linspace(jaw[start], jaw[end], 6), 0.35 * strength
         )
     return curve(jaw)
 
@@ -100,7 +99,7 @@ def draw_flats(
         combed(cv.merge([skin + scalp, hair - scalp, tone, tone]), fields[1], face.mesh[9, 1])
     )
     jaw = jaw_line(face, strength)
-    front = area(np.vstack([jaw, face.mesh[OVAL[len(JAW) :]]]))
+    front = area(np.vstack([jaw, face.outline[len(JAW) :]]))
     figure = _distance(blurred(np.maximum(person, front), 1.0) - 0.5)
     to_skin = _distance(skin - 0.5)
     to_cover = np.minimum(_distance(cover - 0.55), figure)
@@ -171,7 +170,9 @@ def _shadow(
             edge = mix(
                 mix(mesh[rim], mesh[oblique], ramp(depth, 0.05, 0.45)), mesh[grazing], ramp(depth, 0.45, 1)
             )
-            edge = curve(np.vstack([edge[0] + (-0.45 * outwards, -1.1), edge]))
+            edge = curve(
+                np.vstack([edge[0] + (-0.9 * outwards, -1.9), edge[0] + (-0.1 * outwards, -0.55), edge])
+            )
             outlines.append(np.vstack([edge, edge[-1] + (1.5 * outwards, 0), edge[0] + (1.5 * outwards, 0)]))
     chin = mesh[152]
     cast = np.array(

@@ -12,7 +12,7 @@ from scenivid.machine.openvino_import import core
 from scenivid.perception.people import PeopleModels
 from scenivid.stages.composite.people.character import Character, draw, observe
 from scenivid.stages.composite.people.face import GRID_SIZE, Face
-from scenivid.stages.composite.people.figure import draw_outline, flatten_skin
+from scenivid.stages.composite.people.figure import draw_outline, flatten_skin, shape_jaw
 from scenivid.stages.composite.people.geometry import ramp
 from scenivid.stages.composite.people.glasses import Glasses
 from scenivid.stages.composite.people.matte import Matte, next_matte
@@ -116,6 +116,8 @@ class People:
         if self._matte:
             fading = ramp(self._faceless, _OUTLINE_FRAMES, _OUTLINE_FRAMES - 10)
             draw_outline(scene.result, self._matte, self._unit, opacity * self._outline * fading)
+        for track, _, _ in shown:
+            shape_jaw(scene.result, track.face, self._strength * track.opacity)
 
 
 def _packed(value: Any) -> Any:

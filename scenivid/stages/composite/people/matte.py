@@ -21,6 +21,8 @@ from scenivid.stages.plane_tools import cv
 _SIDE = 640
 """Long side of the matte, in pixels."""
 _MOST_CROPS = 4
+_PADDING = 8
+"""Pixels by which a figure continues beyond the frame, so that it gets no edge there."""
 _SUM = np.ones((1, 3), np.float32)
 
 
@@ -38,7 +40,9 @@ class Matte:
 
     def on(self, view: View, size: tuple[int, int]) -> Array:
         """The matte sampled on a view into a frame of this height and width."""
-        return warped(self.values, chained(self.to_values(size), view.matrix), view.size)
+        padded = cv.copyMakeBorder(self.values, *[_PADDING] * 4, cv2.BORDER_REPLICATE)
+        matrix = chained(self.to_values(size) + np.array([0, 0, _PADDING]), view.matrix)
+        return warped(padded, matrix, view.size, cv2.BORDER_CONSTANT)
 
 
 def next_matte(models: PeopleModels, scene: Scene, before: Matte | None, heads: Array) -> Matte | None:
@@ -128,6 +132,7 @@ def _refined(image: Array, matte: Array) -> Array:
     contrast = cv.transform(span * span, _SUM)
     by_colour = (cv.transform((image - means[1]) * span, _SUM) / (contrast + 1e-4)).clip(0, 1)
     soft = blurred(matte, 1.6)
+    matte = matte**1.4  # its doubts are mostly background
     trust = 0.75 * ramps(contrast, 0.005, 0.06) * ramps(abs(soft - 0.5), 0.49, 0.38)
     return blurred(matte + trust * (by_colour - matte), 0.7)
 

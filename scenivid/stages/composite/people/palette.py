@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import ArrayLike
 
-from scenivid.stages.composite.people.face import CHEEKS
+from scenivid.stages.composite.people.face import CHEEKS, UNIT
 from scenivid.stages.composite.people.geometry import Array, ramp
 from scenivid.stages.composite.people.regions import LUMA, YS, Head
 
@@ -56,7 +56,7 @@ class Palette:
     def white(self) -> Array:
         """White in this light: dim in a dark room, and tinted by a coloured lamp."""
         peak = float(self.skin.max()) + 1e-3
-        level = min(max(1.12 * peak + 0.05, self.exposure), 2.1 * peak + 0.02, 0.99)
+        level = min(max(1.12 * peak + 0.05, self.exposure), 1.75 * peak + 0.04, 0.99)
         tint = 0.08 + 0.5 * ramp(1 - np.sort(self.skin)[1] / peak, 0.45, 0.8) + 0.15 * ramp(level, 0.8, 0.4)
         return np.asarray(level * (1 + tint * (self.skin / peak - 1)))
 
@@ -71,7 +71,7 @@ def read_palette(head: Head, result: Array, hair: Array) -> Palette:
     source, styled = head.source[::4, ::4], result[::4, ::4]
     chroma = [float(np.ptp(image, axis=2).mean()) + 0.004 for image in (styled, source)]
     saturation = ramp(chroma[0] / chroma[1], 0.15, 0.6)
-    skin = _in_style(head.skin, head.skin_colour(result), 1.1)
+    skin = _in_style(head.skin, head.skin_colour(result), 1.13)
     weight = (hair * head.person)[::4, ::4] * (YS[::4, ::4] < 1)
     where = weight > 0.6
     if where.sum() < 20:
@@ -82,7 +82,11 @@ def read_palette(head: Head, result: Array, hair: Array) -> Palette:
         crown = where & (YS[::4, ::4] < -1)
         difference = np.median(head.relative[::4, ::4][crown if crown.any() else where], axis=0)
         grain = np.median(head.texture[::4, ::4][where])
-        hairline = ramp(np.linalg.norm(difference / (0.5, 0.17, 0.17)) + 25 * grain, 1.0, 1.6)
+        volume = where.sum() * (4 / UNIT) ** 2  # a scalp covers little
+        hairline = max(
+            ramp(np.linalg.norm(difference / (0.5, 0.17, 0.17)) + 25 * grain, 0.9, 1.5),
+            ramp(volume, 2.2, 3.2),
+        )
     left, right = (np.median(head.at(head.brightness, head.face.mesh[cheek])) for cheek in CHEEKS)
     exposure = float(np.percentile(styled.max(2), 97))
     return Palette(skin, colour, hairline, exposure, saturation, float(np.clip(1.8 * (right - left), -1, 1)))

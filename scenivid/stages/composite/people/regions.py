@@ -21,12 +21,11 @@ from scenivid.stages.composite.people.face import (
     GRID_SIZE,
     LIP_BOTTOM,
     LIP_TOP,
-    OVAL,
     TO_GRID,
     UNIT,
     Face,
 )
-from scenivid.stages.composite.people.geometry import Array, blurred, ellipse, mapped, ramps, sampled
+from scenivid.stages.composite.people.geometry import Array, blurred, ellipse, mapped, ramp, ramps, sampled
 from scenivid.stages.plane_tools import cv
 
 LUMA = np.array([0.299, 0.587, 0.114], np.float32)
@@ -97,8 +96,11 @@ class Head:
         """The colour of lit skin in an RGB image of the head grid, without shadows and highlights."""
         places = np.vstack([self.skin_points, self.face.mesh[_MORE_SKIN]])
         colours = self.at(image, (places[:, None] + _AROUND).reshape(-1, 2))
-        order = np.argsort(colours @ LUMA, kind="stable")
-        return np.asarray(colours[order[len(order) * 3 // 10 : len(order) * 3 // 4]].mean(0))
+        order = np.argsort(luma := colours @ LUMA, kind="stable")
+        # Under a hard light, the lit side has the skin's colour; under a soft one, the middle has.
+        hard = ramp(luma[order[-30]] / (luma[order[30]] + 0.01), 1.5, 2.8)
+        weights = np.maximum(0.25 - abs(np.linspace(0, 1, len(order)) - 0.57 - 0.2 * hard), 0)
+        return np.asarray(weights @ colours[order] / weights.sum(), np.float32)
 
     @cached_property
     def skin(self) -> Array:
@@ -113,7 +115,7 @@ class Head:
     @cached_property
     def oval(self) -> Array:
         """Coverage of the face."""
-        return area(self.face.mesh[OVAL])
+        return area(self.face.outline)
 
     @cached_property
     def bins(self) -> tuple[Array, Array]:
@@ -125,7 +127,7 @@ class Head:
 
     @cached_property
     def priors(self) -> list[Array]:
-        """How likely skin, hair and anything else are at each pixel of a person, by position alone."""
+        """How likely skin, hair, clothes and the background are at each pixel, by position alone."""
         mesh = self.face.mesh
         chin, brow = float(mesh[152, 1]), float(mesh[9, 1])
         neck_x = abs(XS[:1] - float(mesh[[172, 397, 58, 288], 0].mean()))
@@ -137,13 +139,11 @@ class Head:
         skin = 0.03 + 0.8 * ramps(near, 0.0, 0.3) * scalp + 1.5 * blurred(ears, 3) + 2.5 * neck
         skin += self.oval * (0.6 + ramps(near, 0.55, 0.95) * (0.8 + 30 * below_brows**2))
         skin += ramps(ys, chin, chin + 0.6) * 0.3
-        hair = (
-            (0.45 + 0.55 * ramps(ys, chin, 0.3))
-            * (1 - 0.97 * ramps(neck, 0, 0.6))
-            * ramps(ys, chin + 2.4, chin + 0.4)
-        )
-        other = (0.04 + 1.2 * ramps(ys, 0.5, chin + 0.2)) * (1 - 0.8 * self.oval)
-        return [skin, hair, other]
+        hair = (1 - 0.97 * ramps(neck, 0, 0.6)) * ramps(ys, chin + 3.0, chin + 0.4)
+        other = (0.04 + 0.8 * ramps(ys, 0.7, chin + 0.4)) * (1 - 0.8 * self.oval)
+        # Where the matte is in doubt, the colours decide.
+        background = ramps(self.person, 0.97, 0.4) ** 2 * (1 - self.oval) * 3
+        return [skin, hair, other, background]
 
 
 _MORE_SKIN = [187, 411, 207, 427, 206, 426, 147, 376, 203, 423, 216, 436, 9, 168]
@@ -152,7 +152,7 @@ _AROUND = np.array([(0, 0), (0.04, 0.02), (-0.04, 0.02), (0, -0.04)])
 
 
 def learn_colours(head: Head) -> Array:
-    """Histograms of colour, then texture, for skin, hair and the rest: [_BINS³ + _TEXTURE_BINS, 3]."""
+    """Histograms of colour, then texture, for each class of `Head.priors`: [_BINS³ + _TEXTURE_BINS, 4]."""
     mesh = head.face.mesh
     person, clear = ramps(head.person, 0.7, 0.95), 1 - features(head.face)
     skin = area(mesh[[116, 111, 6, 340, 345, 411, 327, 2, 98, 187]]) * clear
@@ -162,10 +162,15 @@ def learn_colours(head: Head) -> Array:
         head.texture / (np.median(head.texture[skin > 0.5]) + 0.003) if skin.max() > 0.5 else skin, 2.2, 1.2
     )
     like_skin = np.exp(-distance / 2) * smooth
-    outside = person * (1 - area(mesh[OVAL], grow=0.15))
+    outside = person * (1 - area(head.face.outline, grow=0.15))
     hair = outside * ramps(YS, 0.0, -0.4) * ramps(abs(XS), 2.0, 1.4) * ramps(like_skin, 0.4, 0.05)
     other = outside * ramps(YS - mesh[152, 1], 0.0, 0.6) * ramps(like_skin, 0.4, 0.05)
-    seeds = [skin + 0.3 * like_skin * person * clear * ramps(head.priors[0], 0.8, 2.0), hair, other]
+    seeds = [
+        skin + 0.3 * like_skin * person * clear * ramps(head.priors[0], 0.8, 2.0),
+        hair,
+        0 * other,
+        ramps(head.person, 0.2, 0.05),
+    ]
     chin = mesh[152]
     throat = area(chin + np.array([(-0.4, 0.1), (0.4, 0.1), (0.3, 0.5), (-0.3, 0.5)])) * person
     hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.16**2, 1 / 0.16**2]], np.float32))
@@ -174,27 +179,40 @@ def learn_colours(head: Head) -> Array:
     found = _posteriors(head, _histograms(head, seeds))
     learnt = [
         0.25 * found[0] ** 2 * person * clear * ramps(head.priors[0], 1.5, 2.5),
-        0.25 * found[1] ** 2 * person * clear,
+        0.25 * found[1] ** 2 * person * clear * ramps(YS, chin[1], 1.0),
         found[2] * other,
     ]
-    return _histograms(head, [seeds[0] + learnt[0], hair + learnt[1], learnt[2]])
+    return _histograms(head, [seeds[0] + learnt[0], hair + learnt[1], learnt[2], seeds[3]])
 
 
 def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Array]:
     """The probabilities of skin and of hair in a person. Features count as what surrounds them."""
-    skin, hair, _ = _posteriors(head, colours)
-    hidden = (
-        features(head.face)
-        if rims is None
-        else np.maximum(features(head.face), area(*rims, grow=0.13) * head.oval)
+    skin, hair, *_ = _posteriors(head, colours)
+    face, mesh, ys = head.face, head.face.mesh, YS[:, :1]
+    chin = float(mesh[152, 1])
+    # Below the chin, hair is told from clothes of its colour by hanging down beside the jaw.
+    beside = (hair * head.person)[(ys[:, 0] > 0.9) & (ys[:, 0] < 1.3)].mean(0, keepdims=True)
+    long = ramps(cv.blur(beside, (UNIT * 3 // 2 | 1, 1)), 0.06, 0.16)
+    hair = hair * (1 - (1 - long) * ramps(ys, 1.1, chin))
+
+    hidden = features(face)
+    if rims is not None:
+        hidden = np.maximum(hidden, area(*rims, grow=0.13) * head.oval)
+    around = (blurred(skin * (1 - hidden), 0.11 * UNIT) + 1e-3) / (blurred(1 - hidden, 0.11 * UNIT) + 1e-3)
+    skin += hidden * (ramps(around, 0.1, 0.5) - skin)
+    # Deep shadows and beards don't have the skin's colour, but they are on skin.
+    lower_face = area(np.vstack([mesh[[117, 6, 346]], face.outline[18:1:-1]]))
+    lower_face *= ramps(blurred(head.oval, 0.1 * UNIT) + ramps(ys, mesh[2, 1], mesh[2, 1] + 0.4), 0.8, 1.0)
+    middle = mesh[[172, 397], 0].mean()
+    throat = area(np.vstack([face.outline[4:17], [(middle + 0.55, chin + 0.4), (middle - 0.55, chin + 0.4)]]))
+    hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.24**2, 1 / 0.24**2]], np.float32))
+    shadowed = (
+        throat * ramps(hue * ramps(head.brightness, -1.6, -0.3), 1.2, 0.5) * ramps(head.brightness, 0.3, 0.1)
     )
-    mesh = head.face.mesh
-    lower_face = area(mesh[[93, 117, 6, 346, 323, *OVAL[18:1:-1]]], grow=-0.05)
-    lower_face *= ramps(blurred(head.oval, 0.1 * UNIT) + ramps(YS - mesh[2, 1], 0.0, 0.4), 0.8, 1.0)
-    seen = 1 - hidden
-    around = blurred(skin * seen, 0.11 * UNIT) + 1e-3
-    around /= blurred(seen, 0.11 * UNIT) + 1e-3
-    skin = np.maximum(skin + hidden * (ramps(around, 0.1, 0.5) - skin), lower_face)
+    skin = np.maximum(
+        np.maximum(skin, lower_face * ramps(hue * ramps(head.brightness, -1.0, -0.3), 3.5, 2.5)), shadowed
+    )
+    skin += ramps(ys, 1.0, 1.5) * (1 - head.oval) * (blurred(skin, 3.5) - skin)
     return skin, np.minimum(hair + hidden, 1 - skin)
 
 
@@ -229,7 +247,7 @@ _SPREAD = (
 def _posteriors(head: Head, colours: Array) -> list[Array]:
     colour, texture = head.bins
     scores = []
-    for table, floor, prior in zip(colours.T, (1e-5, 3e-5, 2e-4), head.priors, strict=True):
+    for table, floor, prior in zip(colours.T, (1e-5, 3e-5, 1e-3, 1e-4), head.priors, strict=True):
         scores.append((table[: _BINS**3] + floor).take(colour) * table[_BINS**3 :].take(texture) * prior)
-    total = scores[0] + scores[1] + scores[2]
+    total = sum(scores[1:], scores[0])
     return [score / total for score in scores]

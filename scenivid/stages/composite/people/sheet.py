@@ -116,7 +116,8 @@ def _eyes(patches: Array, openings: Array) -> tuple[Array, float, float, float]:
     ring = patches[
         :, (radius > 0.08) & (radius < 0.15) & (ys > -0.02) & (ys < openings.mean() * 0.4)
     ].reshape(-1, 3)
-    iris = np.median(ring, 0) if len(ring) else np.full(3, 0.25)
+    order = np.argsort(ring @ LUMA, kind="stable")  # the brightest are reflections
+    iris = ring[order[len(order) // 5 : len(order) * 3 // 5]].mean(0) if len(ring) > 4 else np.full(3, 0.25)
     sclera = np.percentile(luma[:, (abs(ys - 0.02) < 0.05) & (abs(xs) < 0.36)], 90)
     # Profiles upwards from the pupil, through the lashes and the fold of the lid.
     column = round(PATCH_CENTRE[0] * PATCH_WIDTH)
