@@ -20,6 +20,10 @@ def drawing_layers(effects: Effects) -> list[Layer]:
         from scenivid.stages.composite.sky.layer import Sky
 
         layers.append(Sky(effects.sky, sky_segmenter()))
+    if effects.faces > 0:
+        from scenivid.stages.composite.people.layer import People, load_models
+
+        layers.append(People(load_models("pass --faces keep"), effects.faces))
     if effects.glow > 0:
         from scenivid.stages.composite.light import Glow
 
@@ -30,6 +34,11 @@ def drawing_layers(effects: Effects) -> list[Layer]:
 def masking_layers(effects: Effects) -> list[Layer]:
     """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
     layers: list[Layer] = []
+    if effects.only is not None:
+        from scenivid.stages.composite.people.layer import load_models
+        from scenivid.stages.composite.people.only import Only
+
+        layers.append(Only(load_models("leave out --only"), effects.only))
     return layers
 
 
