@@ -168,7 +168,7 @@ def test_the_last_line_of_json_is_the_contract(home: Path, capsys: pytest.Captur
         (("styles", "info", "azora"), "aozora"),
         (("weights", "fetch", "rafd"), "raft-large"),
         (("train", "flow", "--set", "typo=1", "--dry-run"), "typo"),
-        (("train", "flow", "--resume"), "no run"),
+        (("train", "flow", "--resume"), "no training run"),
         (("compare", "examples/clip.mp4", "text.mp4", "out.mp4"), "text.mp4"),
     ],
     ids=lambda value: " ".join(value) if isinstance(value, tuple) else value,

@@ -222,9 +222,9 @@ def _refuse(request: Request) -> None:
         raise no_style_wanted("none")
     network = settings.style.lower().endswith(".onnx")
     if request.stylizer is None and settings.onnx != OnnxOptions() and not network:
-        raise ConfigError(f"--onnx-* options are for ONNX networks, and {settings.style} is none")
+        raise ConfigError(f"--onnx-* options apply only to ONNX models, and {settings.style} is not one")
     if settings.painted_film is not None and request.painting is None:
-        raise ConfigError("painted_film is for whole films: scenivid.steady_film")
+        raise ConfigError("painted_film applies only to whole videos: use scenivid.steady_film")
 
 
 def _estimator(settings: StylizeSettings, device: torch.device | str) -> FlowEstimator | None:
@@ -305,7 +305,9 @@ def _key_frames(request: Request, apart: int, can: bool) -> int:
     if can:
         return apart
     if request.settings.key_frames not in ("auto", 1):
-        request.notes.append("every frame is painted: --key-frames needs --flow dis and some --consistency")
+        request.notes.append(
+            "every frame is stylized: --key-frames needs --flow dis and --consistency above 0"
+        )
     return 1
 
 
@@ -313,7 +315,7 @@ def _twos(request: Request, can: bool) -> bool:
     """Whether drawings are held."""
     if request.settings.twos and not can:
         request.notes.append(
-            "no drawing is held: --twos needs a style that paints, --flow dis and some --consistency"
+            "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
         )
     return request.settings.twos and can
 

@@ -144,7 +144,9 @@ class Session:
             self._chain.restore(work.states())
             if settings.resume and not self.writer.restartable:
                 kind = f"{output.suffix} ({self.writer.encoder})"
-                self._notes.append(f"{kind} is made in one go: a run that was stopped begins anew")
+                self._notes.append(
+                    f"{kind} is written in one pass: an interrupted run starts from the beginning"
+                )
             self._opened = undo.pop_all()
 
     @property

@@ -196,7 +196,7 @@ def _stylized(
     with closing(_closable(clips)) as left:
         first = next(left, None)
         if first is None:
-            raise InputError("the source gave no frame")
+            raise InputError("the source has no frames")
         device = device_of(settings.device)
         _, _, *size = first.array.shape
         depth = _DEPTHS[first.array.dtype]
@@ -241,11 +241,11 @@ def _clips(arrays: Iterable[Pixels], rate_hz: Fraction) -> Generator[Clip, None,
             shape, dtype = pixels.shape, pixels.dtype
             if dtype not in _DEPTHS or len(shape) != 3 or shape[2:] not in _PLANES:
                 raise InputError(
-                    f"an array of {'x'.join(map(str, shape))} {dtype} is no frame: expected "
-                    "height x width x 3 or 4, uint8 or uint16"
+                    f"an array of {'x'.join(map(str, shape))} {dtype} is not a frame: expected height x "
+                    "width x 3 or 4, uint8 or uint16"
                 )
         if pixels.shape != shape or pixels.dtype != dtype:
-            raise InputError(f"frame {number + 1} differs from the first in size, planes or depth")
+            raise InputError(f"frame {number + 1} differs from the first in size, channels or bit depth")
         yield _clip(pixels, number / rate_hz)
 
 

@@ -91,7 +91,7 @@ def load_dino(
     try:
         network.load_state_dict(_renamed(state))
     except (KeyError, RuntimeError) as exc:
-        raise CheckpointError(f"{path} doesn't hold DINOv2-small's weights") from exc
+        raise CheckpointError(f"{path} doesn't contain DINOv2-small's weights") from exc
     return DinoEncoder(network.requires_grad_(False).eval().to(device), side)
 
 

@@ -105,7 +105,8 @@ def find(name_or_path: str) -> Path:
     close = difflib.get_close_matches(name_or_path, known, n=1)
     hint = f"did you mean {close[0]!r}? " if close else ""
     raise ConfigError(
-        f"no style {name_or_path!r}; {hint}known: {', '.join(known)}, or a .safetensors or .onnx file"
+        f"unknown style {name_or_path!r}; {hint}available: {', '.join(known)}, or a .safetensors or .onnx "
+        "file"
     )
 
 
@@ -180,5 +181,5 @@ def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     except CheckpointError as exc:
         if published is None or path.parent != models_dir():
             raise
-        _log.warning("%s; fetching it again", exc)
+        _log.warning("%s; downloading it again", exc)
     return load_checkpoint(fetch(published, again=True))

@@ -76,7 +76,7 @@ def test_what_a_user_can_mend_is_said(two_styles: tuple[str, str], tmp_path: Pat
     clip = make_clip(tmp_path / "a.mkv")
     with pytest.raises(ConfigError, match=r"\.jpg, \.jpeg, \.png, \.webp"):
         sheet(clip, tmp_path / "sheet.mp4")
-    with pytest.raises(ConfigError, match="no style 'three'"):
+    with pytest.raises(ConfigError, match="unknown style 'three'"):
         sheet(clip, tmp_path / "sheet.jpg", SheetSettings(("three",), look=CPU))
     with pytest.raises(InputError):
         sheet(clip, tmp_path / "sheet.jpg", SheetSettings(at=Fraction(99), look=CPU))

@@ -108,8 +108,8 @@ def test_endless_sources_give_frames_as_they_come() -> None:
 def test_frames_without_sense_are_one_clear_error(settings: StylizeSettings) -> None:
     good = np.zeros((8, 8, 3), np.uint8)
     for wrong, says in (
-        ([np.zeros((8, 8), np.uint8)], "is no frame"),
-        ([np.zeros((8, 8, 3), np.float32)], "is no frame"),
+        ([np.zeros((8, 8), np.uint8)], "is not a frame"),
+        ([np.zeros((8, 8, 3), np.float32)], "is not a frame"),
         ([good, np.zeros((8, 9, 3), np.uint8)], "frame 2 differs"),
         ([], "no frame"),
     ):

@@ -56,7 +56,7 @@ def test_who_has_failed_is_named(
             lambda painted: ffmpeg.output(painted, str(tmp_path / "out.mkv")),
             style="nowhere",
         )
-    assert "no style 'nowhere'" in capfd.readouterr().err
+    assert "unknown style 'nowhere'" in capfd.readouterr().err
 
 
 def test_dials_become_options(plugin: ModuleType) -> None:

@@ -216,7 +216,7 @@ def test_grey_comes_back_as_grey(
 
 
 def test_errors_are_the_hosts_own_in_one_line(clip: Path, host: Host, plugin: ModuleType) -> None:
-    for dials, says in (({"style": "nonsense"}, "no style"), ({"strenght": 1}, "strenght")):
+    for dials, says in (({"style": "nonsense"}, "unknown style"), ({"strenght": 1}, "strenght")):
         with pytest.raises(host.Error, match=says):
             plugin.stylize(_node(clip), **dials)
 

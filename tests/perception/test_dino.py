@@ -71,5 +71,5 @@ def test_its_clusters_tell_matched_pairs_from_mismatched_ones(frames: torch.Tens
 
 def test_a_foreign_file_is_refused(tmp_path: Path) -> None:
     save_file({"a": torch.zeros(1)}, tmp_path / "other.safetensors")
-    with pytest.raises(CheckpointError, match="doesn't hold DINOv2"):
+    with pytest.raises(CheckpointError, match="doesn't contain DINOv2"):
         load_dino(weights=tmp_path / "other.safetensors")

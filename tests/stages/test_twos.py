@@ -78,7 +78,7 @@ def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
     film = make_film(tmp_path / "in.mp4", shots=1)
     for settings in (replace(random_settings(tmp_path), consistency=0.0), StylizeSettings(style="none")):
         notes = stylize(film, tmp_path / "out.mp4", replace(settings, twos=True, overwrite=True)).notes
-        assert any("no drawing is held: --twos needs" in note for note in notes)
+        assert any("no frames are held: --twos needs" in note for note in notes)
 
 
 def test_it_does_not_go_with_kept_hdr() -> None:

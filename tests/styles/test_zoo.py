@@ -197,5 +197,5 @@ def test_a_training_is_named_by_its_folder(tmp_path: Path) -> None:
     shutil.copy(zoo.find("aozora"), style)
     assert zoo.find(str(style.parent)) == find_here(str(style.parent)) == style
     shutil.copy(style, style.with_stem("other"))
-    with pytest.raises(ConfigError, match="no style"):
+    with pytest.raises(ConfigError, match="unknown style"):
         zoo.find(str(style.parent))

@@ -241,7 +241,7 @@ def test_a_dry_run_names_what_is_missing_and_no_stage_makes(
 def test_the_options_of_the_chain_are_refused_elsewhere(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as left:
         main(["train", "flow", "--preset", "tiny"])
-    assert left.value.code == 2 and "for chain" in capsys.readouterr().err
+    assert left.value.code == 2 and "only to chain" in capsys.readouterr().err
 
 
 def test_curves_show_what_was_logged_twice_and_nothing_else() -> None:

@@ -88,18 +88,18 @@ def command(
 
     def changed(status: Status) -> None:
         terminal.say(
-            f"{status.size}: {status.fps:.1f} frames a second, {status.delay_ms:.0f} ms behind", "size"
+            f"{status.size}: {status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency", "size"
         )
 
     dials = Dials(settings)
     with LiveServer(shown(source), settings.style, host, port, dials) as server:
-        terminal.say(f"shown at {server.address}", "address")
+        terminal.say(f"streaming at {server.address}", "address")
         if opens and has_desktop():
             open_browser(server.address)
         status = watch(source, settings, live, server, changed, dials=dials)
     terminal.say(
-        f"{status.shown} frames shown, {status.dropped} passed over, last {status.size} at"
-        f" {status.fps:.1f} frames a second, {status.delay_ms:.0f} ms behind",
+        f"{status.shown} frames shown, {status.dropped} dropped, last {status.size} at {status.fps:.1f} "
+        f"frames per second, {status.delay_ms:.0f} ms latency",
         "done",
     )
     if as_json:

@@ -117,13 +117,13 @@ def command(
     folder = out or Path("runs") / program
     module = program_of(program)
     if resume and not (folder / getattr(module, "BEGUN", CHECKPOINT)).exists():
-        raise ConfigError(f"--resume: {folder} holds no run; leave --resume out to begin one")
+        raise ConfigError(f"--resume: {folder} contains no training run; omit --resume to start one")
     if program == "chain":
         if preset and recipe:
-            raise click.UsageError("--preset is a recipe itself: give one or the other")
+            raise click.UsageError("--preset can't be combined with --recipe: a preset is a recipe")
         recipe = recipe or module.preset(preset or "tiny")
     elif preset:
-        raise click.UsageError(f"--preset is for chain; for {program}: --recipe FILE")
+        raise click.UsageError(f"--preset applies only to chain; for {program}, use --recipe FILE")
     given = {"inputs": inputs, "frames": frames, "photos": photos, "anime": anime, "source": source}
     settings: Any = load_recipe(module.Recipe, recipe, (*overrides, *_as_overrides(program, given)))
     with shown(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as tell:
@@ -145,7 +145,8 @@ def _as_overrides(program: str, given: Mapping[str, Any]) -> list[str]:
             continue
         if program not in _SHORT[name]:
             raise click.UsageError(
-                f"{name} is for {' and '.join(_SHORT[name])}; for {program}: --set KEY=VALUE, or its recipe"
+                f"{name} applies only to {' and '.join(_SHORT[name])}; for {program}, use --set KEY=VALUE "
+                "or a recipe"
             )
         plain = [str(item) for item in value] if isinstance(value, tuple) else str(value)
         said.append(f"{_SHORT[name][program]}={json.dumps(plain)}")

@@ -137,7 +137,7 @@ class Store:
                 with whole(path) as tar:
                     _pack(tar, list(zip(part, files, strict=True)), facts)
             elif not path.exists():
-                raise DataError(f"images of {path} are missing: delete {self.out} and begin again")
+                raise DataError(f"images of {path} are missing: delete {self.out} and start again")
             if full:  # one that isn't may grow in a later run: its pictures stay
                 for file in files:
                     file.unlink(missing_ok=True)

@@ -70,7 +70,7 @@ class Watchdog:
             seen = "; ".join(f"{sign.name} {means[sign.name]:.3g}: {sign.meaning}" for sign in bad)
             raise DivergedError(
                 f"the run has collapsed before step {step} ({seen}): the last good checkpoint is kept and "
-                "no style is written; begin again with a lower learning_rate or clip"
+                "no style is written; start again with a lower learning_rate or clip"
             )
         return not bad
 

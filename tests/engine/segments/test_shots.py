@@ -153,7 +153,10 @@ def test_where_seeking_gives_another_frame_everything_is_decoded(
 def test_what_cant_be_resumed_says_so(film: Path, settings: StylizeSettings, name: str) -> None:
     settings = replace(settings, resume=True, duration=Fraction(1, 5))
     report = stylize(film, film.with_name(name), settings)
-    assert any("is made in one go: a run that was stopped begins anew" in note for note in report.notes)
+    assert any(
+        "is written in one pass: an interrupted run starts from the beginning" in note
+        for note in report.notes
+    )
 
 
 def _stopping_at(frame: int) -> Callable[[int, int | None], None]:
