@@ -114,6 +114,7 @@ def test_the_quick_start_works(
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     shutil.copytree(files, tmp_path, dirs_exist_ok=True)
     if any("0:01" in line for line in commands):  # needs a longer clip
         slow = [
