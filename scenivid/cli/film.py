@@ -16,7 +16,7 @@ from scenivid.cli.workers import workers_for
 if TYPE_CHECKING:
     from scenivid.engine import StylizeSettings
 
-_FASTER = "--key-frames auto would take 50 to 90 % of that time"
+_FASTER = "--key-frames auto can make this faster"
 
 
 def make_film(

@@ -7,15 +7,15 @@ from scenivid.engine.settings import OPTIONS
 MESSAGES = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 
 _MORE = {
-    "Look": "painted",
-    "Steadiness": "",
+    "Style": "painted",
+    "Deflickering": "",
     "Time and size": "rate loop size",
-    "Footage": "as",
+    "Input": "as",
     "Output": "",
-    "Speed": "",
-    "Long films, many machines": "workers ray shard",
+    "Performance": "",
+    "Long videos and clusters": "workers ray shard",
     "Damaged files": "",
-    "Networks of others": "onnx-layout onnx-range onnx-channels onnx-tensorrt",
+    "ONNX models": "onnx-layout onnx-range onnx-channels onnx-tensorrt",
 }
 """The order of the headings, each with its options that aren't declared in `engine.settings`."""
 FILMS = {

@@ -86,73 +86,76 @@ def option(
 class StylizeSettings:
     """Everything that decides the output, besides the input."""
 
-    style: str = option("aozora", "Look", metavar="NAME|FILE",
-        help="A style's name, a .safetensors or .onnx file, or none (identity).")
-    strength: float = option(1.0, "Look", "number", 0, 1,
-        help="0 is the source, 1 the full style.")
+    style: str = option("aozora", "Style", metavar="NAME|FILE",
+        help="aozora, cel, gouache, anime, dusk, night, none, an installed style, or a .safetensors or"
+             " .onnx file.")
+    strength: float = option(1.0, "Style", "number", 0, 1,
+        help="Style strength; 0 is the source, 1 the full style.")
     """A style with a dial paints with smaller brushes and gentler colour, down to 0.25; below that, and for
     other styles, frames are blended with the source in the encoded (perceptually even) RGB."""
-    ink: float | None = option(None, "Look", "number", 0, 1,
-        help="Darkness of the lines of styles that draw them. [default: the style's own]")
-    guard: str = option("off", "Look", words=("off", "on"),
-        help="on: let the source through where the style paints something else, such as leaves into a sky.")
-    style_image: Path | None = option(None, "Networks of others", "file", metavar="PICTURE",
-        help="The style's picture, for ONNX networks that take one beside the content.")
-    style_predictor: Path | None = option(None, "Networks of others", "file", metavar="FILE.onnx",
-        help="What makes a vector of it, for networks that want that. [default: found beside FILE]")
-    like: Path | None = option(None, "Look", "file", metavar="PICTURE",
-        help="Take the palette and tone of this picture, on top of the style.")
-    consistency: float = option(0.7, "Steadiness", "number", 0, 1,
-        help="0 treats each frame alone, 1 is the steadiest.")
-    flow: str = option("auto", "Steadiness", words=("auto", "raft-large", "raft-small", "dis", "none"),
-        help="Optical flow; auto is DIS, and on CUDA RAFT if its published weights are here (see scenivid"
-             " weights).")
-    flow_weights: Path | None = option(None, "Steadiness", "file",
-        help="RAFT weights from a file.")
-    device: str = option("auto", "Speed", metavar="auto|cpu|cuda[:N]|mps|xpu[:N]")
-    precision: str = option("auto", "Speed", words=("auto", "fp32", "bf16", "fp16", "int8"))
-    batch: int | Literal["auto"] = option("auto", "Speed", "whole", 1, words=("auto",),
-        help="Frames translated at once; never changes the result.")
-    tile: int | Literal["auto", "none"] = option("auto", "Speed", "whole", 1, words=("auto", "none"),
-        help="Translate in tiles of N pixels to save memory (OpenVINO, fp32: same bytes).")
-    engine: str = option("auto", "Speed", words=("auto", "torch", "openvino", "onnx"),
-        help="What runs a style on the CPU: auto takes OpenVINO if it is there, onnx means auto.")
+    ink: float | None = option(None, "Style", "number", 0, 1,
+        help="Darkness of the outlines. [default: from the style]")
+    guard: str = option("off", "Style", words=("off", "on"),
+        help="Restore the source where a model hallucinates, such as foliage in the sky.")
+    style_image: Path | None = option(None, "ONNX models", "file", metavar="IMAGE",
+        help="Reference image for ONNX models that take one.")
+    style_predictor: Path | None = option(None, "ONNX models", "file", metavar="FILE.onnx",
+        help="ONNX model that encodes the reference image. [default: found next to the model]")
+    like: Path | None = option(None, "Style", "file", metavar="IMAGE",
+        help="Apply the palette and tone of this image on top of the style.")
+    consistency: float = option(0.7, "Deflickering", "number", 0, 1,
+        help="Amount of deflickering; 0 turns it off, 1 is the most stable.")
+    flow: str = option("auto", "Deflickering", words=("auto", "raft-large", "raft-small", "dis", "none"),
+        help="Optical flow method; auto is DIS, or RAFT on CUDA if its weights have been downloaded.")
+    flow_weights: Path | None = option(None, "Deflickering", "file",
+        help="Load the RAFT weights from this file.")
+    device: str = option("auto", "Performance", metavar="auto|cpu|cuda[:N]|mps|xpu[:N]",
+        help="Device for inference; auto is a GPU if one is available.")
+    precision: str = option("auto", "Performance", words=("auto", "fp32", "bf16", "fp16", "int8"),
+        help="Numeric precision of inference.")
+    batch: int | Literal["auto"] = option("auto", "Performance", "whole", 1, words=("auto",),
+        help="Frames per batch on a GPU. It does not affect the output.")
+    tile: int | Literal["auto", "none"] = option("auto", "Performance", "whole", 1, words=("auto", "none"),
+        help="Run inference in tiles of N pixels to save memory; none disables tiling.")
+    engine: str = option("auto", "Performance", words=("auto", "torch", "openvino", "onnx"),
+        metavar="[auto|torch|openvino]",  # onnx is still accepted, and means auto
+        help="Inference backend on the CPU; auto prefers OpenVINO.")
     paint: int | Literal["auto", "full"] = option("auto", "Time and size", "whole", 64,
         words=("auto", "full"),
-        help="Shorter side at which larger frames are painted before they are finished at full size; auto:"
-             " what the style was trained for.")
+        help="Inference resolution, as the shorter side in pixels, or full. The output keeps the size of"
+             " the source; auto is 720 for the built-in styles.")
     codec: str | None = option(None, "Output", words=tuple(CODECS),
-        help="[default: by the output's suffix; h264 for .mp4]")
+        help="Video codec. [default: h264, or vp9 for .webm]")
     crf: float | None = option(None, "Output", "number", 0, 63,
-        help="Quality of the encoder: lower is better.")
+        help="Encoder quality; lower is better and larger. [default: 17 for h264]")
     preset: str | None = option(None, "Output", metavar="NAME",
-        help="How hard the encoder tries, by x264's names. [default: the codec's; h264 veryfast]")
+        help="Encoder speed preset, by its x264 name. [default: veryfast for h264]")
     pixel_format: str | None = option(None, "Output", metavar="NAME",
-        help="What is stored, by FFmpeg's name: yuv420p10, yuv422p, … [default: what players show]")
+        help="FFmpeg pixel format, such as yuv420p10. [default: the most compatible one]")
     stream: str | None = option(None, "Output", words=("y4m", "png", "ppm", "jpeg"),
-        help="What goes to the standard output if OUTPUT is -. [default: y4m]")
+        help="Format written to stdout when OUTPUT is -. [default: y4m]")
     start: Fraction | None = option(None, "Time and size", "time", most=1e8,
-        help="Begin this long after the first frame.")
+        help="Start at this time, such as 12.5 or 1:30.")
     duration: Fraction | None = option(None, "Time and size", "time", most=1e8,
-        help="Stop after this long.")
-    decoder: str = option("auto", "Footage", words=("auto", "decord", "pyav"),
-        help="auto takes decord for CUDA, as long as it agrees with PyAV.")
-    max_pixels: int = option(MAX_PIXELS, "Footage", "whole", 1,
-        help="Refuse larger pictures (width x height), by what their header says.")
-    deinterlace: str = option("auto", "Footage", words=DEINTERLACE,
-        help="Make whole frames of interlaced footage.")
+        help="Stop after this duration.")
+    decoder: str = option("auto", "Input", words=("auto", "decord", "pyav"),
+        help="Video decoder; auto is PyAV, or decord on CUDA as long as the two agree.")
+    max_pixels: int = option(MAX_PIXELS, "Input", "whole", 1,
+        help="Refuse frames with more pixels than this.")
+    deinterlace: str = option("auto", "Input", words=DEINTERLACE,
+        help="Deinterlace interlaced video.")
     on_error: str = option("stop", "Damaged files", words=ON_ERROR,
-        help="What a damaged frame does: stop, skip it with a note, or keep the source's.")
+        help="For a damaged frame, stop or skip it; keep also uses the source frame where inference fails.")
     """Where the network returns NaN or infinity, 'stop' stops the run too; 'skip' and 'keep' both keep the
     source's frame."""
     strict: bool = option(False, "Damaged files", "flag",
-        help="Any damage of the source is an error.")
-    fps: Fraction | None = option(None, "Footage", "rate",
-        help="Frames a second of a folder of frames. [default: 24]")
+        help="Treat any damage in the source as an error.")
+    fps: Fraction | None = option(None, "Input", "rate",
+        help="Frame rate of an image sequence. [default: 24]")
     overwrite: bool = option(False, "Output", "flag",
-        help="Replace what is there.")
-    resume: bool = option(False, "Long films, many machines", "flag",
-        help="Go on with what a run that was stopped or killed has left; and leave it, if stopped.")
+        help="Replace existing output.")
+    resume: bool = option(False, "Long videos and clusters", "flag",
+        help="Save progress, and continue an interrupted run that also used --resume.")
     agreed: Path | None = None
     """Folder through which several runs agree on the values of 'auto' (see `engine.agreed`)."""
     serial: bool = False
@@ -160,9 +163,9 @@ class StylizeSettings:
     onnx: OnnxOptions = field(default_factory=OnnxOptions)
     _: KW_ONLY
     hdr: str = option("sdr", "Output", words=("sdr", "keep"),
-        help="keep: HDR stays HDR (10 bits, HEVC or AV1) instead of being tone-mapped.")
-    lut: Path | None = option(None, "Footage", "file", metavar="FILE.cube",
-        help="Send log footage through this colour table before it is painted.")
+        help="Tone-map HDR to SDR, or keep it as 10-bit HEVC or AV1.")
+    lut: Path | None = option(None, "Input", "file", metavar="FILE.cube",
+        help="Apply this LUT before stylizing, for example to convert log footage.")
     painted_film: Path | None = None
     """A video or a folder of frames that shows the source, every frame painted elsewhere: takes the place of
     the style."""
@@ -170,30 +173,28 @@ class StylizeSettings:
     """Frames a second of `painted_film`; None takes its own rate, or the source's if it has none."""
     carried: Path | None = None
     """Painted frames of this film, whose strokes are carried into those around them."""
-    key_frames: int | Literal["auto"] = option(1, "Speed", "whole", 1, 4, ("auto",), "auto|1..4",
-        help="Paint every Nth frame or more, and draw those between from both sides by the source's motion:"
-             " faster.")
-    twos: bool = option(False, "Look", "flag",
-        help="Hold each drawing for two or three frames, as anime does, while the camera moves on.")
-    encoder: str = option("auto", "Speed", words=ENCODERS,
-        help="gpu: encode on whatever graphics card is here (NVENC, Quick Sync, AMF, VideoToolbox); auto: on"
-             " the one that paints.")
+    key_frames: int | Literal["auto"] = option(1, "Performance", "whole", 1, 4, ("auto",), "auto|1..4",
+        help="Frame interpolation: run the model on about every Nth frame only, which is faster.")
+    twos: bool = option(False, "Style", "flag",
+        help="Animate on twos: hold each drawing for two or three frames while the camera moves smoothly.")
+    encoder: str = option("auto", "Performance", words=ENCODERS,
+        help="gpu uses a hardware encoder (NVENC, Quick Sync, AMF, VideoToolbox); auto does so only on the"
+             " GPU that runs inference.")
     strip_location: bool = option(False, "Output", "flag",
-        help="Leave out the GPS location: tags, timed metadata tracks, GPS subtitles and EXIF data.")
-    sky: str | Path | None = option(None, "Look", metavar="keep|auto|day|dusk|night|FILE",
-        help="Replace the sky with a painted one or with your own image; auto follows the time of day in the"
-             " footage. [default: the style's own]")
-    glow: float | None = option(None, "Look", "number", 0, 1,
-        help="Bloom and diffusion around bright areas. [default: the style's own]")
-    faces: str | None = option(None, "Look", words=("keep", "anime"),
-        help="anime: draw people as anime characters; downloads face models at first use. [default: the"
-             " style's own]")
-    face_strength: float = option(1.0, "Look", "number", 0, 1,
-        help="How far --faces anime departs from the filmed face.")
-    only: str | None = option(None, "Look", words=("people", "background"),
-        help="Stylize only this part, and leave the rest as filmed.")
-    mask: Path | None = option(None, "Look", "path", metavar="FILE|DIR",
-        help="Your own matte (image, image sequence or video): white is stylized, black stays as filmed.")
+        help="Remove the GPS location from tags, metadata tracks, subtitles and EXIF data.")
+    sky: str | Path | None = option(None, "Style", metavar="keep|auto|day|dusk|night|FILE",
+        help="Replace the sky with a painted one or your own image. [default: from the style]")
+    glow: float | None = option(None, "Style", "number", 0, 1,
+        help="Bloom and diffusion around bright areas. [default: from the style]")
+    faces: str | None = option(None, "Style", words=("keep", "anime"),
+        help="Draw people as anime characters; downloads face models at first use. [default: from the"
+             " style]")
+    face_strength: float = option(1.0, "Style", "number", 0, 1,
+        help="Strength of --faces anime.")
+    only: str | None = option(None, "Style", words=("people", "background"),
+        help="Stylize only this part and leave the rest as filmed.")
+    mask: Path | None = option(None, "Style", "path", metavar="FILE|DIR",
+        help="Matte as an image, image sequence or video; white is stylized and black stays as filmed.")
     # fmt: on
 
     def __post_init__(self) -> None:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from scenivid.progress import Crowd, Meter
 
 EXAMPLES = ("scenivid batch examples/ stylized/ --style none",)
-_COMMON = "style strength ink consistency as codec crf key-frames workers shard overwrite"
+_COMMON = "style strength ink sky faces consistency as crf workers shard overwrite"
 _COLOURS = {"done": "green", "skipped": "yellow", "failed": "red"}
 _ALIKE = 20
 """Files with the same outcome that get a line each; more share one."""

@@ -199,7 +199,7 @@ _HEADINGS = {
     "--photos",
     type=Name(),
     metavar="DIR|VIDEO",
-    help="Content to train on: photographs, or your own video. [default: data/open/photos or sample clip]",
+    help="Content to train on: photographs, or your own video. [default: data/open/photos or a stock clip]",
 )
 @click.option(
     "--ink",

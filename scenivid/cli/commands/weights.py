@@ -55,7 +55,7 @@ def list_(check: bool, as_json: bool) -> None:
         )
         return
     for entry in CATALOGUE:
-        state = "here" if is_here(entry) else "not here"
+        state = "downloaded" if is_here(entry) else "not downloaded"
         if check and entry.sha256 and entry.here:
             state = (
                 "downloaded, checksum verified"
@@ -71,7 +71,7 @@ def list_(check: bool, as_json: bool) -> None:
         checksum = entry.sha256 + "…" * (0 < len(entry.sha256) < 64) or "not published"
         terminal.out(f"  SHA-256   {checksum}")
         terminal.out(f"  to        {kept_at(entry)}")
-    terminal.out(f"{REDRAW.name}: {REDRAW.about} ({'here' if REDRAW.here else 'not here'})")
+    terminal.out(f"{REDRAW.name}: {REDRAW.about} ({'downloaded' if REDRAW.here else 'not downloaded'})")
     terminal.out(f"  licence   {REDRAW.licence}")
     terminal.out(f"  usage     {_COMMERCIAL[REDRAW.commercial]}")
     terminal.out(f"  from      the package {REDRAW.package}; files are verified against known checksums")
