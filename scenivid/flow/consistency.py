@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from scenivid.flow.filters import enlarge, gradient_square, mean3, slope
+from scenivid.flow.grain import TRUST, assume_motion
 from scenivid.flow.warp import inside, resize_flow, warp
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
@@ -31,10 +32,15 @@ class Motion:
     """From the current frame to the previous one, (u, v) in full-size pixels, float32, [N, 2, H, W]."""
     confidence: Tensor
     """Confidence in the flow, 0..1, float32, [N, 1, H, W]."""
+    assumed: Tensor | None = None
+    """Share of the flow that is assumed, not measured (see `flow.grain`), 0..1, [N, 1, h, w] of any size."""
 
     def at(self, index: int) -> Motion:
         """The motion of one frame of the batch, still with a batch axis of one."""
-        return Motion(self.flow[index : index + 1], self.confidence[index : index + 1])
+        one = slice(index, index + 1)
+        return Motion(
+            self.flow[one], self.confidence[one], None if self.assumed is None else self.assumed[one]
+        )
 
 
 def estimate_motion(estimator: FlowEstimator | None, current: Tensor, previous: Tensor) -> Motion:
@@ -51,15 +57,19 @@ def estimate_motion(estimator: FlowEstimator | None, current: Tensor, previous: 
     count, _, height, width = current.shape
     size = working_size(height, width, estimator.long_side if estimator else STILL_SIDE)
     now, before = shrink(current, size), shrink(previous, size)
+    assumed = None
     if estimator is None:
         backward = now.new_zeros(count, 2, *size)
         confidence = agreement(now, before, backward)
     else:
         backward, forward = _both(estimator, now, before)
         backward = settle(backward, STILL_PX * max(size) / max(height, width))
-        confidence = agreement(now, before, backward) * round_trip(backward, forward)
+        trip = round_trip(backward, forward)
+        confidence = agreement(now, before, backward) * trip
+        backward, assumed = assume_motion(now, before, backward, trip)
+        confidence = confidence + assumed * (TRUST - confidence)
     confidence = enlarge(confidence, (height, width))
-    return Motion(resize_flow(backward, (height, width)), confidence)
+    return Motion(resize_flow(backward, (height, width)), confidence, assumed)
 
 
 def _both(estimator: FlowEstimator, now: Tensor, before: Tensor) -> tuple[Tensor, Tensor]:

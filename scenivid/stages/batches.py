@@ -54,6 +54,8 @@ class Batch:
                 yield value
         if self.motion is not None:
             yield from (self.motion.flow, self.motion.confidence)
+            if self.motion.assumed is not None:
+                yield self.motion.assumed
 
 
 def batches(clips: Iterable[Clip], first: int, size: int, shots: Shots) -> Generator[Batch, None, None]:

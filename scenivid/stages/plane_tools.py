@@ -42,13 +42,18 @@ def light_gain(light: Plane, reference: Plane, confidence: Plane) -> Plane:
 
 def same_light(light: Plane, before: Plane) -> Plane:
     """As `steady._same_light`; RGB [h, w, 3] to [h, w]."""
-    error = np.abs(light - before).mean(axis=2)
+    error = _channel_sum(np.abs(light - before)) / 3
     steep = np.zeros_like(error)
-    steep[:, :-1] += np.square(light[:, 1:] - light[:, :-1]).sum(axis=2)
-    steep[:-1] += np.square(light[1:] - light[:-1]).sum(axis=2)
+    steep[:, :-1] += _channel_sum(np.square(light[:, 1:] - light[:, :-1]))
+    steep[:-1] += _channel_sum(np.square(light[1:] - light[:-1]))
     slope = mean3(np.sqrt(steep / 3))
     excess = np.maximum(error - slope * np.float32(LOOSE), 0)
     return np.asarray(np.exp(-np.square(excess / np.float32(LIGHT))), np.float32)
+
+
+def _channel_sum(image: Plane) -> Plane:
+    """[h, w, 3] to [h, w]; `sum` over so short an axis is ten times slower."""
+    return image[..., 0] + image[..., 1] + image[..., 2]
 
 
 def planes_of(image: Plane) -> Plane:
@@ -69,6 +74,8 @@ _EDGE = cv2.BORDER_REPLICATE
 FETCH = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
 """OpenCV's flags for sampling along a flow."""
 _SECOND = np.array([[1, -2, 1]], np.float32), np.array([[1], [-2], [1]], np.float32)
+_THIRDS = np.full(3, 1 / 3, np.float32)
+"""A separable filter takes two thirds of the time of `cv2.blur`, which sums in float64."""
 LITTLE = 2.0
 """Factor up to which planes are shrunk by linear sampling: far faster than means of areas, and nearly the
 same."""
@@ -84,7 +91,7 @@ def mean_of(plane: Plane, size: tuple[int, int]) -> Plane:
 
 def mean3(plane: Plane, out: Plane | None = None) -> Plane:
     """Mean of each 3×3 neighbourhood, the border repeated; [h, w] or [h, w, c]."""
-    mean: Plane = cv.blur(plane, (3, 3), dst=out, borderType=_EDGE)
+    mean: Plane = cv.sepFilter2D(plane, -1, _THIRDS, _THIRDS, dst=out, borderType=_EDGE)
     return mean
 
 
@@ -160,9 +167,9 @@ class Maps:
             part = part * np.float32(scale)
             if self._cubic:
                 share = part - np.floor(part)
-                hump = share * (share - 1)
-                enlarged(hump * np.float32(CUBIC), self._size, bend)
-                part += hump * (2 * share - 1) * np.float32(2 * CUBIC - 1)
+                less = share - 1
+                enlarged(cv.multiply(share, less, scale=CUBIC), self._size, bend)
+                part += cv.multiply(share * less, share + less, scale=2 * CUBIC - 1)
             enlarged(part, self._size, shift)
 
     @property

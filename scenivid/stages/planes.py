@@ -52,6 +52,8 @@ class PlaneMotion:
     """From the current frame to the previous one, (u, v) in pixels of this field, [h, w, 2]."""
     confidence: Plane
     """Confidence in the flow, 0..1, [h, w]."""
+    assumed: Plane | None = None
+    """Share of the flow that is assumed, not measured (see `flow.grain`), 0..1, [h, w]; None for none."""
 
 
 def half_size(height: int, width: int) -> tuple[int, int]:

@@ -11,6 +11,8 @@ from numpy.typing import NDArray
 
 from scenivid.flow.consistency import DOUBT, STILL_PX, STILL_SIDE, working_size
 from scenivid.flow.dis import Dis, Effort
+from scenivid.flow.grain import TRUST
+from scenivid.stages.look.grain import assume_motion
 from scenivid.stages.plane_tools import COLOURS, FETCH, cv, mean3, mixed, resized
 from scenivid.stages.planes import Plane, PlaneMotion, Planes, State
 
@@ -78,11 +80,15 @@ class Matcher:
 
     def motion(self, one: MotionFrame, other: MotionFrame, match: Match) -> PlaneMotion:
         """The match of `one` in `other` as motion, checked by the flow in the other direction."""
-        confidence = match.likeness
+        flow, confidence, assumed = match.flow, match.likeness, None
         if self._search is not None:
             forth = _parts(self._check.between(other.grey, one.grey))
-            confidence = confidence * _round_trip(match.flow, forth)
-        return PlaneMotion(np.moveaxis(match.flow, 0, 2), confidence)
+            trip = _round_trip(flow, forth)
+            flow, assumed = assume_motion(one.rgb, other.rgb, match.moved, flow, trip)
+            confidence = confidence * trip
+            if assumed is not None:
+                confidence += assumed * (TRUST - confidence)
+        return PlaneMotion(np.moveaxis(flow, 0, 2), confidence, assumed)
 
 
 class MotionPlanes:
@@ -116,7 +122,7 @@ class MotionPlanes:
 
 def _parts(flow: Plane) -> Plane:
     """[h, w, 2] as [2, h, w]: filters take half as long on planes of their own."""
-    return np.stack(cv.split(flow))
+    return np.ascontiguousarray(flow.transpose(2, 0, 1))
 
 
 def _moved(planes: Plane, flow: Plane) -> Plane:
@@ -160,7 +166,7 @@ def _settled(flow: Plane, threshold_px: float) -> Plane:
 def _likeness(image: Plane, other: Plane) -> Plane:
     """As `flow.consistency.likeness`, RGB [3, h, w] to [h, w]."""
     difference = image - other
-    sample = [np.abs((plane - mean3(plane))[::5, ::5]) for plane in difference]
+    sample = [np.abs(plane[::5, ::5] - mean3(plane)[::5, ::5]) for plane in difference]
     residue = np.mean(sample, axis=0).reshape(-1)
     rank = max(1, residue.size // 3) - 1
     noise = min(float(np.partition(residue, rank)[rank]) / 0.54, 0.03)
@@ -176,15 +182,18 @@ def _likeness(image: Plane, other: Plane) -> Plane:
 def _gradient_square(image: Plane) -> Plane:
     """|∇|² summed over channels, [c, h, w] to [h, w]; forward differences, 0 at the far border."""
     square = np.zeros(image.shape[1:], np.float32)
-    square[:, :-1] = _sum_of_squares(image[:, :, 1:] - image[:, :, :-1])
-    square[:-1] += _sum_of_squares(image[:, 1:] - image[:, :-1])
+    step = np.zeros_like(square)
+    for plane in image:  # flattened, because NumPy is several times slower on rows with gaps
+        np.subtract(plane.reshape(-1)[1:], plane.reshape(-1)[:-1], out=step.reshape(-1)[:-1])
+        step[:, -1] = 0
+        cv.accumulateSquare(step, square)
+        np.subtract(plane[1:], plane[:-1], out=step[:-1])
+        step[-1] = 0
+        cv.accumulateSquare(step, square)
     return square
 
 
 def _sum_of_squares(image: Plane) -> Plane:
     """Over channels, [c, h, w] to [h, w]."""
-    first, *others = image
-    square: Plane = first * first
-    for plane in others:
-        square += plane * plane
+    square: Plane = np.einsum("chw,chw->hw", image, image)
     return square

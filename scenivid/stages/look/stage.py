@@ -98,7 +98,8 @@ class _FieldMotion:
         with torch.inference_mode():
             motion = estimate_motion(self._estimator, now.to(self._device), before.to(self._device))
         flow = np.ascontiguousarray(motion.flow[0].permute(1, 2, 0).cpu().numpy())
-        return PlaneMotion(flow, motion.confidence[0, 0].cpu().numpy())
+        assumed = None if motion.assumed is None else motion.assumed[0, 0].cpu().numpy()
+        return PlaneMotion(flow, motion.confidence[0, 0].cpu().numpy(), assumed)
 
     def state(self) -> State:
         return {} if self._last is None else {"last": self._last.numpy()}

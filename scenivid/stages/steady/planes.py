@@ -15,6 +15,7 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.stages.look.grain import drift_check
 from scenivid.stages.plane_tools import (
     Maps,
     areas,
@@ -73,7 +74,8 @@ class SteadyPlanes:
         check_finite(styled)
         if self._consistency <= 0:
             return styled
-        light = self._light(source)
+        grey = resized(source.luma, self._half)
+        light = self._light(grey, source.chroma)
         if cut or motion is None or not self._fits_memory(styled):
             self._begin(styled, light)
         elif _same(source.luma, self._memory["source luma"]) and _same(
@@ -81,7 +83,7 @@ class SteadyPlanes:
         ):
             _copy_out(self._output, styled)
         else:
-            self._go_on(styled, light, motion)
+            self._go_on(grey, styled, light, motion)
         self._memory |= {"source luma": source.luma, "source chroma": source.chroma}
         self._output = {"luma": styled.luma, "chroma": styled.chroma}
         if styled.line is not None:
@@ -104,9 +106,9 @@ class SteadyPlanes:
         alike = bool(memory) and ("line" in memory) == (styled.line is not None)
         return alike and memory["chroma"].shape == styled.chroma.shape
 
-    def _light(self, source: Planes) -> Plane:
+    def _light(self, grey: Plane, chroma: Plane) -> Plane:
         """RGB of areas, [h, w, 3], spread as in the formulas."""
-        means = [areas(source.luma), *(resized(plane, self._areas) for plane in source.chroma)]
+        means = [resized(plane, self._areas) for plane in (grey, *chroma)]
         light = colours(np.dstack(means))
         for _ in range(SPREAD):
             light = mean3(light)
@@ -126,7 +128,7 @@ class SteadyPlanes:
         if styled.line is not None:
             self._memory["line"] = styled.line.copy()
 
-    def _go_on(self, styled: Planes, light: Plane, motion: PlaneMotion) -> None:
+    def _go_on(self, grey_now: Plane, styled: Planes, light: Plane, motion: PlaneMotion) -> None:
         memory, field = self._memory, np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0))
         moves = bool(field.any())
         coarse = Maps(self._areas, cubic=False)
@@ -139,9 +141,15 @@ class SteadyPlanes:
 
         confidence = cv.sqrt(resized(motion.confidence, self._half))
         gain = light_gain(light, past["reference"], resized(confidence, self._areas))
-        keep, memory["age"] = self._keep_share(
-            confidence, same_light(light, past["light"]), age, self._half_maps.speed if moves else None
-        )
+        trust = confidence * enlarged(same_light(light, past["light"]), self._half)
+        grey = memory.pop("grey", None)  # the source's recursive mean, kept only while motion is assumed
+        if motion.assumed is not None:
+            grey = resized(memory["source luma"], self._half) if grey is None else grey
+            grey = self._half_maps.fetch(grey) if moves else grey
+            trust *= drift_check(grey_now - grey, motion.assumed)
+        keep, memory["age"] = self._keep_share(trust, age, self._half_maps.speed if moves else None)
+        if motion.assumed is not None:
+            memory["grey"] = blend(grey_now, grey, keep)
         share = resized(keep, self._areas)
         self._update_means(styled, gain, keep, moves)
         memory["reference"] = blend(light, past["reference"] * gain, share[..., None])
@@ -150,18 +158,15 @@ class SteadyPlanes:
         if styled.line is not None:
             np.clip(memory["line"], 0, 1, out=styled.line)
 
-    def _keep_share(
-        self, confidence: Plane, same: Plane, age: Plane, speed_px: Plane | None
-    ) -> tuple[Plane, Plane]:
+    def _keep_share(self, trust: Plane, age: Plane, speed_px: Plane | None) -> tuple[Plane, Plane]:
         """Share of the past in the mean, and the new age, both at half size."""
-        trust = confidence * enlarged(same, self._half)
         trust = np.minimum(trust, mean3(trust))
         age = np.minimum(np.maximum(age, 1) * trust + 1, OLDEST)
         still, moving = rates(self._consistency)
         rate: Any = np.float32(still)
         if speed_px is not None:
             ramp = np.minimum(speed_px * np.float32(2 / MOVING_PX), 1)
-            rate = np.float32(still) * np.exp(ramp * np.float32(np.log(moving / still)))
+            rate = np.float32(still) * cv.exp(ramp * np.float32(np.log(moving / still)))
         return trust * (1 - np.maximum(1 / age, rate)), age
 
     def _update_means(self, styled: Planes, gain: Plane, keep: Plane, moves: bool) -> None:

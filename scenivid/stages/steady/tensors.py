@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 from scenivid.errors import InputError
 from scenivid.flow.consistency import Motion, estimate_motion
 from scenivid.flow.filters import average, enlarge, mean3, slope
+from scenivid.flow.grain import drift_check
 from scenivid.flow.warp import resize_flow, warp
 from scenivid.machine.lazy import torch
 
@@ -77,6 +78,9 @@ class Memory:
     """Number of frames for which each place has been in view, ≥ 1, half size, [1, 1, ⌈H/2⌉, ⌈W/2⌉]."""
     contrast: Tensor
     """`_followed` of luma in two bands, averaged over time: [1, 4, h, w]."""
+    grey: Tensor | None = None
+    """The source's luma averaged with the same rates, half size, for `drift_check`; None stands for that of
+    `source`."""
 
 
 def steady(
@@ -114,8 +118,11 @@ def steady(
     gain = _light_gain(light_now, reference, average(confidence, AREA // 2))
     past = _lit(warp(memory.mean, motion.flow, "cubic"), gain)
     trust = confidence * enlarge(_same_light(light_now, light), half)
+    flow, grey_now = resize_flow(motion.flow, half), average(_luma(now), 2)
+    grey = warp(average(_luma(memory.source), 2) if memory.grey is None else memory.grey, flow)
+    if motion.assumed is not None:
+        trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
     trust = torch.minimum(trust, mean3(trust))
-    flow = resize_flow(motion.flow, half)
     age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=OLDEST)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))
 
@@ -127,7 +134,8 @@ def steady(
     same = (now == memory.source).all()
     output = torch.where(same, memory.output, _colours(crisp).clamp(0, 1))
     mean = torch.where(same, memory.mean, mean)
-    return output.to(styled.dtype), Memory(now, output, mean, reference, light, age, contrast)
+    grey = torch.lerp(grey_now, grey, keep)
+    return output.to(styled.dtype), Memory(now, output, mean, reference, light, age, contrast, grey)
 
 
 def check_styled(styled: Tensor) -> None:
