@@ -61,7 +61,7 @@ def test_whether_business_may_use_it_is_said(capsys: pytest.CaptureFixture[str])
     ]  # fmt: skip
     assert allowed["yunet"] is allowed["redraw"] is True and allowed["vgg19"] is allowed["clip"] is None
     _, text, _ = _run(capsys, "weights", "list")
-    assert text.count("  business  ") == len(allowed)
+    assert text.count("  usage  ") == len(allowed)
     about = text[text.index("mask2former:") : text.index("yunet:")]
     assert "CC BY-NC 4.0" in about and "NO commercial use" in about
 
