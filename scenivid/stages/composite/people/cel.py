@@ -12,7 +12,7 @@ from numpy.typing import ArrayLike
 from scenivid.stages.composite.people.geometry import Array, bounds, mapped
 from scenivid.stages.plane_tools import cv
 
-_LARGE = 200_000
+_LARGE = 60_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
@@ -57,7 +57,7 @@ class Cel:
     def shape(self, *outlines: ArrayLike) -> Mask:
         """The coverage of the union of polygons."""
         polygons = [mapped(self.matrix, outline) for outline in outlines]
-        box = bounds(np.vstack(polygons), (self.alpha.shape[0], self.alpha.shape[1]))
+        box = bounds(np.concatenate(polygons), (self.alpha.shape[0], self.alpha.shape[1]))
         if box is None:
             return Mask(0, 0, np.zeros((0, 0), np.float32))
         left, top, right, bottom = box
@@ -77,19 +77,21 @@ class Cel:
         return Mask(left, top, fine * np.float32(1 / 255))
 
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None) -> None:
-        """Lay a colour over what is there."""
+        """Lay a colour over what is there; with `within`, only there, and without changing the opacity."""
         mask = mask if within is None else mask * within
         if not mask.values.size or opacity < 0.01:
             return
         height, width = mask.values.shape
         region = slice(mask.top, mask.top + height), slice(mask.left, mask.left + width)
         cover, rgb, alpha = mask.values * np.float32(opacity), self.rgb[region], self.alpha[region]
-        below = alpha * (1 - cover)
         flat = np.empty_like(rgb)
         flat[0] = colour
         flat[1:] = flat[0]
-        # blendLinear adds 1e-5 to the sum of the weights; large weights make that negligible.
-        rgb[:] = cv.blendLinear(rgb, flat, below * 1e3 + 1, cover * 1e3)
+        if within is not None:  # it lies on what is opaque already
+            cv.blendLinear(rgb, flat, 1 - cover, cover, rgb)
+            return
+        below = alpha * (1 - cover)
+        cv.blendLinear(rgb, flat, below + 1e-3, cover, rgb)
         np.add(below, cover, out=alpha)
 
     def fill(

@@ -10,7 +10,7 @@ import numpy as np
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.people.cel import Cel
 from scenivid.stages.composite.people.eyes import draw_brows, draw_eyes
-from scenivid.stages.composite.people.face import GRID, Face
+from scenivid.stages.composite.people.face import GRID, GRID_SIZE, Face
 from scenivid.stages.composite.people.features import (
     draw_glasses,
     draw_lines,
@@ -38,10 +38,13 @@ from scenivid.stages.plane_tools import cv, resized
 
 T = TypeVar("T", Sheet, Palette, Glasses)
 
-_SETTLED = 8.0
+_SETTLED = 6.0
 """Frontal, open-eyed frames after which the sheet is fixed."""
-_COLOUR_INTERVAL = 8
-"""Frames between two updates of the colour histograms, which must follow changes of the light."""
+_MOST_SKIPPED = 2
+"""Consecutive frames that reuse the flat shapes of the last analysis."""
+_AROUND_FACE = slice(20, 116), slice(24, 96)
+_COLOUR_INTERVAL = 6
+"""Analyses between two updates of the colour histograms, which must follow changes of the light."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,9 +56,13 @@ class Character:
     """Its colour is divided by the skin's, like the sheet's."""
     evidence: float
     """The number of good frames that `sheet` and `glasses` average."""
-    frames: int
+    analyses: int
+    skipped: int
+    """Frames since the last analysis."""
     colours: Array
     """`learn_colours`."""
+    filmed: Array
+    """The skin's colour in the source at the last analysis."""
     palette: Palette
     teeth: Array
     seen: Array
@@ -66,8 +73,25 @@ class Character:
 
 def observe(before: Character | None, head: Head, source: Canvas, result: Canvas) -> Character:
     """The character after one more frame in which the face is in full view."""
+    seen = blurred(resized(head.brightness, (GRID_SIZE[0] // 2, GRID_SIZE[1] // 2)), 0.8)
+    teeth = teeth_shown(head)
+    if before is None:
+        return _analysed(None, head, source, result, seen, teeth)
+    change = abs(teeth - before.teeth).max()
+    teeth = before.teeth + (teeth - before.teeth) * (0.25 + 0.6 * ramp(change, 0.1, 0.3))
+    # In head coordinates, hair and skin hardly move unless the head turns or the light changes.
+    moved = (blurred(abs(seen - before.seen), 2.0) * head.person[::2, ::2])[_AROUND_FACE] > 0.2
+    relit = abs(np.log((head.skin + 0.03) / (before.filmed + 0.03))).max() > 0.05
+    if before.evidence < _SETTLED or relit or moved.mean() > 0.02 or before.skipped >= _MOST_SKIPPED:
+        return _analysed(before, head, source, result, seen, teeth)
+    return replace(before, teeth=teeth, skipped=before.skipped + 1)
+
+
+def _analysed(
+    before: Character | None, head: Head, source: Canvas, result: Canvas, seen: Array, teeth: Array
+) -> Character:
     face = head.face
-    evidence, frames = (before.evidence, before.frames + 1) if before else (0.0, 0)
+    evidence, analyses = (before.evidence, before.analyses + 1) if before else (0.0, 0)
     weight = _quality(face, before) if evidence < _SETTLED else 0.0
     share = weight / (evidence + weight)
 
@@ -79,7 +103,7 @@ def observe(before: Character | None, head: Head, source: Canvas, result: Canvas
         glasses = before.glasses
     if before is None:
         colours = learn_colours(head)
-    elif frames % _COLOUR_INTERVAL == 0:
+    elif analyses % _COLOUR_INTERVAL == 0:
         colours = 0.8 * before.colours + 0.2 * learn_colours(head)
     else:
         colours = before.colours
@@ -91,22 +115,29 @@ def observe(before: Character | None, head: Head, source: Canvas, result: Canvas
     else:
         sheet = before.sheet
 
-    palette, teeth = read_palette(head, face.view.read(result), hair), teeth_shown(head)
+    palette = read_palette(head, face.view.read(result), hair)
     of_skin, of_hair = skin_fields(head, skin, hair, sheet), hair_fields(head, hair)
-    seen = blurred(resized(head.brightness, of_hair.shape[:2]), 0.8)
     if before is not None:
         palette = _relit(before.palette, palette, share)
-        teeth = before.teeth + (teeth - before.teeth) * (
-            0.25 + 0.6 * ramp(abs(teeth - before.teeth).max(), 0.1, 0.3)
-        )
         # Shapes hold still where the image does, and follow at once where it changes.
-        follow = 0.08 + 0.92 * ramps(blurred(abs(seen - before.seen), 2.0), 0.03, 0.16)
+        follow = 0.1 + 0.9 * ramps(blurred(abs(seen - before.seen), 2.0), 0.03, 0.16)
         seen = before.seen + follow * (seen - before.seen)
         of_hair = cv.blendLinear(before.hair_fields, of_hair, 1 - 0.5 * follow, 0.5 * follow)
         follow = resized(follow, of_skin.shape[:2])
         of_skin = cv.blendLinear(before.skin_fields, of_skin, 1 - follow, follow)
     return Character(
-        sheet, glasses, evidence + weight, frames, colours, palette, teeth, seen, of_skin, of_hair
+        sheet,
+        glasses,
+        evidence + weight,
+        analyses,
+        0,
+        colours,
+        head.skin,
+        palette,
+        teeth,
+        seen,
+        of_skin,
+        of_hair,
     )
 
 

@@ -29,17 +29,21 @@ from scenivid.stages.composite.people.geometry import (
     chained,
     curve,
     ellipse,
+    gradient,
     inverted,
     ramp,
     ramps,
+    translation,
     warped,
 )
-from scenivid.stages.composite.people.hair import combed, draw_locks, hair_colours
+from scenivid.stages.composite.people.hair import combed, hair_colours, hair_image
 from scenivid.stages.composite.people.palette import Palette, mix, saturated
 from scenivid.stages.composite.people.regions import XS, YS, Head, area, tones_of
 from scenivid.stages.composite.people.sheet import Sheet
 from scenivid.stages.plane_tools import cv
 
+_JAW_WIDTHS = [0.3, 0.9, 1.3, 1.3, 1.4]
+"""From the ear to the chin, in pen widths."""
 _STUBBLE = 0.25
 """The least density of a beard that is drawn; shadows measure up to this."""
 _TERMINATOR = (
@@ -110,41 +114,49 @@ def draw_flats(
     matrix, size = chained(TO_GRID, inverted(cel.matrix)), (cel.alpha.shape[0], cel.alpha.shape[1])
     zoom = 1 / (cel.pixel * UNIT)
 
-    def enlarged(field: Array) -> Array:
-        return warped(field, matrix, size)
-
-    line, dark, main, _ = hair_colours(palette)
-    to_skin_here = enlarged(to_skin * zoom)
-    on_skin = ramps(to_skin_here, -0.5, 0.5)
-    in_shade = ramps(enlarged(shadow * zoom), -0.5, 0.5) * on_skin
-    in_dark = ramps(enlarged(_distance(-0.3 - tone) * zoom), -0.5, 0.5) * (1 - on_skin)
-    paints = np.column_stack([palette.skin - main, palette.shade - palette.skin, dark - main, main])
-    cel.rgb[:] = cv.transform(cv.merge([on_skin, in_shade, in_dark]), paints)
-    covered = ramps(enlarged(to_cover * zoom), -0.5, 0.5)
-    cel.alpha[:] = covered * enlarged(sure)
+    to_skin_here, shadow, covered, sure = cv.split(
+        warped(cv.merge([to_skin * zoom, shadow * zoom, to_cover * zoom, sure]), matrix, size)
+    )
+    on_skin, covered = ramps(to_skin_here, -0.5, 0.5), ramps(covered, -0.5, 0.5)
+    half = pen(cel) / cel.pixel / 2
+    edge = ramps(abs(to_skin_here), half + 0.5, half - 0.5) * warped(0.9 * inner, matrix, size)
+    # One matrix mixes the skin, its shadow and the line around it, each weighted by its coverage.
+    line = mix(palette.shade, np.minimum(palette.line, hair_colours(palette)[0]), palette.hairline)
+    lit = on_skin * (1 - edge)
+    flesh = cv.transform(
+        cv.merge([lit, lit * ramps(shadow, -0.5, 0.5), edge]),
+        np.column_stack([palette.skin, palette.shade - palette.skin, line]),
+    )
+    rest = 1 - lit - edge
+    locks = hair_image(cel, fields[1], hair * person, _distance(tone + 0.3), palette)
+    cv.add(flesh, cv.multiply(locks, cv.merge([rest] * 3), locks), cel.rgb)
+    np.multiply(covered, sure, out=cel.alpha)
     bare = Mask(0, 0, on_skin * covered)
 
-    draw_locks(cel, fields[1], hair * person, palette, Mask(0, 0, cel.alpha * (1 - on_skin)))
     _blush(cel, face, sheet, palette, bare)
-    half = pen(cel) / cel.pixel / 2
-    edge = ramps(abs(to_skin_here), half + 0.5, half - 0.5) * enlarged(sure * inner)
-    cel.paint(Mask(0, 0, edge), mix(palette.shade, np.minimum(palette.line, line), palette.hairline), 0.9)
-    widths = [0.3, 0.9, 1.3, 1.3, 1.4, 1.3, 1.3, 0.9, 0.3]
-    cel.fill(
-        stroke(jaw, widths, pen(cel)), palette.line, 0.95, Mask(0, 0, ramps(to_skin_here, 0.0, 1.5 * zoom))
-    )
-    _ears(
-        cel, face, palette, Mask(0, 0, enlarged(ramps(np.minimum(to_skin, figure), 1.0, 2.5) * (1 - front)))
-    )
+    for half_jaw, widths in (
+        (jaw[: len(jaw) // 2 + 2], _JAW_WIDTHS),
+        (jaw[len(jaw) // 2 - 2 :], _JAW_WIDTHS[::-1]),
+    ):
+        path = cel.shape(stroke(half_jaw, widths, pen(cel)))
+        cel.paint(path * _enlarged(cel, path, ramps(to_skin, 0.0, 1.5)), palette.line)
+    _ears(cel, face, palette, ramps(np.minimum(to_skin, figure), 1.0, 2.5) * (1 - front))
     if sheet.beard.max() > _STUBBLE:
         _beard(cel, face, bearded, sheet, palette)
     return bare
 
 
+def _enlarged(cel: Cel, like: Mask, field: Array) -> Mask:
+    """A field of the head grid on the part of the cel that a mask has."""
+    if not like.values.size:
+        return like
+    matrix = chained(chained(TO_GRID, inverted(cel.matrix)), translation(like.left, like.top))
+    return Mask(like.left, like.top, warped(field, matrix, like.values.shape))
+
+
 def _distance(field: Array) -> Array:
     """Roughly the signed distance to a field's zero crossing, in pixels of the grid."""
-    slope = cv.magnitude(*(cv.Sobel(field, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1))))
-    return np.asarray((field / (slope + 0.004)).clip(-4, 4))
+    return np.asarray((field / (gradient(field) + 0.004)).clip(-4, 4))
 
 
 @cache
@@ -202,15 +214,17 @@ def _blush(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> 
             )
 
 
-def _ears(cel: Cel, face: Face, palette: Palette, beside: Mask) -> None:
+def _ears(cel: Cel, face: Face, palette: Palette, beside: Array) -> None:
     """The fold of each ear; it shows only where there is skin beside the face."""
     for root, outwards in zip(face.mesh[[234, 454]], (-1, 1), strict=True):
         fold = root + np.array([(0.04, -0.08), (0.14, -0.26), (0.21, -0.08), (0.14, 0.14), (0.06, 0.22)]) * (
             outwards,
             1,
         )
-        cel.fill(curve(fold, closed=True), palette.shade, 0.9, beside)
-        cel.fill(stroke(curve(fold), [0.3, 1, 0.8, 0.1], pen(cel)), palette.line, 0.7, beside)
+        hollow = cel.shape(curve(fold, closed=True))
+        cel.paint(hollow, palette.shade, 0.9, _enlarged(cel, hollow, beside))
+        ridge = cel.shape(stroke(curve(fold), [0.3, 1, 0.8, 0.1], pen(cel)))
+        cel.paint(ridge, palette.line, 0.7, _enlarged(cel, ridge, beside))
 
 
 def _beard(cel: Cel, face: Face, filmed: Array, sheet: Sheet, palette: Palette) -> None:
@@ -232,9 +246,6 @@ def _beard(cel: Cel, face: Face, filmed: Array, sheet: Sheet, palette: Palette) 
     density = np.maximum(np.sqrt(zones) * (0.3 * zones + 0.75 * filmed), hanging * filmed) * (1 - lips)
     density *= 1 + _bristles()
     box = cel.shape(np.vstack([mesh[234] - (0.2, 0.2), below * (1.15, 1.05), mesh[454] + (0.2, -0.2)]))
-    if not box.values.size:
-        return
-    matrix = chained(chained(TO_GRID, inverted(cel.matrix)), np.array([[1.0, 0, box.left], [0, 1, box.top]]))
     colour, zoom = saturated(palette.of(sheet.beard_colour), 0.75), 1 / (cel.pixel * UNIT)
     solid = ramp(max(sheet.beard), 0.5, 0.9)
     grain = np.minimum(density - 0.5, _bristles() - 0.1)
@@ -243,10 +254,8 @@ def _beard(cel: Cel, face: Face, filmed: Array, sheet: Sheet, palette: Palette) 
         (density - 0.5, colour, 0.3 + 0.65 * solid),
         (grain, colour * 0.78, 0.6),
     ):
-        inside = ramps(
-            warped(_distance(field) * zoom, matrix, (box.values.shape[0], box.values.shape[1])), -0.5, 0.5
-        )
-        cel.paint(Mask(box.left, box.top, inside), paint, opacity)
+        inside = _enlarged(cel, box, _distance(field) * zoom)
+        cel.paint(Mask(box.left, box.top, ramps(inside.values, -0.5, 0.5)), paint, opacity)
 
 
 @cache

@@ -59,7 +59,7 @@ class View:
         return warped(image, matrix, self.size, border)
 
 
-def warped(image: Array, matrix: Array, size: tuple[int, int], border: int = cv2.BORDER_REPLICATE) -> Array:
+def warped(image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE) -> Array:
     """An image of `size` (height, width) whose pixel p is `image` at `matrix` · p."""
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return np.asarray(cv.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=border))
@@ -72,12 +72,19 @@ def mapped(matrix: Array, points: ArrayLike) -> Array:
 
 def chained(outer: Array, inner: Array) -> Array:
     """The affine map that applies `inner` first."""
-    return np.column_stack([outer[:, :2] @ inner[:, :2], mapped(outer, inner[:, 2])])
+    matrix: Array = outer[:, :2] @ inner
+    matrix[:, 2] += outer[:, 2]
+    return matrix
 
 
 def inverted(matrix: Array) -> Array:
     """The inverse of an affine map."""
     return np.asarray(cv.invertAffineTransform(matrix))
+
+
+def translation(x: float, y: float) -> Array:
+    """The affine map that adds (x, y)."""
+    return np.array([[1.0, 0, x], [0, 1, y]])
 
 
 def rotation(angle: float) -> Array:
@@ -125,7 +132,8 @@ def ramp(value: float, start: float, end: float) -> float:
 
 def ramps(values: Array, start: float, end: float) -> Array:
     """`ramp` of each element."""
-    scaled = (values - float(start)) * float(1 / (end - start))
+    scaled: Array = values - float(start)
+    scaled *= float(1 / (end - start))
     return np.asarray(scaled.clip(0, 1, out=scaled))
 
 
@@ -136,6 +144,11 @@ def blurred(image: Array, sigma: float) -> Array:
         return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))
     side = 2 * int(2.5 * sigma + 0.5) + 1
     return np.asarray(cv.GaussianBlur(image, (side, side), sigma))
+
+
+def gradient(image: Array) -> Array:
+    """The magnitude of the gradient, per pixel."""
+    return np.asarray(cv.magnitude(*(cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))))
 
 
 def sampled(image: Array, points: Array) -> Array:

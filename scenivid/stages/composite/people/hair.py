@@ -2,21 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import cache
 
 import cv2
 import numpy as np
 
-from scenivid.stages.composite.people.cel import Cel, Mask
+from scenivid.stages.composite.people.cel import Cel
 from scenivid.stages.composite.people.face import GRID, GRID_SIZE, TO_GRID, UNIT
-from scenivid.stages.composite.people.geometry import Array, blurred, mapped, ramp, ramps, sampled
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    blurred,
+    chained,
+    inverted,
+    mapped,
+    ramp,
+    ramps,
+    sampled,
+    warped,
+)
 from scenivid.stages.composite.people.palette import Palette, mix, saturated
 from scenivid.stages.composite.people.regions import LUMA, XS, YS, Head
 from scenivid.stages.plane_tools import cv
 
 _HALF = GRID_SIZE[1] // 2, GRID_SIZE[0] // 2
 _PIXELS = np.indices(GRID_SIZE, np.float32)[::-1]
-_STEPS = 5
+_LINE, _SHADOW, _MAIN, _SHINE = 0, 85, 170, 255
+_STEPS = 4
 """Segments of a lock on each side of its seed."""
 
 
@@ -85,45 +97,66 @@ def hair_colours(palette: Palette) -> tuple[Array, Array, Array, Array]:
     pale = ramp(base @ LUMA, 0.3, 0.75)
     shade = mix([0.68, 0.64, 0.7], [0.85, 0.79, 0.8], pale)
     shine = np.minimum(base * 1.22 + 0.12 * palette.white, np.maximum(mix(base, palette.white, 0.7), base))
-    colours = base * shade**2.6, base * shade, base, shine
+    colours = base * shade**2.2, base * shade, base, shine
     line, shadow, main, light = (
         mix(palette.skin * 0.95, one, 0.3 + 0.7 * palette.hairline) for one in colours
     )
     return line, shadow, main, light
 
 
-def draw_locks(cel: Cel, fields: Array, hair: Array, palette: Palette, within: Mask) -> None:
-    """Draw on flat hair. Locks grow from seeds that move with the head, and their widths change smoothly.
+def hair_image(cel: Cel, fields: Array, hair: Array, to_light: Array, palette: Palette) -> Array:
+    """RGB of the cel's size, all of it hair.
+
+    Locks grow from seeds that move with the head, and their widths change smoothly. Everything is drawn as
+    grey levels, which is fast, and then coloured by a gradient map.
 
     Args:
         hair: the probability of hair on the head grid.
+        to_light: the signed distance to the edge of the hair's shadow there, in its pixels.
     """
+    zoom = 1 / (cel.pixel * UNIT)
+    fine = 2 if zoom < 3.5 else 1
+    matrix = chained(np.array([[fine, 0, (fine - 1) / 2], [0, fine, (fine - 1) / 2]]), cel.matrix)
+    shaded = warped(to_light * zoom, chained(TO_GRID, inverted(cel.matrix)), cel.alpha.shape)
+    levels = cv.convertScaleAbs(shaded.clip(-0.5, 0.5), alpha=_MAIN - _SHADOW, beta=(_MAIN + _SHADOW) / 2)
+    levels = cv.resize(levels, None, fx=fine, fy=fine, interpolation=cv2.INTER_NEAREST)
+    for level, outlines in _locks(fields, hair * palette.hairline, cel.pixel, cel.pixel / fine):
+        for outline in (mapped(matrix, outlines) * 16).astype(np.int32):
+            cv.fillPoly(levels, [outline], level, cv2.LINE_AA, 4)
+    levels = cv.resize(levels, cel.alpha.shape[::-1], interpolation=cv2.INTER_AREA)
+    table = [
+        np.interp(range(256), (_LINE, _SHADOW, _MAIN, _SHINE), one)
+        for one in np.transpose(hair_colours(palette))
+    ]
+    return np.asarray(cv.merge([cv.LUT(levels, one.astype(np.float32)) for one in table]))
+
+
+def _locks(fields: Array, hair: Array, pixel: float, widening: float) -> Iterator[tuple[int, Array]]:
+    """Each grey level with the outlines to fill with it. OpenCV will widen them by `widening`."""
     seeds, chance = _seeds()
-    present = ramps(sampled(hair, mapped(TO_GRID, seeds)), 0.4, 0.8) * palette.hairline
+    present = ramps(sampled(hair, mapped(TO_GRID, seeds)), 0.4, 0.8)
     seeds, chance, present = seeds[present > 0], chance[present > 0], present[present > 0]
     if not len(seeds):
         return
-    line, shadow, main, shine = hair_colours(palette)
-    tone, *_ = (here := sampled(fields, _on_fields(seeds))).T
-    straight = np.hypot(here[:, 1], here[:, 2])
-    length = (0.16 + 0.5 * straight) * (0.6 + 0.8 * chance[:, 0])
-    paths = _streamlines(fields, seeds, length)
+    tone, cosine, sine = sampled(fields, _on_fields(seeds)).T
+    straight = np.hypot(cosine, sine)
+    paths = _streamlines(fields, seeds, (0.16 + 0.5 * straight) * (0.6 + 0.8 * chance[:, 0]))
     # An animator puts the highlight on a ring around the crown, wherever the film has light there.
     ring = np.exp(-(((seeds[:, 1] + 1.5 - 0.22 * seeds[:, 0] ** 2) / 0.2) ** 2))
-    lit = ramps(tone * 0.55 + 1.3 * ring * straight, 0.8, 1.5) * ramps(seeds[:, 1], 0.8, 0.0)
-    fine = max(0.013, 0.6 * cel.pixel)
+    lit = ramps(tone * 0.5 + 1.4 * ring * (0.3 + 0.7 * straight), 0.8, 1.5) * ramps(seeds[:, 1], 0.8, 0.0)
     layers = (
-        (main, 1.0, 0.13 * ramps(abs(tone + 0.1), 0.45, 0.15) * (chance[:, 1] > 0.5), 1.0),
-        (shadow, 1.0, 0.11 * ramps(abs(tone + 0.45), 0.55, 0.2) * (chance[:, 1] <= 0.5), 1.0),
-        (shine, 0.85, 0.095 * lit, 0.45),
-        (line, 0.75, 1.3 * fine * ramps(0.3 + 0.7 * straight - 3 * chance[:, 2], 0, 0.2), 1.0),
+        (_MAIN, 0.13, ramps(abs(tone + 0.1), 0.45, 0.15) * (chance[:, 1] > 0.5), 1.0),
+        (_SHADOW, 0.11, ramps(abs(tone + 0.45), 0.55, 0.2) * (chance[:, 1] <= 0.5), 1.0),
+        (_SHINE, 0.1, lit, 0.45),
+        (_LINE, max(0.017, 0.7 * pixel), ramps(0.2 + 0.8 * straight - 3.5 * chance[:, 2], 0, 0.2), 1.0),
     )
-    for colour, opacity, widths, extent in layers:
-        widths = widths * present
-        shown = widths > 0.25 * cel.pixel
-        if shown.any():
-            chosen = mix(seeds[shown, None], paths[shown], extent)
-            cel.paint(cel.shape(*_spindles(chosen, widths[shown])), colour, opacity, within)
+    for level, width, amount, extent in layers:
+        amount = amount * present
+        shown = amount > 0.05
+        # A lock appears by growing from a point.
+        grown = extent * ramps(amount[shown], 0.05, 0.5)[:, None, None] + 1e-3
+        chosen = seeds[shown, None] + (paths[shown] - seeds[shown, None]) * grown
+        yield level, _spindles(chosen, np.maximum(width * amount[shown] - widening, 0))
 
 
 def _on_fields(points: Array) -> Array:

@@ -34,13 +34,13 @@ def search_tiles(size: tuple[int, int], pixels: int = FACE_SIDE, levels: int = _
 
 
 def tiles_due(size: tuple[int, int], frames: int) -> list[View]:
-    """The tiles to search `frames` frames into a shot: all at first, then one in every other frame."""
+    """The tiles to search `frames` frames into a shot: all at first, then one in every third frame."""
     whole, *parts = search_tiles(size)
     if frames == 0:
         return [whole, *parts]
-    if frames % 2:
+    if frames % 3:
         return []
-    turn, kind = divmod(frames // 2, 3)
+    turn, kind = divmod(frames // 3, 3)
     return [parts[(2 * turn + kind) % len(parts)] if kind and parts else whole]
 
 

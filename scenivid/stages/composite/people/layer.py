@@ -105,7 +105,7 @@ class People:
         if shown and self._matte:
             track, character, head = shown[0]
             faces = [one.face for one in self.tracks]
-            flatten_skin(scene, self._matte, faces, head.skin, character.palette, opacity * track.opacity)
+            flatten_skin(scene, self._matte, faces, head.skin, opacity * track.opacity)
         for track, character, head in reversed(shown):  # smaller faces are farther away
             draw(scene.result, track.face, character, head.person, self._strength, opacity * track.opacity)
         if self.tracks:

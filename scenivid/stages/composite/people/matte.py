@@ -21,6 +21,8 @@ from scenivid.stages.plane_tools import cv
 _SIDE = 640
 """Long side of the matte, in pixels."""
 _MOST_CROPS = 4
+_STALE_PER_FRAME, _STALE_PER_PIXEL = 0.26, 0.15
+"""The segmenter runs in every fourth frame while people are still, and in each while they move fast."""
 _PADDING = 8
 """Pixels by which a figure continues beyond the frame, so that it gets no edge there."""
 _SUM = np.ones((1, 3), np.float32)
@@ -32,11 +34,18 @@ class Matte:
 
     values: Array
     """float32 in 0..1, [h, w], covering the frame at a reduced size."""
+    staleness: float = 0.0
+    """Grows from 0 with every frame and every movement for which the matte was only warped."""
 
     def to_values(self, size: tuple[int, int]) -> Array:
         """Affine map from the pixels of a frame of this height and width to those of `values`."""
         scale = np.array(self.values.shape[::-1]) / size[::-1]
         return np.column_stack([np.diag(scale), scale / 2 - 0.5])
+
+    def window(self) -> tuple[slice, slice]:
+        """The rows and columns of `values` in which there are people, with a margin."""
+        x, y, width, height = cv.boundingRect((self.values > 0.2).astype(np.uint8))
+        return slice(max(y - 8, 0), y + height + 8), slice(max(x - 8, 0), x + width + 8)
 
     def on(self, view: View, size: tuple[int, int]) -> Array:
         """The matte sampled on a view into a frame of this height and width."""
@@ -65,12 +74,24 @@ def next_matte(models: PeopleModels, scene: Scene, before: Matte | None, heads: 
         carried = _connected(_segmented(models, scene, guessed, small), heads, None)
     else:
         carried = scene.carried(before.values)
+        staleness = before.staleness + _STALE_PER_FRAME + _STALE_PER_PIXEL * _movement(scene, before.values)
+        if staleness < 1:
+            return Matte(carried, staleness) if carried.max() > 0.5 else None
     extents = [np.array([(x - 4 * unit, y - 4 * unit), (x + 4 * unit, y + 7 * unit)]) for x, y, unit in heads]
     found = _connected(_segmented(models, scene, extents + _extents(carried), small), heads, carried)
     if before is not None:
         change = found - carried
-        found = carried + change * (0.2 + 0.8 * ramps(blurred(abs(change), 3), 0.1, 0.35))
+        found = carried + change * (0.3 + 0.7 * ramps(blurred(abs(change), 3), 0.1, 0.35))
     return Matte(found) if found.max() > 0.5 else None
+
+
+def _movement(scene: Scene, matte: Array) -> float:
+    """How far the fastest part of the figures has moved, in pixels of the matte."""
+    if scene.motion is None:
+        return np.inf
+    flow = scene.motion[::4, ::4]
+    inside = cv.resize(matte, flow.shape[1::-1], interpolation=cv2.INTER_NEAREST) > 0.1
+    return float(abs(flow[inside]).max(initial=0)) * len(matte) / len(scene.motion)
 
 
 def _extents(matte: Array) -> list[Array]:

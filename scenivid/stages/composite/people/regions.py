@@ -164,6 +164,13 @@ def learn_colours(head: Head) -> Array:
     like_skin = np.exp(-distance / 2) * smooth
     outside = person * (1 - area(head.face.outline, grow=0.15))
     hair = outside * ramps(YS, 0.0, -0.4) * ramps(abs(XS), 2.0, 1.4) * ramps(like_skin, 0.4, 0.05)
+    hair += (
+        0.6
+        * outside
+        * ramps(abs(YS - 0.95), 0.4, 0.25)
+        * ramps(abs(XS), 1.9, 1.5)
+        * ramps(like_skin, 0.2, 0.02)
+    )
     other = outside * ramps(YS - mesh[152, 1], 0.0, 0.6) * ramps(like_skin, 0.4, 0.05)
     seeds = [
         skin + 0.3 * like_skin * person * clear * ramps(head.priors[0], 0.8, 2.0),
