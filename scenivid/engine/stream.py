@@ -80,6 +80,11 @@ def frames(
         yield from _stylized(map(grade.before, reader.clips(1)), settings, stylizer, painting, reader)
 
 
+def frames_of(clips: Iterator[Clip], settings: StylizeSettings) -> Generator[StyledFrame, None, None]:
+    """`frames` for clips of one frame each, whose times select the frames of a mask."""
+    return _stylized(clips, settings, None)
+
+
 class FrameStylizer:
     """Stylizes frames that come one by one, in order, and remembers what coherence needs.
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from math import prod
+from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ScenividError
@@ -14,11 +15,19 @@ from scenivid.styles.lite.shape import PAINTED_AT
 from scenivid.styles.redraw.enlarged import enlarged_size
 from scenivid.styles.zoo import card_of
 from scenivid.ui.choices import PAINTED, Choices
-from scenivid.ui.sources import Source
+from scenivid.ui.sources import Source, probed
+from scenivid.ui.work.jobs import Job
 from scenivid.ui.work.queue import Queue
 
 _BEGIN_S = 2.0
 """Seconds until a job's process paints, about."""
+_OUTPUT_SHARE = 0.25
+"""Time for a pixel of the result (decoding, upscaling, encoding) relative to a painted one; fitted to the
+speeds of `aozora` at 540p, 1080p and 2160p."""
+_EFFECT_SHARE = 0.25
+"""Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
+_FEWEST_FRAMES = 10
+"""Frames from which a job shows the pace; shorter ones, images above all, are mostly start-up time."""
 
 
 @dataclass(frozen=True)
@@ -26,7 +35,7 @@ class Pace:
     """The speed of a job."""
 
     pixel_s: float
-    """Seconds for a painted pixel."""
+    """Seconds for a unit of `_work`."""
     begin_s: float
     """Seconds until it began to paint."""
 
@@ -43,11 +52,11 @@ def estimate(
     pace = _of_jobs(queue, choices, alike=True)
     if pace is None and measure is not None and sources:
         took, size = measure(sources[0], choices)
-        pace = Pace(took / painted_pixels(size, choices), _BEGIN_S)
+        pace = Pace(took / _work(size, choices), _BEGIN_S)
     pace = pace or _of_jobs(queue, choices, alike=False)
     if pace is None:
         return {"frames": sum(counts), "seconds": None}
-    pixels = [painted_pixels((source.height, source.width), choices) for source in sources]
+    pixels = [_work((source.height, source.width), choices) * _effects(choices) for source in sources]
     painted = sum(count * each for count, each in zip(counts, pixels, strict=True))
     return {
         "frames": sum(counts),
@@ -70,6 +79,26 @@ def painted_pixels(size: tuple[int, int], choices: Choices) -> int:
     return prod(larger or small)
 
 
+def _work(size: tuple[int, int], choices: Choices) -> float:
+    """The cost of a frame of this height and width without effects, in painted pixels."""
+    return painted_pixels(size, choices) + _OUTPUT_SHARE * prod(size)
+
+
+def _effects(choices: Choices) -> float:
+    """The factor by which effects lengthen a run."""
+    effects = choices.settings(files={name: Path(name) for name in choices.uploads}).effects
+    return 1 + _EFFECT_SHARE * (bool(effects.sky) + bool(effects.faces or effects.only))
+
+
+def _size_of(job: Job) -> tuple[int, int] | None:
+    """Height and width of its source; None if that is gone."""
+    try:
+        info = probed(job.source_path)
+    except (OSError, ScenividError):
+        return None
+    return info.height, info.width
+
+
 def _of_jobs(queue: Queue, choices: Choices, alike: bool) -> Pace | None:
     """Pace of the last job that is done.
 
@@ -82,8 +111,8 @@ def _of_jobs(queue: Queue, choices: Choices, alike: bool) -> Pace | None:
             continue
         report = queue.jobs.report(job) or {}
         size = re.fullmatch(r"(\d+)x(\d+)", str(report.get("settings", {}).get("paint")))
-        if size and report.get("frames") and job.started and job.finished:
-            pixels = painted_pixels((int(size[2]), int(size[1])), job.choices)
+        if size and report.get("frames", 0) >= _FEWEST_FRAMES and job.started and job.finished:
+            pixels = _work(_size_of(job) or (int(size[2]), int(size[1])), job.choices) * _effects(job.choices)
             begin_s = max(0.0, job.finished - job.started - report["seconds"])
             found.append((job.finished, Pace(report["seconds"] / report["frames"] / pixels, begin_s)))
     return max(found, key=lambda one: one[0])[1] if found else None

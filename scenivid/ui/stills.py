@@ -169,19 +169,19 @@ class Stills:
         with self._alone(thumbnail), _without_folders(files):
             return _remember(self._made, key, make, _PICTURES)
 
-    def frame_s(
-        self, source: Source, choices: Choices, files: Files = NO_FILES
-    ) -> tuple[float, tuple[int, int]]:
+    def frame_s(self, source: Source, choices: Choices) -> tuple[float, tuple[int, int]]:
         """Seconds that a frame takes once its style is loaded, and its height and width.
+
+        Effects are left out: most of their time in a single frame is spent only once in a shot.
 
         Raises:
             InputError: the source can't be read.
             CheckpointError, ConfigError: the style can't be loaded or doesn't suit.
         """
-        settings = settings_of(source.path, choices, self._device, files)
-        require(settings.effects)
+        plain = replace(choices, sky="keep", glow=0.0, faces="keep", only=None, mask=None)
+        settings = settings_of(source.path, plain, self._device)
         long_side = _painted_at(source, choices.paint)
-        with self._alone(thumbnail=True), _without_folders(files):
+        with self._alone(thumbnail=True):
             clip = _frame(source, (source.duration or 0.0) / 3, long_side)
             height, width = clip.array.shape[2:]
             key = _pace_key(clip, settings)
@@ -226,7 +226,7 @@ class Stills:
         notes: list[str] = []
         after = stylize_frame(clip, settings, self._loaded, notes)
         key = _pace_key(clip, settings)  # the first time has a style to load, and tells nothing
-        self._took[key] = time.perf_counter() - began if key in self._took else inf
+        self._took[key] = min(self._took[key], time.perf_counter() - began) if key in self._took else inf
         after = squared(_fitted(after, long_side), aspect)
         before = squared(_fitted(clip, long_side), aspect)
         height, width = after.array.shape[2:]
@@ -293,14 +293,14 @@ def _looked(path: Path, changed_ns: int, size: int) -> Looked | None:
 
 
 def _frame(source: Source, at: float, long_side: int) -> Clip:
-    """One frame, 8 bits, no larger than that."""
+    """One frame, 8 bits, no larger than that; its time counts from the first frame, as a mask's does."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
     begin = exact(min(at, last)) or Fraction(0)
     info = probed(source.path)
     clip = glance(info, begin)
     if clip is None:
         clip, info = _read(source, begin, last)
-    return _fitted(as_sdr(clip, info), long_side)
+    return Clip(_fitted(as_sdr(clip, info), long_side).array, (clip.pts[0] - info.start,))
 
 
 def _read(source: Source, begin: Fraction, last: float) -> tuple[Clip, VideoInfo]:

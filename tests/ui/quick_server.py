@@ -40,9 +40,7 @@ class QuickStills(Stills):
         height, width = clip.array.shape[2:]
         return Still(jpeg(clip), jpeg(Clip(_painted(clip.array), clip.pts)), width, height)
 
-    def frame_s(
-        self, source: Source, choices: Choices, files: object = None
-    ) -> tuple[float, tuple[int, int]]:
+    def frame_s(self, source: Source, choices: Choices) -> tuple[float, tuple[int, int]]:
         return 1.0, (source.height, source.width)
 
 

@@ -7,17 +7,22 @@ import threading
 import tomllib
 from pathlib import Path
 
+import av
+import numpy as np
 import pytest
 from fastapi.testclient import TestClient
 from PIL import Image
 from pretended_children import wait_until
 
 from scenivid.errors import CheckpointError
+from scenivid.progress import Meter
 from scenivid.ui import face_models
 from scenivid.ui.choices import Choices
 from scenivid.ui.mending import mending
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work.jobs import RECORD
+from scenivid.ui.work.moving import make_moving
+from scenivid.ui.work.moving_files import frame_file
 from scenivid.weights import wheel
 
 
@@ -88,6 +93,44 @@ def test_a_sky_or_mask_is_never_a_path(client, studio, video, option):
 def test_a_video_is_no_sky(client, video):
     answer = client.post("/api/jobs", json={"source": video, "sky": video})
     assert answer.status_code == 422 and "in.mkv is not an image" in answer.json()["error"]
+
+
+def greys(path, levels, dark_from=96):
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream("libx264", rate=10)
+        stream.width, stream.height = 96, 64
+        for level in levels:
+            pixels = np.full((64, 96, 3), level, np.uint8)
+            pixels[:, dark_from:] = 0
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels, "rgb24")))
+        file.mux(stream.encode())
+    return path
+
+
+def test_previews_use_the_frame_of_the_mask_at_their_time(client, tmp_path):
+    paths = greys(tmp_path / "in.mp4", [255] * 6, 48), greys(tmp_path / "mask.mp4", [0, 0, 0, 255, 0, 0])
+    source, mask = (
+        client.put(f"/api/uploads/{it.name}", content=it.read_bytes()).json()["name"] for it in paths
+    )
+    choices = {"style": "none", "glow": 1, "mask": mask}
+
+    def glows(file):
+        with Image.open(file) as shown:
+            return np.asarray(shown)[:, 49:52].mean() > 8
+
+    stills = [client.post("/api/stills", json={"source": source, "at": at, **choices}) for at in (0.2, 0.3)]
+    assert [glows(io.BytesIO(still.content)) for still in stills] == [False, True]
+    values = {"source": str(paths[0]), "at": 0.2, "seconds": 0.3, "choices": choices, "device": "cpu"}
+    make_moving(values | {"folder": str(tmp_path), "files": {"mask": str(paths[1])}}, Meter(lambda _: None))
+    for way in "with", "without":
+        assert [glows(frame_file(tmp_path, way, number)) for number in range(3)] == [False, True, False]
+
+
+def test_a_mask_or_sky_that_does_not_fit_is_named_without_its_folder(client, studio, video):
+    for option in "mask", "sky":
+        answer = client.post("/api/stills", json={"source": video, option: image(client, "a.png", (8, 64))})
+        assert answer.status_code == 422 and "a.png" in answer.json()["error"]
+        assert str(studio.place.home) not in answer.json()["error"]
 
 
 def test_a_preset_keeps_its_sky_but_no_mask(client, video):

@@ -45,7 +45,7 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
 def test_somebody_without_a_film_tries_ours(page: sync_api.Page) -> None:
     page.get_by_role("button", name="Try the example video").click()
     page.locator(".sv-compare").wait_for()
-    expect(page.locator("#sv-clips")).to_contain_text("640 × 336")
+    expect(page.locator("#sv-clips")).to_contain_text("1280 × 720")
 
 
 def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(

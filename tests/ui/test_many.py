@@ -50,3 +50,16 @@ def test_the_time_of_jobs_follows_from_one_that_is_done(studio: Studio, clip: Pa
     found = estimate(studio.queue, [large], replace(full, start=2.0))
     assert found["frames"] == 200
     assert found["seconds"] == pytest.approx(200 * 0.1 * 100, rel=0.01)  # a hundred times the pixels
+
+
+def test_an_image_sets_no_pace_and_effects_add_to_the_estimate(studio, clip):
+    source = Source(str(clip), clip, clip.name, 96, 64, 25.0, 1000, 40.0, False)
+    job = studio.queue.submit("me", source, Choices())
+    wait_until(lambda: studio.queue.get("me", job.id).state == "done")
+    report = {"frames": 1, "seconds": 3.0, "settings": {"paint": "96x64"}}
+    (studio.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
+    plain, with_sky = (
+        estimate(studio.queue, [source], choices, lambda *_: (0.1, (64, 96)))["seconds"]
+        for choices in (Choices(), Choices(sky="day"))
+    )
+    assert plain == pytest.approx(100, abs=3) and plain < with_sky < 1.5 * plain

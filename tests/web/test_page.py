@@ -25,6 +25,7 @@ pytestmark = [
     pytest.mark.skipif(shutil.which("npm") is None, reason="no npm here: it builds the page"),
 ]
 ROOT = Path(__file__).resolve().parents[2]
+CLIP = ROOT / "scenivid" / "learn" / "example.mp4"
 SIZE = 160, 96
 
 
@@ -105,7 +106,7 @@ def test_a_film_keeps_times_and_sound_and_a_minute_needs_little_memory(
 
 def test_a_film_is_steadier_than_its_source(page: sync_api.Page, tmp_path: Path) -> None:
     source, film = tmp_path / "source.mp4", tmp_path / "film.mp4"
-    stylize(ROOT / "examples" / "clip.mp4", source, StylizeSettings(style="none", duration=Fraction(2, 5)))
+    stylize(CLIP, source, StylizeSettings(style="none", duration=Fraction(2, 5)))
     page.click("#again")
     choose(page, source)
     finished(page, film)
@@ -119,7 +120,7 @@ def test_a_film_is_steadier_than_its_source(page: sync_api.Page, tmp_path: Path)
 @pytest.mark.parametrize("strength", [1.0, 0.6])
 def test_a_picture_is_what_stylize_makes_of_it(page: sync_api.Page, tmp_path: Path, strength: float) -> None:
     source, painted = tmp_path / "photo.png", tmp_path / "painted.png"
-    pixels, _ = next(frames(ROOT / "examples" / "clip.mp4", StylizeSettings(style="none")))
+    pixels, _ = next(frames(CLIP, StylizeSettings(style="none")))
     Image.fromarray(pixels).save(source)
     expected, _ = next(frames(source, StylizeSettings(style="aozora", strength=strength)))
     page.click("#again")
@@ -134,7 +135,7 @@ def test_without_a_network_it_works_after_the_first_visit(page: sync_api.Page, t
     page.context.set_offline(True)
     assert not page.evaluate("fetch('nowhere').then(() => true, () => false)")
     page.reload()
-    choose(page, ROOT / "examples" / "clip.mp4")
+    choose(page, CLIP)
     page.click("#go")
     page.click("#cancel")
     page.wait_for_function("document.body.dataset.state === 'source'")

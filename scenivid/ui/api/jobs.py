@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -58,8 +57,8 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
 
         def found() -> dict[str, Any]:
             sources = [studio.sources.find(user, name) for name in names]
-            measure = partial(studio.stills.frame_s, files=studio.files(user, choices))
-            return estimate(queue, sources, choices, measure)
+            studio.files(user, choices)  # refuses what a job would refuse
+            return estimate(queue, sources, choices, studio.stills.frame_s)
 
         return await run_in_threadpool(found)
 

@@ -2,7 +2,7 @@
 import { ask, clock, finished, localError, make, part, post, size } from "./ask.js";
 import { copy } from "./adjust.js";
 import { choose, choosePart, set } from "./dials.js";
-import { mended } from "./mend.js";
+import { mended, noted } from "./mend.js";
 import { compared, Player } from "./player.js";
 import { show, shown } from "./stage.js";
 import { changed, now } from "./state.js";
@@ -159,7 +159,7 @@ class Card {
   async open() {
     const { source, settings } = this.job;
     await addKnown(source);
-    if (settings.painted && String(now.clip.own?.painted) !== String(settings.painted)) now.clip.own = { painted: settings.painted, learnt: true };
+    if (settings.painted && String(now.clip.own?.painted) !== String(settings.painted)) now.clip.own = { painted: settings.painted, learnt: true, marks: this.job.keyframes };
     now.clip.mask = settings.mask;
     choose(settings);
     if (settings.painted) now.clip.own.taken = true;
@@ -206,7 +206,7 @@ export const follows = (progress) => /^(looking through|following the painting)/
 
 /** How a job stands, in a line. */
 function said({ state, progress, size: bytes, seconds, notes }) {
-  if (state === "done") return [size(bytes), ...(seconds ? [t("painted_in", { time: clock(seconds) })] : []), ...notes].join(" · ");
+  if (state === "done") return [size(bytes), ...(seconds ? [t("painted_in", { time: clock(seconds) })] : []), ...notes.map(noted)].join(" · ");
   if (state === "queued") return t("waiting");
   if (state === "stopped") return progress?.total ? t("stopped_at", { n: Math.round((100 * progress.done) / progress.total) }) : t("stopped");
   if (state === "failed") return "";

@@ -13,7 +13,8 @@ export function watchMarks() {
 
 function draw() {
   const screen = shown();
-  const { keyframes = [], next = null } = now.clip?.own?.marks ?? {};
+  const { placed = [], least_certain: doubt } = now.clip?.own?.marks ?? {};
+  const [keyframes, next] = [placed.map(({ time }) => time), doubt?.time ?? null];
   const key = JSON.stringify([keyframes, next, screen?.start, screen?.frames, screen?.rate]);
   if (key === drawn) return;
   drawn = key;

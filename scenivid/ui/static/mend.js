@@ -25,6 +25,9 @@ export function explained({ message, translated }) {
   return [`${t(kind?.[1] ?? "error_other")} `, make("small", { lang: "en" }, message)];
 }
 
+/** A note of the engine, without the names of command-line options. */
+export const noted = (note) => (/no sky/.test(note) ? t("note_no_sky") : note.replace(/^--[\w-]+( \w+)?: /, ""));
+
 /**
  * Show an error in `element`, or hide it.
  * @param does called with the settings that an offer wants; without it they go into the dials

@@ -98,10 +98,10 @@ async function follow(clip, own) {
     }
     seen = true;
   };
-  const show = ({ progress, notes: said, followed, marks }) => {
+  const show = ({ progress, notes: said, followed, keyframes }) => {
     if (current !== mine) return;
     notes.textContent = said.join(" · ");
-    if (followed && !seen) see(marks);
+    if (followed && !seen) see(keyframes);
     if (progress?.name === "following the painting") [bar.max, bar.value] = [progress.total || 1, progress.done];
     else bar.removeAttribute("value"); // it looks through the film: first the seconds in view, then all
     text.textContent = progress?.eta_seconds && bar.value ? t("left", { time: clock(progress.eta_seconds) }) : seen ? t("following") : t("own_finding");
@@ -109,10 +109,10 @@ async function follow(clip, own) {
   try {
     const begun = await post("/api/painted", { source: clip.source.name, at: position(), painted: own.painted, paint: look().paint, watched: true });
     mine.id = begun.id;
-    const { state, notes: said, marks } = await finished(begun, show);
+    const { state, notes: said, keyframes } = await finished(begun, show);
     if (current !== mine) return;
     say(state === "done" ? said.join(" · ") : "");
-    if (state === "done") see(marks);
+    if (state === "done") see(keyframes);
   } catch (error) {
     if (current !== mine) return;
     say();

@@ -3,7 +3,7 @@ import { latest, make, part, pause, refusal } from "./ask.js";
 import { label, shape, wiped } from "./compare.js";
 import { called, look } from "./dials.js";
 import { previewable } from "./effects.js";
-import { mended } from "./mend.js";
+import { mended, noted } from "./mend.js";
 import { playMoving } from "./moving.js";
 import { position, show, shown } from "./stage.js";
 import { changed, moment, now, on, seeAt } from "./state.js";
@@ -114,7 +114,7 @@ async function put(clip, left, right) {
   label(still.figure, 0, names[1]);
   label(still.figure, 1, now.against ? called(right) : names[0]);
   if (due) show(still);
-  if (shown() === still) part("#sv-notes").replaceChildren(...pictures[0].notes.map((note) => make("span", { lang: "en" }, `${note} `)));
+  if (shown() === still) part("#sv-notes").textContent = pictures[0].notes.map(noted).join(" ");
 }
 
 /** A decoded picture: it takes the place of the last one without a gap. */

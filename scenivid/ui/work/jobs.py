@@ -28,6 +28,8 @@ LOG = "log.jsonl"
 """File with the output of `stylize --progress json`."""
 VERSION = 1
 """Version of `RECORD`; records without one have version 1."""
+_NOT_RESUMABLE = "a run that was stopped"
+"""Part of the note on formats that can't be resumed, which says nothing about a finished job."""
 _log = logging.getLogger(__name__)
 
 
@@ -174,6 +176,7 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
     """A job as the API shows it: no path of this machine in it but one that the user named."""
     done = job.state == "done"
     report = jobs.report(job) if done else None
+    notes = report.get("notes", ()) if report else ()
     folders = [path.parent for path in job.files.values()]
     wrong = None if job.error is None else mending(job.error, job.choices.start)
     return {
@@ -194,9 +197,10 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
         "result": f"/api/jobs/{job.id}/result" if done else None,
         "result_name": job.result,
         "size": (jobs.folder(job) / job.result).stat().st_size if done else None,
-        "notes": [nameable(note, *folders) for note in report.get("notes", ())] if report else [],
+        "notes": [nameable(note, *folders) for note in notes if _NOT_RESUMABLE not in note],
         "frames": report.get("frames") if report else None,
         "seconds": report.get("seconds") if report else None,
+        "keyframes": report.get("keyframes") if report else None,
         "flicker": jobs.flicker(job) if done else None,
     }
 

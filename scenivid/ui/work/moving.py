@@ -11,8 +11,8 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.engine.stream import StyledFrame, frames
-from scenivid.pixels import Clip, interleaved
+from scenivid.engine.stream import StyledFrame, frames_of
+from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices, as_paths, exact
 from scenivid.ui.stills import jpeg, squared
@@ -39,20 +39,23 @@ def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
         info, total = smaller_info(reader.info, SHORT_SIDE), reader.frames
         source, steady = (films.enter_context(_Film(folder, way, info, part)) for way in WAYS[:2])
 
-        def small() -> Generator[np.ndarray[Any, Any], None, None]:
+        def small() -> Generator[Clip, None, None]:
             for clip in reader.sdr_clips(1):
                 clip = smaller(clip, info.width, info.height)
                 times.append((clip.pts, clip.durations))
                 source.add(clip)
-                yield interleaved(clip.array[0])
+                yield _timed(clip, clip.pts[0] - info.start)
 
-        for number, frame in enumerate(frames(small(), settings)):
+        for number, frame in enumerate(frames_of(small(), settings)):
             if number == 0:  # the time left shouldn't count what had to be loaded once
                 tell = meter.begin("preview", done=1)
             steady.add(_clip(frame, times[number]))
             tell(number + 1, None if total is None else 2 * total)
-    with _Film(folder, WAYS[2], info, part) as alone:
-        for number, frame in enumerate(frames(folder / "source.mp4", replace(settings, consistency=0.0))):
+    with _Film(folder, WAYS[2], info, part) as alone, open_video(folder / "source.mp4") as copy:
+        again = (
+            _timed(clip, pts[0] - info.start) for clip, (pts, _) in zip(copy.clips(1), times, strict=True)
+        )
+        for number, frame in enumerate(frames_of(again, replace(settings, consistency=0.0))):
             alone.add(_clip(frame, times[number]))
             tell(len(times) + number + 1, 2 * len(times))
     meter.end()
@@ -85,6 +88,11 @@ class _Film:
 
     def __exit__(self, *error: Any) -> None:
         self._writer.__exit__(*error)
+
+
+def _timed(clip: Clip, seconds: Fraction) -> Clip:
+    """A frame at its time after the source's first frame, by which a mask is matched."""
+    return Clip(clip.array, (seconds,))
 
 
 def _clip(frame: StyledFrame, times: tuple[Any, Any]) -> Clip:
