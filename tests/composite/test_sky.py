@@ -34,7 +34,7 @@ def test_the_hours_differ_and_the_ground_follows():
     assert red > blue + 0.1
     assert night[:80].mean() < 0.5 * day[:80].mean()
     assert night[130:].mean() < 0.5 * day[130:].mean()
-    assert np.abs(day[140:] - HILLS[140:]).max() < 0.06
+    assert 1 < day[140:].mean() / HILLS[140:].mean() < 1.5  # dull ground gets sunshine
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_the_matte_keeps_a_wire_that_the_segmenter_misses_and_leaves_no_fringe()
     scene = Scene(canvas(rgb), canvas(rgb))
     probability = cv2.resize(by_colour(scene.small)[0], scene.small.shape[1::-1])
     assert probability[50].min() > 0.95
-    alpha = sky_matte(scene.source, scene.small, probability).alpha
+    alpha = sky_matte(scene.source, scene.small, probability).alphas[0]
     assert alpha[100].max() < 0.2
     assert alpha[104:250].min() > 0.99
     night, _ = drawn(Sky("night", by_colour), rgb)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 
 from scenivid.flow.consistency import working_size
@@ -56,7 +57,10 @@ class Glow:
         spill = 0.3 * np.maximum(blurred(rgb * rgb, side / 70) - rgb * rgb, 0)
         spared = 1 - 0.7 * blurred(skin_likeness(rgb), side / 240)
         light = blurred(bloom + spill, side / 240) * (self._strength * spared)[..., None]
-        regrade(scene.result, rgb, 1 - light, light)  # the screen blend mode
+        added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
+        for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
+            plane += resized(part, plane.shape)
+        cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
 
     def state(self) -> object:
         return None

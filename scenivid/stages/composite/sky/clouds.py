@@ -189,15 +189,17 @@ def _stratus(
 ) -> tuple[Plane, Plane]:
     """A drifting shoal of torn, flat clouds: thresholded noise, lit on the side of the sun."""
     extent = 1.0, cloud.width / cloud.height
-    density = 0.62 * _noise(rng, size, extent, (0.3, 0.95), 2) + 2.5 * _dome(size) - 1.95
-    density += 0.3 * _noise(rng, size, extent, (0.085, 0.15), 4, 0.6)
-    shift = np.array([[1, 0, -0.035 * sun * size[0]], [0, 1, 0.045 * size[0]]], np.float32)
+    body = 0.6 * _noise(rng, size, extent, (0.34, 1.15), 2, 0.45) + 2.5 * _dome(size) - 1.75
+    billows = np.abs(_noise(rng, size, extent, (0.17, 0.24), 3, 0.4))  # creases make rounded lobes
+    density = body + 0.36 * billows - 0.25
+    shift = np.array([[1, 0, -0.07 * sun * size[0]], [0, 1, 0.1 * size[0]]], np.float32)
     blocked = cv.warpAffine(density, shift, size[::-1], borderMode=cv2.BORDER_REPLICATE)
-    edge = max(0.05, 14 / size[0])
-    tone = 0.42 + 0.22 * smoothstep(blocked, 0.85, 0.7) + 0.32 * smoothstep(blocked, 0.42, 0.34 - edge)
-    alpha = 0.72 * smoothstep(density, 0, edge + 0.05) + 0.18 * smoothstep(density, 0.1, 0.5)
-    alpha += 0.1 * smoothstep(density, -0.5, 0.1)
-    return tone, alpha * smoothstep(_dome(size), 0, 0.15)
+    # The side that faces the sun is bright and crisp; the other is shaded and dissolves.
+    facing = density - blocked
+    edge = max(0.04, 8 / size[0])
+    tone = 0.46 + 0.2 * smoothstep(facing, -0.6, 0.1) + 0.3 * smoothstep(facing, -0.02, 0.04 + edge)
+    alpha = smoothstep(density, 0, edge + 0.6 * smoothstep(facing, 0.2, -0.4))
+    return tone, 0.94 * alpha * smoothstep(_dome(size), 0, 0.15)
 
 
 def _cirrus(rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane, Plane]:

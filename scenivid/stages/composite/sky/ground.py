@@ -16,7 +16,7 @@ from scenivid.stages.composite.sky.palettes import Palette
 from scenivid.stages.plane_tools import cv, resized
 from scenivid.stages.planes import Plane
 
-SIDE = 320
+SIDE = 240
 """Long side at which light is computed, in pixels."""
 
 
@@ -30,14 +30,16 @@ class Skylight:
     """Share of that colour in what lies next to the sky, [h, w]."""
     mirror: Plane
     """How much each place looked like a reflection of the old sky (water, glass, wet roads), [h, w]."""
+    sunshine: float
+    """Gain added to the midtones of dull footage, so that it suits a clear sky."""
 
 
-def skylight(scene: Scene, matte: Matte, sky: Canvas) -> Skylight:
-    """The light of `sky`, which covers the matte's rows."""
+def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skylight:
+    """The light of `sky`, which covers the matte's rows; `midtone` is the ground's mean luma."""
     height, width = size = working_size(*scene.source.size, SIDE)
-    side, rows = max(size), max(1, round(len(matte.alpha) * height / scene.source.size[0]))
+    side, rows = max(size), max(1, round(len(matte.alphas[0]) * height / scene.source.size[0]))
     alpha, colour = np.zeros(size, np.float32), np.zeros((*size, 3), np.float32)
-    alpha[:rows], colour[:rows] = resized(matte.alpha, (rows, width)), sky.read(size=(rows, width))
+    alpha[:rows], colour[:rows] = resized(matte.alphas[1], (rows, width)), sky.read(size=(rows, width))
     colour *= alpha[..., None]
     mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
     colour = (blurred(colour, side / 14) + 0.02 * mean) / (blurred(alpha, side / 14) + 0.02)[..., None]
@@ -49,7 +51,12 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas) -> Skylight:
     alike = smoothstep(cv.transform(hues * hues, np.ones((1, 3), np.float32)), 0.16, 0.0)
     upright = blurred(np.abs(cv.Sobel(light, -1, 1, 0, scale=1 / 8)), side / 100)
     mirror = alike * smoothstep(light / old_light, 0.15, 0.5) * smoothstep(upright, 0.03, 0.004)
-    return Skylight(colour, 0.26 * blurred(alpha, side / 30), blurred(mirror, side / 300))
+    return Skylight(
+        colour,
+        0.26 * blurred(alpha, side / 30),
+        blurred(mirror, side / 300),
+        0.62 * float(smoothstep(midtone, 0.58, 0.25)),
+    )
 
 
 def relight(canvas: Canvas, palette: Palette, amount: float, sky: Skylight | None = None) -> None:
@@ -62,8 +69,10 @@ def relight(canvas: Canvas, palette: Palette, amount: float, sky: Skylight | Non
     if sky is None:
         regrade(canvas, rgb, gain, np.zeros_like(gain))
         return
+    # Sunshine brightens regions rather than pixels, so that it doesn't amplify noise and flicker.
+    sunshine = blurred(rgb * gain * (amount * sky.sunshine * (1 - luma))[..., None], max(luma.shape) / 100)
     haze, mirror = (cv.merge([share * (1 - skin)] * 3) for share in (sky.haze, 0.5 * sky.mirror))
     # A reflection takes the sky's hue, and keeps its own brightness.
     reflected = sky.colour * (luma_of(rgb * gain) / (luma_of(sky.colour) + 0.02))[..., None]
-    offset = haze * sky.colour + mirror * (reflected - rgb * gain)
+    offset = haze * sky.colour + mirror * (reflected - rgb * gain) + sunshine * (1 - skin)[..., None]
     regrade(canvas, rgb, gain * (1 - haze), offset)

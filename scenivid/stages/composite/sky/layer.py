@@ -9,21 +9,25 @@ import numpy as np
 
 from scenivid.flow.consistency import working_size
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.filters import smoothstep
+from scenivid.stages.composite.filters import luma_of, smoothstep
 from scenivid.stages.composite.scene import Grey, Scene
-from scenivid.stages.composite.sky.backdrop import ImageSky, PaintedSky, View
 from scenivid.stages.composite.sky.ground import relight, skylight
+from scenivid.stages.composite.sky.image import ImageSky
 from scenivid.stages.composite.sky.layout import Layout, compose
-from scenivid.stages.composite.sky.matte import Matte, sky_matte
+from scenivid.stages.composite.sky.matte import sky_matte
+from scenivid.stages.composite.sky.painted import PaintedSky
 from scenivid.stages.composite.sky.palettes import HOURS, Palette, hour_of, palette_at
 from scenivid.stages.composite.sky.presence import Presence, Segmenter, observe
 from scenivid.stages.composite.sky.tracking import SIDE, Tracking, start_tracking, track
+from scenivid.stages.composite.sky.view import View
 from scenivid.stages.plane_tools import cv, resized
 from scenivid.stages.planes import Plane
 
 NO_SKY = "--sky: where no sky could be identified with certainty, the original background was kept"
 _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
+_ADAPT_S = 3.0
+"""Time constant with which the light adapts to the footage's exposure."""
 _LIT = np.array([0.5, 0.35, 0.1], np.float32)
 """For each of `HOURS`, the brightness of the source's highlights below which the sky fades to black."""
 
@@ -36,6 +40,8 @@ class Shot:
     presence: Presence
     exposure: float
     """Brightness of the source's highlights, filtered over time."""
+    midtone: float
+    """Mean luma of the source's ground, filtered over time."""
     layout: Layout | None = None
     """None while the shot has no sky."""
     tracking: Tracking | None = None
@@ -69,7 +75,9 @@ class Sky:
         if not shot.presence.accepted:
             scene.note(NO_SKY)
         # Footage that was filmed at dusk or at night has its light already.
-        relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (0.3 if self._hour == "auto" else 1.0)
+        relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (
+            0.3 + 0.7 * float(shot.hours[0]) if self._hour == "auto" else 1.0
+        )
         without = None
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
@@ -91,15 +99,20 @@ class Sky:
         time_s = float(scene.time_s)
         elapsed_s = 0.0 if before is None else min(max(time_s - before.time_s, 1e-3), 0.25)
         presence = observe(before and before.presence, scene, self._segmenter, elapsed_s)
-        shot = before or Shot(time_s, presence, highlights, hour=self._hour if self._hour in HOURS else "day")
-        exposure = shot.exposure + min(1.0, elapsed_s / 2) * (highlights - shot.exposure)
-        shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure)
+        ground = 1.001 - presence.probability[::4, ::4]
+        midtone = float((luma_of(scene.small[::4, ::4]) * ground).sum() / ground.sum())
+        shot = before or Shot(
+            time_s, presence, highlights, midtone, hour=self._hour if self._hour in HOURS else "day"
+        )
+        exposure = shot.exposure + elapsed_s / _ADAPT_S * (highlights - shot.exposure)
+        midtone = shot.midtone + elapsed_s / _ADAPT_S * (midtone - shot.midtone)
+        shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
         if presence.opacity == 0:
             return replace(shot, layout=None, tracking=None, hours=_only(shot.hour))
 
         grey, picture = _tracked_image(scene)
         colours = scene.small[::4, ::4][presence.probability[::4, ::4] > 0.8]
-        seen = hour_of(colours) if self._hour == "auto" and len(colours) else shot.hour
+        seen = hour_of(colours, highlights) if self._hour == "auto" and len(colours) else shot.hour
         if shot.tracking is None or shot.hours is None:
             layout = compose(
                 scene.small, presence.probability * _inside(scene, scene.small.shape), scene.time_s
@@ -114,23 +127,23 @@ class Sky:
         return replace(shot, tracking=tracking, hour=hour, hours=hours, doubt_s=doubt_s)
 
     def _replace(self, scene: Scene, shot: Shot, palette: Palette, relit: float, brightness: float) -> None:
-        assert shot.layout is not None and shot.tracking is not None
+        assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
         result = scene.result
         matte = sky_matte(scene.source, scene.small, shot.presence.probability)
         if matte is None:
             relight(result, palette, relit)
             return
-        rows = len(matte.alpha)
+        rows = len(matte.alphas[0])
         view = View.of(shot.tracking.pose, result.size, rows)
-        sky = self._backdrop.render(shot.layout, palette, view, result)
+        sky = self._backdrop.render(shot.layout, shot.hours, view, result)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
-        _unmix_edges(result, matte)
-        relight(result, palette, relit, skylight(scene, matte, sky))
-        alpha = matte.alpha
-        for plane, new in zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), strict=True):
-            alpha, upper = resized(alpha, new.shape), plane[: len(new)]
-            cv.accumulateProduct(new - upper, alpha, upper)
+        matte.unmix(scene.source, result)
+        relight(result, palette, relit, skylight(scene, matte, sky, shot.midtone))
+        planes = zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), (0, 1, 1), strict=True)
+        for plane, new, resolution in planes:
+            upper = plane[: len(new)]
+            cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
 
 
 def _only(hour: str) -> Plane:
@@ -148,12 +161,3 @@ def _inside(scene: Scene, size: tuple[int, ...], margin: int = 0) -> Grey:
 def _tracked_image(scene: Scene) -> tuple[Grey, Grey]:
     luma = resized(scene.source.luma, working_size(*scene.source.size, SIDE))
     return cv.convertScaleAbs(luma, alpha=255), _inside(scene, luma.shape, 8)
-
-
-def _unmix_edges(result: Canvas, matte: Matte) -> None:
-    """Give partly transparent pixels the foreground's own colour, so that the old sky leaves no fringe."""
-    alpha, front = matte.alpha, matte.foreground
-    edge, opaque = np.minimum(alpha * np.float32(5), 1), np.maximum(1 - alpha, 1e-3)
-    for plane, own in zip((result.luma, *result.chroma), (front.luma, *front.chroma), strict=True):
-        edge, opaque, upper = resized(edge, own.shape), resized(opaque, own.shape), plane[: len(own)]
-        cv.accumulateProduct(own / opaque - upper, edge, upper)

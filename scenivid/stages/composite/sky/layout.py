@@ -7,6 +7,7 @@ import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import lru_cache
 
 import numpy as np
 
@@ -87,6 +88,7 @@ def clouds_in(layout: Layout, bounds: Bounds, turn: int) -> Iterator[Cloud]:
             yield cloud
 
 
+@lru_cache(256)
 def _group(layout: Layout, column: int, row: int) -> list[tuple[int, Cloud]]:
     """The clouds of one canvas unit of width, centred on x = 0, each with its drawing order."""
     rng = np.random.default_rng([layout.seed, column % 2**32, row])

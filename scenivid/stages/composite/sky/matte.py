@@ -7,19 +7,22 @@ Where sky and foreground have the same colour, the segmenter decides.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
+from typing import Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import blurred, smoothstep
-from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.plane_tools import cv, resized
 from scenivid.stages.planes import Plane
 
-_CHROMA = 1.5
+_CHROMA = 1.1
 """Weight of a chroma difference relative to one in luma."""
-_NOISE = 0.022
+_NOISE = 0.026
 """Colour distance that sensor noise and compression explain."""
 _WIRE = 0.035
 """Darkness, relative to its surroundings, from which a thin structure is kept."""
@@ -29,12 +32,43 @@ _WIRE = 0.035
 class Matte:
     """The sky in the upper rows of a frame; the rows below have none."""
 
-    alpha: Plane
-    """1 for sky, [rows, W]."""
-    foreground: Canvas
-    """The source with its sky removed, premultiplied by 1 - alpha."""
+    alphas: tuple[Plane, Plane]
+    """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
+    behind: list[Plane]
+    """Y, Cb and Cr of the source's sky in these rows, continued behind the foreground."""
     colour: Plane
-    """The source sky's local colour, extended over the whole frame; RGB at the size of the analysis."""
+    """The same as RGB at the size of the analysis, continued over the whole frame."""
+
+    def unmix(self, source: Canvas, result: Canvas) -> None:
+        """Give partly transparent pixels the foreground's own colour, so that the old sky leaves no fringe.
+
+        It is solved from: source = alpha * sky + (1 - alpha) * foreground.
+        """
+        luma_alpha, chroma_alpha = self.alphas
+        for alpha, planes, limits in ((luma_alpha, (0,), (0, 1)), (chroma_alpha, (1, 2), (-0.15, 0.15))):
+            mixed = np.flatnonzero((alpha > 0) & (alpha < 1))
+            share = alpha.take(mixed)
+            for index in planes:
+                filmed, styled = ((canvas.luma, *canvas.chroma)[index] for canvas in (source, result))
+                own = (filmed.take(mixed) - share * self.behind[index].take(mixed)) / (1 - share)
+                before = styled.take(mixed)
+                styled.put(mixed, before + np.minimum(5 * share, 1) * (np.clip(own, *limits) - before))
+
+
+@dataclass(frozen=True, eq=False)
+class _Fields:
+    """What decides the matte at each place, at the size of the analysis."""
+
+    colour: Plane
+    """Of the sky, RGB."""
+    same: Plane
+    """Colour distance up to which a pixel is sky."""
+    other: Plane
+    """Colour distance from which it is foreground."""
+    least: Plane
+    """Lower bound of alpha, except on thin structures."""
+    most: Plane
+    """Upper bound of alpha."""
 
 
 def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
@@ -43,105 +77,95 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     Returns:
         None if no part of the frame is surely sky.
     """
-    (height, width), side = source.size, max(probability.shape)
-    sure = cv.erode(smoothstep(probability, 0.6, 0.92), _disc(side / 240))
+    (height, width), (total, _), side = source.size, probability.shape, max(probability.shape)
+    found = np.flatnonzero(probability.max(axis=1) > 0.35)
+    used = min(total, -(-(int(found[-1]) + side // 20) // 8) * 8) if len(found) else 0
+    fields = _fields(small[:used], probability[:used], side, source.from_rgb) if used else None
+    if fields is None:
+        return None
+    last = int(np.flatnonzero(fields.most.max(axis=1) > 0)[-1])
+    rows, step = min(min(last + 2, used) * height // total // source.step * source.step, height), source.step
+
+    def spread(field: NDArray[Any], step: int = 1) -> NDArray[Any]:
+        scales = {"fx": width / step / field.shape[1], "fy": height / step / total}
+        dense: NDArray[Any] = cv.resize(field[: last + 3], None, **scales, interpolation=cv2.INTER_LINEAR)
+        return dense[: rows // step]
+
+    def levels(field: Plane) -> NDArray[Any]:
+        return spread(cv.convertScaleAbs(field, alpha=255))
+
+    sky_luma, *sky_chroma = cv.split(cv.transform(fields.colour, source.from_rgb))
+    behind = [spread(sky_luma), *(spread(plane, step) for plane in sky_chroma)]
+    luma, (blue, red) = source.luma[:rows], source.chroma[:, : rows // step]
+    tint = cv.addWeighted(cv.absdiff(blue, behind[1]), _CHROMA, cv.absdiff(red, behind[2]), _CHROMA, 0)
+    # Codecs smear chroma into the sky, which would leave a fringe.
+    margin = spread(fields.other, step) - cv.erode(tint, cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3)))
+    margin = resized(margin, luma.shape)
+    margin -= cv.absdiff(luma, behind[0])
+    alpha = cv.multiply(margin, spread(255 / (fields.other - fields.same)), dtype=cv2.CV_8U)
+    floor = cv.multiply(_unless_thin(luma, max(height, width)), levels(fields.least), scale=1 / 255)
+    alpha = cv.multiply(cv.max(alpha, floor), levels(fields.most), scale=1 / 255)
+    alphas = (one / np.float32(255) for one in (alpha, resized(alpha, blue.shape)))
+    colour = cv.copyMakeBorder(fields.colour, 0, total - used, 0, 0, cv2.BORDER_REPLICATE)
+    return Matte((next(alphas), next(alphas)), behind, colour)
+
+
+def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fields | None:
+    """`side`: the long side of the whole image, of which these are the upper rows."""
+    sure = cv.erode(smoothstep(probability, 0.6, 0.92), _square(side / 240))
     if sure.max() < 0.5:
         return None
     colour = _filled(small, sure, side / 160)
-    scales = source.from_rgb * np.array([[1], [_CHROMA], [_CHROMA]], np.float32)
-    squares = cv.transform(small - colour, scales) ** 2
-    distance = np.sqrt(cv.transform(squares, np.ones((1, 3), np.float32)))
-
-    # Up to `same` a colour is the sky's, given how much it varies here; from `other` on it is foreground.
+    differences = np.abs(cv.transform(small - colour, from_rgb))
+    distance = cv.transform(differences, np.array([[1, _CHROMA, _CHROMA]], np.float32))
     same = _NOISE + 2.2 * _filled(np.minimum(distance, 0.1), sure, side / 60)
     ground = smoothstep(probability, 0.6, 0.2)
     contrast = _filled(distance, ground * np.minimum(distance, 0.3), side / 120)
-    other = np.maximum(0.85 * contrast, same + 0.03)
-    alike = _filled(smoothstep(distance, 2.2 * same, same), ground, side / 90)
-    by_colour = smoothstep(alike, 0.6, 0.3)
-    decided = smoothstep(probability, 0.35, 0.65)
-    near = smoothstep(blurred(decided, side / 45), 0.015, 0.12)
-    most = np.maximum(decided, near * by_colour)
-    inside = smoothstep(cv.GaussianBlur(cv.erode(sure, _disc(side / 110)), (0, 0), side / 240), 0.1, 0.9)
-    least = np.maximum(
-        inside, smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
-    )
     # Away from what the segmenter calls sky, a colour must match closely.
-    loose = smoothstep(cv.dilate(probability, _disc(side / 120)), 0.05, 0.5)
-    other = np.minimum(other, same + 0.09 + loose)
+    loose = smoothstep(cv.dilate(probability, _square(side / 120)), 0.05, 0.5)
+    other = np.clip(0.85 * contrast, same + 0.03, same + 0.09 + loose)
 
-    last = int(np.flatnonzero(most.max(axis=1) > 0)[-1])
-    rows = min(height, -(-(last + 2) * height // len(most) // 32) * 32)
-    top = _Rows(source, rows, len(most))
-    sky_luma, *sky_chroma = cv.split(cv.transform(colour, source.from_rgb))
-    luma, chroma = source.luma[:rows], source.chroma[:, : rows // source.step]
-    behind = [top.spread(sky_luma), *(top.spread(plane, source.step) for plane in sky_chroma)]
-    tint = ((chroma[0] - behind[1]) ** 2 + (chroma[1] - behind[2]) ** 2) * np.float32(_CHROMA**2)
-    alpha = luma - behind[0]
-    alpha *= alpha
-    alpha += _less_bleeding(tint, luma.shape)
-    np.sqrt(alpha, out=alpha)
-    alpha -= top.spread(other)
-    alpha *= top.spread(1 / (same - other))
-    floor = _unless_thin(luma, max(height, width))
-    floor *= top.spread(least)
-    np.maximum(alpha, floor, out=alpha)
-    np.clip(alpha, 0, 1, out=alpha)
-    alpha *= top.spread(most)
-
-    # Unmix: source = alpha * sky + (1 - alpha) * foreground.
-    front = np.clip(luma - alpha * behind[0], 0, 1 - alpha)
-    half = resized(alpha, chroma.shape[1:])
-    limit = (1 - half) * np.float32(0.15)
-    tints = np.clip(chroma - half * np.stack(behind[1:]), -limit, limit)
-    return Matte(alpha, Canvas(front, tints, source.matrix), colour)
+    alike = _filled(smoothstep(distance, 2.2 * same, same), ground, side / 90)
+    decided = smoothstep(probability, 0.25, 0.6)
+    near = smoothstep(blurred(decided, side / 45), 0.015, 0.12)
+    most = np.maximum(_grown(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
+    inside = smoothstep(cv.blur(cv.erode(sure, _square(side / 120)), _square(side / 160).shape), 0.1, 0.9)
+    faint = smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
+    return _Fields(colour, same, other, np.maximum(inside, faint), most)
 
 
-@dataclass(frozen=True)
-class _Rows:
-    """Enlarges fields from the size of the analysis to the upper rows of a frame."""
-
-    frame: Canvas
-    rows: int
-    field_rows: int
-
-    def spread(self, field: Plane, step: int = 1) -> Plane:
-        height, width = (side // step for side in self.frame.size)
-        needed = field[: -(-self.rows * self.field_rows // self.frame.size[0]) + 1]
-        scales = {"fx": width / field.shape[1], "fy": height / self.field_rows}
-        dense: Plane = cv.resize(needed, None, **scales, interpolation=cv2.INTER_LINEAR)
-        return dense[: self.rows // step]
+def _grown(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:
+    """Geodesic dilation: the sky flows into adjoining areas of its colour, as far as the next edge."""
+    edges = cv.morphologyEx(cv.blur(distance, (2, 2)), cv2.MORPH_GRADIENT, _square(1))
+    passable = smoothstep(distance, 2 * same, same) * smoothstep(edges, 0.022, 0.01)
+    grown, passable = cv.convertScaleAbs(sky, alpha=255), cv.convertScaleAbs(passable, alpha=255)
+    for _ in range(side // 24):
+        grown = cv.min(cv.dilate(grown, _square(1)), passable)
+    return np.maximum(sky, cv.dilate(grown, _square(2)) / np.float32(255))
 
 
-def _less_bleeding(tint: Plane, size: tuple[int, ...]) -> Plane:
-    """Chroma distance at full size. Codecs smear chroma into the sky, which would leave a fringe."""
-    return enlarged(cv.erode(tint, np.ones((2, 2), np.uint8), anchor=(0, 0)), size)
-
-
-def _unless_thin(luma: Plane, side: int) -> Plane:
-    """1 for plain sky and clouds, falling to 0 on thin dark structures (a morphological black-hat)."""
+def _unless_thin(luma: Plane, side: int) -> NDArray[np.uint8]:
+    """255 for plain sky and clouds, falling to 0 on thin dark structures (a morphological black-hat)."""
     levels = cv.convertScaleAbs(luma, alpha=255)
-    reach = max(2, round(side / 400))
-    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, np.ones((2 * reach + 1,) * 2, np.uint8))
+    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, _square(max(2, side / 400)))
     darkness = cv.divide(cv.subtract(around, levels), cv.add(around, 20), scale=255)
-    table = 1 - np.clip((np.arange(256, dtype=np.float32) / 255 - _WIRE) * 1.9, 0, 1)
-    kept: Plane = cv.LUT(darkness, table)
+    kept: NDArray[np.uint8] = cv.addWeighted(darkness, -1.9, darkness, 0, 255 * (1 + 1.9 * _WIRE))
     return kept
 
 
 def _filled(values: Plane, weight: Plane, sigma: float) -> Plane:
     """Normalized convolution: weighted local means, from farther away where there is no weight nearby."""
-    size = tuple(max(1, round(side / max(1.0, sigma / 1.5))) for side in weight.shape)
-    weights = weight if values.ndim == 2 else cv.merge([weight] * 3)
-    sums, total = resized(values * weights, size), resized(weights, size)
-    sigma *= size[1] / weight.shape[1]
-    mean = (sums.sum(axis=(0, 1)) / (total.sum(axis=(0, 1)) + 1e-9)).astype(np.float32)
+    factor = 2 ** max(0, round(math.log2(sigma / 1.5)))
+    size = tuple(-(-side // factor) for side in weight.shape)
+    channels = cv.split(values)
+    sums = cv.merge([resized(plane, size) for plane in (*(part * weight for part in channels), weight)])
+    totals = np.array(cv.sumElems(sums)[: len(channels) + 1], np.float32)
+    mean = totals[:-1] / (totals[-1] + 1e-9)
     for reach, trust in ((12, 1e-4), (4, 3e-3), (1, 2e-2)):
-        mean = (blurred(sums, sigma * reach) + trust * mean) / (blurred(total, sigma * reach) + trust)
-    return resized(mean, weight.shape)
+        near = blurred(sums, sigma / factor * reach)
+        mean = (near[..., :-1] + trust * mean) / (near[..., -1:] + trust)
+    return resized(mean, weight.shape).reshape(values.shape)
 
 
-def _disc(radius: float) -> Plane:
-    side = 2 * max(1, round(radius)) + 1
-    element: Plane = cv.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side))
-    return element
+def _square(radius: float) -> NDArray[np.uint8]:
+    return np.ones((2 * max(1, round(radius)) + 1,) * 2, np.uint8)

@@ -58,8 +58,8 @@ _PALETTES = (
         sun=_values(0.95, 0.62, 0.22),
         sun_height=_values(0.05),
         stars=_values(0),
-        light=_values(1.02, 0.76, 0.64),
-        shade=_values(0.54, 0.48, 0.76),
+        light=_values(1.02, 0.74, 0.6),
+        shade=_values(0.54, 0.45, 0.7),
         skin=_values(0.92, 0.76, 0.7),
     ),
     Palette(
@@ -69,7 +69,7 @@ _PALETTES = (
         sun_height=_values(0.72),
         stars=_values(1),
         light=_values(0.4, 0.53, 0.78),
-        shade=_values(0.2, 0.3, 0.58),
+        shade=_values(0.18, 0.27, 0.52),
         skin=_values(0.5, 0.53, 0.7),
     ),
 )
@@ -91,10 +91,16 @@ def along(ramp: Plane, position: Plane) -> Plane:
     return np.stack([np.interp(position, stops, part) for part in ramp.T], axis=-1).astype(np.float32)
 
 
-def hour_of(colours: Plane) -> str:
-    """The time of day that the colours of a real sky suggest; RGB, [n, 3]."""
+def hour_of(colours: Plane, highlights: float = 0.0) -> str:
+    """The time of day that the colours of a real sky suggest.
+
+    Args:
+        colours: RGB, [n, 3].
+        highlights: brightness of the brightest things in the frame; sunlit ones rule out twilight.
+    """
     brightness = float(np.quantile(colours.max(axis=1), 0.7))
     warmth = float(np.quantile(colours[:, 0] - colours[:, 2], 0.8))
-    if brightness < 0.24:
+    rosiness = float(np.quantile(colours[:, 0] - colours[:, 1], 0.8))
+    if brightness < 0.22:
         return "night"
-    return "dusk" if brightness < 0.42 or warmth > 0.13 else "day"
+    return "dusk" if (brightness < 0.42 and highlights < 0.6) or warmth > 0.13 or rosiness > 0.09 else "day"

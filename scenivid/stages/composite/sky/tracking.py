@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import astuple, dataclass, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 import cv2
@@ -123,9 +123,10 @@ def _fitted(now: Tracking, was: Points, are: Points, weights: Points) -> Trackin
 
     weights = weights / (1 + (now.strays**2).sum(axis=1) / _TOLERANCE_PX**2)
     weights *= min(len(weights), 60) / weights.sum()
-    step = np.append(_consensus(misfit(np.zeros(5)), _slopes(misfit, np.zeros(5))[:4], weights), 0.0)
+    slopes = _slopes(misfit)
+    step = np.append(_consensus(misfit(np.zeros(5)), slopes, weights), 0.0)
     prior = np.array([1e-3, 1e-3, 1e3, 1e3, now.evidence if now.evidence > 0 else _FIXED])
-    step, evidence = _refined(misfit, step, weights, prior)
+    step, evidence = _refined(misfit, step, weights, prior, slopes)
     strays = (0.8 * now.strays + 0.2 * misfit(step).T).astype(np.float32)
     # A zoom magnifies near and far things alike. If the near ground disagrees, the camera is travelling,
     # which changes neither the size of the sky nor what is known of the lens.
@@ -134,7 +135,7 @@ def _fitted(now: Tracking, was: Points, are: Points, weights: Points) -> Trackin
     parallax = np.quantile(speeds[ground], 0.3) if ground.sum() >= 2 * _FEWEST else np.quantile(speeds, 0.4)
     if parallax > _PARALLAX_PX + 0.01 * np.abs(step[:4]).max() * unit:
         prior[3:] = _FIXED
-        step, evidence = _refined(misfit, step * (1, 1, 1, 0, 0), weights, prior)[0], now.evidence
+        step, evidence = _refined(misfit, step * (1, 1, 1, 0, 0), weights, prior, slopes)[0], now.evidence
     if np.abs(step[:4] * (1, 1, 0.5, 0.5)).max() * unit < _STILL_PX:
         return replace(now, strays=strays, velocity=np.zeros(4))
     pose = _stepped(pose, step)
@@ -147,14 +148,17 @@ def _fitted(now: Tracking, was: Points, are: Points, weights: Points) -> Trackin
     return replace(now, pose=pose, strays=strays, velocity=step[:4], evidence=evidence)
 
 
-def _refined(misfit: Misfit, step: Points, weights: Points, prior: Points) -> tuple[Points, float]:
+def _refined(
+    misfit: Misfit, step: Points, weights: Points, prior: Points, slopes: Points
+) -> tuple[Points, float]:
     """Gauss-Newton with a tightening robust loss; `prior` pulls each parameter's change towards 0.
 
     Returns:
         The step, [5], and the precision of its last parameter.
     """
-    slopes = _slopes(misfit, step)
-    for tolerance in (4 * _TOLERANCE_PX, 2 * _TOLERANCE_PX, _TOLERANCE_PX, _TOLERANCE_PX):
+    nudge = np.array([0, 0, 0, 0, 1e-2])  # the lens matters only once there is a step
+    slopes = np.concatenate([slopes, [(misfit(step) - misfit(step + nudge)) / nudge[4]]])
+    for tolerance in (4 * _TOLERANCE_PX, 1.5 * _TOLERANCE_PX, _TOLERANCE_PX):
         residual = misfit(step)
         weighted = slopes * weights / (1 + (residual**2).sum(axis=0) / tolerance**2) ** 2
         system = np.einsum("ikn,jkn->ij", weighted, slopes) + np.diag(prior)
@@ -162,11 +166,10 @@ def _refined(misfit: Misfit, step: Points, weights: Points, prior: Points) -> tu
     return step, float(1 / np.linalg.inv(system)[4, 4])
 
 
-def _slopes(misfit: Misfit, step: Points) -> Points:
-    """How each corner's predicted position changes with each parameter, [5, 2, n]."""
-    nudges = np.diag([1e-5, 1e-5, 1e-5, 1e-5, 1e-2])
-    here = misfit(step)
-    return np.stack([(here - misfit(step + nudge)) / nudge.sum() for nudge in nudges])
+def _slopes(misfit: Misfit) -> Points:
+    """How each corner's predicted position changes with pan, tilt, roll and zoom, [4, 2, n]."""
+    here = misfit(np.zeros(5))
+    return np.stack([(here - misfit(nudge)) / 1e-5 for nudge in 1e-5 * np.eye(5)[:4]])
 
 
 def _consensus(motion: Points, slopes: Points, weights: Points) -> Points:
@@ -182,7 +185,7 @@ def _consensus(motion: Points, slopes: Points, weights: Points) -> Points:
 
 
 def _stepped(pose: Pose, step: Points) -> Pose:
-    pan, tilt, roll, zoom = (np.array(astuple(pose)[:4]) + step[:4]).tolist()
+    pan, tilt, roll, zoom = (np.array([pose.pan, pose.tilt, pose.roll, pose.zoom]) + step[:4]).tolist()
     return replace(pose, pan=pan, tilt=tilt, roll=roll, zoom=min(max(zoom, -2.0), 3.0))
 
 
