@@ -149,7 +149,7 @@ def _unless_thin(luma: Plane, side: int) -> NDArray[np.uint8]:
     levels = cv.convertScaleAbs(luma, alpha=255)
     around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, _square(max(2, side / 400)))
     darkness = cv.divide(cv.subtract(around, levels), cv.add(around, 20), scale=255)
-    kept: NDArray[np.uint8] = cv.addWeighted(darkness, -1.9, darkness, 0, 255 * (1 + 1.9 * _WIRE))
+    kept: NDArray[np.uint8] = cv.addWeighted(darkness, -2.3, darkness, 0, 255 * (1 + 2.3 * _WIRE))
     return kept
 
 

@@ -64,7 +64,7 @@ _PALETTES = (
     ),
     Palette(
         air=_ramp("5a92c4 3064b0 1c4296 142e7a 0e205e 0a1648 081036"),
-        cloud=_ramp("142460 1c3478 2e5096 5480c0 9cbcea"),
+        cloud=_ramp("121f54 182e6c 284888 466eb0 86a8dc"),
         sun=_values(0.1, 0.17, 0.24),
         sun_height=_values(0.72),
         stars=_values(1),
