@@ -11,6 +11,7 @@ two seconds on either side. Printed for each shot:
                The blur of 4 pixels grows and shrinks with what was painted, as its strokes do
     jump       largest change of a ninth from one frame to the next
     seconds    processor time of the command, with all that comes before the first frame
+    MB         its peak memory
 
 Three shots are photographs in motion, so it is known where each place lies in the painted frame. In videos it
 is found by the motion from frame to frame, added up, and put right by two more searches; of a painting that
@@ -23,7 +24,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import resource
 import subprocess
 import sys
 import tempfile
@@ -54,6 +54,10 @@ STEPS = 8
 """In which the place of a pixel in a photograph is looked for in the painted frame."""
 LEAST = 0.25
 """Share of a ninth that must still be shown, for it to count."""
+USAGE = """import resource, subprocess, sys
+subprocess.run(sys.argv[1:], check=True)
+used = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(used.ru_utime + used.ru_stime, used.ru_maxrss)"""
 
 
 @dataclass(frozen=True, eq=False)
@@ -180,6 +184,7 @@ class Found:
     strength: NDArray[np.float64]
     """Of each frame and ninth, [frames, 9]; NaN where the source shows too little of what was painted."""
     seconds: float
+    megabytes: float
 
     @property
     def jump(self) -> float:
@@ -197,25 +202,23 @@ def measure(shot: Shot, folder: Path, release: Path | None, words: Sequence[str]
     write(frames, source)
     painting = painted(frames[key])
     cv2.imwrite(str(picture), painting)
-    # The painting is as large as the film, and everything is kept as it comes out.
-    plain = ["--paint", "full", "--codec", "ffv1", "--overwrite", "--quiet", *words]
-    command: list[str | Path] = [
-        sys.executable,
-        "-m",
-        "scenivid",
-        "stylize",
-        source,
-        made,
-        "--painted",
-        picture,
-        *plain,
-    ]
+    cost = render(source, picture, made, release, ["--paint", "full", *words])
+    return Found(strengths(shot, key, painting, frames_of(made)), *cost)
+
+
+def render(
+    source: Path, keyframe: Path, output: Path, release: Path | None, words: Sequence[str]
+) -> tuple[float, float]:
+    """Run `stylize --painted` losslessly with an empty cache; returns processor seconds and peak MB."""
     root = (release or Path(__file__).parents[1]).resolve()
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run(command, check=True, cwd=root, env={**os.environ, "PYTHONPATH": str(root)})
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    seconds = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    return Found(strengths(shot, key, painting, frames_of(made)), seconds)
+    command: list[str | Path] = [sys.executable, "-m", "scenivid", "stylize", source, output]
+    command += ["--painted", keyframe, "--codec", "ffv1", "--overwrite", "--quiet", *words]
+    with tempfile.TemporaryDirectory(prefix="scenivid-") as home:
+        environment = {**os.environ, "PYTHONPATH": str(root), "SCENIVID_HOME": home}
+        # A child's peak memory starts at its parent's, so a small process in between reports it.
+        told = subprocess.check_output([sys.executable, "-c", USAGE, *command], cwd=root, env=environment)
+    seconds, kilobytes = map(float, told.split())
+    return seconds, kilobytes / 1000
 
 
 def strengths(shot: Shot, key: int, painting: Picture, made: Sequence[Picture]) -> NDArray[np.float64]:
@@ -365,7 +368,7 @@ def main() -> None:
     parser.add_argument("--release", type=Path, help="another checkout, whose scenivid is measured")
     parser.add_argument("--keep", type=Path, help="a folder for the films")
     words, more = parser.parse_known_args()
-    print(f"{'shot':9} {'strength':>17} {'jump':>6} {'seconds':>8}")
+    print(f"{'shot':9} {'strength':>17} {'jump':>6} {'seconds':>8} {'MB':>5}")
     for name in words.shots.split(","):
         with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
             found = measure(
@@ -373,7 +376,8 @@ def main() -> None:
             )
         least, middle, most = np.nanquantile(found.strength, (0, 0.5, 1))
         print(
-            f"{name:9} {least:5.2f} {middle:5.2f} {most:5.2f} {found.jump:6.2f} {found.seconds:8.0f}",
+            f"{name:9} {least:5.2f} {middle:5.2f} {most:5.2f} {found.jump:6.2f} {found.seconds:8.1f}"
+            f" {found.megabytes:5.0f}",
             flush=True,
         )
 
