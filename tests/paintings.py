@@ -45,6 +45,43 @@ def panned(folder: Path, *seeds: int, frames: int = 8) -> Path:
     return folder
 
 
+EYES, MOUTH = np.s_[44:60, 54:110], np.s_[74:96, 66:98]
+
+
+def face(shut=False, talks=False, right=0, skin=(224, 180, 150), behind=None):
+    """A head of 160 x 120 pixels before a plain wall, or before an image."""
+    made = np.full((120, 160, 3), (120, 150, 170), np.uint8) if behind is None else behind[:120, :160].copy()
+
+    def oval(middle, axes, colour, thickness=-1, end=360):
+        cv2.ellipse(made, (middle[0] + right, middle[1]), axes, 0, 0, end, colour, thickness, cv2.LINE_AA)
+
+    oval((80, 58), (38, 50), (40, 28, 24))
+    oval((80, 62), (32, 42), skin)
+    for column in (66, 94):
+        if shut:
+            oval((column, 52), (8, 3), (20, 14, 12), 1, 180)
+        else:
+            oval((column, 52), (8, 5), (235, 235, 230))
+            oval((column, 52), (3, 4), (30, 20, 20))
+    oval((80, 68), (5, 3), (20, 14, 12), 1, 180)
+    oval((80, 84), *(((8, 8), (25, 10, 10)) if talks else ((11, 2), (170, 70, 70))))
+    return made
+
+
+def inked(picture):
+    """Other colours, with dark lines on the dark side of edges."""
+    grey = cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32)
+    line = cv2.GaussianBlur(grey, (0, 0), 1) - cv2.GaussianBlur(grey, (0, 0), 1.6)
+    return ((50 + 0.8 * picture[..., [1, 2, 0]]) * np.clip(1 + line / 6, 0.1, 1)[..., None]).astype(np.uint8)
+
+
+def sequence(frames, folder, first=0):
+    """Frames as a folder of numbered images."""
+    for number, frame in enumerate(frames, first):
+        save(frame, folder / f"{number:06d}.png")
+    return folder
+
+
 def save(picture: Bitmap, path: Path) -> Path:
     path.parent.mkdir(exist_ok=True)
     cv2.imwrite(str(path), picture[..., ::-1])

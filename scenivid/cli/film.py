@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from scenivid.cli.workers import workers_for
 
 if TYPE_CHECKING:
     from scenivid.engine import StylizeSettings
+    from scenivid.engine.run import Report
 
 _FASTER = "--key-frames auto can make this faster"
 
@@ -49,7 +51,12 @@ def make_film(
         workers_for(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         shown(source.name) as shows,
     ):
-        paints_all = settings.key_frames == 1 and not settings.twos and settings.consistency > 0
+        paints_all = (
+            settings.key_frames == 1
+            and not settings.twos
+            and settings.consistency > 0
+            and not settings.carried
+        )
         advice = _FASTER if paints_all and is_cpu(settings.device) else None
         tell = shows if as_json else foretold(shows, source, settings.reading, advice=advice)
         report = stylize_film(source, output, settings, tell, pool=pool)
@@ -58,9 +65,20 @@ def make_film(
     place = "standard output" if str(output) == "-" else report.output
     frames = f"{report.frames} frame{'s' if report.frames != 1 else ''}"
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
-    terminal.say(f"{place}: {frames} in {report.seconds:.1f} s{rate}", "done")
+    terminal.say(f"{place}: {frames} in {report.seconds:.1f} s{rate}{_next_keyframe(report)}", "done")
     if as_json:
         click.echo(json.dumps(report.as_json()))
+
+
+def _next_keyframe(report: Report) -> str:
+    """For a run with painted keyframes: where another would help most."""
+    doubt = keyframes.least_certain if (keyframes := report.keyframes) else None
+    if doubt is None:
+        return ""
+    at = math.floor(doubt.time * 1000 + 1e-6) / 1000  # rounded up, it would name the next frame
+    return (
+        f"; least certain at frame {doubt.frame}: to paint it, export it with `scenivid frame --at {at:.3f}`"
+    )
 
 
 def default_output(source: Path, style: str, codec: str | None) -> Path:

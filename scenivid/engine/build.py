@@ -75,6 +75,8 @@ class Request:
     """Remarks for the user, to which stages append."""
     reader: VideoReader | None = None
     """The source's reader, if it has one: a mask's frames are matched with its frames."""
+    layer_alone: bool = False
+    """Whether transparent keyframes are wanted with their alpha rather than composited."""
 
 
 def build(request: Request) -> Chain:
@@ -93,12 +95,16 @@ def build(request: Request) -> Chain:
     made: Painting | Carried | None = painting
     if painting is None and settings.carried is not None:
         made = Carried(settings.carried)
+    layer = made if isinstance(made, Carried) and made.transparent else None
+    if layer is not None:  # it is composited over the style, or over the video if there is none
+        style_below = "none" if settings.style == str(settings.carried) else settings.style
+        made, request = None, replace(request, settings=replace(settings, style=style_below))
     style, settings = _style(request, made)
     if style is None or settings.strength == 0:
         return _unchanged(
             replace(request, settings=settings, stored=request.stored if on_cpu else None), shots
         )
-    composite = _composite(request)
+    composite = _composite(request, layer)
     apart = _apart(settings, style, on_cpu)
     if by_planes(replace(settings, key_frames=apart)):
         settings = replace(settings, flow="dis" if settings.flow == "auto" else settings.flow)
@@ -175,19 +181,21 @@ def _style(
     return style, settings
 
 
-def _composite(request: Request) -> Stage | None:
+def _composite(request: Request, layer: Carried | None) -> Stage | None:
     """The compositing stage, if the settings ask for any of its layers."""
     settings = request.settings
-    if not (effects := settings.effects):
+    if not (effects := settings.effects) and layer is None:
         return None
     from scenivid.engine.user_mask import UserMask
+    from scenivid.stages.composite.overlay import Overlay
     from scenivid.stages.composite.stage import Composite
 
     mask = None
     if effects.mask is not None:
         mask = UserMask(effects.mask, request.size, request.reader, settings.fps or RATE_HZ)
         mask.check(settings.start)
-    return Composite(effects, settings.strength, request.notes, mask)
+    overlay = None if layer is None else Overlay(layer, settings.strength, request.layer_alone)
+    return Composite(effects, settings.strength, request.notes, mask, overlay)
 
 
 def _unchanged(request: Request, shots: Shots) -> Chain:

@@ -19,6 +19,7 @@ from scenivid.engine.segments.work import Work, begun_as, open_work
 from scenivid.engine.session import Progress, Session, expected_frames
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
+from scenivid.stages.paint.keyframes import Keyframes, keyframes_of
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.writer import is_standard_output
@@ -58,9 +59,16 @@ class Report:
     frames_lost: int = 0
     """Frames lost to damage, as far as that can be known."""
 
+    @property
+    def keyframes(self) -> Keyframes | None:
+        """For a run with painted keyframes: where they are, and where another would help most."""
+        carried = self.settings.get("carried")
+        return keyframes_of(Path(carried)) if carried else None
+
     def as_json(self) -> dict[str, Any]:
         """Plain values; the keys of the CLI contract."""
-        return asdict(self) | {"output": str(self.output), "notes": list(self.notes)}
+        painted = {"keyframes": keyframes.as_json()} if (keyframes := self.keyframes) else {}
+        return asdict(self) | {"output": str(self.output), "notes": list(self.notes)} | painted
 
 
 def stylize(

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from scenivid.engine.agreed import agree
 from scenivid.engine.build import Request, build, by_planes
 from scenivid.engine.chain import Chain
+from scenivid.engine.layer_output import layer_output
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.painted_film.painting import opened
 from scenivid.engine.segments.work import Boundary, Work, piece_lengths
@@ -93,7 +94,9 @@ class Session:
             reader = self._reader
             painted = stylizer is not None or settings.paints
             self._grade = Grade(reader.info, settings.hdr, settings.lut, painted)
-            info = self._grade.info
+            layer_alone, notes = layer_output(settings, output)
+            self._notes += notes
+            info = replace(self._grade.info, alpha=True) if layer_alone else self._grade.info
             wanted = WriterSettings(
                 settings.codec,
                 settings.crf,
@@ -119,7 +122,7 @@ class Session:
             )
             painting = undo.enter_context(opened(settings, reader, output))
             self._notes += painting.notes if painting is not None else []
-            storable = reader.stores and not self._grade.changes
+            storable = reader.stores and not self._grade.changes and not layer_alone
             request = Request(
                 still(settings) if one else settings,
                 (info.height, info.width),
@@ -132,6 +135,7 @@ class Session:
                 loaded=loaded or Loaded(),
                 notes=self._notes,
                 reader=reader,
+                layer_alone=layer_alone,
             )
             self._chain = build(request)
             self.settled = {

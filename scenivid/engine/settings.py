@@ -216,7 +216,7 @@ class StylizeSettings:
     @property
     def paints(self) -> bool:
         """Whether these settings change the picture at all."""
-        something = self.style != "none" or self.like is not None or self.painted_film is not None
+        something = self.style != "none" or any((self.like, self.painted_film, self.carried))
         return (something or self.effects.draws) and self.strength > 0
 
     @property

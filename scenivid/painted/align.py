@@ -8,7 +8,7 @@ its surroundings. Such edge maps are aligned by maximising their correlation (EC
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
 from typing import Any
@@ -73,23 +73,6 @@ def likeness(before: Map, after: Map, move: Move = _WHOLE) -> float:
     return float(np.vdot(first, second)) / math.sqrt(max(1e-9, power))
 
 
-def most_alike(frames: Sequence[Map], painting: Map, moves: Sequence[Move]) -> int:
-    """Which of some neighbouring frames a painting was painted over, by edge maps of all.
-
-    What stands still tells nothing, so places count as much as they change.
-    """
-    weight = np.std(frames, axis=0)
-    total = weight.sum() + 1e-9
-
-    def fits(frame: Map, after: Map) -> float:
-        first, second = (side - (weight * side).sum() / total for side in (frame, after))
-        power = (weight * first**2).sum() * (weight * second**2).sum()
-        return float((weight * first * second).sum() / math.sqrt(max(1e-9, power)))
-
-    moved = [_moved(painting, frames[0].shape, move)[0] for move in moves]
-    return int(np.argmax([max(fits(frame, after) for after in moved) for frame in frames]))
-
-
 def brought_together(
     before: Bitmap, after: Bitmap, found: Fit
 ) -> tuple[Bitmap, Bitmap, tuple[slice, slice] | None]:
@@ -122,6 +105,11 @@ def edges_of(picture: Bitmap, side: int) -> Map:
     steep = np.hypot(cv2.Sobel(lab, -1, 1, 0), cv2.Sobel(lab, -1, 0, 1)).max(2)
     steep = cv2.GaussianBlur(steep, (0, 0), 1.0)
     return np.asarray(steep / (cv2.GaussianBlur(steep, (0, 0), side / 12) + 2.0), np.float32)
+
+
+def laid_on(before: Bitmap, after: Bitmap, move: Move) -> Bitmap:
+    """A painting as it lies on a frame, at the frame's size."""
+    return np.asarray(_moved(at_size(after, before.shape[:2]), before.shape[:2], move)[0], np.uint8)
 
 
 def _matrix(rows: list[list[float]]) -> Move:

@@ -1,49 +1,41 @@
-"""One film painted like a few of its frames, which somebody painted.
+"""Prepares a video for being rendered from a few keyframes that somebody painted.
 
-What is found out about a film is cached by the film and the pictures, so a run that is resumed or repeated
-gives the same.
+The result is cached by the video and the images, so a run that is resumed or repeated gives the same frames.
 """
 
 from __future__ import annotations
 
-import contextlib
-import hashlib
-import json
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
 
-from scenivid.engine.fingerprint import state_of
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, listed
-from scenivid.learn.pair import Pair
-from scenivid.machine.atomic import whole
-from scenivid.machine.places import cache_dir
-from scenivid.painted.follow import PaintedFrame, carried
-from scenivid.painted.frame import at_size, squared
-from scenivid.painted.moments import Moment, is_unpainted, moment_of
-from scenivid.painted.pairs import joined, pictures_in, read_picture
-from scenivid.painted.stations import Stations, gathering
+from scenivid.painted import cache
+from scenivid.painted.frame import at_size, painted_size, squared
+from scenivid.painted.manner import Example
+from scenivid.painted.moments import Moment, first_number, is_unpainted, moment_of
+from scenivid.painted.pairs import joined, pictures_in, read_keyframe
+from scenivid.painted.stations import gathering
+from scenivid.painted.stretches import PaintedFrame, followed, least_certain
 from scenivid.painted.suggest import places_of, shown_in
 from scenivid.painted.survey import Progress, Survey, survey
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.carried import save_carried, station_size
+from scenivid.stages.paint.keyframes import Doubt, Keyframe, Keyframes, keyframes_of
+from scenivid.stages.paint.tracks import save_index
 
 MINUTES = 3.0
 """Earlier versions had to learn for so long."""
-_VERSION = 7
-"""Version of the method: films that another version has cached are looked through again."""
 _STRANGE = 0.6
 """Share of a shot that the painted frames must cover; below it the user is told."""
-_KEPT_BYTES = 2 * 10**9
-"""Size of all films kept in the cache; 10 s take about 10 MB."""
 _SAME = 0.02
 """Relative difference of two shapes that are the same."""
 _NAMED = 4
@@ -61,29 +53,21 @@ def _silent(title: str, unit: str) -> Iterator[Progress]:
 
 @dataclass(frozen=True, eq=False)
 class Placed:
-    """A painted picture and the frame it shows."""
+    """A painted image on the frame that it shows."""
 
     path: Path
     moment: Moment
-    pair: Pair
-    area: tuple[slice, slice] | None
-    """The rows and columns of the frame that the pair covers; None for all."""
+    painting: Bitmap
+    """As large as the frame; see `read_keyframe`."""
+    known: Bitmap
+    """255 where the image covers the frame, else 0."""
 
-    def painting(self) -> Bitmap:
-        """The whole frame painted; where the picture doesn't reach, it is the frame's own."""
-        after = self.moment.seen.picture.copy()
-        after[self.area or (slice(None), slice(None))] = self.pair.after
-        return after
-
-    def on(self, film: Stations, found: Survey) -> PaintedFrame:
-        """The frame as a station of the film."""
-        before = self.moment.seen.picture
-        known = np.zeros(before.shape[:2], np.uint8)
-        known[self.area or (slice(None), slice(None))] = 255
-        size, time = station_size(found.height, found.width), self.moment.seen.time
-        small = at_size(before, size)
-        stop = film.add(small, time + found.start, found.shot_at(time))
-        return PaintedFrame(stop, small, at_size(known, size) == 255, self.painting())
+    def example(self, size: tuple[int, int], transparent: bool) -> Example:
+        """At a height and width, and with alpha if any keyframe of the video is transparent."""
+        painting = at_size(self.painting, size)
+        if transparent and painting.shape[2] == 3:
+            painting = np.dstack([painting, np.full(size, 255, np.uint8)])
+        return Example(at_size(self.moment.seen.picture, size), painting, at_size(self.known, size) == 255)
 
 
 def painted_settings(
@@ -92,42 +76,73 @@ def painted_settings(
     settings: StylizeSettings,
     minutes: float = MINUTES,
     shown: Shown = _silent,
+    *,
+    over: str | None = None,
 ) -> StylizeSettings:
-    """The settings with which a film is painted like some of its frames.
+    """The settings with which a video is rendered from its painted keyframes.
 
-    What each picture shows, and what becomes of shots without one, is logged before the film is followed.
+    Where each image was placed, and what happens to shots without one, is logged before tracking begins.
+    `keyframes_of(result.carried)` tells the same, and where another keyframe would help most.
 
     Args:
-        painted: a picture, or a folder of them, painted over frames of the film.
-        minutes: without effect: nothing has to be learnt any more.
-        shown: shows how far it is; takes a title and a unit.
+        painted: an image, or a folder of images, painted over frames of the video.
+        minutes: has no effect.
+        shown: reports progress; takes a title and a unit.
+        over: the style that shows through transparent keyframes, or 'none' for the video itself. Without it,
+            ProRes and PNG outputs get the paint with its alpha, and all others show the video.
 
     Raises:
-        DataError: no pictures, or one that shows no moment of the film.
-        InputError: the film can't be read.
+        DataError: there is no image, or one matches no frame.
+        InputError: the video can't be read.
         ConfigError: it is a pipe.
     """
     paths = sorted(pictures_in(painted), key=_saved)
-    folder = cache_dir() / "painted"
-    file = folder / f"{_digest(_wanted(source, paths, settings))}.npz"
-    notes = _known(file)
-    if notes is None:
-        with gathering() as film:
-            with shown(f"looking through {source.name}", "frames") as tell:
-                found = survey(source, settings, tell, film)
-            placed = _placed(paths, source, found, settings)
-            notes = [*(_describe(one) for one in placed), *_shots(found, placed)]
-            _say(notes)
-            with shown("following the painting", "frames") as tell:
-                frames = [one.on(film, found) for one in placed]
-                stations, paintings = carried(film, frames, tell)
-                save_carried(paintings, stations, file)
-        with whole(file.with_suffix(".json")) as part:
-            part.write_text(json.dumps(notes), encoding="utf-8")
+    index = cache.file_for(
+        source, settings, [part for path in paths for part in (path.name, path.read_bytes())]
+    )
+    record = cache.record_of(index)
+    if record is None:
+        cache.save_record(record := _prepared(source, paths, settings, shown, index), index)
     else:
-        _say([*notes, "where these pictures belong is known from a run before"])
-    _tidy(folder, file)
-    return replace(settings, style=str(file), carried=file)
+        _say([*record.notes, "these keyframes were already tracked in an earlier run"])
+    cache.tidy(index, record)
+    keyframes = keyframes_of(index)
+    shows = over is not None and keyframes is not None and keyframes.transparent
+    return replace(settings, style=over if over is not None and shows else str(index), carried=index)
+
+
+def _prepared(
+    source: Path, paths: Sequence[Path], settings: StylizeSettings, shown: Shown, index: Path
+) -> cache.Record:
+    """Place the images, track them, and write the index."""
+    with gathering(settings.paint) as film:
+        with shown(f"looking through {source.name}", "frames") as tell:
+            found = survey(source, settings, tell, film)
+        placed = _placed(paths, source, found, settings)
+        transparent = any(one.painting.shape[2] == 4 for one in placed)
+        notes = [*(_describe(one, found) for one in placed), *_shots(found, placed, transparent)]
+        _say(notes)
+        size, frames = painted_size(found.height, found.width, settings.paint), []
+        for one in placed:
+            example, time = one.example(size, transparent), one.moment.seen.time
+            frames.append(
+                PaintedFrame(film.add(example.before, time + found.start, found.shot_at(time)), example)
+            )
+        with shown("following the painting", "frames") as tell:
+            files, reused = followed(film, frames, partial(cache.file_for, source, settings), tell)
+    if reused:
+        _say([f"{reused} of {len(files)} stretches between keyframes are unchanged and reused"])
+    doubt = None
+    if worst := least_certain(files):
+        doubt = Doubt(
+            float(worst[0] - found.start), found.number_at(worst[0] - found.start), round(worst[1], 3)
+        )
+    marks = [
+        Keyframe(one.path.name, float(one.moment.seen.time), found.number_at(one.moment.seen.time))
+        for one in placed
+    ]
+    save_index(files, Keyframes(tuple(marks), doubt, transparent), min(size), index)
+    return cache.Record(notes, [file.name for file in files])
 
 
 def _say(notes: Sequence[str]) -> None:
@@ -135,37 +150,39 @@ def _say(notes: Sequence[str]) -> None:
         _log.info("%s", line)
 
 
-def _tidy(folder: Path, used: Path) -> None:
-    """Keep what was used last; other films have been forgotten by now."""
-    with contextlib.suppress(OSError):  # another run may be tidying, too
-        used.touch()
-        size = 0
-        for old in sorted(folder.glob("*.npz"), key=lambda path: -path.stat().st_mtime):
-            size += old.stat().st_size
-            if size > _KEPT_BYTES and old != used:
-                old.with_suffix(".json").unlink(missing_ok=True)
-                old.unlink()
-
-
 def _placed(paths: Sequence[Path], source: Path, film: Survey, look: StylizeSettings) -> list[Placed]:
-    """The pictures in the order of the film; of those of one frame, the last."""
-    placed = dict[Fraction, Placed]()
+    """The images in the order of the video; of several for one frame, the last."""
+    placed, first = dict[Fraction, Placed](), first_number(paths, source, film, look)
     for path in paths:
-        picture = read_picture(path)
+        picture = read_keyframe(path)
         height, width = picture.shape[:2]
         if film.aspect != 1 and abs(width / height * film.height / film.width - 1) < _SAME:
             picture = at_size(picture, squared(height, width, film.aspect))  # painted as it was stored
-        moment = moment_of(path, picture, source, film, look)
-        pair, area = joined(moment.seen.picture, picture, str(path), str(source), moment.found)
-        if is_unpainted(pair.before, pair.after):
-            _log.warning("%s is left out: it is the frame itself, not painted", path)
+        moment = moment_of(path, picture, source, film, look, first)
+        one = _laid(path, picture, moment, source)
+        if is_unpainted(moment.seen.picture, one.painting):
+            _log.warning("%s is skipped: nothing is painted on it", path)
             continue
         if former := placed.get(moment.seen.time):
-            _log.warning("%s is left out: %s shows the same frame and was saved later", former.path, path)
-        placed[moment.seen.time] = Placed(path, moment, pair, area)
+            _log.warning("%s is skipped: %s shows the same frame and was saved later", former.path, path)
+        placed[moment.seen.time] = one
     if not placed:
-        raise DataError("none of the pictures is painted: paint over what `scenivid frame` has written")
+        raise DataError("none of the images is painted: paint over a frame exported by `scenivid frame`")
     return [placed[time] for time in sorted(placed)]
+
+
+def _laid(path: Path, picture: Bitmap, moment: Moment, source: Path) -> Placed:
+    """An image aligned with its frame; where it doesn't reach, it shows the frame."""
+    frame = moment.seen.picture
+    known = np.full(frame.shape[:2], 255, np.uint8)
+    if moment.found is None:
+        return Placed(path, moment, at_size(picture, known.shape), known)
+    pair, area = joined(frame, picture, str(path), str(source), moment.found)
+    if area is None:
+        return Placed(path, moment, pair.after, known)
+    painting, known = frame.copy(), np.zeros_like(known)
+    painting[area], known[area] = pair.after, 255
+    return Placed(path, moment, painting, known)
 
 
 def _saved(path: Path) -> tuple[int, int]:
@@ -173,20 +190,29 @@ def _saved(path: Path) -> tuple[int, int]:
     return path.stat().st_mtime_ns, len(path.name)
 
 
-def _describe(one: Placed) -> str:
-    by = {"text": "as its file says", "name": "as its name says", "content": "found by what it shows"}
-    return f"{one.path} is painted over {clock(one.moment.seen.time)}, {by[one.moment.by]}"
+def _describe(one: Placed, film: Survey) -> str:
+    by = {
+        "text": "its metadata",
+        "name": "the time in its name",
+        "number": "the number in its name",
+        "content": "its content",
+    }
+    time = one.moment.seen.time
+    where = f"{clock(time)} (frame {film.number_at(time)})"
+    return f"{one.path} is painted over {where}, according to {by[one.moment.by]}"
 
 
-def _shots(film: Survey, placed: Sequence[Placed]) -> list[str]:
-    """What becomes of shots without a painted frame."""
+def _shots(film: Survey, placed: Sequence[Placed], transparent: bool) -> list[str]:
+    """What happens to shots without a keyframe."""
     count = len(film.begins)
     own = {film.shot_at(one.moment.seen.time) for one in placed}
     if len(own) == count:
         return []
     others = f"the other {count - len(own)}" if count - len(own) > 1 else "the other one"
-    lines = [f"{len(own)} of {count} shots have a painted frame; {others} will be painted in the same manner"]
-    keys = [places_of(_small(one.pair.before)) for one in placed]
+    if transparent:
+        return [f"{len(own)} of {count} shots have a keyframe; {others} will get paint where views repeat"]
+    lines = [f"{len(own)} of {count} shots have a keyframe; {others} will be drawn in the same manner"]
+    keys = [places_of(_small(one.moment.seen.picture)) for one in placed]
     known = np.concatenate(keys)
     like: dict[int, list[float]] = {}
     for glance in film.glances:
@@ -196,8 +222,7 @@ def _shots(film: Survey, placed: Sequence[Placed]) -> list[str]:
     if strange:
         times = [clock(sum(film.span(shot)) / 2) for shot in strange]
         lines.append(
-            f"much of what is seen at {listed(times, _NAMED)} is unlike anything painted: "
-            "a painted frame from there would help"
+            f"the video at {listed(times, _NAMED)} is unlike any keyframe: painting a frame there would help"
         )
     return lines
 
@@ -211,27 +236,3 @@ def clock(seconds: Fraction | float) -> str:
     """A time as `--at` takes it: 1:05.250."""
     minutes, rest = divmod(float(seconds), 60)
     return f"{int(minutes)}:{rest:06.3f}"
-
-
-def _wanted(source: Path, paths: Sequence[Path], settings: StylizeSettings) -> list[object]:
-    """All that decides how the film is painted."""
-    own = (settings.start, settings.duration, settings.paint, settings.lut, settings.reading)
-    pictures = [part for path in paths for part in (path.name, path.read_bytes())]
-    return [_VERSION, str(source), state_of(source), repr(own), *pictures]
-
-
-def _digest(parts: Sequence[object]) -> str:
-    digest = hashlib.sha256()
-    for part in parts:
-        data = part if isinstance(part, bytes) else repr(part).encode()
-        digest.update(f"{len(data)} ".encode() + data)
-    return digest.hexdigest()[:24]
-
-
-def _known(file: Path) -> list[str] | None:
-    """What was said of a film that is in the cache."""
-    try:
-        held = json.loads(file.with_suffix(".json").read_text(encoding="utf-8"))
-        return [str(line) for line in held] if file.is_file() else None
-    except (OSError, ValueError):
-        return None

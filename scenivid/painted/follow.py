@@ -1,406 +1,193 @@
-"""Follows paintings through a shot: where each place of its frames finds its paint.
+"""Follows painted keyframes through one stretch of a video: from a keyframe to the next, or to a cut.
 
-From a painted frame on, places move with what they were painted on, and are put right by a search between the
-frame and the painted one as it would look there. A place keeps its paint for as long as that looks alike.
-What comes into sight takes paint from where its surroundings say, if the painted frame shows it there. Where
-that is not enough, a frame a little later is drawn in the painting's manner (`manner`), and followed like a
-painted one; small places take pieces of painting that suit them (`pieces`).
+Where a large area appears that no keyframe shows, a slightly later frame is drawn in the keyframes' manner
+and tracked like a keyframe, so that the new area doesn't flicker. Small areas are left to
+`stages.paint.redraw`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
-from itertools import groupby
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
-from scenivid.flow.dis import Dis, Effort
-from scenivid.painted.camera import camera
-from scenivid.painted.manner import Example, Manner
-from scenivid.painted.pieces import Source, guide_of, pieced
+from scenivid.painted.frame import at_size
+from scenivid.painted.manner import Manner
 from scenivid.painted.stations import Stations, Stop
+from scenivid.painted.tracker import Tracked, Tracker, large
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.carried import Station
-from scenivid.stages.paint.even import SURROUNDINGS, calm, mean_around, textured
-from scenivid.stages.paint.places import (
-    Mask,
-    Places,
-    flow,
-    inside,
-    keys_of,
-    moved,
-    sampled,
-    shown,
-    unlike,
-    unmoved,
-)
-from scenivid.stages.planes import Plane
+from scenivid.stages.paint.even import textured
+from scenivid.stages.paint.figure import figures
+from scenivid.stages.paint.places import Mask, Places, inside, keys_of, sampled, shown, unlike, unmoved
+from scenivid.stages.paint.redraw import COVERING, Artwork, changed, widened
+from scenivid.stages.paint.tracks import Station, station_size
 
-_ALIKE = 26.0
-"""Difference of values, of 255, up to which a place still looks like what was painted."""
-_SAME = 10.0
-"""The same where paint returns to a place, or is recognised."""
-_SHAPES_APART = 0.24, 0.16
-"""Difference of shapes of light and dark up to which a place still shows what was painted, or drawn."""
-_AROUND, _FAINT = 4.0, 4.0
-"""Standard deviation of the blur over such differences, in pixels; strength of shapes that hardly show."""
-_THING, _MOSTLY = 8.0, 0.25
-"""Standard deviation of the blur that tells how much of what lies around a place is lost, in pixels; and the
-share from which the place is given up, too."""
 _MET = 0.2
-"""Share of a frame that another shot must show to be recognised."""
-_STRETCHED = 5.0
-"""Area of painting that lies on a pixel, or pixels on which one of the painting lies, at most."""
+"""Share of a frame that another shot must show for a keyframe to be recognised in it."""
 _NEW = 0.01
-"""Share of a frame that must come into sight for another to be drawn."""
-_MUCH = 0.1
-"""The same for one that is drawn for a single station."""
+"""Share of a frame that must be new for a later frame to be drawn."""
+_MUCH = 0.05
+"""The same for the station itself to be drawn."""
 _AHEAD = 5
 """Stations from the first that shows something new to the one that is drawn."""
-_MODELS = 3
-"""Paintings that others are drawn like, at most."""
-_MARGIN = 9
-"""Side, in pixels, of what is drawn around each place that takes paint from a drawing."""
-_SPECK = 9
-"""Side, in pixels, of the smallest area that gets paint of its own."""
-_SMOOTH = 1.5
-"""Standard deviation of the blur over corrections, in pixels."""
-_CLEAR = 0.95
-"""How surely the motion of places must be seen that tell the camera's."""
-_WORSE, _NOISE = (1.25, 1.6), 2.0
-"""Error with the camera's motion, over that with a place's own, up to which the first is taken, and from
-which the second; and the difference of values that noise makes."""
+_MARGIN = 13
+"""Side, in pixels, of the square that is drawn around each pixel that takes paint from a drawing."""
+_BETTER = 8.0
+"""Difference of values by which one of two keyframes must match better to be shown out of turn."""
+_FLAT = 0.2
+"""Weight of flat areas in `Station.unmatched`, compared with 1.2 for detailed ones."""
 
 
-@dataclass(frozen=True, eq=False)
-class PaintedFrame:
-    """A frame that was painted."""
+@dataclass(frozen=True)
+class Stretch:
+    """Consecutive stations of one shot. A keyframe belongs to the stretches on both of its sides."""
 
-    stop: Stop
-    before: Bitmap
-    """At the size of stations."""
-    known: Mask
-    """Where the painting is known, as large."""
-    painting: Bitmap
-    """As large as frames are painted."""
-
-
-def carried(
-    film: Stations, painted: Sequence[PaintedFrame], tell: Callable[[int, int | None], None]
-) -> tuple[Iterator[Station], Iterator[Bitmap]]:
-    """All stations of a film with their places, shot by shot, in any order; and after them the paintings."""
-    follower = Follower(painted)
-    return _stations(film, follower, [one.stop for one in painted], tell), _paintings(film, follower, painted)
-
-
-def _stations(
-    film: Stations, follower: Follower, painted: list[Stop], tell: Callable[[int, int | None], None]
-) -> Iterator[Station]:
-    done, total = 0, len(film.stops)
-    for _, stops in groupby(film.stops, lambda stop: stop.shot):
-        for stop, picture, places in _shot(film, follower, list(stops), painted):
-            follower.use(places)
-            yield Station(stop.time, stop.shot, picture, places)
-            tell(done := done + 1, total)
-        follower.forget()
-
-
-def _paintings(film: Stations, follower: Follower, painted: Sequence[PaintedFrame]) -> Iterator[Bitmap]:
-    """Those that are given, and those that are drawn after them."""
-    yield from (one.painting for one in painted)
-    manner, like = None, tuple[int, ...]()
-    for drawing in follower.drawings:
-        if manner is None or drawing.like != like:
-            like, some = drawing.like, [painted[number] for number in drawing.like]
-            manner = Manner([Example(one.before, one.painting, one.known) for one in some])
-        around = np.ones((_MARGIN, _MARGIN), np.uint8)
-        where = cv2.dilate(drawing.used.view(np.uint8), around) > 0
-        yield manner.drawn(film.picture(drawing.stop), where)
-
-
-_Found = tuple[Stop, Bitmap, Places]
-
-
-def _shot(film: Stations, follower: Follower, stops: list[Stop], painted: list[Stop]) -> Iterator[_Found]:
-    """The stations of one shot, from each painted frame on."""
-    keys = [place for place, stop in enumerate(stops) if stop in painted]
-    follower.choose(film.picture(stops[0]), [painted.index(stops[key]) for key in keys])
-    if not keys:
-        picture = film.picture(stops[0])
-        yield (first := (stops[0], picture, follower.met(stops[0], picture)))
-        yield from _onwards(film, follower, first, stops[1:])
-        return
-    for key, following in zip(keys, [*keys[1:], None], strict=True):
-        here = stops[key], film.picture(stops[key]), follower.painted(stops[key], painted.index(stops[key]))
-        yield here
-        if key == keys[0]:
-            yield from _onwards(film, follower, here, stops[:key][::-1])
-        if following is None:
-            yield from _onwards(film, follower, here, stops[key + 1 :])
-        else:
-            number = painted.index(stops[following])
-            yield from _between(film, follower, here, stops[key + 1 : following], (stops[following], number))
-
-
-def _onwards(film: Stations, follower: Follower, last: _Found, stops: Sequence[Stop]) -> Iterator[_Found]:
-    """Stations one after the other, away from one that is known.
-
-    Where much comes into sight, a later frame is drawn that shows more of it, and followed back to here.
-    """
-    while stops:
-        picture = film.picture(stops[0])
-        places, holds = follower.followed(picture, *last[1:])
-        if (~holds).mean() < _NEW:
-            yield (last := (stops[0], picture, follower.completed(stops[0], picture, places, holds)))
-            stops = stops[1:]
-            continue
-        near, stops = stops[:_AHEAD], stops[_AHEAD:]
-        seen = film.picture(near[-1])
-        film.put_by(near[-1], whole := unmoved(seen.shape[:2], follower.draw(near[-1], seen)))
-        _back(film, follower, (near[-1], seen, whole), near[:-1])
-        for stop in near:
-            picture, other = film.picture(stop), film.fetch(stop)
-            places, holds = follower.followed(picture, *last[1:])
-            known = inside(places.shift)
-            around = cv2.GaussianBlur((known & ~holds).astype(np.float32), (0, 0), _THING)
-            # Things that change do so as a whole, and so do those that stay. Pieces only bridge the time.
-            changed = _without_specks(~holds | ~places.own | (around > _MOSTLY))
-            gone_over = other.own & (changed | ~known)
-            places, holds = places.where(gone_over, other), holds | gone_over
-            yield (last := (stop, picture, follower.completed(stop, picture, places, holds)))
-
-
-def _between(
-    film: Stations, follower: Follower, last: _Found, stops: Sequence[Stop], ahead: tuple[Stop, int]
-) -> Iterator[_Found]:
-    """Stations between two painted frames: place after place goes over from the first to the second.
-
-    Changes begin at the darkest tones of the second and end at the lightest, so that their borders move from
-    thing to thing.
-    """
-    begin, (end, number) = last[0].time, ahead
-    seen = film.picture(end)
-    turns = cv2.equalizeHist(
-        cv2.GaussianBlur(cv2.cvtColor(seen, cv2.COLOR_RGB2GRAY), (0, 0), 3)
-    ) / np.float32(255)
-    _back(film, follower, (end, seen, unmoved(last[2].key.shape, number)), stops)
-    for stop in stops:
-        picture, other = film.picture(stop), film.fetch(stop)
-        places, holds = follower.followed(picture, *last[1:])
-        share = float((stop.time - begin) / (end.time - begin))
-        gone_over = other.own & ((sampled(turns, other.shift) < share) | ~holds)
-        places, holds = places.where(gone_over, other), holds | gone_over
-        yield (last := (stop, picture, follower.completed(stop, picture, places, holds)))
-
-
-def _back(film: Stations, follower: Follower, ahead: _Found, stops: Sequence[Stop]) -> None:
-    """Put by, for the stations before one, what they share with it."""
-    _, seen, places = ahead
-    for stop in reversed(stops):
-        picture = film.picture(stop)
-        places, holds = follower.followed(picture, seen, places)
-        places = Places(places.shift, places.key, places.own & holds)  # what is lost once stays lost
-        film.put_by(stop, places)
-        seen = picture
-
-
-@dataclass(frozen=True, eq=False)
-class Drawing:
-    """A frame to be drawn like some painted ones."""
-
-    stop: Stop
-    like: tuple[int, ...]
-    """Numbers of the painted frames."""
-    used: Mask
-    """Where others take paint from it, [h, w]."""
+    stops: tuple[Stop, ...]
+    """In order of time."""
+    begins_painted: bool
+    ends_painted: bool
 
 
 class Follower:
-    """Finds the places of one frame after the other. Frames and painted frames have one size."""
+    """Follows one stretch. Its `stations` must be read to the end before its `artworks`."""
 
-    def __init__(self, painted: Sequence[PaintedFrame]) -> None:
-        self._search, self._count = Dis(Effort.BRISK), len(painted)
-        self._painted = {number: one.before for number, one in enumerate(painted)}
-        self._sources = [
-            Source(number, guide_of(one.before), one.known) for number, one in enumerate(painted)
+    def __init__(self, film: Stations, manner: Manner) -> None:
+        """`manner`: that of the stretch's keyframes, in order of time; or of others, if it has none."""
+        self._film, self._manner, self._count = film, manner, len(manner.artworks)
+        guides = [one.guide for one in manner.artworks if one.guide is not None]
+        self._size = size = station_size(*guides[0].shape[:2])
+        self._alphas = [
+            at_size(one.paint[..., 3], size) for one in manner.artworks if one.paint.shape[2] == 4
         ]
-        self._like: tuple[int, ...] = ()
-        self.drawings: list[Drawing] = []
-        """To be painted when all is followed; their numbers come after those of painted frames."""
+        self._draws = not self._alphas or all(alpha.min() == 255 for alpha in self._alphas)
+        """Whether there are drawings: what appears beside a transparent keyframe's paint stays
+        transparent."""
+        sources = [at_size(np.ascontiguousarray(guide[..., :3]), size) for guide in guides]
+        self._figures = [] if self._draws else [figures(alpha) for alpha in self._alphas]
+        self._tracker = Tracker(sources, [_strokes(one, size) for one in manner.artworks], self._figures)
+        self._drawings: dict[int, tuple[Stop, Mask]] = {}
+        """For each number after those of the keyframes: the frame to draw, and where it is used."""
 
-    def choose(self, picture: Bitmap, own: Sequence[int]) -> None:
-        """Choose the paintings a shot is drawn like: its own, or of all, those of the nearest colours.
+    def stations(self, stretch: Stretch) -> Iterator[Station]:
+        """The stations, in any order."""
+        stops = stretch.stops if stretch.begins_painted or not stretch.ends_painted else stretch.stops[::-1]
+        painted = stretch.begins_painted or stretch.ends_painted
+        first = self._tracker.at(0) if painted else self._recognised(stops[0])
+        yield self._station(stops[0], first)
+        both = stretch.begins_painted and stretch.ends_painted
+        for stop, found in self._between(first, stops) if both else self._onwards(first, stops[1:]):
+            yield self._station(stop, found)
 
-        Args:
-            picture: a frame of the shot.
-            own: numbers of its painted frames.
+    def artworks(self) -> Iterator[Artwork]:
+        """The keyframes, and then the drawings."""
+        yield from self._manner.artworks
+        height, width = self._manner.artworks[0].paint.shape[:2]
+        for stop, used in self._drawings.values():
+            where = cv2.dilate(used.view(np.uint8), np.ones((_MARGIN, _MARGIN), np.uint8)) > 0
+            yield self._manner.drawn(
+                at_size(self._film.full_picture(stop), (height, width)), where & self._draws
+            )
+
+    def _recognised(self, stop: Stop) -> Tracked:
+        """The first station of a shot without a keyframe."""
+        picture = self._film.picture(stop)
+        found = (self._tracker.found_in(picture, number) for number in range(self._count))
+        best = max(found, key=lambda one: one.holds.mean())
+        return self._completed(stop, best) if best.holds.mean() > _MET else self._tracker.at(self._draw(stop))
+
+    def _onwards(self, last: Tracked, stops: Sequence[Stop]) -> Iterator[tuple[Stop, Tracked]]:
+        """Stations one after the other, away from a known one."""
+        ahead, number = set[Stop](), 0
+        for index, stop in enumerate(stops):
+            last = self._tracker.step(last, self._film.picture(stop))
+            if stop not in ahead and self._lost(last).mean() > _NEW:
+                near = stops[index : index + _AHEAD]
+                ahead, number = set(near), self._draw(near[-1])
+                self._back(self._tracker.at(number), near)
+            if stop in ahead:
+                other = self._film.fetch(stop)
+                last = _with(last, other.own & self._lost(last), other)
+            yield stop, (last := self._completed(stop, last))
+            for unused in self._tracker.sources.keys() - {*range(self._count), number, *keys_of(last.places)}:
+                del self._tracker.sources[unused]
+
+    def _between(self, last: Tracked, stops: Sequence[Stop]) -> Iterator[tuple[Stop, Tracked]]:
+        """Stations after one keyframe, up to the next.
+
+        The picture changes over from the darkest tones to the lightest, so that borders follow those of
+        objects. What only one of the two keyframes shows comes from that one.
         """
-        colours = np.sort(picture[::4, ::4].reshape(-1, 3), axis=0).astype(np.int16)
+        sources, begin, end = self._tracker.sources, stops[0].time, stops[-1].time
+        grey = cv2.GaussianBlur(cv2.cvtColor(sources[1], cv2.COLOR_RGB2GRAY), (0, 0), 3)
+        turns, around = cv2.equalizeHist(grey) / np.float32(255), np.ones((9, 9), np.uint8)
+        self._back(self._tracker.at(1), stops[1:])
+        for stop in stops[1:-1]:
+            last, other = self._tracker.step(last, self._film.picture(stop)), self._film.fetch(stop)
+            lead = unlike(last.picture, shown(sources, last.places)) - unlike(
+                last.picture, shown(sources, other)
+            )
+            ahead, behind = cv2.dilate(lead, around), -cv2.erode(lead, around)
+            due = sampled(turns, other.shift) < float((stop.time - begin) / (end - begin))
+            due = np.where(np.maximum(ahead, behind) > _BETTER, ahead > behind, due)
+            taken = other.own & (due | ~last.holds | (last.places.key >= self._count))
+            last = self._completed(stop, last, taken)
+            yield stop, _with(last, taken, other)
+        yield stops[-1], self._tracker.at(1)
 
-        def apart(number: int) -> float:
-            other = np.sort(self._painted[number][::4, ::4].reshape(-1, 3), axis=0)
-            return float(np.abs(colours - other).mean())
+    def _back(self, last: Tracked, stops: Sequence[Stop]) -> None:
+        """Track the last of some stations back to the first, and store where its paint holds in each."""
+        self._film.put_by(stops[-1], last.places)
+        for stop in stops[-2::-1]:
+            last = self._tracker.step(last, self._film.picture(stop))
+            self._film.put_by(stop, replace(last.places, own=last.holds))
 
-        self._like = tuple(sorted(own or range(self._count), key=apart)[:_MODELS])
+    def _lost(self, found: Tracked) -> Mask:
+        """Where a drawing is needed."""
+        return (large(~found.holds) | ~inside(found.places.shift)) & self._draws
 
-    def painted(self, stop: Stop, number: int) -> Places:
-        """The places of a painted frame."""
-        places = unmoved(self._painted[number].shape[:2], number)
-        return self.completed(stop, self._painted[number], places, self._sources[number].usable)
+    def _completed(self, stop: Stop, found: Tracked, covered: Mask | None = None) -> Tracked:
+        """A station with a drawing of its own if much is lost, not counting what something else covers."""
+        lost = self._lost(found) if covered is None else large(self._lost(found) & ~covered)
+        return _with(found, lost, unmoved(self._size, self._draw(stop))) if lost.mean() > _MUCH else found
 
-    def draw(self, stop: Stop, picture: Bitmap) -> int:
+    def _draw(self, stop: Stop) -> int:
         """Have a frame drawn; returns its number."""
-        self.drawings.append(Drawing(stop, self._like, np.zeros(picture.shape[:2], np.bool_)))
-        number = self._count + len(self.drawings) - 1
-        self._painted[number] = picture
+        number = self._count + len(self._drawings)
+        self._drawings[number] = stop, np.zeros(self._size, np.bool_)
+        self._tracker.sources[number] = self._film.picture(stop)
         return number
 
-    def use(self, places: Places) -> None:
-        """Note what is taken from drawings."""
-        height, width = places.key.shape
-        for number in keys_of(places):
-            if number >= self._count:
-                row, column = np.nonzero(places.key == number)
-                along, down = np.rint(places.shift[:, row, column]).astype(np.intp)
-                at = np.clip(row + down, 0, height - 1), np.clip(column + along, 0, width - 1)
-                self.drawings[number - self._count].used[at] = True
-
-    def forget(self) -> None:
-        """Forget what drawings show, at the end of a shot."""
-        self._painted = {number: self._painted[number] for number in range(self._count)}
-
-    def met(self, stop: Stop, picture: Bitmap) -> Places:
-        """The places of a frame of which nothing is known but that it may resemble painted ones."""
-        size = picture.shape[:2]
-        places, holds = unmoved(size, 0), np.zeros(size, np.bool_)
-        for number in range(self._count):
-            other = moved(unmoved(size, number), flow(self._search, picture, self._painted[number]))
-            better = self._shows(picture, other, _SAME) & ~holds
-            if better.mean() > _MET:
-                places, holds = places.where(better, other), holds | better
-        return self.completed(stop, picture, places, holds)
-
-    def followed(self, picture: Bitmap, last: Bitmap, places: Places) -> tuple[Places, Mask]:
-        """The places of a frame after those of one close to it, and where they hold."""
-        sure = textured(picture)
-        way = calm(flow(self._search, picture, last), sure)
-        places = self._with_camera(picture, self._put_right(picture, moved(places, way), sure), sure)
-        holds = self._shows(picture, places, _ALIKE)
-        piece_holds = (unlike(picture, np.asarray(sampled(last, way), np.uint8)) < _ALIKE) & inside(way)
-        return places, np.where(places.own, holds, piece_holds)
-
-    def _put_right(self, picture: Bitmap, places: Places, sure: Plane) -> Places:
-        """Places after one more search, between the frame and the painted ones as they would look there."""
-        seen = shown(self._painted, places)
-        off = [cv2.GaussianBlur(part * sure, (0, 0), _SMOOTH) for part in flow(self._search, picture, seen)]
-        other = moved(places, np.stack(off))
-        better = unlike(picture, shown(self._painted, other)) < unlike(picture, seen)
-        return places.where(better & places.own & other.own & (places.key == other.key), other)
-
-    def _with_camera(self, picture: Bitmap, places: Places, sure: Plane) -> Places:
-        """Places that move with the camera where that explains a frame as well.
-
-        Errors of single places add up from frame to frame, and would bend strokes.
-        """
-        still = places.shift.copy()
-        for number in keys_of(places):
-            mine = places.own & (places.key == number)
-            if (way := camera(places.shift, mine & (sure > _CLEAR))) is not None:
-                still[:, mine] = way[:, mine]
-        weight = sure**4 + np.float32(1e-3)  # edges tell more than noise
-        error, other = (
-            cv2.GaussianBlur(
-                weight * (unlike(picture, shown(self._painted, one), 3) + _NOISE), (0, 0), SURROUNDINGS
-            )
-            for one in (places, Places(still, places.key, places.own))
-        )
-        least, most = _WORSE
-        share = np.clip((most - other / error) / (most - least), 0, 1)
-        return Places(places.shift + share * (still - places.shift), places.key, places.own)
-
-    def _shows(self, picture: Bitmap, places: Places, most: float) -> Mask:
-        """Where the paintings show what the frame shows."""
-        known = np.ones(picture.shape[:2], np.bool_)
-        for source in self._sources:
-            if not source.usable.all():
-                usable = sampled(source.usable.view(np.uint8), places.shift, cv2.INTER_NEAREST)
-                known &= (places.key != source.key) | (usable > 0)
-        seen = shown(self._painted, places)
-        alike = (unlike(_soft(picture), _soft(seen)) < most) & (
-            _shapes_apart(picture, seen) < np.where(places.key < self._count, *_SHAPES_APART)
-        )
-        return np.asarray(alike & known & inside(places.shift) & ~_distorted(places))
-
-    def completed(self, stop: Stop, picture: Bitmap, places: Places, holds: Mask) -> Places:
-        """Places with paint of another origin where they don't hold."""
-        lost = _without_specks(~holds)
-        if not lost.any():
-            return places
-        near = _surroundings(places, ~lost & places.own)
-        back = _without_specks(lost & self._shows(picture, near, _SAME))
-        places, lost = places.where(back, near), lost & ~back
-        if lost.any() and not lost.all():  # pieces that are there already go on
-            beside = _beside(places, lost)
-            more = lost & self._shows(picture, beside, _SAME)
-            places, lost = places.where(more, beside), lost & ~more
-        if lost.mean() > _MUCH:
-            return places.where(lost, unmoved(lost.shape, self.draw(stop, picture)))
-        return places.where(lost, pieced(picture, self._sources, lost)) if lost.any() else places
+    def _station(self, stop: Stop, found: Tracked) -> Station:
+        """The station to store; notes which parts of drawings it uses."""
+        places, (height, width) = found.places, self._size
+        for number in self._drawings.keys() & keys_of(places):
+            row, column = np.nonzero(places.key == number)
+            along, down = np.rint(places.shift[:, row, column]).astype(np.intp)
+            self._drawings[number][1][
+                np.clip(row + down, 0, height - 1), np.clip(column + along, 0, width - 1)
+            ] = True
+        expected, within = shown(self._tracker.sources, places), inside(places.shift)
+        change = widened(changed(found.picture, expected), 5) / np.float32(255)
+        reference = cv2.blendLinear(expected, found.picture, change * within, 1 - change * within)
+        weight = textured(found.picture) + _FLAT
+        if not self._draws:
+            keyframes = replace(places, key=np.minimum(places.key, self._count - 1))
+            weight *= shown(self._alphas, keyframes)
+            reference = np.dstack([reference, shown(self._figures, keyframes)])
+        unmatched = np.maximum(change, (places.key >= self._count) | ~within)
+        share = float((weight * unmatched).sum() / max(weight.sum(), 1))
+        return Station(stop.time, stop.shot, found.picture, places, np.asarray(reference, np.uint8), share)
 
 
-def _without_specks(places: Mask) -> Mask:
-    whole = cv2.morphologyEx(places.astype(np.uint8), cv2.MORPH_OPEN, np.ones((_SPECK, _SPECK), np.uint8))
-    return np.asarray(whole > 0)
+def _with(found: Tracked, where: Mask, other: Places) -> Tracked:
+    return replace(found, places=found.places.where(where, other), holds=found.holds | where)
 
 
-def _shapes_apart(one: Bitmap, other: Bitmap) -> Plane:
-    """How different light and dark shapes around each pixel are, however strong: 0 to 1."""
-    first, second = (_shapes(side) for side in (one, other))
-    apart = cv2.GaussianBlur(np.abs(first - second), (0, 0), _AROUND)
-    strong = cv2.GaussianBlur(np.abs(first) + np.abs(second), (0, 0), _AROUND)
-    return np.asarray(apart / (strong + _FAINT))
-
-
-def _shapes(picture: Bitmap) -> Plane:
-    light = cv2.GaussianBlur(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32), (0, 0), 1.0)
-    return np.asarray(light - cv2.GaussianBlur(light, (0, 0), 5.0))
-
-
-def _soft(picture: Bitmap) -> Bitmap:
-    return np.asarray(cv2.GaussianBlur(picture, (0, 0), 2.0), np.uint8)
-
-
-def _distorted(places: Places) -> Mask:
-    """Where paint is stretched or pressed together too much to look like strokes."""
-    # Two paintings that meet say nothing of each other.
-    meeting = cv2.morphologyEx(places.key, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) > 0
-    along, across, down, below = (
-        cv2.GaussianBlur(
-            np.where(meeting, np.float32(0), cv2.Sobel(part, -1, *way, scale=1 / 8)), (0, 0), 3.0
-        )
-        for part in places.shift
-        for way in ((1, 0), (0, 1))
-    )
-    area = np.abs((1 + along) * (1 + below) - across * down)
-    return np.asarray((area > _STRETCHED) | (area < 1 / _STRETCHED))
-
-
-def _beside(places: Places, lost: Mask) -> Places:
-    """Places that continue the nearest one that isn't lost."""
-    kind = cv2.DIST_LABEL_PIXEL
-    _, labels = cv2.distanceTransformWithLabels(lost.astype(np.uint8), cv2.DIST_L2, 5, labelType=kind)
-    label = np.asarray(labels, np.intp)
-    place = np.zeros(label.max() + 1, np.intp)
-    place[label[~lost]] = np.flatnonzero(~lost)
-    at = place[label]
-    return Places(places.shift.reshape(2, -1)[:, at], places.key.reshape(-1)[at], places.own.reshape(-1)[at])
-
-
-def _surroundings(places: Places, known: Mask) -> Places:
-    """What the places around say of each one: that it has moved with them."""
-    if not known.any():
-        return places
-    key = int(np.bincount(places.key[known]).argmax())
-    return Places(mean_around(places.shift, known), np.full_like(places.key, key), np.ones_like(places.own))
+def _strokes(artwork: Artwork, size: tuple[int, int]) -> Mask:
+    """Where an artwork has covering strokes, with a margin, at a smaller size."""
+    if artwork.labels is None:
+        return np.zeros(size, np.bool_)
+    small: Bitmap = at_size(255 * (artwork.labels >= COVERING).view(np.uint8), size)
+    return np.asarray(cv2.dilate(small, np.ones((5, 5), np.uint8)) > 0)

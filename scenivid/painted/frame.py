@@ -57,9 +57,13 @@ def picture_of(clip: Clip, look: StylizeSettings, aspect: Fraction = Fraction(1)
     """
     pixels = clip.array[0] if clip.opacity is None else over_black(clip.array[0], clip.opacity[0])
     size = squared(pixels.shape[1], pixels.shape[2], aspect)
-    short = {"auto": PAINTED_AT, "full": None}[look.paint] if isinstance(look.paint, str) else look.paint
-    picture = interleaved(of_depth(pixels, np.uint8))
-    return at_size(picture, painting_size(*size, short))
+    return at_size(interleaved(of_depth(pixels, np.uint8)), painted_size(*size, look.paint))
+
+
+def painted_size(height: int, width: int, paint: int | str) -> tuple[int, int]:
+    """Height and width at which frames of this size are painted, for a value of `StylizeSettings.paint`."""
+    short = {"auto": PAINTED_AT, "full": None}[paint] if isinstance(paint, str) else paint
+    return painting_size(height, width, short)
 
 
 def squared(height: int, width: int, aspect: Fraction) -> tuple[int, int]:
@@ -132,5 +136,5 @@ def time_in(name: str) -> Fraction | None:
 
 def _check(output: Path, source: Path, overwrite: bool) -> None:
     if output.suffix.lower() != ".png":
-        raise ConfigError(f"{output}: a frame to paint over is a .png, which loses nothing")
+        raise ConfigError(f"{output}: frames are exported as lossless PNG: end the name with .png")
     atomic.check(output, source, overwrite)

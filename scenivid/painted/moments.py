@@ -1,13 +1,14 @@
-"""Which frame of a film a painted picture shows: by its text, its name, or its edges."""
+"""Finds the frame that an image was painted over: by its metadata, its name, or its content."""
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+import cv2
 import numpy as np
 from PIL import Image, UnidentifiedImageError
 
@@ -19,12 +20,15 @@ from scenivid.painted.align import (
     Fit,
     edges_of,
     fit,
+    laid_on,
     likeness,
-    most_alike,
     plain_guesses,
     shapes_agree,
 )
 from scenivid.painted.frame import TIME, Seen, frame_at, picture_of, time_in
+from scenivid.painted.numbering import number_in, sequence_numbers
+from scenivid.painted.pairs import read_keyframe
+from scenivid.painted.resemblance import Edges
 from scenivid.painted.survey import Survey
 from scenivid.pixels import Bitmap
 from scenivid.video.grade import Grade
@@ -32,10 +36,18 @@ from scenivid.video.open import open_video
 
 _ROUNDED = Fraction(1, 1000)
 """Seconds by which a time in a name may be later than its frame, since it is rounded."""
-_AROUND_S = Fraction(1, 4)
-"""Seconds around a frame that was found in which the exact one is looked for: neighbours are nearly alike."""
-_EXACT = 512
-"""Longer side, in pixels, at which neighbours are told apart."""
+_AROUND_S, _FARTHEST_S = Fraction(1, 4), Fraction(10)
+"""Least and most seconds on each side of the best thumbnail in which every frame is compared."""
+_NEARLY = 0.75
+"""Share of the best thumbnail's correlation from which others are searched around, too."""
+_DECISIVE = 0.1
+"""Lead by which the content must point to another frame for a number in the name to be overruled."""
+_FIGURE = 0.35
+"""Correlation from which a transparent image shows its frame. Figures reach 0.5 to 0.9, loose strokes 0.2."""
+_VOTERS = 8
+"""Images that decide whether numbers count from 0 or from 1."""
+_SAME_SHAPE = 0.02
+"""Relative difference of two aspect ratios that are the same."""
 _CANDIDATES = 6
 """Glances that are compared closely after a rough search."""
 
@@ -45,39 +57,100 @@ class Moment:
     """A frame that a picture shows."""
 
     seen: Seen
-    found: Fit
+    found: Fit | None
+    """How the image lies on it; None for a transparent one, which is never moved."""
     by: str
-    """How the frame was found: by 'text', 'name' or 'content'."""
+    """How the frame was found: by 'text', 'name', 'number' or 'content'."""
 
 
-def moment_of(path: Path, painted: Bitmap, source: Path, film: Survey, look: StylizeSettings) -> Moment:
-    """Find the frame that a picture was painted over.
+def first_number(paths: Sequence[Path], source: Path, film: Survey, look: StylizeSettings) -> int:
+    """Whether numbered images count from 0 or from 1; if they don't show it, from 1, as FFmpeg does."""
+    numbers = {path: number.value for path in paths if (number := number_in(path.name))}
+    if 0 in numbers.values():
+        return 0
+    if sequence_numbers(film.names) or film.skipped + len(film.times) in numbers.values():
+        return 1
+    lead = 0.0
+    for path, number in list(numbers.items())[:_VOTERS]:
+        begin, end = film.time_of(number - 1), film.time_of(number)
+        if begin is not None and end is not None:
+            earlier, *_, later = 2 * [seen.picture for seen in _frames(source, begin - _ROUNDED, end, look)]
+            painting = Edges.of(read_keyframe(path), earlier)
+            if painting.match(frame := Edges.of(later)) > _FIGURE / 2:
+                lead += painting.lead(frame, Edges.of(earlier))
+    return 0 if lead > 0 else 1
+
+
+def moment_of(
+    path: Path, painted: Bitmap, source: Path, film: Survey, look: StylizeSettings, first: int = 1
+) -> Moment:
+    """Find the frame that an image was painted over.
+
+    Args:
+        painted: see `read_keyframe`.
+        first: see `first_number`.
 
     Raises:
-        DataError: the film has none like it.
+        DataError: the video has no such frame.
     """
-    for by, time in (("text", _time_inside(path)), ("name", time_in(path.name))):
-        if time is None:
-            continue
-        with contextlib.suppress(InputError):  # the film is shorter
-            seen = frame_at(source, max(Fraction(0), time - _ROUNDED), replace(look, strict=False))
-            found = _fit(seen.picture, painted)
-            if found is not None:
-                return Moment(seen, found, by)
-    if not shapes_agree(film.glances[0].small, painted):
+    _check_shape(path, painted, source, film)
+
+    def at(time: Fraction | None, by: str) -> Moment | None:
+        with contextlib.suppress(InputError):  # the video is shorter
+            if time is not None:
+                seen = frame_at(source, max(Fraction(0), time - _ROUNDED), replace(look, strict=False))
+                return _moment(seen, painted, by)
+        return None
+
+    if timed := at(_time_inside(path), "text") or at(time_in(path.name), "name"):
+        return timed
+    number, numbered = number_in(path.name), None
+    if number is not None:
+        index = (sequence_numbers(film.names) or {number.value: number.value - first}).get(number.value, -1)
+        numbered = at(film.time_of(index), "number")
+    trusted = numbered is not None and number is not None and number.padded
+    alike = _by_content(painted, source, film, look, _AROUND_S if trusted else _FARTHEST_S)
+    if numbered is not None and (alike is None or not _overrules(alike, numbered, painted, trusted)):
+        return numbered
+    if alike is not None and (found := _moment(alike, painted, "content")):
+        return found
+    part = "" if (look.start, look.duration) == (None, None) else " between --start and --duration"
+    if painted.shape[2] == 4:
         raise DataError(
-            f"{path} is {painted.shape[1]}x{painted.shape[0]}, a shape that {source} "
-            f"({film.width}x{film.height}) doesn't have: paint over a whole frame"
+            f"{path} is transparent and shows too little to find its frame in {source}{part}: "
+            "put the frame's number or time in its name, such as 00012.png or key-0.500s.png"
         )
-    alike = _by_content(painted, source, film, look)
-    found = None if alike is None else _fit(alike.picture, painted)
-    if alike is None or found is None:
-        part = "" if (look.start, look.duration) == (None, None) else " in the part that is asked for"
+    raise DataError(
+        f"{path} matches no frame of {source}{part}: paint over a whole frame of this video (scenivid frame) "
+        "and keep its outlines"
+    )
+
+
+def _check_shape(path: Path, painted: Bitmap, source: Path, film: Survey) -> None:
+    height, width = painted.shape[:2]
+    fits, advice = shapes_agree(film.glances[0].small, painted), "paint over a whole frame"
+    if painted.shape[2] == 4:
+        fits = abs(width / height * film.height / film.width / film.aspect - 1) < _SAME_SHAPE
+        advice = "export the transparent layer at the size of the canvas"
+    if not fits:
         raise DataError(
-            f"{path} shows no moment of {source}{part}: paint over a frame of this film (scenivid frame), "
-            "whole, and keep its outlines"
+            f"{path} ({width}x{height}) has another aspect ratio than {source} ({film.width}x{film.height}): "
+            f"{advice}"
         )
-    return Moment(alike, found, "content")
+
+
+def _moment(seen: Seen, painted: Bitmap, by: str) -> Moment | None:
+    """None if the image doesn't show the frame. A transparent one may be mere strokes: it always fits."""
+    found = None if painted.shape[2] == 4 else _fit(seen.picture, painted)
+    return Moment(seen, found, by) if found or painted.shape[2] == 4 else None
+
+
+def _overrules(alike: Seen, numbered: Moment, painted: Bitmap, trusted: bool) -> bool:
+    """Whether an image clearly shows another frame than its number names."""
+    named = numbered.seen.picture
+    if trusted and numbered.found is not None:  # an image that was shifted would match a later frame of a pan
+        painted = laid_on(named, painted, numbered.found.move)
+    return Edges.of(painted, named).lead(Edges.of(alike.picture), Edges.of(named)) > _DECISIVE
 
 
 def _fit(seen: Bitmap, painted: Bitmap) -> Fit | None:
@@ -97,31 +170,56 @@ def _time_inside(path: Path) -> Fraction | None:
     return None
 
 
-def _by_content(painted: Bitmap, source: Path, film: Survey, look: StylizeSettings) -> Seen | None:
-    """The frame that is most like a painting, among those around the glances that are."""
-    pictures = [np.ascontiguousarray(glance.small[..., ::-1]) for glance in film.glances]
-    rough, guesses = edges_of(painted, SIDES[0]), plain_guesses(pictures[0], painted)
-    alike = [max(likeness(edges_of(one, SIDES[0]), rough, guess) for guess in guesses) for one in pictures]
+def _by_content(
+    painted: Bitmap, source: Path, film: Survey, look: StylizeSettings, reach_s: Fraction
+) -> Seen | None:
+    """The frame that is most like a painting; of frames that look the same, the first."""
+    pictures, layer = (
+        [np.ascontiguousarray(one.small[..., ::-1]) for one in film.glances],
+        painted.shape[2] == 4,
+    )
+    guesses = plain_guesses(pictures[0], painted)
+    if layer:
+        rough = Edges.of(painted, pictures[0])
+        alike = [rough.match(Edges.of(one)) for one in pictures]
+    else:
+        edges = edges_of(painted, SIDES[0])
+        alike = [
+            max(likeness(edges_of(one, SIDES[0]), edges, guess) for guess in guesses) for one in pictures
+        ]
     best = sorted(range(len(alike)), key=lambda number: -alike[number])[:_CANDIDATES]
-    found = next((number for number in best if _fit(pictures[number], painted) is not None), None)
+    found = next((number for number in best if layer or _fit(pictures[number], painted) is not None), None)
     if found is None:
         return None
-    begin = film.glances[max(0, found - 1)].time
-    end = film.glances[min(len(pictures) - 1, found + 1)].time
-    edges, nearest, most = edges_of(painted, SIDES[1]), film.glances[found].time, -1.0
-    if end - begin > 2 * _AROUND_S:
-        for seen in _frames(source, begin, end, look):
-            now = max(likeness(edges_of(seen.picture, SIDES[1]), edges, guess) for guess in guesses)
-            if now > most:
-                nearest, most = seen.time, now
-    frames = list(_frames(source, max(Fraction(0), nearest - _AROUND_S), nearest + _AROUND_S, look))
-    return frames[
-        most_alike([edges_of(seen.picture, _EXACT) for seen in frames], edges_of(painted, _EXACT), guesses)
+    chosen: tuple[Seen, Edges, Edges] | None = None
+    for seen in _frames(source, *_span(film, alike, found, reach_s), look):
+        frame = Edges.of(seen.picture)
+        if chosen is None:
+            laid = (Edges.of(laid_on(seen.picture, painted, guess)) for guess in guesses)
+            small = Edges.of(pictures[found], seen.picture)
+            chosen = seen, frame, max(laid, key=lambda one: one.match(small))
+        elif chosen[2].lead(frame, chosen[1]) > 0:
+            chosen = seen, frame, chosen[2]
+    return None if chosen is None or (layer and chosen[2].match(chosen[1]) < _FIGURE) else chosen[0]
+
+
+def _span(film: Survey, alike: Sequence[float], best: int, reach_s: Fraction) -> tuple[Fraction, Fraction]:
+    """The times between which to search: around the best thumbnail and similar ones of its shot."""
+    times, middle = [*(one.time for one in film.glances), film.end], film.glances[best]
+    near = [
+        number
+        for number, one in enumerate(film.glances)
+        if one.shot == middle.shot
+        and abs(one.time - middle.time) <= reach_s
+        and alike[number] > alike[best] * _NEARLY
     ]
+    begin = min(times[max(0, near[0] - 1)], middle.time - _AROUND_S)
+    return max(times[0], begin), min(film.end, max(times[near[-1] + 1], middle.time + _AROUND_S))
 
 
 def _frames(source: Path, begin: Fraction, end: Fraction, look: StylizeSettings) -> Iterator[Seen]:
     """Those that begin from one time to another."""
+    begin = max(begin, Fraction(0))
     last = end - begin + _ROUNDED  # that frame, too
     with open_video(source, look.decoder, begin or None, last, look.reading) as reader:
         grade, info = Grade(reader.info, lut=look.lut), reader.info
@@ -130,5 +228,8 @@ def _frames(source: Path, begin: Fraction, end: Fraction, look: StylizeSettings)
 
 
 def is_unpainted(before: Bitmap, after: Bitmap) -> bool:
-    """Whether a picture is the frame itself, with nothing painted."""
-    return float(np.abs(before.astype(np.int16) - after).mean()) < 1.5
+    """Whether an image is the frame itself or entirely transparent. One small stroke counts as painted."""
+    if after.shape[2] == 4:
+        return not after[..., 3].any()
+    apart = cv2.absdiff(before, after)
+    return float(apart.mean()) < 1.5 and int(cv2.blur(apart, (5, 5)).max()) < 40

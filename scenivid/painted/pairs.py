@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
+from PIL import Image, ImageOps
 
 from scenivid.errors import DataError, listed
 from scenivid.learn.pair import Pair
@@ -23,6 +24,8 @@ SMALLEST = 64
 """Shorter side, in pixels, of pictures from which something can be learnt."""
 _KINDS = (*STILL_SUFFIXES, ".avif")
 """Suffixes of pictures; others are left out, such as backup copies (`frame.png~`)."""
+_OPAQUE = 240
+"""Alpha from which an image counts as opaque: soft brushes leave values just below 255."""
 _NAMED = 3
 """Files listed in a message."""
 _log = logging.getLogger(__name__)
@@ -42,15 +45,15 @@ def gather_pairs(before: Path, after: Path) -> tuple[list[Pair], list[str]]:
     for painting in paintings:
         frame = frames[0] if len(frames) == len(paintings) == 1 else _of_name(painting, frames)
         if frame is None:
-            notes.append(f"{painting} is left out: {before} has no picture of its name")
+            notes.append(f"{painting} is left out: {before} has no image with the same name")
             continue
         seen, painted = at_painting_size(read_picture(frame)), read_picture(painting)
         pair, area = joined(seen, painted, str(painting), str(frame))
         pairs.append(pair)
         if area is not None:
-            notes.append(f"{painting} was moved into place on {frame}")
+            notes.append(f"{painting} was aligned with {frame}")
     if not pairs:
-        raise DataError(f"no picture in {after} has the name of one in {before}: pairs are matched by name")
+        raise DataError(f"no image in {after} has the name of one in {before}: pairs are matched by name")
     return pairs, notes
 
 
@@ -68,18 +71,16 @@ def joined(
     """
     if not shapes_agree(seen, painted):
         raise DataError(
-            f"{painting} is {_size(painted)}, a shape that {frame} ({_size(seen)}) doesn't have: "
+            f"{painting} ({_size(painted)}) has another aspect ratio than {frame} ({_size(seen)}): "
             "paint over the whole frame"
         )
     found = found or fit(seen, painted)
     if found.likeness < FITS:
-        raise DataError(
-            f"{painting} doesn't show what {frame} shows: paint over the frame, keep its outlines"
-        )
+        raise DataError(f"{painting} doesn't match {frame}: paint over the frame and keep its outlines")
     before, after, area = brought_together(seen, painted, found)
     pair = Pair(before, after)
     if min(pair.before.shape[:2]) < SMALLEST:
-        raise DataError(f"{painting} is too small: its shorter side must have {SMALLEST} pixels")
+        raise DataError(f"{painting} is too small: its shorter side must be at least {SMALLEST} pixels")
     return pair, area
 
 
@@ -92,14 +93,14 @@ def pictures_in(path: Path) -> list[Path]:
     if path.is_file():
         return [path]
     if not path.exists():
-        raise DataError(f"{path}: no such picture or folder")
+        raise DataError(f"{path}: no such image or folder")
     files = [one for one in sorted(path.rglob("*")) if one.is_file() and not one.name.startswith(".")]
     files = [one for one in files if one.parent == path] or files
     found = [one for one in files if one.suffix.lower() in _KINDS]
     if not found:
-        raise DataError(f"{path} holds no picture: put some there, as PNG, JPEG or WebP")
+        raise DataError(f"{path} contains no images: add PNG, JPEG or WebP files")
     if others := [one.name for one in files if one not in found]:
-        _log.warning("%s: left out is what is no picture: %s", path, listed(others, _NAMED))
+        _log.warning("%s: skipped files that aren't images: %s", path, listed(others, _NAMED))
     return found
 
 
@@ -112,7 +113,23 @@ def read_picture(path: Path) -> Bitmap:
     try:
         return np.array(decode(Entry(path, path.name)))
     except DataError as exc:
-        raise DataError(f"{path} is no picture that can be read: save it as PNG or JPEG") from exc
+        raise DataError(f"{path} can't be read as an image: save it as PNG or JPEG") from exc
+
+
+def read_keyframe(path: Path) -> Bitmap:
+    """RGB, [H, W, 3]; for an image with transparency, RGB multiplied by alpha, and alpha, [H, W, 4].
+
+    Raises:
+        DataError: it can't be decoded.
+    """
+    over_white = read_picture(path)
+    with Image.open(path) as image:
+        if not image.has_transparency_data:
+            return over_white
+        alpha = np.asarray(ImageOps.exif_transpose(image).convert("RGBA"))[..., 3:]
+    if alpha.min() >= _OPAQUE:
+        return over_white
+    return np.dstack([np.maximum(over_white, 255 - alpha) - (255 - alpha), alpha])
 
 
 def at_painting_size(picture: Bitmap) -> Bitmap:

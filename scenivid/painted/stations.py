@@ -14,10 +14,11 @@ from tempfile import TemporaryDirectory
 import cv2
 import numpy as np
 
+from scenivid.painted.frame import at_size, painted_size
 from scenivid.pixels import Bitmap, Pixels, interleaved, of_depth
 from scenivid.stages.look.cuts import Image
-from scenivid.stages.paint.carried import station_size
 from scenivid.stages.paint.places import Places
+from scenivid.stages.paint.tracks import station_size
 from scenivid.stages.plane_tools import resized
 
 _GAP_S = Fraction(1, 5)
@@ -29,6 +30,9 @@ _MUCH, _LITTLE = 14.0, 3.0
 it, where nothing does."""
 _PARTS = (32, 18)
 """Columns and rows of parts that are compared."""
+_JPEG = cv2.IMWRITE_JPEG_QUALITY, 98, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444
+"""Full-size frames are only looked at by the regression, so a nearly lossless copy of a fifth of the size
+will do."""
 
 
 @dataclass(frozen=True)
@@ -44,11 +48,11 @@ class Stop:
 class Stations:
     """Chooses stations while a film is read, and holds them."""
 
-    def __init__(self, folder: Path) -> None:
-        """`folder`: an empty one, the caller's."""
+    def __init__(self, folder: Path, paint: int | str = "auto") -> None:
+        """`folder`: an empty one, the caller's; `paint`: see `StylizeSettings.paint`."""
         self.stops: list[Stop] = []
         """In the order of the film."""
-        self._folder, self._last = folder, np.zeros(0, np.float32)
+        self._folder, self._paint, self._last = folder, paint, np.zeros(0, np.float32)
 
     def look(self, pixels: Pixels, small: Image, time: Fraction, shot: int) -> None:
         """Keep a frame, RGB [3, H, W], if it is needed, which its thumbnail tells."""
@@ -59,7 +63,7 @@ class Stations:
             if gap < (_QUICK_S if apart.mean() > _MUCH else _STILL_S if still else _GAP_S):
                 return
         self._last = parts
-        size = station_size(*pixels.shape[1:])
+        size = painted_size(*pixels.shape[1:], self._paint)
         picture = np.stack([np.asarray(resized(plane, size)) for plane in pixels])
         self.add(interleaved(of_depth(picture, np.uint8)), time, shot)
 
@@ -69,13 +73,19 @@ class Stations:
         same = place < len(self.stops) and self.stops[place].time == time
         stop = Stop(time, shot, f"{time.numerator}-{time.denominator}")
         self.stops[place : place + same] = [stop]
-        np.save(self._folder / f"{stop.name}.npy", picture)
+        np.save(self._folder / f"{stop.name}.npy", at_size(picture, station_size(*picture.shape[:2])))
+        cv2.imencode(".jpg", picture, _JPEG)[1].tofile(self._folder / f"{stop.name}.jpg")
         return stop
 
     def picture(self, stop: Stop) -> Bitmap:
-        """A station's frame."""
+        """A station's frame at the size of stations."""
         found: Bitmap = np.load(self._folder / f"{stop.name}.npy")
         return found
+
+    def full_picture(self, stop: Stop) -> Bitmap:
+        """A station's frame at the size at which it was added."""
+        data = np.fromfile(self._folder / f"{stop.name}.jpg", np.uint8)
+        return np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR), np.uint8)
 
     def put_by(self, stop: Stop, places: Places) -> None:
         """Keep places of a station for later."""
@@ -88,7 +98,7 @@ class Stations:
 
 
 @contextmanager
-def gathering() -> Iterator[Stations]:
+def gathering(paint: int | str) -> Iterator[Stations]:
     """Stations that are gone afterwards."""
     with TemporaryDirectory(prefix="scenivid-") as folder:
-        yield Stations(Path(folder))
+        yield Stations(Path(folder), paint)

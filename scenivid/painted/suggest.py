@@ -58,9 +58,9 @@ def suggest(
         ConfigError: the source is a pipe, or `count` is below 1.
     """
     if count < 1:
-        raise ConfigError(f"at least 1 frame can be suggested, not {count}")
+        raise ConfigError(f"the number of frames to suggest must be at least 1, got {count}")
     if folder.exists() and not folder.is_dir():
-        raise ConfigError(f"{folder} is a file: suggested frames go into a folder")
+        raise ConfigError(f"{folder} is a file: --suggest needs a folder")
     atomic.check(folder, source, look.overwrite)
     seen = survey(source, look, progress)
     chosen, shown = choose(seen, count)

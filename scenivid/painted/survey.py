@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from array import array
+from bisect import bisect_left
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -56,6 +58,24 @@ class Survey:
     """Width over height of a pixel."""
     start: Fraction
     """When the film's first frame is shown, by its own clock."""
+    times: Sequence[float]
+    """When each frame that was read begins, in seconds after the video's first frame."""
+    skipped: int
+    """Frames before the first that was read; estimated from the frame rate."""
+    names: tuple[str, ...]
+    """File names of an image sequence; empty for a video file."""
+
+    def number_at(self, time: Fraction | float) -> int:
+        """The number of the frame that begins at a time, counted from 0."""
+        return self.skipped + bisect_left(self.times, float(time) - 1e-6)
+
+    def time_of(self, number: int) -> Fraction | None:
+        """When a frame begins; None if it wasn't read."""
+        return (
+            Fraction(self.times[number - self.skipped])
+            if 0 <= number - self.skipped < len(self.times)
+            else None
+        )
 
     def shot_at(self, time: Fraction) -> int:
         """The shot that is seen at a time."""
@@ -79,15 +99,16 @@ def survey(
         ConfigError: it is a pipe, which can be read only once.
     """
     if str(source) == "-" or is_pipe(source):
-        raise ConfigError(f"{source}: a pipe can't be looked through before it is used: give a file")
+        raise ConfigError(f"{source}: keyframes need a video that can be read twice: give a file, not a pipe")
     cuts, kept, begins, every, number = CutDetector(), list[Glance](), list[Fraction](), 1, 0
     with open_video(source, look.decoder, look.start, look.duration, look.reading) as reader:
         grade, info = Grade(reader.info, lut=look.lut), reader.info
-        time = Fraction(0)
+        time, times = Fraction(0), array("d")
         for clip in reader.clips(1):
             pixels = grade.before(clip).array[0]
             small = thumbnail(pixels)
             time = clip.pts[0] - info.start
+            times.append(float(time))
             if cuts.is_cut(small):
                 begins.append(time)
             if stations is not None:
@@ -99,7 +120,9 @@ def survey(
             number += 1
             if progress is not None:
                 progress(number, info.frames)
-    return Survey(tuple(kept), tuple(begins), time, info.width, info.height, info.sample_aspect, info.start)
+    skipped = round(times[0] * info.rate_hz) if times else 0
+    shape = info.width, info.height, info.sample_aspect
+    return Survey(tuple(kept), tuple(begins), time, *shape, info.start, times, skipped, info.names)
 
 
 def _smaller(image: NDArray[np.uint8], aspect: Fraction) -> Image:

@@ -16,6 +16,7 @@ import scenivid
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.errors import DataError
+from scenivid.painted import cache
 from scenivid.painted import film as painted_film
 from scenivid.painted.film import clock, painted_settings
 from scenivid.painted.frame import frame_at, name_for, save_frame
@@ -56,12 +57,12 @@ def test_each_picture_finds_its_moment(film: Path, tmp_path: Path) -> None:
 def test_what_shows_no_moment_is_one_clear_line(film: Path, tmp_path: Path) -> None:
     seen = survey(film, LOOK)
     tall = repainted(frame(film, 1))[:, 60:130]
-    for says, picture in (("shows no moment of", repainted(scene(7))), ("a shape that", tall)):
+    for says, picture in (("matches no frame of", repainted(scene(7))), ("another aspect ratio", tall)):
         path = save(picture, tmp_path / "painted.png")
         with pytest.raises(DataError, match=says):
             moment_of(path, picture, film, seen, LOOK)
     path, _ = save_frame(film, Fraction(0), tmp_path / "as-it-was.png", LOOK)
-    with pytest.raises(DataError, match="none of the pictures is painted"):
+    with pytest.raises(DataError, match="none of the images is painted"):
         painted_settings(film, path, LOOK)
 
 
@@ -83,15 +84,15 @@ def test_a_film_is_followed_once_and_made_again_alike(
     assert np.abs(made - aim.astype(float)).mean() < 0.2 * np.abs(frame(film, 6) - aim.astype(float)).mean()
     with caplog.at_level(logging.INFO, "scenivid"):
         painted_settings(film, picture.parent, LOOK)
-    assert f"is painted over {clock(Fraction(2, 24))}, found by what it shows" in caplog.text
-    assert "1 of 2 shots have a painted frame; the other one will be painted" in caplog.text
+    assert f"is painted over {clock(Fraction(2, 24))} (frame 2), according to its content" in caplog.text
+    assert "1 of 2 shots have a keyframe; the other one will be drawn" in caplog.text
 
 
 def test_the_cache_keeps_the_films_that_were_used_last(
     film: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr(painted_film, "_KEPT_BYTES", 0)
+    monkeypatch.setattr(cache, "_KEPT_BYTES", 0)
     files = []
     for number in (2, 3):
         picture = save(repainted(frame(film, number)), tmp_path / f"{number}.png")

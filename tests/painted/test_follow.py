@@ -10,12 +10,14 @@ import cv2
 import numpy as np
 from paintings import scene
 
-from scenivid.painted.follow import PaintedFrame, carried
+from scenivid.painted.follow import Follower, Stretch
+from scenivid.painted.manner import Example, Manner
 from scenivid.painted.pieces import Source, guide_of, pieced
 from scenivid.painted.stations import Stations
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.carried import Station, calm, textured
+from scenivid.stages.paint.even import calm, textured
 from scenivid.stages.paint.places import shown
+from scenivid.stages.paint.tracks import Station
 
 SIZE = (120, 180)
 ALL = np.ones(SIZE, np.bool_)
@@ -45,17 +47,18 @@ def strength(picture: Bitmap) -> float:
 def follow(
     folder: Path, keys: Sequence[int], frames: Sequence[Bitmap] = VIEWS
 ) -> tuple[dict[Fraction, Station], list[Bitmap]]:
-    """The stations of the film, of which some frames are painted, and all paintings."""
+    """The stations from a keyframe to the end, or to a second one, and all paintings."""
     film = Stations(folder)
     stops = [film.add(frame, Fraction(number, 10), 0) for number, frame in enumerate(frames)]
-    painted = [PaintedFrame(stops[key], frames[key], ALL, strokes(frames[key])) for key in keys]
-    stations, paintings = carried(film, painted, lambda done, total: None)
-    return {one.time: one for one in stations}, list(paintings)
+    follower = Follower(film, Manner([Example(frames[key], strokes(frames[key]), ALL) for key in keys]))
+    stretch = Stretch(tuple(stops[keys[0] : keys[1] + 1 if keys[1:] else None]), True, len(keys) > 1)
+    stations = {one.time: one for one in follower.stations(stretch)}
+    return stations, [one.paint for one in follower.artworks()]
 
 
 def test_strokes_stay_as_strong_as_they_were_painted(tmp_path: Path) -> None:
     (found, paintings), painting = follow(tmp_path, [5]), strokes(view(5))
-    assert len(found) == 12
+    assert len(found) == 7
     for time, station in found.items():
         place = int(10 * time)
         made = shown(paintings, station.places, cv2.INTER_CUBIC)

@@ -31,7 +31,7 @@ def fine(picture: Bitmap) -> float:
 
 def test_another_frame_has_the_painters_colours_lines_and_marks() -> None:
     known, other = scene(1, SIZE[1], SIZE[0]), scene(2, SIZE[1], SIZE[0])
-    aim, made = painted(other), Manner([Example(known, painted(known), ALL)]).drawn(other, ALL)
+    aim, made = painted(other), Manner([Example(known, painted(known), ALL)]).drawn(other, ALL).paint
     apart = np.abs(made.astype(int) - aim).mean()
     assert apart < 0.35 * np.abs(other.astype(int) - aim).mean()
     assert 0.6 < fine(made) / fine(aim) < 1.4
@@ -40,7 +40,7 @@ def test_another_frame_has_the_painters_colours_lines_and_marks() -> None:
 def test_only_what_is_asked_for_is_drawn() -> None:
     known, some = scene(1, SIZE[1], SIZE[0]), np.zeros(SIZE, np.bool_)
     manner = Manner([Example(known, painted(known), ALL)])
-    assert not manner.drawn(known, some).any()
+    assert not manner.drawn(known, some).paint.any()
     some[:40, :50] = True
-    made = manner.drawn(known, some)
+    made = manner.drawn(known, some).paint
     assert made[:40, :50].any(axis=2).mean() > 0.9 and not made[42:].any() and not made[:, 52:].any()

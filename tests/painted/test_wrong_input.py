@@ -26,13 +26,14 @@ def followed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Bitmap]:
     """The paintings that would be followed."""
     paintings = list[Bitmap]()
 
-    def keep(found: list[Bitmap], stations: object, path: Path) -> None:
-        paintings.extend(found)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.touch()
+    def keep(film, painted, file_for, tell):
+        paintings.extend(one.example.painting for one in painted)
+        return [], 0
 
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr(painted_film, "save_carried", keep)
+    monkeypatch.setattr(painted_film, "followed", keep)
+    monkeypatch.setattr(painted_film, "least_certain", lambda files: None)
+    monkeypatch.setattr(painted_film, "save_index", lambda *arguments: None)
     return paintings
 
 
@@ -48,9 +49,9 @@ def test_a_folder_without_pictures_or_with_a_broken_one_is_told(
     folder.mkdir()
     broken = b"\x89PNG and no more"
     for name, content, says in (
-        (None, b"", "holds no picture: put some there, as PNG, JPEG or WebP"),
-        ("notes.txt", b"sky: more blue", "holds no picture"),
-        ("a.png", broken, "a.png is no picture that can be read"),
+        (None, b"", "contains no images: add PNG, JPEG or WebP files"),
+        ("notes.txt", b"sky: more blue", "contains no images"),
+        ("a.png", broken, "a.png can't be read as an image"),
     ):
         if name:
             (folder / name).write_bytes(content)
@@ -71,8 +72,8 @@ def test_of_one_frame_the_painting_counts_that_was_saved_last(
     painted_film.painted_settings(film, folder, LOOK)
     (painting,) = followed
     assert np.array_equal(painting, cv2.imread(str(new))[..., ::-1])
-    assert f"{old} is left out: {new} shows the same frame and was saved later" in caplog.text
-    assert "left out is what is no picture: b.png~" in caplog.text
+    assert f"{old} is skipped: {new} shows the same frame and was saved later" in caplog.text
+    assert "skipped files that aren't images: b.png~" in caplog.text
 
 
 def test_twelve_keys_of_one_shot_are_all_used(tmp_path: Path, followed: list[Bitmap]) -> None:
@@ -90,10 +91,8 @@ def test_of_twenty_shots_with_one_key_the_others_are_spoken_of(
     key = painted(film, 10, tmp_path / "painted.png")
     with caplog.at_level(logging.INFO, "scenivid"):
         painted_film.painted_settings(film, key, LOOK)
-    assert (
-        "1 of 20 shots have a painted frame; the other 19 will be painted in the same manner" in caplog.text
-    )
-    assert "unlike anything painted: a painted frame from there would help" in caplog.text
+    assert "1 of 20 shots have a keyframe; the other 19 will be drawn in the same manner" in caplog.text
+    assert "unlike any keyframe: painting a frame there would help" in caplog.text
 
 
 def test_jpeg_and_webp_of_other_sizes_and_a_time_that_the_film_lacks(
@@ -110,5 +109,5 @@ def test_jpeg_and_webp_of_other_sizes_and_a_time_that_the_film_lacks(
     with caplog.at_level(logging.INFO, "scenivid"):
         painted_film.painted_settings(film, folder, LOOK)
     assert len(followed) == 3
-    for time in ("0:00.042", "0:00.167", "0:00.292"):
-        assert f"is painted over {time}, found by what it shows" in caplog.text
+    for time in ("0:00.042 (frame 1)", "0:00.167 (frame 4)", "0:00.292 (frame 7)"):
+        assert f"is painted over {time}, according to its content" in caplog.text

@@ -126,5 +126,5 @@ def test_a_painted_frame_paints_other_frames_and_what_doesnt_fit_is_one_clear_li
     with pytest.raises(DataError) as wrong:
         learn(values | {"pictures": [str(other)], "length": 1000.0}, Meter(lambda state: None))
     assert mending(str(wrong.value)).text == (
-        "b.png shows no moment of film: paint over a frame of this film, whole, and keep its outlines"
+        "b.png matches no frame of film: paint over a whole frame of this video and keep its outlines"
     )

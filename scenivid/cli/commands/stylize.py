@@ -37,7 +37,9 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
     "--painted",
     type=Name(),
     metavar="IMAGE|DIR",
-    help="Propagate keyframes that you painted (see `scenivid frame`) through the video.",
+    help="Propagate keyframes that you painted (see `scenivid frame`) through the video. A number in a"
+    " file's name says which frame it is. Transparent keyframes are composited over the video or over"
+    " --style; without --style, ProRes and PNG outputs keep their alpha.",
 )
 @click.option("--minutes", type=Number(0, min_open=True), default=3.0, hidden=True)  # has no effect
 @declared("start")
@@ -70,18 +72,17 @@ def command(
 
 
 def _as_painted(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
-    """The settings with which a film is painted like some of its frames."""
-    given = click.get_current_context().get_parameter_source("style")
-    if given is ParameterSource.COMMANDLINE:
-        raise click.UsageError(
-            "--painted can't be combined with --style: the painted keyframes define the style"
-        )
+    """The settings with which a video is rendered from its painted keyframes."""
     from scenivid.painted.film import painted_settings
+    from scenivid.painted.pairs import pictures_in, read_keyframe
     from scenivid.video.patterns import check_output
 
+    given = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE
+    if given and all(read_keyframe(path).shape[2] == 3 for path in pictures_in(painted)):
+        raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before minutes are spent on it
-    return painted_settings(source, painted, settings, minutes, shown)
+    return painted_settings(source, painted, settings, minutes, shown, over=settings.style if given else None)
 
 
 def settings_from(options: dict[str, Any], **more: Any) -> Any:

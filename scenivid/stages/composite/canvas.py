@@ -26,6 +26,8 @@ class Canvas:
     chroma: Plane
     """Cb and Cr, -0.5..0.5: [2, H, W], or [2, H/2, W/2] for 4:2:0 video."""
     matrix: colour.Matrix
+    alpha: Plane | None = None
+    """Opacity, [H, W], of a result that is written as a layer of its own: `mix` then makes it transparent."""
 
     @classmethod
     def of(cls, frame: Clip | StoredClip) -> Canvas:
@@ -45,7 +47,8 @@ class Canvas:
             white = np.iinfo(like.array.dtype).max
             rgb = colour.to_rgb(self.luma, self.chroma, self.matrix, clamped=True)
             pixels = np.rint(np.multiply(rgb, white, out=rgb), out=rgb).astype(like.array.dtype)
-            return Clip(pixels[None], like.pts, like.durations, like.opacity)
+            own = None if self.alpha is None else np.rint(self.alpha * white).astype(pixels.dtype)[None, None]
+            return Clip(pixels[None], like.pts, like.durations, like.opacity if own is None else own)
         luma_levels, chroma_levels = colour.levels(like.layout.full_range)
         luma, chroma = np.empty(like.luma.shape, np.uint8), np.empty(like.chroma.shape, np.uint8)
         colour.to_bytes(self.luma, luma_levels, luma[0])
@@ -120,6 +123,9 @@ class Canvas:
     def mix(self, other: Canvas, share: Plane | float) -> None:
         """Blend towards a canvas of the same format; `share` is 0..1, a number or [h, w] of any size."""
         weight = np.full((1, 1), share, np.float32) if isinstance(share, float) else share
+        if self.alpha is not None:
+            self.alpha[:] *= 1 - resized(weight, self.size)
+            return
         for plane, target in zip((self.luma, *self.chroma), (other.luma, *other.chroma), strict=True):
             weight = resized(weight, plane.shape)
             plane[:] = blend(plane, target, weight)

@@ -21,6 +21,7 @@ from scenivid.stages.pipeline import Closing
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch
+    from scenivid.stages.composite.overlay import Overlay
 
 _FULL_FROM = 0.5
 """`--strength` from which layers are opaque; below it they fade out, so that 0 gives the source."""
@@ -32,12 +33,18 @@ class Composite:
     name, workers = "composite", 1
 
     def __init__(
-        self, effects: Effects, strength: float, notes: list[str], mask: Layer | None = None
+        self,
+        effects: Effects,
+        strength: float,
+        notes: list[str],
+        mask: Layer | None = None,
+        overlay: Overlay | None = None,
     ) -> None:
         """Load what the layers need.
 
         Args:
             mask: a last layer that applies `effects.mask`.
+            overlay: transparent keyframes, which lie on top of all that is drawn.
 
         Raises:
             InputError: a sky file can't be used.
@@ -47,7 +54,7 @@ class Composite:
         if mask is not None:
             self._masking.append(mask)
         self._opacity = min(1.0, strength / _FULL_FROM)
-        self._notes = notes
+        self._notes, self._overlay = notes, overlay
         self._flow = Dis(Effort.ROUGH)
         self._previous: Grey | None = None
 
@@ -114,6 +121,10 @@ class Composite:
             layer(scene)
         if plain is not None:
             scene.result.mix(plain, 1 - self._opacity)
+        if self._overlay is not None:
+            if self._overlay.alone:
+                scene = replace(scene, result=replace(scene.result, alpha=np.empty_like(scene.result.luma)))
+            self._overlay(scene)
         for layer in self._masking:
             layer(scene)
         self._previous = scene.grey

@@ -1,31 +1,28 @@
-"""Paintings of some frames of a film, carried into all others.
+"""Renders any frame of a video from its painted keyframes.
 
-A file keeps the paintings, and stations: frames a few tenths of a second apart, of which is known where each
-place finds its paint (`places`). A frame between two stations finds its places through both, along the
-motion from it to them, and samples the paintings once, there. No frame depends on another frame's result.
+Stations (`tracks`) are frames a few tenths of a second apart for which it is known where each pixel finds its
+paint. A frame between two stations follows the optical flow to both and samples the paintings once; what they
+don't show is redrawn (`redraw`). No frame depends on another frame's result.
 """
 
 from __future__ import annotations
 
 import threading
-import zipfile
 from collections import OrderedDict
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable
 from fractions import Fraction
 from pathlib import Path
 from typing import Any, TypeVar
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from scenivid.errors import CheckpointError
-from scenivid.flow.consistency import working_size
 from scenivid.flow.dis import Dis, Effort
-from scenivid.machine.atomic import whole
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.even import calm, textured
+from scenivid.stages.paint.even import calm, settled, textured
+from scenivid.stages.paint.figure import with_figure
+from scenivid.stages.paint.frame_cache import FrameCache
+from scenivid.stages.paint.keyframes import keyframes_of
 from scenivid.stages.paint.places import (
     Places,
     enlarged,
@@ -37,15 +34,24 @@ from scenivid.stages.paint.places import (
     sampled,
     shown,
     unlike,
-    unmoved,
+)
+from scenivid.stages.paint.redraw import redrawn
+from scenivid.stages.paint.tracks import (
+    Station,
+    glance,
+    read_artwork,
+    read_model,
+    read_station,
+    reading,
+    save_carried,
+    station_size,
+    upgrade,
 )
 from scenivid.stages.plane_tools import resized
 from scenivid.stages.planes import Plane
 
-_UNITS = 32
-"""Parts of a pixel in which places are kept."""
-_GLANCE = (18, 32)
-"""Height and width of the pictures by which stations are recognised."""
+__all__ = ["Carried", "Station", "save_carried", "station_size"]
+
 _OTHER = 1.5, 2.0
 """Factor and difference of values by which another station must be more like a frame than the one that its
 time names."""
@@ -53,111 +59,82 @@ _TOGETHER = 1.5
 """Distance, in pixels at the stations' size, up to which two stations name the same place."""
 _SURER = 8.0
 """Difference of values by which one station must explain a place better, to decide alone."""
-_KEPT = {"station": 6, "painting": 12}
-"""Stations and paintings that are held in memory."""
+_WHOLE = np.ones((9, 9), np.uint8)
+"""The neighbourhood that follows such a decision."""
+_KEPT: dict[object, int] = {read_station: 6, read_artwork: 8, read_model: 4}
+"""How many results of each reader are held in memory."""
 T = TypeVar("T")
 
 
-@dataclass(frozen=True, eq=False)
-class Station:
-    """A frame of which is known where each place finds its paint."""
-
-    time: Fraction
-    """When it is shown, in seconds."""
-    shot: int
-    """Counted from 0."""
-    picture: Bitmap
-    """At the size of `station_size`."""
-    places: Places
-
-
-def station_size(height: int, width: int) -> tuple[int, int]:
-    """Height and width of stations in a film with frames of a size."""
-    return working_size(height, width, Dis.long_side)
-
-
-def save_carried(paintings: Iterable[Bitmap], stations: Iterable[Station], path: Path) -> None:
-    """Write stations, which come one at a time and in any order, and then paintings to a file.
-
-    Raises:
-        OutputError: it can't be written.
-    """
-    times, shots, glances = list[Fraction](), list[int](), list[Bitmap]()
-    with whole(path) as part, zipfile.ZipFile(part, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as file:
-
-        def put(name: str, array: NDArray[Any]) -> None:
-            with file.open(f"{name}.npy", "w", force_zip64=True) as entry:
-                np.lib.format.write_array(entry, array, allow_pickle=False)
-
-        for number, one in enumerate(stations):
-            units = np.rint(one.places.shift * _UNITS).astype(np.int16)
-            put(f"shift{number}", np.diff(units, axis=2, prepend=np.int16(0)))  # far smaller when packed
-            put(f"key{number}", 2 * one.places.key + one.places.own)
-            put(f"picture{number}", one.picture)
-            times.append(one.time)
-            shots.append(one.shot)
-            glances.append(_glance(one.picture))
-        for number, painting in enumerate(paintings):
-            put(f"painting{number}", painting)
-        order = sorted(range(len(times)), key=lambda number: times[number])
-        put("order", np.array(order))
-        put("times", np.array([str(times[number]) for number in order]))
-        put("shots", np.array([shots[number] for number in order]))
-        put("glances", np.array([glances[number] for number in order]))
-
-
 class Carried:
-    """An open file of `save_carried`; any thread may ask it."""
+    """The tracked keyframes of a video; any thread may use it."""
 
     def __init__(self, path: Path) -> None:
-        """Open it.
+        """Open an index or a single stretch.
 
         Raises:
             CheckpointError: it is missing or damaged.
         """
-        self._path, self._lock = path, threading.Lock()
-        self._kept, self._own = OrderedDict[tuple[object, ...], Any](), threading.local()
-        self._file: Any = None
-        try:
-            self._file = np.load(path, allow_pickle=False)
-            if "before0" in self._file:
-                _renew(self._file, path)
-                self._file = np.load(path, allow_pickle=False)
-            self._order = self._file["order"]
-            self._times = [Fraction(str(time)) for time in self._file["times"]]
-            self._shots, self._glances = self._file["shots"], self._file["glances"].astype(np.float32)
-            self.short_side = min(self._file["painting0"].shape[:2])
+        self._lock, self._own = threading.Lock(), threading.local()
+        self._kept = OrderedDict[tuple[object, ...], Any]()
+        upgrade(path)
+        with reading(path) as entries:
+            self._order, self._shots = entries["order"], entries["shots"]
+            self._seconds = np.array([float(Fraction(str(time))) for time in entries["times"]])
+            self._glances = entries["glances"].astype(np.float32)
+            self.indexed = indexed = "stretches" in entries
+            """False for a single stretch, as earlier releases wrote it."""
+            files = [path.with_name(str(name)) for name in entries.get("stretches", ())]
+            self._files = [files[shot] if indexed else path for shot in self._shots]
+            self.short_side = int(entries["short_side"]) if indexed else min(entries["painting0"].shape[:2])
             """Of the paintings, in pixels."""
-        except (OSError, ValueError, KeyError, EOFError, zipfile.BadZipFile) as exc:
-            raise CheckpointError(f"{path} is missing or damaged: give --painted again ({exc})") from exc
-        self._seconds = np.array([float(time) for time in self._times])
+        self._cache = FrameCache() if indexed else None
+        keyframes = keyframes_of(path)
+        self.transparent = keyframes is not None and keyframes.transparent
+        """Whether the result is a layer with alpha."""
 
     def painted(self, rgb: Plane, time: Fraction) -> Plane:
-        """A frame as the paintings have it.
-
-        Args:
-            rgb: the frame, [3, H, W] in [0, 1].
-            time: when it is shown; a frame from elsewhere is recognised by what it shows.
-        """
-        size = rgb.shape[1], rgb.shape[2]
-        small = np.stack([resized(plane, station_size(*size)) for plane in rgb], axis=2)
-        picture = np.rint(np.clip(small, 0, 1) * 255).astype(np.uint8)
-        places = self._places(picture, time, size)
-        paintings = {key: self._painting(key, size) for key in keys_of(places)}
-        made = shown(paintings, places, cv2.INTER_CUBIC)
+        """`render` for a frame as planes, [3, H, W] in [0, 1]."""
+        picture = cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in np.maximum(rgb, 0)])
+        made = self.render(np.asarray(picture, np.uint8), time)
         return np.ascontiguousarray(np.moveaxis(made, 2, 0), np.float32) / np.float32(255)
 
-    def _places(self, picture: Bitmap, time: Fraction, size: tuple[int, int]) -> Places:
-        """Those of a frame of a size, along the motion to the stations before and after it."""
-        first, second, share = self._around(_glance(picture), time)
-        station = self._station(first)
+    def render(self, picture: Bitmap, time: Fraction) -> Bitmap:
+        """A frame as the keyframes paint it, with the channels of `Artwork.paint`.
+
+        Args:
+            picture: the frame, RGB, [H, W, 3].
+            time: its presentation time; a frame with a time from elsewhere is recognised by its content.
+
+        Raises:
+            CheckpointError: a stretch is missing or damaged.
+        """
+        size = picture.shape[0], picture.shape[1]
+        around = self._around(glance(np.asarray(resized(picture, station_size(*size)), np.uint8)), time)
+        file = self._files[around[0]]
+
+        def made() -> Bitmap:
+            model = self._read(read_model, file)
+            places = self._places(picture, *around, model is not None)
+            artworks = {key: self._read(read_artwork, file, key, size) for key in keys_of(places)}
+            if model is None:
+                return shown({key: one.paint for key, one in artworks.items()}, places, cv2.INTER_CUBIC)
+            return redrawn(picture, places, artworks, model)
+
+        return made() if self._cache is None else self._cache.get(file, picture, time, made)
+
+    def _places(self, picture: Bitmap, first: int, second: int, share: float, redraws: bool) -> Places:
+        """The places of a frame, along the flow to the stations before and after it."""
+        reference, before = self._read(read_station, self._files[first], int(self._order[first]))
+        size = picture.shape[0], picture.shape[1]
+        picture = np.asarray(resized(picture, reference.shape[:2]), np.uint8)
         sure = textured(picture)
-        way, error = self._way(picture, station, sure)
+        way, error = self._way(picture, reference, sure, redraws)
         if share == 0:
-            return enlarged(station.places, _larger(way, size))
-        following = self._station(second)
-        onwards, other_error = self._way(picture, following, sure)
-        one, other = moved(station.places, way), moved(following.places, onwards)
+            return enlarged(before, _larger(way, size))
+        reference, after = self._read(read_station, self._files[second], int(self._order[second]))
+        onwards, other_error = self._way(picture, reference, sure, redraws)
+        one, other = moved(before, way), moved(after, onwards)
         apart = other.shift - one.shift
         alike = (np.abs(apart).max(axis=0) < _TOGETHER) & (one.key == other.key)
         together = cv2.blur(alike.astype(np.float32), (5, 5)) > 0.5
@@ -166,24 +143,33 @@ class Carried:
         grey = cv2.equalizeHist(cv2.GaussianBlur(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY), (0, 0), 3))
         later = (grey < 255 * share) | (error > other_error + _SURER)
         later &= (error > other_error - _SURER) & ~together
-        places = enlarged(station.places, _larger(way, size))
+        if redraws:  # an eye comes whole from the station that shows it, not in part
+            lead = np.where(one.key == other.key, np.float32(0), error - other_error)
+            ahead, behind = cv2.dilate(lead, _WHOLE), -cv2.erode(lead, _WHOLE)
+            later = np.where(np.maximum(ahead, behind) > _SURER, (ahead > behind) & ~together, later)
+        places = enlarged(before, _larger(way, size))
         places.shift[:] += _larger(apart * together * np.float32(share), size)
         if later.any():
             gone_over = resized(later.astype(np.float32), size) > 0.5
-            replace(places, gone_over, following.places, _larger(onwards, size))
+            replace(places, gone_over, after, _larger(onwards, size))
         return places
 
-    def _way(self, picture: Bitmap, station: Station, sure: Plane) -> tuple[Plane, Plane]:
+    def _way(self, picture: Bitmap, reference: Bitmap, sure: Plane, redraws: bool) -> tuple[Plane, Plane]:
         """The motion to a station, and how much that leaves unexplained."""
         if not hasattr(self._own, "search"):
             self._own.search = Dis(Effort.BRISK)
-        way = calm(flow(self._own.search, picture, station.picture), sure)
-        error = unlike(picture, np.asarray(sampled(station.picture, way), np.uint8))
+        reference, figure = np.ascontiguousarray(reference[..., :3]), reference[..., 3:]
+        way = calm(flow(self._own.search, picture, reference), sure)
+        if figure.size:
+            way = with_figure(way, picture, reference, np.ascontiguousarray(figure[..., 0]), sure)
+        if redraws:  # files of earlier releases render as they did
+            way = settled(way, sure)
+        error = unlike(picture, np.asarray(sampled(reference, way), np.uint8))
         return way, np.where(inside(way), error, np.float32(255))
 
-    def _around(self, glance: Bitmap, time: Fraction) -> tuple[int, int, float]:
+    def _around(self, thumbnail: Bitmap, time: Fraction) -> tuple[int, int, float]:
         """The stations before and after a frame, and its place between them, 0 to 1."""
-        far = np.abs(self._glances - glance).mean(axis=(1, 2, 3))
+        far = np.abs(self._glances - thumbnail).mean(axis=(1, 2, 3))
         before = max(0, int(np.searchsorted(self._seconds, float(time) + 1e-6)) - 1)
         after = min(before + 1, len(far) - 1)
         factor, least = _OTHER
@@ -195,47 +181,18 @@ class Carried:
         share = (float(time) - self._seconds[before]) / (self._seconds[after] - self._seconds[before])
         return before, after, float(np.clip(share, 0, 1))
 
-    def _station(self, number: int) -> Station:
-        def read() -> Station:
-            name = self._order[number]
-            units = np.cumsum(self._file[f"shift{name}"], axis=2, dtype=np.int16)
-            picture, key = (self._file[f"{part}{name}"] for part in ("picture", "key"))
-            places = Places(units.astype(np.float32) / np.float32(_UNITS), key // 2, key % 2 == 1)
-            return Station(self._times[number], int(self._shots[number]), picture, places)
-
-        return self._once(("station", number), read)
-
-    def _painting(self, number: int, size: tuple[int, int]) -> Bitmap:
-        return self._once(
-            ("painting", number, size),
-            lambda: np.ascontiguousarray(_at(self._file[f"painting{number}"], size)),
-        )
-
-    def _once(self, key: tuple[object, ...], read: Callable[[], T]) -> T:
-        """What is read from the file, the last ones kept."""
+    def _read(self, read: Callable[..., T], file: Path, *arguments: object) -> T:
+        """`read(entries, *arguments)` of a stretch; the latest results are kept."""
+        key = read, file, *arguments
         with self._lock:
             if key not in self._kept:
-                self._kept[key] = read()
-                while sum(other[0] == key[0] for other in self._kept) > _KEPT[str(key[0])]:
-                    del self._kept[next(other for other in self._kept if other[0] == key[0])]
+                with reading(file) as entries:
+                    self._kept[key] = read(entries, *arguments)
+                while sum(other[0] is read for other in self._kept) > _KEPT[read]:
+                    del self._kept[next(other for other in self._kept if other[0] is read)]
             self._kept.move_to_end(key)
             found: T = self._kept[key]
             return found
-
-
-def _renew(file: Mapping[str, NDArray[Any]], path: Path) -> None:
-    """Write a file of an earlier version anew, which held painted frames only: each becomes a station."""
-    stations, paintings = list[Station](), list[Bitmap]()
-    while (name := f"before{len(stations)}") in file:
-        number, before = len(stations), file[name]
-        size = station_size(*before.shape[:2])
-        stations.append(Station(Fraction(number), number, _at(before, size), unmoved(size, number)))
-        paintings.append(file[f"after{number}"])
-    save_carried(paintings, stations, path)
-
-
-def _glance(picture: Bitmap) -> Bitmap:
-    return np.asarray(cv2.resize(picture, _GLANCE[::-1], interpolation=cv2.INTER_AREA), np.uint8)
 
 
 def _larger(way: Plane, size: tuple[int, int]) -> Plane:
@@ -243,10 +200,3 @@ def _larger(way: Plane, size: tuple[int, int]) -> Plane:
     scales = size[1] / way.shape[2], size[0] / way.shape[1]
     larger = [resized(part, size) * np.float32(scale) for part, scale in zip(way, scales, strict=True)]
     return np.stack(larger)
-
-
-def _at(picture: NDArray[Any], size: tuple[int, int]) -> Bitmap:
-    """At another size, larger ones with smooth edges."""
-    if picture.shape[0] >= size[0]:
-        return np.asarray(resized(picture, size), np.uint8)
-    return np.asarray(cv2.resize(picture, size[::-1], interpolation=cv2.INTER_CUBIC), np.uint8)

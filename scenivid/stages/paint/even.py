@@ -17,6 +17,12 @@ SURROUNDINGS = 12.0
 """The same over what surroundings say of a place whose motion can't be seen."""
 _FAR = 1e-3
 """Weight of the whole picture among them."""
+_SIDE = 0.03
+"""Width of the strips at the left and right in which the camera's motion is looked for, as a share of the
+frame."""
+_MOVES = 0.5, 0.05
+"""Distance in pixels from which detail moves, and the share of both strips that must do so for the camera
+to."""
 
 
 def textured(picture: Bitmap) -> Plane:
@@ -31,8 +37,31 @@ def textured(picture: Bitmap) -> Plane:
 
 def calm(way: Plane, sure: Plane) -> Plane:
     """Motion that follows its surroundings where it can't be seen, so that strokes don't swim there."""
-    around = mean_around(way, sure**4)  # edges tell more than noise
+    around = mean_around(way, np.square(np.square(sure)))  # edges tell more than noise
     return np.asarray(around + sure * (way - around))
+
+
+def backdrop(way: Plane, sure: Plane) -> Mask:
+    """The plain wall or sky behind a subject, if the camera is fixed; it doesn't move with the subject.
+
+    That is the even area connected to the upper corners. The camera counts as fixed unless detail moves at
+    both sides of the frame.
+    """
+    (height, width), side = sure.shape, max(1, round(_SIDE * sure.shape[1]))
+    strips = np.s_[..., :side], np.s_[..., -side:]
+    moving = [((np.abs(way[strip]).max(axis=0) > _MOVES[0]) & (sure[strip] > 0.5)).mean() for strip in strips]
+    if min(moving) > _MOVES[1]:
+        return np.zeros((height, width), np.bool_)
+    count, labels = cv2.connectedComponents((sure < 0.5).view(np.uint8), connectivity=4)
+    behind = np.zeros(count, np.bool_)
+    behind[labels[: height // 4 + 1, [0, -1]]] = True
+    behind[0] = False
+    return np.asarray(behind.take(labels))
+
+
+def settled(way: Plane, sure: Plane) -> Plane:
+    """Motion that fades to none on the `backdrop`."""
+    return np.asarray(way * np.where(backdrop(way, sure), np.maximum(4 * sure - 1, 0), np.float32(1)))
 
 
 def mean_around(shift: Plane, weight: Plane | Mask) -> Plane:

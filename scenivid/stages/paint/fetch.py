@@ -6,9 +6,12 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Protocol
 
+import numpy as np
+
 from scenivid.pixels import Picture
 from scenivid.stages.bars import mirrored
 from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.look.bars import Bars
 from scenivid.stages.paint.carried import Carried
 from scenivid.stages.plan import Plan
 
@@ -56,13 +59,14 @@ class Carry:
     name = "carry"
 
     def __init__(self, plan: Plan, paintings: Carried) -> None:
-        self._paintings, self.workers = paintings, plan.workers
+        self._plan, self._paintings, self.workers = plan, paintings, plan.workers
 
     def __call__(self, frame: Frame) -> Frame:
         if frame.between:
             return frame
         assert frame.rgb is not None
-        painted = self._paintings.painted(frame.rgb, frame.source.pts[0])
+        bars = frame.barred[0].bars if frame.barred else Bars()
+        painted = within_bars(self._paintings, frame.rgb, frame.source.pts[0], bars, self._plan.size)
         return with_state(replace(frame, painted=painted), self)
 
     def state(self) -> object:
@@ -70,3 +74,18 @@ class Carry:
 
     def restore(self, state: None) -> None:
         """Do nothing: this stage has no state, since stations are found by their time."""
+
+
+def within_bars(
+    paintings: Carried, rgb: Picture, time: Fraction, bars: Bars, size: tuple[int, int]
+) -> Picture:
+    """`Carried.painted` for a frame that is mirrored into its bars; the keyframes show the bars themselves.
+
+    Args:
+        size: height and width that the bars are given for.
+    """
+    if not bars or not paintings.indexed:
+        return paintings.painted(rgb, time)
+    barred, picture = np.zeros_like(rgb), (slice(None), *bars.picture(size, (rgb.shape[1], rgb.shape[2])))
+    barred[picture] = rgb[picture]
+    return mirrored(paintings.painted(barred, time), bars, size)

@@ -6,7 +6,7 @@ where one thing ends and another begins, so they are never mixed across such a b
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -77,18 +77,49 @@ def enlarged(places: Places, way: Plane) -> Places:
     shift *= scales
     shift += way
     made = Places(shift, fetched(places.key), fetched(places.own.view(np.uint8)) > 0)
-    replace(made, fetched(_meeting(places).view(np.uint8)) > 0, places, way)
+    meeting = np.flatnonzero(fetched(_meeting(places).view(np.uint8)))
+    _put(made, meeting, places, way, _most_around)
     return made
 
 
 def replace(made: Places, where: Mask, places: Places, way: Plane) -> None:
     """Put into a result of `enlarged` what it would be with other places, where the mask holds."""
-    (rows, columns), scales = np.nonzero(where), _scales(places, way)[..., 0]
-    moves = way[:, rows, columns]
-    middles = np.stack([columns, rows]).astype(np.float32) + np.float32(0.5)
-    found = _most_around(places, *((middles + moves) / scales - np.float32(0.5)))
-    made.shift[:, rows, columns] = found.shift * scales + moves
-    made.key[rows, columns], made.own[rows, columns] = found.key, found.own
+    _put(made, np.flatnonzero(where), places, way, _fetched)
+
+
+def _put(
+    made: Places,
+    at: NDArray[np.intp],
+    places: Places,
+    way: Plane,
+    fetch: Callable[[Places, Plane, Plane], Places],
+) -> None:
+    """Fill some pixels of `made`, given by their flat indices, with `fetch(places, column, row)`."""
+    if not len(at):
+        return
+    scales, moves = _scales(places, way)[..., 0], way.reshape(2, -1).take(at, axis=1)
+    middles = np.stack(np.divmod(at, way.shape[2])[::-1], dtype=np.float32) + np.float32(0.5)
+    found = fetch(places, *((middles + moves) / scales - np.float32(0.5)))
+    for plane, values in zip(
+        (*made.shift, made.key, made.own),
+        (*(found.shift * scales + moves), found.key, found.own),
+        strict=True,
+    ):
+        plane.put(at, values)
+
+
+def _fetched(places: Places, column: Plane, row: Plane) -> Places:
+    """`_most_around`, but faster wherever only one thing lies around a position."""
+    column, row = np.clip(column, 0, places.key.shape[1] - 1), np.clip(row, 0, places.key.shape[0] - 1)
+    shift = np.stack([at_places(part, column, row, cv2.INTER_LINEAR) for part in places.shift])
+    at = np.rint(row).astype(np.intp) * places.key.shape[1] + np.rint(column).astype(np.intp)
+    found, meeting = (
+        Places(shift, places.key.take(at), places.own.take(at)),
+        np.flatnonzero(_meeting(places).take(at)),
+    )
+    exact = _most_around(places, column[meeting], row[meeting])
+    found.shift[:, meeting], found.key[meeting], found.own[meeting] = exact.shift, exact.key, exact.own
+    return found
 
 
 def sampled(picture: NDArray[Any], shift: Plane, how: int = cv2.INTER_LINEAR) -> NDArray[Any]:
@@ -104,8 +135,11 @@ def shown(
     first, *others = keys_of(places)
     made = sampled(pictures[first], places.shift, how)
     for number in others:
-        row, column = np.nonzero(places.key == number)
-        along, down = places.shift[:, row, column]
+        at = np.flatnonzero(places.key == number)
+        (row, column), (along, down) = (
+            np.divmod(at, places.key.shape[1]),
+            places.shift.reshape(2, -1).take(at, axis=1),
+        )
         made[row, column] = at_places(pictures[number], column + along, row + down, how)
     return np.asarray(made, np.uint8)
 
@@ -173,8 +207,8 @@ def _most_around(places: Places, column: Plane, row: Plane) -> Places:
         [(1 - beside) * (1 - below), beside * (1 - below), (1 - beside) * below, beside * below]
     )
     shift, key, every = (
-        places.shift.reshape(2, -1)[:, four],
-        places.key.reshape(-1)[four],
+        places.shift.reshape(2, -1).take(four, axis=1),
+        places.key.take(four),
         np.arange(len(row)),
     )
 

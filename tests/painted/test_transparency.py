@@ -1,0 +1,103 @@
+"""Transparent keyframes are tracked, and composited or written with their alpha."""
+
+import json
+
+import av
+import cv2
+import numpy as np
+import pytest
+from paintings import EYES, face, inked, save, scene, sequence
+from PIL import Image
+
+from scenivid.cli import main
+
+CYAN = (20, 200, 250)
+BACKGROUND = scene(3, 200, 120)
+FRAMES = [face(shut=number == 3, right=number, behind=BACKGROUND[:, 3 * number :]) for number in range(4)]
+
+
+@pytest.fixture(autouse=True)
+def source(monkeypatch, tmp_path):
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
+    monkeypatch.chdir(tmp_path)
+    sequence(FRAMES, tmp_path / "in")
+
+
+def stylize(*words):
+    with pytest.raises(SystemExit) as stopped:
+        main(["stylize", "in", *words, "--device", "cpu"])
+    return stopped.value.code
+
+
+def head(number):
+    return (face(right=number, behind=BACKGROUND * 0) > 0).any(axis=2)
+
+
+def figure():
+    Image.fromarray(np.dstack([inked(FRAMES[0]), 255 * head(0).astype(np.uint8)])).save("figure.png")
+    return "figure.png"
+
+
+def glasses(name, right=0):
+    layer = np.zeros((120, 160, 4), np.uint8)
+    for column in (66, 94):
+        cv2.circle(layer, (column + right, 52), 11, (*CYAN, 255), -1)
+    Image.fromarray(layer).save(name)
+    return layer[..., 3] > 0
+
+
+def last(folder):
+    return np.asarray(Image.open(f"{folder}/000003.png")).astype(int)
+
+
+def test_a_figure_is_written_with_alpha_to_png_and_prores(capsys):
+    assert stylize("out", "--painted", figure(), "--json") == 0
+    report = json.loads(capsys.readouterr().out)
+    assert report["keyframes"]["placed"] == [{"file": "figure.png", "time": 0.0, "frame": 0}]
+    assert any("written with alpha" in note for note in report["notes"])
+    assert stylize("out.mov", "--painted", "figure.png", "--codec", "prores") == 0
+    with av.open("out.mov") as file:
+        *_, prores = (frame.to_ndarray(format="rgba") for frame in file.decode(video=0))
+    for made in (last("out"), prores):
+        assert ((made[..., 3] > 127) != head(3)).mean() < 0.015
+    shut = inked(FRAMES[3])[EYES]
+    assert (
+        np.abs(last("out")[..., :3][EYES] - shut).mean()
+        < 0.5 * np.abs(FRAMES[3][EYES].astype(int) - shut).mean()
+    )
+
+
+def test_strokes_lie_over_the_video_or_a_style_and_cover_a_blink():
+    glasses("000.png")
+    moved = glasses("unused.png", right=3).view(np.uint8)
+    square = np.ones((7, 7), np.uint8)
+    inner, outer = cv2.erode(moved, square) > 0, cv2.dilate(moved, square) == 0
+    for style in ("none", "cel"):
+        assert stylize(style + "-out", "--painted", "000.png", "--style", style) == 0
+        made = last(style + "-out")
+        assert made.shape[2] == 3 and np.abs(made[inner] - CYAN).mean() < 3
+        assert (np.abs(made - FRAMES[3])[outer].mean() < 0.5) == (style == "none")
+
+
+def test_a_mask_limits_the_paint_and_its_alpha(tmp_path):
+    mask = np.zeros((120, 160, 3), np.uint8)
+    mask[:, :80] = 255
+    words = "--painted", figure(), "--mask", str(save(mask, tmp_path / "mask.png"))
+    assert stylize("alpha", *words) == 0
+    assert last("alpha")[60, 70, 3] == 255 and not last("alpha")[:, 82:, 3].any()
+    save(inked(FRAMES[0]), tmp_path / "opaque.png")
+    assert stylize("opaque", "--painted", "opaque.png", *words[2:]) == 0
+    apart = np.abs(last("opaque") - FRAMES[3])
+    assert apart[:, 82:].max() <= 1 and apart[:, :78].mean() > 15
+
+
+def test_what_cant_work_says_what_to_do(tmp_path, capsys):
+    glasses("glasses.png")
+    Image.open("glasses.png").crop((50, 40, 110, 64)).save("001.png")
+    save(inked(FRAMES[0]), tmp_path / "opaque.png")
+    for words, status, says in (
+        (["glasses.png"], 1, "put the frame's number or time in its name"),
+        (["001.png"], 1, "at the size of the canvas"),
+        (["opaque.png", "--style", "cel"], 2, "no transparency"),
+    ):
+        assert stylize("out", "--painted", *words) == status and says in capsys.readouterr().err
