@@ -155,7 +155,7 @@ def _multiplies_bf16() -> bool:
 def _has_vnni() -> bool:
     """Whether the processor adds up products of 8-bit numbers in one step.
 
-    OpenVINO lists INT8 without it, too, and `cv2.getCPUFeaturesLine` names only what OpenCV was compiled for.
+    OpenVINO lists INT8 without it, too, and the feature line of OpenCV names only what it was compiled for.
     """
     return any(cv2.checkHardwareSupport(feature) for feature in _VNNI)
 
