@@ -69,7 +69,7 @@ def check_finite(frame: Planes) -> None:
     """
     for name, plane in (("luma", frame.luma), ("chroma", frame.chroma), ("line", frame.line)):
         if plane is not None and not finite(plane):
-            raise InputError(f"the {name} holds values that are no numbers (NaN or infinity)")
+            raise InputError(f"the {name} contains NaN or infinite values")
 
 
 def finite(values: Plane) -> bool:

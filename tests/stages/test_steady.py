@@ -236,5 +236,5 @@ def test_what_is_no_number_is_refused_before_it_is_remembered() -> None:
     styled = torch.rand(1, 3, 20, 30)
     check_styled(styled)
     styled[0, 1, 3, 4] = torch.inf
-    with pytest.raises(InputError, match="no numbers"):
+    with pytest.raises(InputError, match="NaN or infinite"):
         check_styled(styled)

@@ -145,7 +145,7 @@ def check_styled(styled: Tensor) -> None:
         InputError: NaN or infinity; such a frame must not be remembered.
     """
     if not bool(torch.isfinite(styled.sum(dtype=torch.float32))):
-        raise InputError("the stylised frame holds values that are no numbers (NaN or infinity)")
+        raise InputError("the stylized frame contains NaN or infinite values")
 
 
 def rates(consistency: float) -> tuple[float, float]:
