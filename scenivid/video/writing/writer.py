@@ -12,11 +12,12 @@ from scenivid.video.formats import MOVING, codec_for, container_for
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
 from scenivid.video.reading.pictures.images import SUFFIXES
+from scenivid.video.writing.animation import AnimationWriter
 from scenivid.video.writing.base import VideoWriter as VideoWriter  # its public place is here
 from scenivid.video.writing.encoding.encoders import encoding_for
 from scenivid.video.writing.file_writer import FileWriter
 from scenivid.video.writing.images.image_writer import FolderWriter, StillWriter
-from scenivid.video.writing.images.webp_writer import WebpWriter
+from scenivid.video.writing.images.webp_writer import MILLISECOND, WebpWriter
 from scenivid.video.writing.picture.pieces import WorkPlace
 from scenivid.video.writing.sinks import FileSink, Sink, StandardOutput
 from scenivid.video.writing.stream_writer import PicturesWriter, Y4mWriter, check_stream
@@ -108,7 +109,8 @@ def open_writer(
     if still:
         return StillWriter(target, info, settings.overwrite, settings.strip_location)
     if webp:
-        return WebpWriter(target, info, settings.crf, settings.overwrite)
+        writer = WebpWriter(target, info, settings.crf, settings.overwrite)
+        return AnimationWriter(writer, suffix, MILLISECOND, info.rate_hz)
 
     def made(encoder: str) -> FileWriter:
         encoding = encoding_for(
@@ -132,14 +134,17 @@ def open_writer(
             settings.strip_location,
         )
 
+    if container.from_zero:
+        assert container.tick is not None
+        return AnimationWriter(made(settings.encoder), suffix, container.tick, info.rate_hz)
     try:
         return made(settings.encoder)
     except OutputError as refused:
         if settings.device == "cpu" and settings.encoder != "gpu":
             raise
-        writer = made("cpu")  # which says it again, if it wasn't the card
-        writer.notes.append(f"encoding on the CPU: {refused}")
-        return writer
+        on_cpu = made("cpu")  # which says it again, if it wasn't the card
+        on_cpu.notes.append(f"encoding on the CPU: {refused}")
+        return on_cpu
 
 
 def is_standard_output(output: Path) -> bool:

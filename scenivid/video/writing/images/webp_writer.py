@@ -18,7 +18,7 @@ from scenivid.video.writing.base import VideoWriter
 from scenivid.video.writing.images.image_writer import encoded, lost_shape, only_pictures
 from scenivid.video.writing.picture.ticks import Ticks
 
-_MILLISECOND = Fraction(1, 1000)
+MILLISECOND = Fraction(1, 1000)
 _CRF = 10.0
 """Default quality, as 100 minus the quality of libwebp."""
 _LARGEST = 2**32 - 2
@@ -53,7 +53,7 @@ class WebpWriter(VideoWriter):
             self.notes.append(".webp stores 8 bits")
         self._target, self._info, self._overwrite = target, info, overwrite
         self._quality = 101 if crf == 0 else round(100 - (_CRF if crf is None else crf))  # 101 is lossless
-        self._ticks = Ticks(_MILLISECOND, None, Fraction(0), info.rate_hz)
+        self._ticks = Ticks(MILLISECOND, None, Fraction(0), info.rate_hz)
         self._held: tuple[bytes, int] | None = None
         self._part = atomic.make_file(target)
         try:
