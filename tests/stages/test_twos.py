@@ -6,6 +6,7 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 import scenes
@@ -84,3 +85,19 @@ def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
 def test_it_does_not_go_with_kept_hdr() -> None:
     with pytest.raises(ConfigError, match="--twos can't be combined with --hdr keep"):
         StylizeSettings(twos=True, hdr="keep")
+
+
+def test_subtitles_and_a_crosshair_stay_in_place_while_the_camera_pans() -> None:
+    shot = np.ascontiguousarray(
+        (scenes.pan(7, 160, 240, 4) * 160).permute(0, 2, 3, 1).numpy().astype(np.uint8)
+    )
+    overlay = np.zeros((160, 240), np.uint8)
+    cv2.putText(overlay, "We leave at dawn", (40, 140), cv2.FONT_HERSHEY_SIMPLEX, 0.6, 255, 2)
+    overlay[59:61, 110:130] = overlay[50:70, 119:121] = overlay[10:30, 190:230] = 255
+    fixed = overlay > 127
+    shot[:, fixed] = 250
+    far = cv2.dilate(overlay, np.ones((31, 31), np.uint8)) == 0
+    for now, made in zip(shot, frames(list(shot), TWOS, stylizer=Negative()), strict=True):
+        shown = 255 - made.pixels.astype(float)
+        assert ((shown[..., 1] > 205) != fixed).sum() < 0.03 * fixed.sum()  # neither moved nor doubled
+        assert np.abs(shown - now)[far].mean() < 2.5

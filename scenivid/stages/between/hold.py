@@ -1,7 +1,7 @@
 """Drawings held for some frames while the camera keeps moving.
 
 Each frame shows the last drawing, moved with the camera. What that has uncovered at the edges comes
-from the next drawing of the shot, if there is one.
+from the next drawing of the shot, if there is one. Subtitles and other overlays stay where they are.
 """
 
 from __future__ import annotations
@@ -13,7 +13,8 @@ import numpy as np
 
 from scenivid.pixels import Clip, Pixels, StoredClip
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.look.camera import View
+from scenivid.stages.look.camera import View, in_pixels
+from scenivid.stages.look.overlays import Mask
 
 _Seen = tuple[Clip | StoredClip, View]
 """A drawing, and where a frame lies in it."""
@@ -66,26 +67,26 @@ class Hold:
             seen = [(self._drawing, view)]
             if following is not None and back is not None:
                 seen.insert(0, (following.source, np.linalg.inv(back.view) @ view))
-            done.append(replace(frame, source=_moved(frame.source, seen), sought=None))
+            done.append(replace(frame, source=_moved(frame.source, seen, frame.sought.overlays), sought=None))
         return done
 
 
-def _moved(frame: Clip | StoredClip, seen: list[_Seen]) -> Clip | StoredClip:
+def _moved(frame: Clip | StoredClip, seen: list[_Seen], fixed: Mask | None) -> Clip | StoredClip:
     """The last of the drawings as the camera sees it at a frame; beyond its edges, the one before it."""
     first = seen[0][0]
     if isinstance(first, StoredClip):
-        luma = _planes([(one.luma, view) for one, view in seen if isinstance(one, StoredClip)])
-        chroma = _planes([(one.chroma[0], view) for one, view in seen if isinstance(one, StoredClip)])
+        luma = _planes([(one.luma, view) for one, view in seen if isinstance(one, StoredClip)], fixed)
+        chroma = _planes([(one.chroma[0], view) for one, view in seen if isinstance(one, StoredClip)], fixed)
         return StoredClip(luma, chroma[None], first.layout, frame.pts, frame.durations)
-    pixels = _planes([(one.array[0], view) for one, view in seen if isinstance(one, Clip)])
+    pixels = _planes([(one.array[0], view) for one, view in seen if isinstance(one, Clip)], fixed)
     opacity = [
         (one.opacity[0], view) for one, view in seen if isinstance(one, Clip) and one.opacity is not None
     ]
-    alpha = _planes(opacity)[None] if opacity else None
+    alpha = _planes(opacity, fixed)[None] if opacity else None
     return Clip(pixels[None], frame.pts, frame.durations, alpha)
 
 
-def _planes(seen: list[_Pictured]) -> Pixels:
+def _planes(seen: list[_Pictured], fixed: Mask | None) -> Pixels:
     """The same for planes, [c, h, w]."""
     (planes, view), *others = seen[::-1]
     out, (height, width) = planes.copy(), planes.shape[1:]
@@ -93,7 +94,17 @@ def _planes(seen: list[_Pictured]) -> Pixels:
         for rows, columns in _edges(view, height, width):
             _fetch(further, where, out, rows, columns)
     _fetch(planes, view, out, slice(0, height), slice(0, width), cv2.BORDER_TRANSPARENT if others else _EDGE)
+    if fixed is not None:
+        _keep(planes, fixed, out)
     return out
+
+
+def _keep(planes: Pixels, fixed: Mask, out: Pixels) -> None:
+    """Put the unmoved planes into `out` where the mask, of any size, says."""
+    mask = cv2.resize(fixed, (out.shape[2], out.shape[1]), interpolation=cv2.INTER_LINEAR)
+    rows, columns = np.nonzero(mask)
+    moved = out[:, rows, columns].astype(np.float32)
+    out[:, rows, columns] = np.rint(moved + (planes[:, rows, columns] - moved) * (mask[rows, columns] / 255))
 
 
 def _edges(view: View, height: int, width: int) -> list[tuple[slice, slice]]:
@@ -118,9 +129,8 @@ def _edges(view: View, height: int, width: int) -> list[tuple[slice, slice]]:
 
 def _fetch(planes: Pixels, view: View, out: Pixels, rows: slice, columns: slice, border: int = _EDGE) -> None:
     """Fill a part of `out` with what a view sees there."""
-    size = np.array([[out.shape[2], 0, -0.5], [0, out.shape[1], -0.5], [0, 0, 1]])
     part = np.array([[1, 0, columns.start], [0, 1, rows.start], [0, 0, 1]])
-    place = size @ view @ np.linalg.inv(size) @ part
+    place = in_pixels(view, out.shape[1], out.shape[2]) @ part
     for plane, moved in zip(planes, out[:, rows, columns], strict=True):
         how = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
         moved[:] = cv2.warpPerspective(

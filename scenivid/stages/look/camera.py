@@ -70,6 +70,12 @@ def camera_of(flow: Plane, likeness: Plane) -> Camera:
     return Camera(view, float(left[int(0.98 * left.size)]))
 
 
+def in_pixels(view: View, height: int, width: int) -> View:
+    """The homography for the pixel coordinates of a picture, as OpenCV's warps take it."""
+    size = np.array([[width, 0, -0.5], [0, height, -0.5], [0, 0, 1]])
+    return np.asarray(size @ view @ np.linalg.inv(size))
+
+
 def _left(view: View, here: View, there: View, size: View) -> View:
     """Pixels between where places lie and where the camera takes them, [n]."""
     taken = view[:, :2] @ here + view[:, 2:]

@@ -10,6 +10,7 @@ import numpy as np
 
 from scenivid.stages.look.camera import Camera
 from scenivid.stages.look.motion import Match, MotionFrame, MotionPlanes
+from scenivid.stages.look.overlays import Mask
 from scenivid.stages.plane_tools import mean_of
 from scenivid.stages.planes import PlaneMotion, Planes
 
@@ -39,6 +40,8 @@ class Sought:
     """Motion since the last key frame, for `SteadyPlanes`; key frames only."""
     camera: Camera | None = None
     """The camera's motion, where drawings are held."""
+    overlays: Mask | None = None
+    """What stays in place on the screen while a drawing is held; see `overlays.overlays`."""
 
 
 class KeyMotion(MotionPlanes):

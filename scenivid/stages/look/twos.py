@@ -8,7 +8,8 @@ from fractions import Fraction
 from scenivid.stages.look.camera import camera_of
 from scenivid.stages.look.key_frames import Sought
 from scenivid.stages.look.motion import MotionPlanes
-from scenivid.stages.planes import Planes, State
+from scenivid.stages.look.overlays import overlays
+from scenivid.stages.planes import Plane, Planes, State
 
 _LITTLE_PX = 0.5
 """Independent motion since the last drawing, in pixels of the search, up to which it is held for a third
@@ -25,6 +26,8 @@ class TwosMotion(MotionPlanes):
         """`height`, `width`: of the frames, any."""
         super().__init__(height, width)
         self._since, self._at_s, self._afresh = 0, Fraction(0), True
+        self._luma: Plane | None = None
+        """Of the last frame that was drawn; no state, since a run resumes with a drawing."""
 
     def seek(self, source: Planes, cut: bool, last: bool, at_s: Fraction) -> Sought:
         """Decide on the next frame.
@@ -44,9 +47,13 @@ class TwosMotion(MotionPlanes):
             frames = 3 if camera.others_px < _LITTLE_PX else 2
             held = self._since < frames or at_s - self._at_s < Fraction(frames, _RATE_HZ)
             if held and not last and not self._afresh:
-                return Sought(now, False, camera=camera)
+                assert self._luma is not None
+                return Sought(
+                    now, False, camera=camera, overlays=overlays(source.luma, self._luma, camera.view)
+                )
             sought = Sought(now, True, match, self._matcher.motion(now, before, match), camera)
         self._last, self._since, self._at_s, self._afresh = now, 0, at_s, last
+        self._luma = source.luma.copy()
         return sought
 
     def restore(self, state: State) -> None:
