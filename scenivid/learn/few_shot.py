@@ -60,6 +60,8 @@ class FewShot:
     gain: float = 0.015
     """Relative drop of the loss between two checks, below which the final phase begins."""
     seed: int = 0
+    least_steps: int = 10
+    """Steps that are taken even if the time is up, as on a busy machine."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -107,7 +109,7 @@ def learn_pairs(
 
     Args:
         pairs: sides of at least `how.crop`.
-        seconds: at most, on the clock.
+        seconds: at most, on the clock, unless `how.least_steps` take longer.
 
     Returns:
         The network, on the CPU, and how many steps it took.
@@ -119,8 +121,8 @@ def learn_pairs(
     optimizer = torch.optim.AdamW(net.parameters(), how.learning_rate, betas=(0.9, 0.98))
     recent, before = list[Tensor](), float("inf")
     step, settling, end = 0, (1 - how.settle) * seconds, seconds
-    while (spent := time.monotonic() - began) < end:
-        part = max(0.0, (spent - settling) / max(end - settling, 1e-6))
+    while (spent := time.monotonic() - began) < end or (step < how.least_steps and end >= seconds):
+        part = min(max(0.0, (spent - settling) / max(end - settling, 1e-6)), step / how.least_steps, 1.0)
         optimizer.param_groups[0]["lr"] = how.learning_rate * min(1.0, (step + 1) / 20) * (1 - 0.97 * part)
         loss = _loss(net, start.ink, pairs, how, step, device)
         optimizer.zero_grad(set_to_none=True)
@@ -137,7 +139,7 @@ def learn_pairs(
                 settling, end = spent, min(seconds, spent * (1 + how.settle))
             recent, before = [], min(now, before)
         if tell is not None:
-            tell(spent, end)
+            tell(spent, max(spent, end))
     return kept.cpu().eval(), step
 
 

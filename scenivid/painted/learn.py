@@ -32,8 +32,6 @@ from scenivid.painted.pairs import gather_pairs
 from scenivid.styles.checkpoint import UNKNOWN_LICENCE, ModelCard, save_checkpoint
 from scenivid.styles.lite.shape import PAINTED_AT
 
-_FEWEST = 5
-"""Training steps without which nothing can have been learnt."""
 _log = logging.getLogger(__name__)
 _HOW = FewShot()
 _SHOWN = 3
@@ -113,8 +111,6 @@ def teach(
     side = min(min(pair.before.shape[:2]) for pair in pairs)
     how = replace(_HOW, seed=seed, crop=min(_HOW.crop, side // 16 * 16))
     net, steps = learn_pairs(start, pairs, until - last_look - time.monotonic(), how, tell)
-    if steps < _FEWEST:
-        raise ConfigError("the time was over before anything was learnt: give it more minutes")
     results = [painted_by(net, start.ink, pair) for pair in shown]
     figures: dict[str, Any] = {
         "start": start.name,

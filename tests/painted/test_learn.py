@@ -67,5 +67,6 @@ def test_a_style_is_kept_and_the_minutes_hold(ticking: Ticking, tmp_path: Path) 
     assert "mine" in zoo.installed() and learnt.sheet.is_file() and learnt.usage.endswith("--style mine")
     card = read_card(learnt.path)
     assert card.figures["psnr_learnt"] > card.figures["psnr_start"] + 1 and load_checkpoint(learnt.path)
-    with pytest.raises(ConfigError, match="more minutes"):
-        learn_style_from_pairs(*pairs_of(tmp_path), replace(settings, minutes=0.001))
+    hurried = learn_style_from_pairs(*pairs_of(tmp_path), replace(settings, minutes=0.001))
+    figures = read_card(hurried.path).figures  # the time was up before the first step
+    assert figures["psnr_learnt"] > figures["psnr_start"]
