@@ -72,6 +72,7 @@ def examine(folders: Sequence[Path] = (), thorough: bool = False) -> Iterator[Fi
         ("styles", _styles),
         ("RAFT", _raft),
         ("models folder", _folder),
+        ("defaults", _defaults),
         ("left-overs", lambda: _left_overs(folders)),
     )
     for subject, check in checks:
@@ -237,6 +238,16 @@ def _folder() -> tuple[bool, str]:
     parent = next(folder for folder in (path, *path.parents) if folder.exists())
     good = os.access(parent, os.W_OK)
     return good, f"{path}" if good else f"{path} can't be written: set SCENIVID_HOME"
+
+
+def _defaults() -> tuple[bool, str]:
+    from scenivid.machine.places import config_file, misnamed_config
+
+    path = config_file()
+    if os.access(path, os.F_OK):
+        return True, str(path)
+    advice = misnamed_config(path)
+    return advice is None, advice or f"none: {path} doesn't exist"
 
 
 def _left_overs(folders: Sequence[Path]) -> tuple[bool, str]:

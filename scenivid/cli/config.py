@@ -13,8 +13,8 @@ json = true
 from __future__ import annotations
 
 import difflib
+import logging
 import os
-import tomllib
 from collections.abc import Iterator, Mapping
 from importlib import import_module
 from pathlib import Path
@@ -25,8 +25,11 @@ import click
 from scenivid.cli.command import spelled
 from scenivid.cli.options import SHARED
 from scenivid.errors import ConfigError
-from scenivid.machine.places import config_file
-from scenivid.machine.text import read_text
+from scenivid.machine.names import from_home
+from scenivid.machine.places import config_file, misnamed_config
+from scenivid.machine.toml import read_toml
+
+_log = logging.getLogger(__name__)
 
 
 def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict[str, Any]:
@@ -41,17 +44,15 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
     """
     path = path or config_file()
     try:
-        text = read_text(path)
+        values = read_toml(path)
     except OSError as exc:
         if not os.access(
             path, os.F_OK
         ):  # or its folder is no place of this user's: HOME=/root, HOME=/dev/null
+            if advice := misnamed_config(path):
+                _log.warning("%s", advice)
             return {}
         raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
-    try:
-        values = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as exc:
-        raise ConfigError(f"{path} is not valid TOML: {exc}") from exc
     commands = {name: import_module(f"scenivid.cli.commands.{name}").command for name in names}
     everywhere = {_dashed(key): value for key, value in values.items() if not isinstance(value, dict)}
     for key in everywhere:
@@ -102,7 +103,7 @@ def _checked(path: Path, option: click.Option, value: Any) -> Any:
             raise ConfigError(f"{path}: {name} = {value!r}: expected true or false")
         return value
     many = option.multiple or option.nargs != 1
-    words = [str(word) for word in _words(value)]
+    words = [from_home(str(word)) for word in _words(value)]
     if isinstance(value, bool | dict) or not words or (not many and isinstance(value, list)):
         raise ConfigError(f"{path}: {name} = {value!r}: expected {'a list' if many else 'one value'}")
     given: Any = words if many else words[0]

@@ -9,6 +9,8 @@ from typing import Any
 
 import click
 
+from scenivid.machine.names import from_home
+
 
 class Name(click.Path):
     """A path that isn't empty: an empty one would stand for the current folder."""
@@ -21,7 +23,7 @@ class Name(click.Path):
         """The path; a usage error for an empty one."""
         if not str(value):
             self.fail("the name is empty")
-        return super().convert(value, param, context)
+        return super().convert(from_home(value) if isinstance(value, str) else value, param, context)
 
 
 class Seconds(click.ParamType):  # type: ignore[type-arg]

@@ -7,6 +7,13 @@ import unicodedata
 from pathlib import Path
 
 
+def from_home(word: str) -> str:
+    """`word` with the home folder for a leading `~/`, which shells don't expand in files or `--x=~/y`."""
+    if word[:2] not in ("~/", "~\\") or os.path.lexists("~"):
+        return word
+    return os.path.expanduser("~") + os.sep + word[2:]  # noqa: PTH111 (Path.home raises without a home)
+
+
 def as_stored(path: Path) -> Path:
     """`path`, with the names of files and folders that are there as their disk has them.
 

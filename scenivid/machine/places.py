@@ -33,6 +33,14 @@ def config_file() -> Path:
     return (_home() or platformdirs.user_config_path(_NAME, appauthor=False)) / "config.toml"
 
 
+def misnamed_config(path: Path) -> str | None:
+    """Advice if the defaults at `path` were saved under another suffix, which Explorer hides."""
+    for other in (f"{path}.txt", f"{path}.toml", f"{path}.rtf", str(path.with_suffix(".txt"))):
+        if os.access(other, os.F_OK):
+            return f"{other} is not read: save it as plain text with the name {path.name}"
+    return None
+
+
 def state_dir() -> Path:
     """What the window keeps from one start to the next: `$SCENIVID_HOME`, or the system's place for state.
 

@@ -32,7 +32,7 @@ from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ConfigError
 from scenivid.machine.names import as_stored
-from scenivid.machine.text import read_text
+from scenivid.machine.toml import read_toml
 from scenivid.training.former_keys import translate
 
 R = TypeVar("R")
@@ -108,12 +108,8 @@ def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) 
     values: dict[str, Any] = {}
     if path is not None:
         try:
-            values = tomllib.loads(read_text(path))
-        except (
-            OSError,
-            ValueError,
-            RecursionError,
-        ) as exc:  # of ValueError: not UTF-8, not TOML, a huge number
+            values = read_toml(path)
+        except OSError as exc:
             raise ConfigError(f"recipe {path} can't be read: {exc}") from exc
     own = getattr(cls, "program", None)
     if own is not None and values.get("program", own) != own:

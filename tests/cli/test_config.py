@@ -212,3 +212,44 @@ def test_a_user_without_a_home_gets_one(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setattr(Path, "home", nobody)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     assert places.config_file().is_relative_to(tmp_path) and places.cache_dir().is_relative_to(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("typed", "advice"),
+    [
+        (r'lut = "C:\Users\Sam\warm.cube"', r"write lut = 'C:\Users\Sam\warm.cube' or"),
+        (r'lut = "D:\new\test.cube"', 'lut = "D:/new/test.cube"'),
+        (r'lut = "looks\night.cube"', r"write lut = 'looks\night.cube'"),
+        (r"lut = C:\looks\warm.cube", r"write lut = 'C:\looks\warm.cube'"),
+        ("crf = 20\r\nstyle = cel  # flat\r\nink = 1\r\n", 'write style = "cel"'),
+        ("style = \u201ccel\u201d", 'write style = "cel" with straight quotes'),
+        ('style =\u00a0"cel"', 'no-break space: type it again as style = "cel"'),
+        ('style = "cel', 'write style = "cel"'),
+        ('style: "cel"', 'write style = "cel"'),
+        ("strength = 0,8", "write strength = 0.8"),
+        ("overwrite = True", "write overwrite = true"),
+    ],
+)
+def test_a_typing_mistake_is_answered_with_what_to_write(home, capsys, typed, advice):
+    (home / "config.toml").write_bytes(typed.encode())
+    assert _run("styles", "list") == 1
+    assert advice in " ".join(capsys.readouterr().err.split())
+
+
+def test_a_tilde_stands_for_the_home_folder(home, told, monkeypatch):
+    monkeypatch.setenv("HOME", str(home))
+    monkeypatch.setenv("USERPROFILE", str(home))
+    (home / "config.toml").write_text('lut = "~/warm.cube"\nstyle = "~/mine.onnx"')
+    assert _run("stylize", "in.mp4", "out.mp4", "--like=~/like.png") == 0
+    assert (told["lut"], told["like"]) == (home / "warm.cube", home / "like.png")
+    assert told["style"] == str(home / "mine.onnx")
+
+
+def test_a_file_that_notepad_has_misnamed_is_pointed_out(home, told, capsys):
+    from scenivid.doctor import _defaults
+
+    (home / "config.toml.txt").write_text('style = "cel"')
+    assert _run("stylize", "in.mp4", "out.mp4") == 0
+    assert "config.toml.txt is not read" in " ".join(capsys.readouterr().err.split())
+    good, text = _defaults()
+    assert not good and "config.toml.txt" in text

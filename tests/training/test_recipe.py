@@ -130,7 +130,7 @@ def test_sensible_numbers_are_taken() -> None:
 @pytest.mark.parametrize("text", ["a = " + "[" * 5000, "count = " + "9" * 5000, 'a = "\x00"', "\xff"])
 def test_a_hostile_file_is_a_config_error(text: str, tmp_path: Path) -> None:
     (tmp_path / "r.toml").write_bytes(text.encode("latin-1"))
-    with pytest.raises(ConfigError, match=r"r\.toml (can't be read|isn't UTF-8)"):
+    with pytest.raises(ConfigError, match=r"r\.toml (is not valid TOML|isn't UTF-8)"):
         load_recipe(Numbers, tmp_path / "r.toml")
 
 
