@@ -15,6 +15,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+from scenivid.engine import green_screen
 from scenivid.engine.agreed import agree
 from scenivid.engine.build import Request, build, by_planes
 from scenivid.engine.chain import Chain
@@ -273,6 +274,9 @@ class Session:
                         clip = self._grade.before(clip)
                 if clip is None:
                     return
+                unnoted = self.settings.paints and green_screen.NOTE not in self._notes
+                if unnoted and green_screen.shows_key_colour(clip):
+                    self._notes.append(green_screen.NOTE)
                 yield clip
         finally:
             if isinstance(clips, Generator):
