@@ -62,3 +62,15 @@ def test_a_resumed_run_keeps_its_edition(made, tmp_path):
         raise KeyboardInterrupt
     assert resumed(target, settings).style == OLD
     assert resumed(target, replace(settings, resume=False)).style == "aozora"
+
+
+@pytest.mark.parametrize("overwrite", [False, True])
+def test_a_batch_stopped_in_its_first_file_keeps_that_edition_for_all(made, tmp_path, caplog, overwrite):
+    settings = StylizeSettings(style="aozora", resume=True, overwrite=overwrite)
+    jobs = [Job(tmp_path / f"{n}.mp4", tmp_path / f"out{n}.mp4", settings) for n in range(2)]
+    with pytest.raises(KeyboardInterrupt), open_work(jobs[0].output, made, resume=True) as work:
+        work.begun = True
+        work.write()
+        raise KeyboardInterrupt
+    assert {job.settings.style for job in as_begun(jobs)} == {OLD}
+    assert "continues with it (aozora-1)" in caplog.text
