@@ -6,7 +6,7 @@ import gc
 import logging
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -244,6 +244,12 @@ def _run(
     now = Fingerprint.of(job.source, job.settings, networks[style])
     record, there = read_record(path), occupied(job.output)
     settings = job.settings
+    known = record.done or record.begun
+    if known is not None and known.state == now.state:  # untouched: it needn't be read again
+        now = replace(now, content=known.content)
+    else:
+        with suppress(OSError):  # running it says why
+            now = now.with_content(job.source)
     if there and not settings.overwrite:
         left = record.begun is not None and not record.begun.differences(now) and there != record.before
         if left and not job.output.is_dir():  # killed after the rename
@@ -254,6 +260,8 @@ def _run(
             if record == Record() and _shows_the_whole(job):
                 return Result(job.source, job.output, "skipped", _UNRECORDED, 0, 0.0)
             _check_done(job.output, record, now)
+            if record.done is not None and record.done.state != now.state:
+                write_record(path, replace(record, done=replace(record.done, state=now.state)))
             return Result(job.source, job.output, "skipped", "already exists", 0, 0.0)
         settings = replace(settings, overwrite=True)  # frames of ours, perhaps not all
     if take_up and record.begun is not None and not record.begun.differences(now):

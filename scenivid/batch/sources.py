@@ -9,13 +9,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
-from typing import Literal
 
 from scenivid.errors import ConfigError, listed
+from scenivid.machine import cloud
 from scenivid.video.formats import VIDEO_SUFFIXES
 from scenivid.video.kinds import Kind, is_text, kind_of
 from scenivid.video.reading.pictures.images import SUFFIXES as IMAGE_SUFFIXES
 from scenivid.video.reading.pictures.images import frame_paths, picture_size
+from scenivid.video.sequences import described, sequences_in
 
 _log = logging.getLogger(__name__)
 KINDS = ("auto", "frames", "pictures")
@@ -119,7 +120,9 @@ def _walk(
             elif real != excluded:
                 folders.append(name)
             seen.add(real)
-        there = [name for name in files if not name.startswith(".")]
+        absent = sorted({cloud.stands_for(name) or name for name in files} - set(files))
+        others += [PassedOver(here / name, cloud.NOT_DOWNLOADED) for name in absent]
+        there = [name for name in files if not name.startswith(".") and not cloud.stands_for(name)]
         yield from _in_folder(here, there, kind, others, apart)
     yield from (Found(Path(name)) for name in unreadable)  # running them says why
 
@@ -185,7 +188,8 @@ def _report_skipped(others: Sequence[PassedOver], source: Path) -> None:
     for one in others:
         reasons.setdefault(one.why, []).append(str(one.path.relative_to(source)))
     for why, names in reasons.items():
-        _log.info("skipped (%s): %s", why, listed(names, _NAMED))
+        level = logging.WARNING if why == cloud.NOT_DOWNLOADED else logging.INFO
+        _log.log(level, "skipped (%s): %s", why, listed(names, _NAMED))
 
 
 def _tell_apart(apart: Sequence[_Apart]) -> None:
@@ -207,9 +211,12 @@ def _tell_apart(apart: Sequence[_Apart]) -> None:
 
 def _unrelated(folder: Path, names: Sequence[str], apart: list[_Apart]) -> bool:
     """Whether pictures are no frames of one video; kept in `apart` where there are several."""
-    why: Literal["", "their names are not numbered consecutively", "their sizes differ"] = ""
+    why = ""
     if not counts_up(names):
-        why = "their names are not numbered consecutively"
+        several = sequences_in(names)
+        why = (
+            f"they are {described(several)}" if several[1:] else "their names are not numbered consecutively"
+        )
     elif _sizes_differ([folder / name for name in names]):
         why = "their sizes differ"
     if why and len(names) > 1:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import hashlib
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +33,9 @@ _NO_DIFFERENCE = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
+_BLOCK, _BLOCKS = 2**18, 1024
+"""Bytes and number of the blocks that are read for a file's digest: all of a file of up to 256 MiB, and
+evenly spread samples of a larger one, so that a run starts within seconds."""
 _CHANGED = {
     "network": "the style's weights have changed",
     "mask": "the mask has changed",
@@ -48,6 +52,8 @@ class Fingerprint:
     state: str
     """Digest of the source, see `state_of`."""
     settings: Mapping[str, Any]
+    content: str = ""
+    """Digest of the source's bytes, see `with_content`; empty where they weren't read."""
 
     @classmethod
     def of(cls, source: Path, settings: StylizeSettings, network: str | None) -> Fingerprint:
@@ -63,12 +69,20 @@ class Fingerprint:
         values = {name: _plain(value) for name, value in shown.items() if name not in _NO_DIFFERENCE}
         return cls(_text(source), state_of(source), {**values, "network": network})
 
+    def with_content(self, source: Path) -> Fingerprint:
+        """The fingerprint, able to recognise its source after copying or synchronising has changed its time.
+
+        Raises:
+            OSError: the source can't be read.
+        """
+        return replace(self, content=_content(source.absolute(), self.state))
+
     def differences(self, now: Fingerprint) -> list[str]:
         """What has changed, in words. Renaming the source, or a style with the same weights, is no change."""
         changed = []
         network = self.settings.get("network")
         renamed = {"style"} if network is not None and network == now.settings.get("network") else set()
-        if self.state != now.state:
+        if self.state != now.state and not (self.content and self.content == now.content):
             same = self.source == now.source
             changed.append("the source has changed" if same else f"it was made from {self.source}")
         usual = {name: _plain(value) for name, value in vars(StylizeSettings()).items()}
@@ -106,18 +120,37 @@ def state_of(path: Path) -> str:
     """A short digest of a file, or of the pictures in a folder; the same for every pipe."""
     if is_pipe(path):
         return "pipe"
-    named = is_pattern(path)
-    if not path.is_dir() and not named:
+    if not path.is_dir() and not is_pattern(path):
         found = path.stat() if path.exists() else path.lstat()
         return f"{found.st_size} {found.st_mtime_ns}"
     digest = hashlib.sha256()
-    frames = frames_in(path.parent if named else path)
-    meant = set(matching(path, [entry.name for entry in frames])) if named else None
-    for entry in sorted(frames, key=lambda entry: entry.name):
-        if meant is not None and entry.name not in meant:
-            continue
+    for entry in _frames_of(path):
         found = entry.stat()
         digest.update(os.fsencode(f"{entry.name} {found.st_size} {found.st_mtime_ns}\n"))
+    return digest.hexdigest()[:20]
+
+
+def _frames_of(path: Path) -> list[os.DirEntry[str]]:
+    """The pictures of a folder or a pattern, by name."""
+    if not is_pattern(path):
+        return sorted(frames_in(path), key=lambda entry: entry.name)
+    frames = {entry.name: entry for entry in frames_in(path.parent)}
+    return [frames[name] for name in sorted(matching(path, list(frames)))]
+
+
+@lru_cache(maxsize=8)
+def _content(path: Path, state: str) -> str:
+    """A digest of the bytes of a file or an image sequence; empty for a pipe. `state` keys the cache."""
+    if is_pipe(path) or not (path.exists() or is_pattern(path)):
+        return ""
+    digest = hashlib.sha256()
+    for one in [path] if path.is_file() else map(Path, _frames_of(path)):
+        size = one.stat().st_size
+        digest.update(os.fsencode(f"{'' if one == path else one.name} {size}\n"))
+        with one.open("rb") as file:
+            for at in (*range(0, size, max(_BLOCK, size // _BLOCKS)), max(size - _BLOCK, 0)):
+                file.seek(at)
+                digest.update(file.read(_BLOCK))
     return digest.hexdigest()[:20]
 
 

@@ -19,6 +19,7 @@ from av.video.codeccontext import VideoCodecContext
 from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
+from scenivid.machine import cloud
 from scenivid.machine.atomic import address
 from scenivid.video.headers.gif import HASTY_MS, SHOWN_MS, hasty_frames
 from scenivid.video.late_tracks import overlooked
@@ -90,7 +91,7 @@ def open_container(
         container.seek(0, unsupported_byte_offset=True)
         return container
     except FileNotFoundError as exc:
-        raise InputError(f"{path}: no such file") from exc
+        raise InputError(f"{path}: {_missing(path)}") from exc
     except PermissionError as exc:
         raise InputError(f"{path}: no permission to read it") from exc
     except (av.FFmpegError, OSError, ValueError) as exc:
@@ -231,7 +232,7 @@ def _why_not_opened(path: Path) -> str:
         with path.open("rb") as file:
             head = file.read(12)
     except FileNotFoundError:
-        return "no such file" + ("; for an image sequence, give its folder" if "%" in path.name else "")
+        return _missing(path) + ("; for an image sequence, give its folder" if "%" in path.name else "")
     except OSError as exc:
         return str(exc.strerror)
     if not head:
@@ -244,3 +245,8 @@ def _why_not_opened(path: Path) -> str:
             "or recording"
         )
     return "not a video file, or one too damaged to be recognised"
+
+
+def _missing(path: Path) -> str:
+    """Why a file isn't there."""
+    return cloud.NOT_DOWNLOADED if path.name in cloud.missing_in(path.parent) else "no such file"

@@ -15,7 +15,8 @@ import numpy as np
 import numpy.typing as npt
 from PIL import Image
 
-from scenivid.errors import InputError
+from scenivid.errors import InputError, listed
+from scenivid.machine import cloud
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large
 from scenivid.video.formats import STILL_SUFFIXES
@@ -27,12 +28,16 @@ from scenivid.video.reading.pictures.profiles import profile_of, quiet_open, to_
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
 from scenivid.video.rgb import over_black
+from scenivid.video.sequences import described, one_sequence, sequences_in
 
 SUFFIXES = STILL_SUFFIXES
 """Suffixes taken for frames, lower case."""
 
 _ORIENTATION = 0x0112
 """EXIF tag for the way a camera was held; values from 5 to 8 stand for a quarter turn."""
+
+_NAMED = 5
+"""Files listed in a message."""
 
 RATE_HZ = Fraction(24)
 """Frame rate of a folder, which carries none itself."""
@@ -69,13 +74,26 @@ def frame_paths(folder: Path) -> list[Path]:
     return sorted(found, key=lambda path: (natural_key(path.name), path.name))
 
 
+def _sequence(folder: Path) -> list[Path]:
+    """The frames of a folder's one image sequence, or all that a pattern matches."""
+    place, pattern = (folder, None) if folder.is_dir() else (folder.parent, folder)
+    if not folder.is_file():
+        absent = [name for name in cloud.missing_in(place) if name.lower().endswith(SUFFIXES)]
+        if absent := absent if pattern is None else matching(pattern, absent):
+            raise InputError(f"{place}: {listed(absent, _NAMED)}: {cloud.NOT_DOWNLOADED}")
+    paths = frame_paths(folder)
+    if pattern is not None:
+        return paths
+    return [folder / name for name in one_sequence(folder, [path.name for path in paths])]
+
+
 def describe_frames(folder: Path, how: ReadSettings) -> VideoInfo:
     """What the folder's first frame says; pts are i/rate s.
 
     Raises:
         InputError: no frames, or the first can't be read or is too large.
     """
-    paths = frame_paths(folder)
+    paths = _sequence(folder)
     first = read_picture(paths[0], how.max_pixels)
     height, width = first.shape[:2]
     rate = how.rate_hz or RATE_HZ
@@ -113,6 +131,11 @@ def images_reader(info: VideoInfo, window: range, how: ReadSettings) -> VideoRea
     absent = missing_numbers([info.names[index] for index in window])
     if absent:
         known.note(absent)
+    strays = sorted({path.name for path in frame_paths(info.path)} - set(info.names))
+    if strays:
+        known.note(f"omitted, as not part of the image sequence: {listed(strays, _NAMED)}")
+    if not info.path.is_dir() and len(several := sequences_in(info.names)) > 1:
+        known.note(f"the pattern matches {described(several)}: they are joined in the order of their names")
 
     def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
         held: list[tuple[int, npt.NDArray[Any]]] = []
@@ -133,7 +156,7 @@ def images_reader(info: VideoInfo, window: range, how: ReadSettings) -> VideoRea
         """Say what has been added by a program that still writes frames."""
         if window.stop < len(info.names) or info.path.is_file():
             return
-        more = len({path.name for path in frame_paths(info.path)} - set(info.names))
+        more = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
         if more:
             frames = "1 frame was" if more == 1 else f"{more} frames were"
             findings.loss(f"{frames} added to the folder while it was being read: run again", more)

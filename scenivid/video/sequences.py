@@ -1,0 +1,104 @@
+"""Tells the image sequences in a folder apart by their file names.
+
+Programs write results beside edge maps, masks and previews. Sorted by name they would alternate in one video.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Sequence
+from functools import partial
+from pathlib import Path
+
+from scenivid.errors import InputError, listed
+
+_DIGITS = re.compile(r"([0-9]+)")
+_MOST_VARIANTS = 6
+"""Values of a second number up to which it names a camera or a render pass, not a second or a scene."""
+_NAMED = 4
+"""Sequences listed in a message."""
+
+
+def sequences_in(names: Sequence[str]) -> list[list[str]]:
+    """The sequences among file names, each in the given order; none if most names belong to no sequence."""
+    alike = _grouped(names, lambda name: tuple(_parts(name)[::2]))
+    found = [one for group in alike for typed in _by_format(group) for one in _by_variant(typed)]
+    found = [one for one in found if len(one) > 1]
+    return found if 2 * sum(map(len, found)) > len(names) else []
+
+
+def one_sequence(folder: Path, names: Sequence[str]) -> list[str]:
+    """The names that make up the folder's video: its sequence without stray images, or all if it has none.
+
+    Raises:
+        InputError: it holds several sequences.
+    """
+    found = sequences_in(names)
+    if len(found) > 1:
+        raise InputError(
+            f"{folder} holds {described(found)}: name one of them, "
+            f'as in "{folder / _pattern(found[0])}", or move the others away'
+        )
+    if not found:
+        return list(names)
+    members = set(found[0])
+    prefix, taken = _parts(found[0][0])[0], {_numbers(name)[:1] for name in members}
+
+    def fills_a_gap(name: str) -> bool:  # a retouched frame, saved as 0005_fixed.png
+        number = _numbers(name)[:1]
+        return _parts(name)[0] == prefix and number not in taken and min(taken) < number < max(taken)
+
+    return [name for name in names if name in members or fills_a_gap(name)]
+
+
+def described(sequences: Sequence[Sequence[str]]) -> str:
+    """Several sequences in words, each by a pattern that selects it."""
+    names = [f"{_pattern(one)} ({len(one)} images)" for one in sequences]
+    return f"{len(sequences)} image sequences, {listed(names, _NAMED)}"
+
+
+def _parts(name: str) -> list[str]:
+    """Text and numbers in turns, beginning with text; without the suffix."""
+    return _DIGITS.split(name.rpartition(".")[0].lower())
+
+
+def _numbers(name: str) -> tuple[int, ...]:
+    return tuple(int(part) for part in _parts(name)[1::2])
+
+
+def _grouped(names: Sequence[str], key: Callable[[str], Hashable]) -> list[list[str]]:
+    groups = defaultdict[Hashable, list[str]](list)
+    for name in names:
+        groups[key(name)].append(name)
+    return list(groups.values())
+
+
+def _by_format(names: list[str]) -> list[list[str]]:
+    """Frames may change their format, but the same number twice (0001.png, 0001.jpg) is another sequence."""
+    if len({_numbers(name) for name in names}) == len(names):
+        return [names]
+    return _grouped(names, lambda name: name.rpartition(".")[2].lower())
+
+
+def _by_variant(names: list[str]) -> list[list[str]]:
+    """Split by a number with few values, for each of which the frames are counted again: cam1_0001.png."""
+    numbers = {name: _numbers(name) for name in names}
+    for index in range(len(numbers[names[0]])):
+        groups = _grouped(names, partial(lambda index, name: numbers[name][index], index))
+        counters = {each[:index] + each[index + 1 :] for each in numbers.values()}
+        if 1 < len(groups) <= min(_MOST_VARIANTS, len(counters)) and 1.5 * len(counters) <= len(names):
+            return groups
+    return [names]
+
+
+def _pattern(names: Sequence[str]) -> str:
+    """A pattern for these names, as `patterns.matching` reads it."""
+    first = _DIGITS.split(names[0])
+    others = [parts for parts in map(_DIGITS.split, names) if len(parts) == len(first)]
+    for index in range(1, len(first), 2):
+        seen = {parts[index] for parts in others}
+        if len(seen) > 1:
+            width = min(map(len, seen))
+            first[index] = f"%0{width}d" if width > 1 else "%d"
+    return "".join(first)
