@@ -15,10 +15,12 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.engine.fingerprint import Fingerprint, edition_of, network_of
 from scenivid.engine.loaded import Loaded
+from scenivid.engine.segments.keyframed import with_keyframes_of
 from scenivid.engine.segments.work import Work, begun_as, open_work
 from scenivid.engine.session import Progress, Session, expected_frames
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
+from scenivid.machine import cloud
 from scenivid.stages.paint.keyframes import Keyframes, keyframes_of
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
@@ -144,7 +146,9 @@ def resolved(session: Session) -> dict[str, Any]:
 def as_begun(target: Path, settings: StylizeSettings) -> StylizeSettings:
     """The settings, with the edition of the style that an interrupted run had begun with."""
     before = begun_as(target) if settings.resume else None
-    return settings if before is None else replace(settings, style=edition_of(settings.style, before))
+    if before is None:
+        return settings
+    return with_keyframes_of(before, replace(settings, style=edition_of(settings.style, before)))
 
 
 def _work(target: Path, made: Fingerprint, settings: StylizeSettings) -> AbstractContextManager[Work]:
@@ -161,10 +165,13 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
         InputError: the source can't be looked at.
     """
     try:
-        return Fingerprint.of(
+        made = Fingerprint.of(
             source, settings, network_of(settings.style) if stylizer is None else type(stylizer).__name__
         )
+        return made.with_content(source) if settings.resume else made
     except OSError as exc:
+        if source.name in cloud.missing_in(source.parent):
+            raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc
         raise InputError(f"{source} can't be read: {exc.strerror or exc}") from exc
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import logging
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
@@ -20,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.segments.keyframed import cannot_continue
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
@@ -36,6 +38,7 @@ _PINNED = ("device", "flow", "engine", "precision", "tile")
 _JOURNAL = "journal.json"
 _VERSION = 3
 """Version of the journal; a run that another version began can't be resumed."""
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -188,7 +191,15 @@ def open_work(target: Path, made: Fingerprint, resume: bool) -> Iterator[Work]:
         with atomic.writing(target):
             if not stack.enter_context(locks.hold(folder.with_suffix(".lock"))):
                 raise OutputError(f"another run is writing {target}: wait for it, or choose another name")
-            work = read_work(folder, made) if resume else None
+            before = begun_as(target) if resume else None
+            outdated = before is not None and cannot_continue(before, made)
+            if outdated:
+                _log.warning(
+                    "%s was started by an earlier release, which propagated keyframes differently: "
+                    "rendering again from the start, so that it has one consistent look",
+                    target.name,
+                )
+            work = read_work(folder, made) if resume and not outdated else None
             if work is None:
                 shutil.rmtree(folder, ignore_errors=True)
                 folder.mkdir()

@@ -1,0 +1,57 @@
+"""A `--painted` run that an earlier release began finishes in one look."""
+
+from dataclasses import replace
+
+import pytest
+
+from scenivid.engine.run import as_begun, fingerprint_of
+from scenivid.engine.segments.work import open_work
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import ConfigError
+
+DIGEST = "0123456789abcdef01234567"
+
+
+def _settings(folder, style, carried=None):
+    for name in (style, carried or style):
+        (folder / name).write_text(name)
+    return StylizeSettings(style=str(folder / style), carried=folder / (carried or style), resume=True)
+
+
+def _stop(folder, settings):
+    (folder / "in.mp4").write_bytes(b"a video")
+    made = fingerprint_of(folder / "in.mp4", settings)
+    with pytest.raises(KeyboardInterrupt), open_work(folder / "out.mp4", made, resume=True) as work:
+        work.begun, work.settled = True, {"begun": "earlier"}
+        work.write()
+        raise KeyboardInterrupt
+
+
+def _continues(folder, settings):
+    made = fingerprint_of(folder / "in.mp4", as_begun(folder / "out.mp4", settings))
+    with open_work(folder / "out.mp4", made, resume=True) as work:
+        return bool(work.settled)
+
+
+def test_a_run_with_a_learnt_network_starts_again_and_says_so(tmp_path, caplog):
+    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.safetensors", f"{DIGEST}.npz"))
+    assert not _continues(tmp_path, _settings(tmp_path, f"{'f' * 24}.v8.npz"))
+    assert "rendering again from the start" in caplog.text
+
+
+@pytest.mark.parametrize("evicted", [False, True])
+def test_a_run_continues_with_its_cache_file_while_that_is_there(tmp_path, caplog, evicted):
+    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.npz"))
+    if evicted:
+        (tmp_path / f"{DIGEST}.npz").unlink()
+    assert _continues(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.npz")) != evicted
+    assert ("rendering again from the start" in caplog.text) == evicted
+
+
+def test_other_keyframes_or_none_are_refused_and_cost_no_work(tmp_path):
+    begun = _settings(tmp_path, f"{DIGEST}.npz")
+    _stop(tmp_path, begun)
+    for other in (_settings(tmp_path, f"{'f' * 24}.v8.npz"), replace(begun, style="cel", carried=None)):
+        with pytest.raises(ConfigError, match="resumed"):
+            _continues(tmp_path, other)
+    assert _continues(tmp_path, begun)
