@@ -16,7 +16,7 @@ from scenivid.stages.composite.people.features import (
     draw_lines,
     draw_mouth,
     draw_nose,
-    teeth_shown,
+    mouth_contents,
 )
 from scenivid.stages.composite.people.flats import draw_flats, skin_fields
 from scenivid.stages.composite.people.geometry import (
@@ -64,7 +64,8 @@ class Character:
     filmed: Array
     """The skin's colour in the source at the last analysis."""
     palette: Palette
-    teeth: Array
+    mouth: Array
+    """`mouth_contents`."""
     seen: Array
     """The brightness, on half the head grid, that the next two fields stand for."""
     skin_fields: Array
@@ -74,21 +75,21 @@ class Character:
 def observe(before: Character | None, head: Head, source: Canvas, result: Canvas) -> Character:
     """The character after one more frame in which the face is in full view."""
     seen = blurred(resized(head.brightness, (GRID_SIZE[0] // 2, GRID_SIZE[1] // 2)), 0.8)
-    teeth = teeth_shown(head)
+    mouth = mouth_contents(head)
     if before is None:
-        return _analysed(None, head, source, result, seen, teeth)
-    change = abs(teeth - before.teeth).max()
-    teeth = before.teeth + (teeth - before.teeth) * (0.25 + 0.6 * ramp(change, 0.1, 0.3))
+        return _analysed(None, head, source, result, seen, mouth)
+    change = abs(mouth - before.mouth).max()
+    mouth = before.mouth + (mouth - before.mouth) * (0.25 + 0.6 * ramp(change, 0.1, 0.3))
     # In head coordinates, hair and skin hardly move unless the head turns or the light changes.
     moved = (blurred(abs(seen - before.seen), 2.0) * head.person[::2, ::2])[_AROUND_FACE] > 0.2
     relit = abs(np.log((head.skin + 0.03) / (before.filmed + 0.03))).max() > 0.05
     if before.evidence < _SETTLED or relit or moved.mean() > 0.02 or before.skipped >= _MOST_SKIPPED:
-        return _analysed(before, head, source, result, seen, teeth)
-    return replace(before, teeth=teeth, skipped=before.skipped + 1)
+        return _analysed(before, head, source, result, seen, mouth)
+    return replace(before, mouth=mouth, skipped=before.skipped + 1)
 
 
 def _analysed(
-    before: Character | None, head: Head, source: Canvas, result: Canvas, seen: Array, teeth: Array
+    before: Character | None, head: Head, source: Canvas, result: Canvas, seen: Array, mouth: Array
 ) -> Character:
     face = head.face
     evidence, analyses = (before.evidence, before.analyses + 1) if before else (0.0, 0)
@@ -116,14 +117,16 @@ def _analysed(
         sheet = before.sheet
 
     palette = read_palette(head, face.view.read(result), hair)
-    of_skin, of_hair = skin_fields(head, skin, hair, sheet), hair_fields(head, hair)
-    if before is not None:
+    of_hair = hair_fields(head, hair)
+    if before is None:
+        of_skin = skin_fields(head, skin, hair, of_hair, sheet)
+    else:
         palette = _relit(before.palette, palette, share)
         # Shapes hold still where the image does, and follow at once where it changes.
         follow = 0.1 + 0.9 * ramps(blurred(abs(seen - before.seen), 2.0), 0.03, 0.16)
         seen = before.seen + follow * (seen - before.seen)
         of_hair = cv.blendLinear(before.hair_fields, of_hair, 1 - 0.5 * follow, 0.5 * follow)
-        follow = resized(follow, of_skin.shape[:2])
+        of_skin, follow = skin_fields(head, skin, hair, of_hair, sheet), resized(follow, GRID_SIZE)
         of_skin = cv.blendLinear(before.skin_fields, of_skin, 1 - follow, follow)
     return Character(
         sheet,
@@ -134,7 +137,7 @@ def _analysed(
         colours,
         head.skin,
         palette,
-        teeth,
+        mouth,
         seen,
         of_skin,
         of_hair,
@@ -185,7 +188,7 @@ def draw(
     )
     draw_lines(cel, face, sheet, palette, skin)
     draw_nose(cel, face, sheet, palette, skin)
-    draw_mouth(cel, face, sheet, palette, character.teeth, strength, skin)
+    draw_mouth(cel, face, sheet, palette, character.mouth, strength, skin)
     draw_brows(cel, face, sheet, palette, skin)
     draw_eyes(cel, face, sheet, palette, strength, skin)
     if character.glasses.worn:

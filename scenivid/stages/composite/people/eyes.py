@@ -23,9 +23,9 @@ def openness(face: Face, sheet: Sheet) -> Array:
     by a few hundredths at rest. So a small difference is averaged away, and a large one is a wink.
     """
     ratios = face.openings / max(sheet.eye_opening, 0.17)
-    wink = ramp(abs(ratios[0] - ratios[1]), 0.25, 0.42)
-    ratios = mix(ratios.mean(), ratios, wink)
-    shut = 0.42 + 0.08 * wink
+    wink = ramp(np.ptp(ratios), 0.25, 0.4) * ramp(ratios.max(), 0.62, 0.72)
+    ratios = mix(mix(ratios.mean(), ratios.min(), ramp(ratios.mean(), 0.75, 0.5) * 0.7), ratios, wink)
+    shut = 0.4 + 0.09 * wink
     return np.asarray(np.interp(ratios, [shut, shut + 0.1, 0.88, 1.0, 1.4], [0, 0.35, 0.95, 1, 1.2]))
 
 
@@ -40,10 +40,10 @@ def gaze(face: Face) -> Array:
 
 def draw_eyes(cel: Cel, face: Face, sheet: Sheet, palette: Palette, strength: float, skin: Mask) -> None:
     """Draw both eyes on `skin`. `strength` goes from the filmed proportions, 0, to anime's, 1."""
-    size = 1 + strength * (0.24 - 0.16 * sheet.age + 0.08 * sheet.lashes)
+    size = 1 + strength * (0.19 - 0.14 * sheet.age + 0.13 * sheet.lashes)
     height = mix(
         sheet.eye_opening * 1.15,
-        0.08 + 1.42 * sheet.eye_opening - 0.07 * sheet.age + 0.04 * sheet.lashes,
+        0.04 + 1.45 * sheet.eye_opening - 0.06 * sheet.age + 0.07 * sheet.lashes,
         strength,
     )
     look = gaze(face)
@@ -80,7 +80,7 @@ def _eye(
     low = mix(shut, [0.07, 0.36 * height, 0.45 * height, 0.36 * height, 0.0], min(0.45 + 0.6 * opened, 1))
     bottom = curve(np.column_stack([[-0.5, -0.35, 0.02, 0.42, 0.52], low]))
     lash = max(0.082 + 0.045 * sheet.lashes, 1.1 * cel.pixel)
-    fine = max(0.028, 0.7 * cel.pixel)
+    fine = max(0.032, 0.7 * cel.pixel)
 
     rest = curve(np.column_stack([xs, mix(shut, wide, 0.55 + 0.45 * opened)]))
     fold = rest * (1.0, 1.0) - (0, lash + 0.07)
@@ -119,7 +119,7 @@ def _eye(
 def _iris(
     cel: Cel, sheet: Sheet, palette: Palette, centre: Array, tall: float, light: int, white: Mask
 ) -> None:
-    wide = 0.262 - 0.02 * sheet.age + 0.15 * (tall - 0.3)
+    wide = 0.258 - 0.035 * sheet.age + 0.15 * (tall - 0.3)
     colour = iris_colour(sheet) * palette.white
     cel.fill(ellipse(centre, wide, tall), mix(palette.ink, colour, 0.15), 1, white)
     inside = cel.shape(ellipse(centre, wide - 0.028, tall - 0.028)) * white
@@ -133,11 +133,13 @@ def _iris(
 def iris_colour(sheet: Sheet) -> Array:
     """The iris's colour in white light. Filmed irises are dark and dull, so this one is more vivid."""
     filmed = sheet.iris * _TYPICAL_SKIN
-    brightness = float(filmed @ LUMA) / max(sheet.sclera, 0.6)
+    luma = float(sheet.iris @ LUMA)
     red, green, blue = filmed / (filmed @ LUMA + 1e-3)
-    light = ramp(brightness, 0.14, 0.3)
-    cool = light * ramp(red - green, 0.3, 0.12)
-    brown = mix([0.3, 0.17, 0.11], [0.52, 0.32, 0.15], ramp(brightness, 0.1, 0.36))
+    # Dark eyes mirror the sky or a screen, so blue needs a bright iris, the more so under black brows.
+    doubt = 0.08 * ramp(sheet.brow @ LUMA, 0.5, 0.3)
+    light = ramp(luma, 0.22, 0.32) * ramp(luma / (sheet.sclera + 0.01) - doubt, 0.4, 0.5)
+    cool = light * ramp(red - green, 0.3, 0.12) * ramp(blue - red, 0.55, 0.35)
+    brown = mix([0.3, 0.17, 0.11], [0.52, 0.32, 0.15], ramp(luma / max(sheet.sclera, 0.6), 0.2, 0.6))
     return mix(brown, mix([0.36, 0.47, 0.29], [0.29, 0.47, 0.64], ramp(blue - green, -0.2, 0.0)), cool)
 
 

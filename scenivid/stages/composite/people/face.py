@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.stages.composite.people.geometry import Array, View, chained, inverted, mapped, rotation
+from scenivid.stages.composite.people.geometry import Array, View, chained, inverted, mapped, ramp, rotation
 
 # Indices into MediaPipe's face mesh.
 JAW = [234, 93, 132, 58, 172, 136, 150, 149, 176, 148, 152, 377, 400, 378, 379, 365, 397, 288, 361, 323, 454]
@@ -125,6 +125,11 @@ class Face:
         """The distance between each eye's corners without foreshortening, in head units, [2]."""
         corners = self.points[EYE_CORNERS]
         return np.asarray(np.linalg.norm(corners[:, 0] - corners[:, 1], axis=1) / self.unit)
+
+    @property
+    def smile(self) -> float:
+        """0 for a mouth of ordinary width, 1 for a broad smile."""
+        return ramp(np.linalg.norm(self.points[61] - self.points[291]) / self.unit, 0.9, 1.08)
 
     @cached_property
     def openings(self) -> Array:

@@ -7,11 +7,22 @@ import numpy as np
 
 from scenivid.stages.composite.people.cel import Cel, Mask, between, stroke
 from scenivid.stages.composite.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
-from scenivid.stages.composite.people.geometry import Array, chained, curve, ellipse, inverted, mapped, ramp
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    chained,
+    curve,
+    ellipse,
+    inverted,
+    mapped,
+    ramp,
+    ramps,
+)
 from scenivid.stages.composite.people.glasses import Glasses, lens_plane
 from scenivid.stages.composite.people.palette import Palette, mix, saturated
 from scenivid.stages.composite.people.regions import LUMA, Head
 from scenivid.stages.composite.people.sheet import BAGS, FOLDS, Sheet
+
+_JOWLS = [[57, 202, 211], [287, 422, 431]]
 
 
 def pen(cel: Cel) -> float:
@@ -51,37 +62,49 @@ def draw_nose(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) 
 
 def draw_lines(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> None:
     """The few strokes by which an animator shows age."""
-    mesh, width, colour = face.mesh, pen(cel), mix(palette.line, palette.shade, 0.3)
+    mesh, width, colour = face.mesh, pen(cel), mix(palette.line, palette.shade, 0.15)
     folds, bags, forehead = sheet.lines
-    for fold, bag, corner, outwards in zip(FOLDS, BAGS, (226, 446), (-1, 1), strict=True):
+    folds = max(folds, 0.4 * face.smile)
+    for fold, bag, jowl, corner, outwards in zip(FOLDS, BAGS, _JOWLS, (226, 446), (-1, 1), strict=True):
         shown = ramp(outwards * face.yaw, 0.6, 0.3)
-        cel.fill(stroke(curve(mesh[fold]), [0.2, 1, 0.7, 0.1], width), colour, 0.85 * folds * shown, skin)
+        cel.fill(
+            stroke(curve(mesh[fold]), [0.2, 1.3, 0.9, 0.1], width),
+            colour,
+            min(1.2 * folds, 0.9) * shown,
+            skin,
+        )
         cel.fill(stroke(curve(mesh[bag] + (0, 0.06)), [0.1, 0.9, 0.6, 0.1], width), colour, 0.8 * bags, skin)
+        old = shown * ramp(sheet.age, 0.55, 0.95)
+        cel.fill(stroke(curve(mesh[bag] + (0, 0.03)), [0.1, 1, 1, 0.1], 0.07), palette.shade, 0.6 * old, skin)
+        cel.fill(stroke(curve(mesh[jowl]), [0.1, 0.9, 0.1], width), colour, 0.7 * old, skin)
         for slope in (0.02, 0.09):
             crow = mesh[corner] + np.array([(0.03, 0.4), (0.08, 0.7), (0.12, 1.3)]) * (outwards, slope)
-            cel.fill(
-                stroke(curve(crow), [0.2, 0.8, 0.1], width), colour, shown * ramp(sheet.age, 0.5, 1), skin
-            )
+            cel.fill(stroke(curve(crow), [0.2, 0.8, 0.1], width), colour, 0.8 * old, skin)
     for lift, part in ((0.1, slice(6, -6)), (-0.03, slice(2, -2))):
         path = curve(mesh[[69, 108, 151, 337, 299]] + (0, lift))[part]
-        cel.fill(stroke(path, [0.1, 0.8, 0.5, 0.8, 0.1], width), colour, 0.6 * forehead, skin)
+        cel.fill(
+            stroke(path, [0.1, 0.8, 0.5, 0.8, 0.1], width),
+            colour,
+            0.7 * max(forehead, ramp(sheet.age, 0.7, 1.2)),
+            skin,
+        )
 
 
-def teeth_shown(head: Head) -> Array:
-    """How much of the open mouth's height the upper and the lower teeth take in the source, [2]."""
+def mouth_contents(head: Head) -> Array:
+    """The fractions of the gap between the lips that are upper teeth, lower teeth and dark in the source."""
     mesh = head.face.mesh
     steps = np.linspace(0.1, 0.9, 8)[:, None, None]
     colours = head.at(head.source, mesh[MOUTH_TOP[3:8]] * (1 - steps) + mesh[MOUTH_BOTTOM[3:8]] * steps)
-    # Teeth are bright in green, which the lips and the tongue are not.
-    green = np.median(colours[..., 1] - 0.5 * np.maximum(colours[..., 0] * 0.75 - colours[..., 1], 0), axis=1)
-    bright = np.clip((green / (head.skin[1] + 0.01) - 0.45) / 0.25, 0, 1)
-    return np.array([bright[:5].sum(), bright[5:].sum()]) / 8
+    # Teeth are brighter than the throat, and less red than the lips and the tongue.
+    red, green = np.median((colours[..., :2] + 0.01) / (head.skin[:2] + 0.01), axis=1).T
+    bright = ramps(green, 0.2, 0.4) * ramps(green / red, 0.8, 0.95)
+    return np.array([bright[:5].sum(), bright[5:].sum(), ramps(red, 0.6, 0.4).sum()]) / 8
 
 
 def draw_mouth(
-    cel: Cel, face: Face, sheet: Sheet, palette: Palette, teeth: Array, strength: float, skin: Mask
+    cel: Cel, face: Face, sheet: Sheet, palette: Palette, contents: Array, strength: float, skin: Mask
 ) -> None:
-    """Lips as flat tints, and the mouth as a line or an opening."""
+    """Lips as flat tints, and the mouth as a line or an opening. `contents` is `mouth_contents`."""
     mesh, width = face.mesh, pen(cel)
     centre = (mesh[13] + mesh[14]) / 2
     shrink = np.array([1 - 0.15 * strength, 1])
@@ -90,7 +113,11 @@ def draw_mouth(
     )
     top[[0, -1]] = bottom[[0, -1]] = mix(top, upper, 0.6)[[0, -1]]
     gap = float(bottom[5, 1] - top[5, 1])
-    parted = ramp(gap, 0.03, 0.06)
+    # The mesh leaves a gap between thin closed lips.
+    teeth, parted = (
+        contents[:2],
+        ramp(gap * max(min(1.5 * contents.sum(), 1), ramp(gap, 0.08, 0.16)), 0.03, 0.06),
+    )
     middle = (top + bottom) / 2
     upper, lower = mix(top, upper, 1 - 0.3 * strength), mix(bottom, lower, 1 - 0.2 * strength)
     top, bottom = (curve(mix(middle, one, parted)[[0, 2, 3, 5, 7, 8, 10]]) for one in (top, bottom))
@@ -98,8 +125,10 @@ def draw_mouth(
 
     lipstick = ramp(np.log(sheet.lips[0] / sheet.lips[1]), 0.15, 0.5)
     lips = palette.of(sheet.lips / max(sheet.lips @ LUMA, 0.1) ** 0.3 * mix((0.97, 0.9, 0.88), 1, lipstick))
-    tint = 0.6 + 0.35 * lipstick
-    cel.fill(between(upper, top), lips * (0.9, 0.84, 0.86), tint, skin)
+    tint = 0.55 + 0.4 * max(lipstick, ramp(lower[:, 1].max() - upper[:, 1].min() - gap, 0.2, 0.3))
+    cel.fill(
+        between(upper, top), np.minimum(lips * (0.9, 0.84, 0.86), palette.shade * (1, 0.95, 0.95)), tint, skin
+    )
     cel.fill(between(bottom, lower), lips, tint, skin)
     shine = mix(bottom[len(bottom) // 2], lower[len(lower) // 2], 0.42) + (
         0.05 * palette.side_light - 0.04,

@@ -57,17 +57,26 @@ _TERMINATOR = (
 """For each side of the face, the shadow's edge under frontal, oblique and grazing light."""
 
 
-def skin_fields(head: Head, skin: Array, hair: Array, sheet: Sheet) -> Array:
-    """The probabilities of skin and hair, the light on the skin and its likeness to the beard: [h, w, 4]."""
+def skin_fields(head: Head, skin: Array, hair: Array, strands: Array, sheet: Sheet) -> Array:
+    """Five fields, [h, w, 5]: skin, hair, the hair's tone, the light on the skin, and likeness to the beard.
+
+    Args:
+        skin: its probability, like `hair`.
+        strands: `hair_fields`.
+    """
     bare = skin * head.person + 1e-3
     light = blurred(head.brightness * bare, 3) / blurred(bare, 3)
     beard = np.zeros_like(light)
     if sheet.beard.max() > _STUBBLE:
         target = tones_of(sheet.beard_colour * head.skin) - tones_of(head.skin)
-        weights = target * (1, 6, 6)
+        weights = target * (1 if target[0] < 0 else 0.15, 6, 6)  # a white beard stays grey in shadow
         along = cv.transform(head.relative, (weights / (weights @ target + 0.01))[None])
-        beard = blurred(along.clip(-0.3, 1.3) * ramps(head.texture, 0.002, 0.012) * head.person, 1.3)
-    return np.asarray(cv.merge([skin, hair, light, beard]))
+        beard = blurred(
+            along.clip(-0.3, 1.3) * ramps(head.texture - 0.012 * (1 - head.oval), 0.002, 0.012) * head.person,
+            1.3,
+        )
+    tone = cv.resize(strands[..., 0], GRID_SIZE[::-1])
+    return np.dstack([combed(cv.merge([skin, hair, tone]), strands, head.face.mesh[9, 1]), light, beard])
 
 
 def jaw_line(face: Face, strength: float) -> Array:
@@ -95,13 +104,10 @@ def draw_flats(
         fields: `skin_fields` and `hair_fields`.
         person: the person matte on the head grid.
     """
-    skin, hair, light, bearded = cv.split(fields[0])
-    tone = cv.resize(fields[1][..., 0], GRID_SIZE[::-1])
+    skin, hair, tone, light, bearded = cv.split(fields[0])
+    cover = blurred(skin + hair, 1.4)
     scalp = hair * ramp(palette.hairline, 0.4, 0.1)
-    cover = blurred(skin + hair, 2.0)
-    skin, hair, tone, _ = cv.split(
-        combed(cv.merge([skin + scalp, hair - scalp, tone, tone]), fields[1], face.mesh[9, 1])
-    )
+    skin, hair = skin + scalp, hair - scalp
     jaw = jaw_line(face, strength)
     front = area(np.vstack([jaw, face.outline[len(JAW) :]]))
     figure = _distance(blurred(np.maximum(person, front), 1.0) - 0.5)

@@ -71,7 +71,7 @@ def next_matte(models: PeopleModels, scene: Scene, before: Matte | None, heads: 
         guessed = [
             np.array([(x - 8 * unit, y - 5 * unit), (x + 8 * unit, y + 24 * unit)]) for x, y, unit in heads
         ]
-        carried = _connected(_segmented(models, scene, guessed, small), heads, None)
+        carried = _connected(_segmented(models, scene, guessed, small, mirror=True), heads, None)
     else:
         carried = scene.carried(before.values)
         staleness = before.staleness + _STALE_PER_FRAME + _STALE_PER_PIXEL * _movement(scene, before.values)
@@ -79,7 +79,9 @@ def next_matte(models: PeopleModels, scene: Scene, before: Matte | None, heads: 
             return Matte(carried, staleness) if carried.max() > 0.5 else None
     extents = [np.array([(x - 4 * unit, y - 4 * unit), (x + 4 * unit, y + 7 * unit)]) for x, y, unit in heads]
     found = _connected(_segmented(models, scene, extents + _extents(carried), small), heads, carried)
-    if before is not None:
+    if before is None:  # the two passes err in different places
+        found = np.sqrt(found * cv.max(carried, 0.3 * found))
+    else:
         change = found - carried
         found = carried + change * (0.3 + 0.7 * ramps(blurred(abs(change), 3), 0.1, 0.35))
     return Matte(found) if found.max() > 0.5 else None
@@ -125,7 +127,9 @@ def _crops(extents: list[Array], size: tuple[int, int]) -> list[Box]:
     return [box for group in groups if (box := bounds(group, size))]
 
 
-def _segmented(models: PeopleModels, scene: Scene, extents: list[Array], size: tuple[int, int]) -> Array:
+def _segmented(
+    models: PeopleModels, scene: Scene, extents: list[Array], size: tuple[int, int], mirror: bool = False
+) -> Array:
     matte = np.zeros(size, np.float32)
     scale = np.array(scene.source.size[::-1]) / size[::-1]
     for left, top, right, bottom in _crops(extents, size):
@@ -135,9 +139,8 @@ def _segmented(models: PeopleModels, scene: Scene, extents: list[Array], size: t
             chained(np.column_stack([np.diag(scale), scale / 2 - 0.5]), to_matte), (MATTE_SIDE, MATTE_SIDE)
         )
         image = view.read(scene.source)
-        matte[top:bottom, left:right] = cv.resize(
-            _refined(image, models.matte(image)), (right - left, bottom - top)
-        )
+        found = cv.flip(models.matte(cv.flip(image, 1)), 1) if mirror else models.matte(image)
+        matte[top:bottom, left:right] = cv.resize(_refined(image, found), (right - left, bottom - top))
     return matte
 
 

@@ -96,10 +96,11 @@ class Head:
         """The colour of lit skin in an RGB image of the head grid, without shadows and highlights."""
         places = np.vstack([self.skin_points, self.face.mesh[_MORE_SKIN]])
         colours = self.at(image, (places[:, None] + _AROUND).reshape(-1, 2))
-        order = np.argsort(luma := colours @ LUMA, kind="stable")
-        # Under a hard light, the lit side has the skin's colour; under a soft one, the middle has.
-        hard = ramp(luma[order[-30]] / (luma[order[30]] + 0.01), 1.5, 2.8)
-        weights = np.maximum(0.25 - abs(np.linspace(0, 1, len(order)) - 0.57 - 0.2 * hard), 0)
+        order = np.argsort(colours @ LUMA, kind="stable")
+        # Under a hard side light, the lit side has the skin's colour; otherwise the middle tones have.
+        sides = np.median(self.at(image, self.face.mesh[CHEEKS]) @ LUMA, axis=1) + 0.01
+        hard = ramp(sides.max() / sides.min(), 1.25, 2.2)
+        weights = np.maximum(0.25 - abs(np.linspace(0, 1, len(order)) - 0.46 - 0.3 * hard), 0)
         return np.asarray(weights @ colours[order] / weights.sum(), np.float32)
 
     @cached_property
@@ -116,6 +117,19 @@ class Head:
     def oval(self) -> Array:
         """Coverage of the face."""
         return area(self.face.outline)
+
+    @cached_property
+    def grain(self) -> float:
+        """`texture` of the cheeks."""
+        return float(np.percentile(self.at(self.texture, self.skin_points), 40))
+
+    @cached_property
+    def sheen(self) -> Array:
+        """Highlights on the forehead. They are as grey as hair can be, but smooth."""
+        mesh = self.face.mesh
+        forehead = area(ellipse(mesh[151] - np.array([0, 0.15]), 0.8, 0.6))
+        pale = ramps(self.brightness, -0.35, -0.15) * ramps(self.relative[..., 2], 0.05, 0.0)
+        return forehead * pale * ramps(self.texture / (self.grain + 0.004), 2.0, 1.3)
 
     @cached_property
     def bins(self) -> tuple[Array, Array]:
@@ -158,10 +172,9 @@ def learn_colours(head: Head) -> Array:
     skin = area(mesh[[116, 111, 6, 340, 345, 411, 327, 2, 98, 187]]) * clear
     skin += 0.15 * area(mesh[[108, 151, 337, 336, 168, 107]]) * clear
     distance = cv.transform(head.relative**2, np.array([[1 / 0.45**2, 1 / 0.11**2, 1 / 0.11**2]], np.float32))
-    smooth = ramps(
-        head.texture / (np.median(head.texture[skin > 0.5]) + 0.003) if skin.max() > 0.5 else skin, 2.2, 1.2
-    )
+    smooth = ramps(head.texture / (head.grain + 0.005), 2.2, 1.2)
     like_skin = np.exp(-distance / 2) * smooth
+    like_skin = np.maximum(like_skin, head.sheen)
     outside = person * (1 - area(head.face.outline, grow=0.15))
     hair = outside * ramps(YS, 0.0, -0.4) * ramps(abs(XS), 2.0, 1.4) * ramps(like_skin, 0.4, 0.05)
     hair += (
@@ -179,9 +192,9 @@ def learn_colours(head: Head) -> Array:
         ramps(head.person, 0.2, 0.05),
     ]
     chin = mesh[152]
-    throat = area(chin + np.array([(-0.4, 0.1), (0.4, 0.1), (0.3, 0.5), (-0.3, 0.5)])) * person
-    hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.16**2, 1 / 0.16**2]], np.float32))
-    seeds[0] += 0.6 * throat * np.exp(-hue / 2) * smooth
+    throat = area(chin + np.array([(-0.6, 0.0), (0, 0.1), (0.6, 0.0), (0.5, 0.5), (-0.5, 0.5)])) * person
+    hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.2**2, 1 / 0.2**2]], np.float32))
+    seeds[0] += throat * np.exp(-hue / 2) * smooth * ramps(head.brightness, 0.15, -0.05)
     # One round of expectation maximization takes long hair out of the clothes and adds shadows to the skin.
     found = _posteriors(head, _histograms(head, seeds))
     learnt = [
@@ -213,13 +226,15 @@ def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Arr
     middle = mesh[[172, 397], 0].mean()
     throat = area(np.vstack([face.outline[4:17], [(middle + 0.55, chin + 0.4), (middle - 0.55, chin + 0.4)]]))
     hue = cv.transform(head.relative**2, np.array([[0, 1 / 0.24**2, 1 / 0.24**2]], np.float32))
-    shadowed = (
-        throat * ramps(hue * ramps(head.brightness, -1.6, -0.3), 1.2, 0.5) * ramps(head.brightness, 0.3, 0.1)
-    )
+    shadowed = throat * ramps(hue * ramps(head.brightness, -1.6, -0.3), 1.2, 0.5)
+    shadowed *= ramps(head.brightness - 3 * np.minimum(head.relative[..., 1], 0), 0.15, -0.05)  # not a collar
     skin = np.maximum(
         np.maximum(skin, lower_face * ramps(hue * ramps(head.brightness, -1.0, -0.3), 3.5, 2.5)), shadowed
     )
     skin += ramps(ys, 1.0, 1.5) * (1 - head.oval) * (blurred(skin, 3.5) - skin)
+    skin = np.maximum(skin, head.sheen)
+    around = blurred(skin, 4)  # holes and specks would each get an outline
+    skin = np.clip(skin, ramps(around, 0.7, 0.82), ramps(around, 0.12, 0.3))
     return skin, np.minimum(hair + hidden, 1 - skin)
 
 

@@ -65,7 +65,7 @@ class Sheet:
     @property
     def age(self) -> float:
         """0 for smooth skin, 1 for deeply lined skin."""
-        return float(self.lines @ [0.25, 0.45, 0.3])
+        return min(float(self.lines @ [0.45, 0.55, 0.4]), 1.0)
 
 
 def measure(head: Head, sharp: Array, skin: Array, glasses: bool) -> Sheet:
@@ -178,11 +178,13 @@ def _lines(head: Head, skin: Array, glasses: bool) -> Array:
     folds = depth([mesh[one] for one in FOLDS], (0.09, 0))
     # Rims pass for lines under the eyes.
     bags = folds if glasses else depth([mesh[one] + (0, 0.04) for one in BAGS], (0, 0.06))
-    return np.array(
+    # A smile creases young skin too, though it leaves the cheeks smooth.
+    lasting = 1 - 0.8 * head.face.smile * ramp(head.grain, 0.011, 0.007)
+    return np.array([lasting, lasting, 1]) * np.array(
         [
             ramp(folds, 0.025, 0.08),
-            ramp(bags, 0.035, 0.09),
-            bare * ramp(depth([forehead], (0, 0.14)), 0.014, 0.035),
+            ramp(bags + 0.3 * folds, 0.04, 0.09),
+            bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028),
         ]
     )
 
@@ -191,19 +193,22 @@ def _beard(head: Head) -> tuple[Array, Array]:
     """Hair is darker or greyer than the cheek above it, on both sides of the face, and it is grainy."""
     mesh = head.face.mesh
     cheeks = [np.median(head.at(head.relative, mesh[side]), 0) for side in CHEEKS]
-    smooth = np.percentile(head.at(head.texture, head.skin_points), 40)
-    densities, colours = [], []
-    for zone, shaded in zip(_BEARD_ZONES, (0.0, 0.1, 0.15), strict=True):
+    smooth = head.grain
+    wrinkled = max(1.25 * smooth, 2.8 * smooth - 0.012)
+    densities, colours, grains = [], [], []
+    for zone, shaded in zip(_BEARD_ZONES, (0.04, 0.0, 0.15), strict=True):
         points = [curve(mesh[side]) for side in zone]
         change = np.array([np.median(head.at(head.relative, one), 0) for one in points]) - cheeks
         grain = min(np.median(head.at(head.texture, one)) for one in points)
         dark, grey = -change[:, 0].max() - shaded, -change[:, 1].max()
-        brown = ramp(dark, 0.05, 0.35) * ramp(grain - 1.5 * smooth + 0.02 * max(dark - 0.55, 0), 0.002, 0.011)
-        white = ramp(grey, 0.07, 0.14) * ramp(dark, 0.15, 0.0) * ramp(grain / (smooth + 1e-3), 1.0, 1.6)
+        grains.append(ramp(grain - wrinkled + 0.02 * max(dark - 0.65, 0), 0.0025, 0.009))
+        brown = ramp(dark, 0.0, 0.24) * grains[-1]
+        white = ramp(grey, 0.07, 0.14) * ramp(dark, 0.15, 0.0) * ramp(grain / (smooth + 1e-3), 0.9, 1.4)
         densities.append(max(brown, white))
         found = head.at(head.source, np.vstack(points))
         order = np.argsort(found @ LUMA, kind="stable")
         colours.append(found[order[len(order) // 2 :] if white > brown else order[: len(order) // 2]].mean(0))
+    densities[1] = max(densities[1], 0.6 * grains[1] * densities[2])
     densities[2] = min(densities[2], 1.5 * densities[1])  # by itself it is hair that hangs beside the face
     densities[1] = min(densities[1], 0.25 + 2 * max(densities[0], densities[2]))
     weights = np.array(densities) ** 2 + 1e-3

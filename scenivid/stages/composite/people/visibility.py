@@ -16,12 +16,13 @@ _SMALLEST_UNIT = 16.0
 """Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
 _LARGEST_YAW, _LARGEST_PITCH = 0.68, 0.62
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
-_LEAST_CONTRAST = np.array([0.34, 0.34, 0.26, 0.19])
+_LEAST_CONTRAST = np.array([0.36, 0.36, 0.29, 0.19])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
 _LENIENCE = 0.75
 """A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
 _PROBES = [*CHEEKS[0], *CHEEKS[1], 168, 197, 5, 4, 164, 206, 426, 216, 436, 18, 200, 202, 422, 194, 418, 9]
 """Mesh points whose colour is watched."""
+_LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
 _ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
 
 
@@ -62,14 +63,16 @@ def _contrasts(head: Head) -> Array:
     mesh, brightness = head.face.mesh, head.brightness
     eyes = [
         np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
-        - np.sort(head.at(brightness, (lids[2:7] + lids[10:15]) / 2 + 0.1 * _ACROSS).min(0))[1]
+        - np.sort(head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + 0.1 * _ACROSS).min(0))[1]
         for lids in head.face.lids
     ]
     top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
     profiles = head.at(brightness, (top + bottom) / 2 + (0.16 + 0.5 * (bottom - top)[:, 1:]) * _ACROSS)
     valley = np.median(np.minimum(profiles[:4].max(0), profiles[5:].max(0)) - profiles[2:7].min(0))
     if bottom[4, 1] - top[4, 1] > 0.06:  # teeth are no valley
-        valley = max(valley, 0.7 * np.median(np.ptp(profiles, axis=0)))
+        valley = max(valley, np.median(np.ptp(profiles, axis=0)))
+    lips, around = (np.median(head.at(head.relative, mesh[one])[:, 1]) for one in (_LIPS, _AROUND_LIPS))
+    valley += 1.5 * np.clip(lips - around, 0, 0.15)
     nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
     return np.array([*eyes, valley, head.at(brightness, mesh[[4, 45, 275]]).mean() - nostrils])
 
