@@ -6,6 +6,8 @@ from pathlib import Path
 
 from PyInstaller.utils.hooks import collect_all, copy_metadata
 
+from scenivid.weights.wheel import FACES, bundle
+
 libraries = runpy.run_path(str(Path(SPECPATH, "libraries.py")))  # noqa: F821
 PACKAGES = "scenivid", "openvino", "uvicorn", "rich"
 
@@ -13,6 +15,9 @@ data, programs, modules = [], [], []
 for package in PACKAGES:
     for found, more in zip((data, programs, modules), collect_all(package), strict=True):
         found += more
+
+face_models = bundle(FACES, Path(workpath))  # noqa: F821
+data.append((str(face_models), f"scenivid/weights/bundled/{face_models.name}"))
 
 analysis = Analysis(  # noqa: F821
     ["start.py"],

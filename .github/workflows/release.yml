@@ -37,6 +37,8 @@ jobs:
       - run: pyinstaller portable/scenivid.spec
       - run: dist/scenivid/scenivid stylize examples/clip.mp4 out.mp4 --duration 1
       - run: dist/scenivid/scenivid styles sheet examples/clip.mp4 sheet.jpg  # PyAV and Pillow's fonts together
+      - run: dist/scenivid/scenivid stylize examples/clip.mp4 faces.mp4 --duration 1 --faces anime
+        env: {HF_HUB_OFFLINE: "1", SCENIVID_HOME: empty}  # the face models are included
       - run: dist/scenivid/scenivid bench --quick
       - run: |
           mkdir out && cd dist

@@ -43,6 +43,7 @@ def test_every_file_has_a_licence_an_address_and_a_place(
     assert status == 0 and [entry["name"] for entry in entries] == [
         *(entry.name for entry in CATALOGUE),
         "redraw",
+        "faces",
     ]
     for entry in entries:
         assert entry["licence"] and entry["about"] and entry["url"].startswith("https://")

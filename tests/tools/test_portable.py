@@ -22,10 +22,16 @@ def test_the_launcher_runs_the_script_with_which_bench_measures(tmp_path):
 
 
 def test_only_the_cpu_parts_of_openvino_are_shipped():
-    needed = ["openvino.dll", "openvino_intel_cpu_plugin.dll", "tbb12.dll"]
+    needed = [
+        "openvino.dll",
+        "openvino_intel_cpu_plugin.dll",
+        "tbb12.dll",
+        "openvino_tensorflow_lite_frontend.dll",
+    ]
     unused = [
         "openvino_intel_npu_compiler.dll",
         "libopenvino_intel_gpu_plugin.so",
+        "openvino_tensorflow_frontend.dll",
         "openvino.lib",
         "cache.json",
     ]

@@ -116,7 +116,7 @@ def draw_mouth(
     # The mesh leaves a gap between thin closed lips.
     teeth, parted = (
         contents[:2],
-        ramp(gap * max(min(1.5 * contents.sum(), 1), ramp(gap, 0.08, 0.16)), 0.03, 0.06),
+        ramp(gap * max(min(1.5 * contents.sum(), 1), ramp(gap, 0.09, 0.16)), 0.04, 0.07),
     )
     middle = (top + bottom) / 2
     upper, lower = mix(top, upper, 1 - 0.3 * strength), mix(bottom, lower, 1 - 0.2 * strength)

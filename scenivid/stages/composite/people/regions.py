@@ -218,7 +218,9 @@ def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Arr
     hidden = features(face)
     if rims is not None:
         hidden = np.maximum(hidden, area(*rims, grow=0.13) * head.oval)
-    around = (blurred(skin * (1 - hidden), 0.11 * UNIT) + 1e-3) / (blurred(1 - hidden, 0.11 * UNIT) + 1e-3)
+    seen = (1 - hidden) * area(face.outline, grow=-0.08)
+    around = (blurred(skin * seen, 0.11 * UNIT) + 2e-3) / (blurred(seen, 0.11 * UNIT) + 2e-3)
+    hidden *= head.oval
     skin += hidden * (ramps(around, 0.1, 0.5) - skin)
     # Deep shadows and beards don't have the skin's colour, but they are on skin.
     lower_face = area(np.vstack([mesh[[117, 6, 346]], face.outline[18:1:-1]]))

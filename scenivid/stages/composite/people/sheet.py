@@ -180,7 +180,7 @@ def _lines(head: Head, skin: Array, glasses: bool) -> Array:
     bags = folds if glasses else depth([mesh[one] + (0, 0.04) for one in BAGS], (0, 0.06))
     # A smile creases young skin too, though it leaves the cheeks smooth.
     lasting = 1 - 0.8 * head.face.smile * ramp(head.grain, 0.011, 0.007)
-    return np.array([lasting, lasting, 1]) * np.array(
+    return np.array([lasting, lasting, ramp(head.grain, 0.0045, 0.007)]) * np.array(
         [
             ramp(folds, 0.025, 0.08),
             ramp(bags + 0.3 * folds, 0.04, 0.09),
