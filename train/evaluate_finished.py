@@ -1,6 +1,6 @@
 """Finished pictures of 1080 beside what the teacher makes of them, and the same picture at several sizes.
 
-    python train/evaluate_finished.py --style cel --open data/open --out train/results/cel/finished.json
+    python train/evaluate_finished.py --style cel --open data/open --out out/cel/finished.json
 
 All is shrunk to 540 before it is compared. L1 and mean gradient are over whole pictures; `edges` is the
 gradient where the teacher's is among the strongest 5 %, over the teacher's there. Also the same stylised at

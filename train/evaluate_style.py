@@ -1,7 +1,7 @@
 """Measure an embedded style and draw its contact sheet.
 
     python train/evaluate_style.py scenivid/weights/aozora.safetensors --open data/open \\
-        --clips flower.mp4,friday.mp4 --out train/results/aozora
+        --clips flower.mp4,friday.mp4 --out out/aozora
 
 Writes OUT/figures.json, OUT/sheet.jpg and OUT/frames.jpg (six consecutive frames of each clip); puts the
 figures, and what train/cards/STYLE.toml says, into the model card in the file's header, and writes the card
