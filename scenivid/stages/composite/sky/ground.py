@@ -18,6 +18,8 @@ from scenivid.stages.planes import Plane
 
 SIDE = 240
 """Long side at which light is computed, in pixels."""
+_SCATTER = 0.07
+"""Share of the ground's light that the air diffuses; it offsets the contrast that light and shade add."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -70,9 +72,12 @@ def relight(canvas: Canvas, palette: Palette, amount: float, sky: Skylight | Non
         regrade(canvas, rgb, gain, np.zeros_like(gain))
         return
     # Sunshine brightens regions rather than pixels, so that it doesn't amplify noise and flicker.
-    sunshine = blurred(rgb * gain * (amount * sky.sunshine * (1 - luma))[..., None], max(luma.shape) / 100)
-    haze, mirror = (cv.merge([share * (1 - skin)] * 3) for share in (sky.haze, 0.5 * sky.mirror))
+    relit, ground = rgb * gain, cv.merge([1 - skin] * 3)
+    scattered = blurred(
+        relit * (_SCATTER + amount * sky.sunshine * (1 - luma))[..., None], max(luma.shape) / 100
+    )
     # A reflection takes the sky's hue, and keeps its own brightness.
-    reflected = sky.colour * (luma_of(rgb * gain) / (luma_of(sky.colour) + 0.02))[..., None]
-    offset = haze * sky.colour + mirror * (reflected - rgb * gain) + sunshine * (1 - skin)[..., None]
-    regrade(canvas, rgb, gain * (1 - haze), offset)
+    reflected = sky.colour * (luma_of(relit) / (luma_of(sky.colour) + 0.02))[..., None]
+    haze = sky.haze[..., None]
+    offset = scattered * (1 - haze) + haze * sky.colour + 0.5 * sky.mirror[..., None] * (reflected - relit)
+    regrade(canvas, rgb, gain * (1 - ground * (haze + _SCATTER * (1 - haze))), ground * offset)

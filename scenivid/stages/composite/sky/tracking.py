@@ -22,7 +22,7 @@ SIDE = 640
 """Long side of the image in which corners are tracked, in pixels."""
 _CELL = 28
 """Side of the grid cells, in pixels. Each holds one corner, so that a person can't outvote the scenery."""
-_CORNER = 1.2e-4
+_CORNER = 2e-4
 """Smallest eigenvalue of a usable corner; sensor noise and compression in a plain sky stay below it."""
 _REFILL = 6
 """Frames between searches for new corners."""
@@ -85,21 +85,21 @@ def _followed(before: Tracking, grey: Grey, picture: Grey) -> tuple[Plane, NDArr
     """Pyramidal Lucas-Kanade with a forward-backward check."""
     if not len(before.corners):
         return before.corners, np.zeros(0, bool)
-    # Continue the last motion first. That keeps fast pans within the pyramid's reach, and removes the bias
-    # that roll and zoom give to a window whose texture is off its centre, as on the skyline.
     (height, width), pose = grey.shape, before.pose
-    frame = np.array([[0, width, width, 0], [0, 0, height, height]], float)
+    frame = np.array([[0, width, width, 0, width / 2], [0, 0, height, height, height / 2]])
     points = image_points(frame, grey.shape)
     ahead = (_stepped(pose, before.velocity).project(pose.rays(points)) - points) * max(grey.shape)
-    onward = cv.getPerspectiveTransform(
-        *(np.ascontiguousarray(one.T, "f4") for one in (frame, frame + ahead))
-    )
+    # Expect the last motion again. Its distortion is applied to the image, because roll, zoom and perspective
+    # bias a window whose texture is off its centre, as on the skyline. Its shift is the search's first guess.
+    quads = (np.ascontiguousarray(one[:, :4].T, np.float32) for one in (frame, frame + ahead - ahead[:, 4:]))
+    onward = cv.getPerspectiveTransform(*quads)
     expected = cv.warpPerspective(before.grey, onward, (width, height), borderMode=cv2.BORDER_REPLICATE)
-    guess = cv.perspectiveTransform(before.corners[None], onward)[0]
-    moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, guess, guess.copy(), maxLevel=4, **_WINDOW)
-    back, here, _ = cv.calcOpticalFlowPyrLK(grey, expected, moved, guess.copy(), maxLevel=1, **_WINDOW)
+    start = cv.perspectiveTransform(before.corners[None], onward)[0]
+    guess = start + ahead[:, 4].astype(np.float32)
+    moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, start, guess, maxLevel=4, **_WINDOW)
+    back, here, _ = cv.calcOpticalFlowPyrLK(grey, expected, moved, start.copy(), maxLevel=1, **_WINDOW)
     inside = _sampled(picture, moved, grey.shape) > 0
-    return moved, (there & here).ravel().astype(bool) & inside & (np.hypot(*(back - guess).T) < 0.5)
+    return moved, (there & here).ravel().astype(bool) & inside & (np.hypot(*(back - start).T) < 0.5)
 
 
 def _distance_weights(now: Tracking, sky: Plane) -> Points:
