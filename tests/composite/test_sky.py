@@ -1,7 +1,9 @@
 """What the sky and glow layers draw."""
 
 from fractions import Fraction
+from pathlib import Path
 
+import av
 import cv2
 import numpy as np
 import pytest
@@ -162,3 +164,11 @@ def test_an_unusable_sky_file_is_refused_before_any_work(clip, tmp_path, segment
     with pytest.raises(InputError, match=message):
         scenivid.stylize(clip, tmp_path / "out.mp4", scenivid.StylizeSettings(style="none", sky=str(file)))
     assert set(tmp_path.iterdir()) == before
+
+
+def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
+    with av.open(Path(__file__).parents[2] / "examples" / "clip.mp4") as file:
+        rgb = next(file.decode(video=0)).to_ndarray(format="rgb24", width=320, height=180) / 255
+    top = played([rgb], sky="auto")[0, :25]
+    assert np.median(rgb[:25, :, 2] - rgb[:25, :, 0]) < 0.15
+    assert np.median(top[..., 2] - top[..., 0]) > 0.4

@@ -137,3 +137,21 @@ def test_the_hosts_button_stops_the_node(
     with pytest.raises(Interrupted):
         node.stylize(_images(clip), style, consistency=0.0, device="cpu")
     assert not steps
+
+
+def test_effects_and_masks_are_optional_inputs(clip: Path, package: ModuleType) -> None:
+    node = package.NODE_CLASS_MAPPINGS["ScenividStylizePictures"]()
+    inputs, images = node.INPUT_TYPES(), _images(clip)[:1]
+    assert {"anime", "dusk", "night"} <= set(inputs["required"]["style"][0])
+    defaults = {
+        name: options["default"] if kind == "FLOAT" else kind[0]
+        for name, (kind, options) in inputs["optional"].items()
+        if name != "mask"
+    }
+    (plain,) = node.stylize(images, "none", device="cpu", **defaults)
+    assert torch.equal(plain, images)
+    mask = torch.zeros(1, 64, 96)
+    mask[..., :48] = 1
+    (night,) = node.stylize(images, "none", device="cpu", mask=mask, **defaults | {"sky": "night"})
+    assert torch.equal(night[:, :, 48:], images[:, :, 48:])
+    assert night[:, :, :48].mean() < 0.7 * images[:, :, :48].mean()

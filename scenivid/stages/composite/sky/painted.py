@@ -36,6 +36,8 @@ class _Look:
     hours: tuple[float, ...]
     density: float
     turn: int
+    grain: int
+    """Texels to which clouds are aligned: two pixels of the first frame, so that they stay put in a zoom."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -61,7 +63,13 @@ class PaintedSky:
 
     def render(self, layout: Layout, hours: Plane, view: View, like: Canvas) -> Canvas:
         """The sky in the view's rows, in the format of `like`; `hours` as for `palette_at`."""
-        look = _Look(layout, tuple(hours.tolist()), view.density, view.pose.turn)
+        look = _Look(
+            layout,
+            tuple(hours.tolist()),
+            view.density,
+            view.pose.turn,
+            2 * max(1, round(view.density / view.unit)),
+        )
         left, top, right, bottom = window = _window(view)
         plate = self._plate
         if plate is None or plate.look != look or not plate.covers(window):
@@ -95,9 +103,9 @@ class PaintedSky:
         sprites = {}
         bounds = left / density, top / density, right / density, bottom / density
         for cloud in clouds_in(look.layout, bounds, look.turn):
-            x, y = (2 * round(side * density / 2) for side in cloud.bounds[:2])
+            x, y = (look.grain * round(side * density / look.grain) for side in cloud.bounds[:2])
             key = replace(cloud, x=0.0), density, look.layout.sun
-            sprites[key] = tone, opacity = self._sprites.get(key) or _sprite(*key)
+            sprites[key] = tone, opacity = self._sprites.get(key) or _sprite(*key, look.grain)
             x0, y0, x1, y1 = (
                 max(x, left),
                 max(y, top),
@@ -129,10 +137,10 @@ def _window(view: View) -> Window:
     return left, top, right, bottom
 
 
-def _sprite(cloud: Cloud, density: float, sun: float) -> tuple[Texture, Texture]:
-    """Tone and opacity, with even sides."""
+def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Texture, Texture]:
+    """Tone and opacity, with sides that are multiples of `grain`."""
     left, top, right, bottom = cloud.bounds
-    rows, columns = (2 * max(2, round(side * density / 2)) for side in (bottom - top, right - left))
+    rows, columns = (grain * max(1, round(side * density / grain)) for side in (bottom - top, right - left))
     tone, alpha = paint_cloud(cloud, (rows, columns), sun)
     return cv.convertScaleAbs(tone, alpha=255), cv.convertScaleAbs(alpha, alpha=255)
 

@@ -45,7 +45,8 @@ class View:
     @property
     def density(self) -> float:
         """Texels per canvas unit at which to paint; it follows the zoom in octaves."""
-        return min(self.unit * 2.0 ** math.ceil(self.pose.zoom / math.log(2) - 0.35), DENSEST)
+        octave = math.ceil(self.pose.zoom / math.log(2) - 0.35)
+        return self.unit * 2.0 ** min(octave, math.floor(math.log2(DENSEST / self.unit)))
 
     def spread(self, grid: Plane, step: int = 1) -> Plane:
         """Interpolate values on the grid at every `step`-th pixel."""
