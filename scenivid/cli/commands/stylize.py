@@ -27,7 +27,9 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
     resume overwrite"""
 
 
-@click.command("stylize", cls=Command, examples=EXAMPLES, headings=FILMS, common=_COMMON)
+@click.command(
+    "stylize", cls=Command, examples=EXAMPLES, headings=FILMS, common=_COMMON, obsolete="--minutes"
+)
 @click.argument("source", metavar="INPUT", type=Name())
 @click.argument("output", metavar="[OUTPUT]", type=Name(), required=False)
 @stylize_options
