@@ -24,7 +24,7 @@ from scenivid.ui.stills import Stills
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
 from scenivid.ui.work.comparison import WAYS
 from scenivid.ui.work.jobs import Job, Jobs, as_json, result_name
-from scenivid.ui.work.learnt import is_followed, learnt_file, notes
+from scenivid.ui.work.learnt import is_followed, keyframes, learnt_file, notes
 from scenivid.ui.work.moving_files import ready
 from scenivid.ui.work.queue import Queue
 from scenivid.ui.work.views import VIEWS, given
@@ -113,7 +113,8 @@ class Studio:
             return shown | {"error": error, "frames": ready(task.folder)}
         if task.kind == "learning":
             error = None if task.error is None else mending(task.error).text
-            return shown | {"error": error, "notes": notes(task.folder), "followed": is_followed(task.key)}
+            found = {"followed": is_followed(task.key), "keyframes": keyframes(task.key)}
+            return shown | {"error": error, "notes": notes(task.folder), **found}
         return shown
 
     def of_job(self, user: str, number: str, kind: str) -> BackgroundTask:

@@ -179,6 +179,27 @@ def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_p
     assert page.evaluate(NUMBERS, ".sv-compare img") == [17, 17]
 
 
+def test_the_timeline_marks_keyframes_and_where_the_next_is_needed(page, clip, tmp_path):
+    keyframes = {"placed": [{"time": 2 / 24}], "least_certain": {"time": 9 / 24}}
+    page.route(
+        "**/api/painted",
+        lambda route: route.fulfill(json={"state": "done", "notes": [], "keyframes": keyframes}),
+    )
+    page.route("**/api/previews", lambda route: route.fulfill(json={"state": "done"}))
+    page.route("**/api/estimate", lambda route: route.fulfill(json={}))
+    Image.new("RGB", (160, 96), "teal").save(tmp_path / "key.png")
+    page.route("**/api/stills", lambda route: route.fulfill(path=tmp_path / "key.png"))
+    bring(page, clip)
+    page.get_by_role("button", name="Paint a keyframe").click()
+    page.locator("#sv-own-file").set_input_files(tmp_path / "key.png")
+    for name, frame in ("Keyframe at 0:00:00:02", "2"), ("Paint the next keyframe at 0:00:00:09", "9"):
+        page.locator("#sv-marks").get_by_role("button", name=name).click()
+        expect(page.get_by_label("Frame", exact=True)).to_have_value(frame)
+    assert page.get_by_role("link", name="Save this frame").get_attribute("href").endswith("at=0.375")
+    expect(page.locator(".sv-look", has_text="your keyframes")).to_be_in_viewport(ratio=0.9)
+    shot(page, "marks")
+
+
 def test_share_is_offered_only_where_the_browser_has_it(page, clip):
     """Browsers lack Web Share on plain HTTP, which is what `--phone` serves."""
     bring(page, clip)

@@ -22,7 +22,7 @@ from scenivid.ui.mending import mending
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.studio import Studio
 from scenivid.ui.work.learning import learn
-from scenivid.ui.work.learnt import notes, settings_of
+from scenivid.ui.work.learnt import keyframes, learnt_file, notes, settings_of
 
 
 @pytest.fixture
@@ -122,6 +122,7 @@ def test_a_painted_frame_paints_other_frames_and_what_doesnt_fit_is_one_clear_li
     assert Path(settings_of(film, choices, "cpu").style).is_file()
     assert notes(folder)[0].startswith("a.png is painted over 0:00.083")
     assert "1 of 2 shots" in notes(folder)[1]
+    assert [one["frame"] for one in keyframes(learnt_file(film, choices).stem)["placed"]] == [2]
     other = save(repainted(scene(7)), tmp_path / "mine" / "b.png")
     with pytest.raises(DataError) as wrong:
         learn(values | {"pictures": [str(other)], "length": 1000.0}, Meter(lambda state: None))

@@ -8,6 +8,7 @@ import { t } from "./words.js";
 
 const LATER_MS = 300; // the large picture goes first
 const SHOWN = 8; // kept looks in the strip; the rest is behind "Adjust"
+const MARGIN = 4; // pixels around a card, for the ring of the chosen one
 let styles = [];
 let cards = [];
 
@@ -21,6 +22,7 @@ export async function watchLooks() {
   setStyles(styles);
   await drawLooks();
   on(["dials", "clip", "own"], mark);
+  on("clip", () => cards.forEach(({ image }) => Object.assign(image, { hidden: true, asked: null })));
   on(["clip", "at", "own", "dials", "models"], paint);
 }
 
@@ -61,7 +63,11 @@ function mark() {
     card.input.checked = card === chosen;
     card.element.hidden = !card.wanted();
   }
-  chosen?.element.scrollIntoView({ block: "nearest", inline: "nearest" });
+  if (!chosen) return;
+  // Sideways only: scrollIntoView would also scroll a phone away from the effect that was just tapped.
+  const strip = part("#sv-looks");
+  const [card, view] = [chosen.element, strip].map((element) => element.getBoundingClientRect());
+  strip.scrollLeft += Math.min(0, card.left - view.left - MARGIN) + Math.max(0, card.right - view.right + MARGIN);
 }
 
 const paint = latest(async (stale) => {

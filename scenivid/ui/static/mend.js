@@ -8,7 +8,7 @@ const KINDS = [
   [/'faces' models/, "error_models"],
   [/out of memory/, "error_memory"],
   [/disk space|no space|disk is full/i, "error_disk"],
-  [/shows no (moment|frame)|keyframe|painted/, "error_keyframe"],
+  [/matches no frame|keyframe|painted/, "error_keyframe"],
   [/\bsky\b/, "error_sky"],
   [/\b(mask|matte)\b/, "error_mask"],
   [/not (a video|an image)|no video|can't be read|unsupported/, "error_format"],

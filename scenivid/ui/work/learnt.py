@@ -8,10 +8,12 @@ import shutil
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.machine.places import cache_dir
+from scenivid.stages.paint.keyframes import keyframes_of
 from scenivid.ui.archive import distinct
 from scenivid.ui.choices import NO_FILES, Choices, Files
 
@@ -36,6 +38,15 @@ def learnt_file(source: Path, choices: Choices) -> Path:
 def is_followed(stem: str) -> bool:
     """Whether there is a `learnt_file` of this name: stills and previews can be shown."""
     return _file(stem).is_file()
+
+
+def keyframes(stem: str) -> dict[str, Any] | None:
+    """For the `learnt_file` of this name: where the keyframes are, and where the next one is needed."""
+    try:
+        found = keyframes_of(Path(json.loads(_file(stem).read_text(encoding="utf-8"))["carried"]))
+    except (OSError, ValueError, KeyError, TypeError):
+        return None
+    return found.as_json() if found else None
 
 
 def _file(stem: str) -> Path:
