@@ -12,7 +12,7 @@ from scenivid.stages.composite.people.palette import Palette, mix, saturated
 from scenivid.stages.composite.people.regions import LUMA
 from scenivid.stages.composite.people.sheet import Sheet
 
-_SHUT = 0.12
+SHUT = 0.12
 """An eye that is less open than this fraction is drawn as a line."""
 
 
@@ -86,7 +86,7 @@ def _eye(
     fold = rest * (1.0, 1.0) - (0, lash + 0.07)
     cel.fill(between(fold[1:-1], top), palette.shade, 0.35 + 0.4 * sheet.crease, skin)
     cel.fill(stroke(fold[3:-6], [0.1, 1, 0.8, 0.1], fine), palette.line, 0.75 * sheet.crease, skin)
-    if opened > _SHUT:
+    if opened > SHUT:
         white = cel.shape(between(top, bottom)) * skin
         cel.paint(white, palette.white)
         _iris(cel, sheet, palette, iris - (0, 0.1 * height), max(0.31, 0.62 * height), light, white)

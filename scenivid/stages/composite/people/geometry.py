@@ -148,7 +148,9 @@ def blurred(image: Array, sigma: float) -> Array:
 
 def gradient(image: Array) -> Array:
     """The magnitude of the gradient, per pixel."""
-    return np.asarray(cv.magnitude(*(cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))))
+    across, down = (cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
+    # The last bit of cv2.magnitude depends on where the arrays lie in memory, which --resume would show.
+    return np.asarray(np.sqrt(across * across + down * down))
 
 
 def sampled(image: Array, points: Array) -> Array:

@@ -45,7 +45,7 @@ def hair_fields(head: Head, hair: Array) -> Array:
     full = cv.merge([(gx * gx - gy * gy) * equal, 2 * gx * gy * equal, energy * equal, weight])
     small = cv.resize(full, _HALF, interpolation=cv2.INTER_AREA)
     cosine, sine, total, _ = cv.split(blurred(small, 2.6))
-    length = cv.magnitude(cosine, sine)
+    length = np.sqrt(cosine * cosine + sine * sine)
     straight = ramps(blurred(length, 5) / (blurred(total, 5) + 0.02), 0.25, 0.55)
     scale = (0.05 + 0.95 * straight) / (length + 1e-4)
 

@@ -1,0 +1,129 @@
+"""Painted stand-ins for people, and models that know where they are."""
+
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.pixels import Clip
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.people import face as mesh
+from scenivid.stages.composite.people import only, tracking
+from scenivid.stages.composite.people.geometry import View, ellipse
+from scenivid.stages.composite.scene import Scene
+
+MEAN = np.loadtxt(Path(__file__).with_name("mean_face.txt")).reshape(468, 3) / 100
+WALL = (0.3, 0.55, 0.6)
+
+
+@dataclass(frozen=True)
+class Actor:
+    x: float = 100
+    y: float = 85
+    unit: float = 36
+    skin: tuple = (0.85, 0.65, 0.55)
+    opened: tuple = (1, 1)
+    gaze: float = 0
+    yaw: float = 0
+    wears: str = ""
+
+    @property
+    def face(self):
+        cos, sin = np.cos(self.yaw), np.sin(self.yaw)
+        points = MEAN @ np.array([[cos, 0, sin], [0, 1, 0], [-sin, 0, cos]]) * self.unit
+        points += np.array([self.x, self.y, 0])
+        eyes = []
+        for ring, opened in zip(mesh.EYE_RINGS, self.opened, strict=True):
+            lids = points[ring, :2]
+            iris = lids.mean(0) + np.array([self.gaze * self.unit, 0])
+            lids[9:, 1] += (lids[1:8, 1] - lids[9:, 1]) * (1 - opened)
+            eyes.append(np.vstack([lids, iris]))
+        return mesh.Face(points, np.array(eyes))
+
+    def paint(self, image):
+        face, skin = self.face, np.array(self.skin)
+        points = face.points[:, :2]
+
+        def fill(outline, colour):
+            cv2.fillPoly(image, [np.int32(outline * 16)], np.multiply(colour, 255).tolist(), cv2.LINE_AA, 4)
+
+        def line(path, colour, width):
+            colour = np.multiply(colour, 255).tolist()
+            cv2.polylines(image, [np.int32(path * 16)], False, colour, width, cv2.LINE_AA, 4)
+
+        def oval(x, y, width, height):
+            return ellipse((x, y), width, height) * self.unit + np.array([self.x, self.y])
+
+        fill(oval(0, 4.2, 2, 2), (0.7, 0.1, 0.6))
+        fill(oval(0, -0.4, 1.4, 1.4), (0.1, 0.08, 0.07))
+        fill(oval(0, 1.7, 0.6, 0.9), skin * 0.9)
+        fill(points[mesh.OVAL], skin)
+        fill(points[mesh.LIP_TOP + mesh.LIP_BOTTOM[::-1]], skin * (0.9, 0.65, 0.7))
+        for path in (mesh.MOUTH_TOP, [60, 2, 290], *mesh.BROW_TOPS):
+            line(points[path], skin * 0.3, 1)
+        for eye in face.eyes:
+            fill(np.vstack([eye[:9], eye[15:8:-1]]), skin * 0.15)
+        for x in (-0.52, 0.52):
+            if self.wears == "glasses":
+                line(oval(x, 0.08, 0.42, 0.36)[[*range(40), 0]], (0.05, 0.05, 0.05), 1)
+                line(oval(0, -0.05, 0.12, 0.0), (0.05, 0.05, 0.05), 1)
+            if self.wears == "sunglasses":
+                fill(oval(x, 0.05, 0.45, 0.36), (0.03, 0.03, 0.03))
+        if self.wears in ("mask", "hand"):
+            fill(
+                oval(0, 1.15, 0.9, 0.7 if self.wears == "mask" else 0.3),
+                skin if self.wears == "hand" else (0.6, 0.8, 0.9),
+            )
+
+
+class Studio:
+    """Films actors, and takes the place of the models."""
+
+    def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
+        self.size, self.noise, self.actors = size, noise, ()
+        self.random = np.random.default_rng(0)
+        for module in (tracking, only):
+            monkeypatch.setattr(module, "detect", self.detect)
+        monkeypatch.setattr(tracking, "locate", self.locate)
+        monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)
+
+    def scene(self, *actors, cut=False):
+        self.actors = actors
+        image = np.full((*self.size, 3), np.multiply(WALL, 255), np.uint8)
+        for actor in actors:
+            actor.paint(image)
+        source = Canvas.of(Clip(np.ascontiguousarray(image.transpose(2, 0, 1)[None]), (Fraction(0),)))
+        return Scene(source, source.copy(), cut=cut)
+
+    def detect(self, models, source, tiles):
+        views = [
+            View.square(np.array([one.x, one.y + 0.4 * one.unit]), 4 * one.unit, 192) for one in self.actors
+        ]
+        return [(view, 0.9) for view in views] if tiles else []
+
+    def locate(self, models, source, view):
+        actor = self.nearest(view.to_frame(np.array([0.5, 0.4])))
+        if actor is None:
+            return MEAN, -20.0
+        return actor.face.points + self.random.normal(0, self.noise, (468, 3)) + self.random.normal(
+            0, self.noise, 3
+        ), 20.0
+
+    def with_eyes(self, models, source, points):
+        eyes = self.nearest(points[168, :2]).face.eyes
+        return mesh.Face(points, eyes + self.random.normal(0, self.noise, eyes.shape))
+
+    def nearest(self, place):
+        near = [
+            (np.hypot(one.x - place[0], one.y - place[1]) / one.unit, index)
+            for index, one in enumerate(self.actors)
+        ]
+        return self.actors[min(near)[1]] if near and min(near)[0] < 1.2 else None
+
+    def matte(self, image):
+        return cv2.blur((abs(image - WALL).max(2) > 0.1).astype(np.float32), (3, 3))
+
+    def bodies(self, image):
+        return np.empty((0, 5))
