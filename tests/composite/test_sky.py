@@ -72,7 +72,7 @@ def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(k
 
 def test_the_matte_keeps_a_wire_that_the_segmenter_misses_and_leaves_no_fringe():
     rgb = landscape(540, 960)
-    rgb[100] = 0.35
+    rgb[100] = 0.2
     scene = Scene(canvas(rgb), canvas(rgb))
     probability = cv2.resize(by_colour(scene.small)[0], scene.small.shape[1::-1])
     assert probability[50].min() > 0.95

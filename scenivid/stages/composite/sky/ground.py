@@ -57,7 +57,7 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
         colour,
         0.26 * blurred(alpha, side / 30),
         blurred(mirror, side / 300),
-        0.62 * float(smoothstep(midtone, 0.58, 0.25)),
+        0.52 * float(smoothstep(midtone, 0.58, 0.25)),
     )
 
 

@@ -44,7 +44,7 @@ def _values(*values: float) -> Plane:
 _PALETTES = (
     Palette(
         air=_ramp("d2eef6 8fd6f6 55b4f0 3493e6 2274d8 1a5cc4 174bae"),
-        cloud=_ramp("6890d0 8aaee4 b6cff2 e9edf6 fffdf4"),
+        cloud=_ramp("6490d2 84aee4 aecdf2 dfe9f7 fffcf2"),
         sun=_values(0.42, 0.42, 0.3),
         sun_height=_values(1.25),
         stars=_values(0),

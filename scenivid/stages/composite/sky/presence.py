@@ -17,7 +17,7 @@ _EVERY = 6
 """Frames between runs of the segmenter; optical flow carries its result in between."""
 _SURPRISE = 0.002
 """Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
-_FOLLOW = 0.25
+_FOLLOW = 0.15
 """Share of the segmenter's latest result in each frame's probability."""
 _CONFIRM_S, _LOSE_S = 0.25, 1.5
 """How long the segmenter must disagree before a sky appears in the middle of a shot, or is given up."""
