@@ -44,7 +44,7 @@ def assume_motion(
             change = panned
         else:
             pan = [0, 0]
-    fits = np.clip(limit + 1 - change, 0, 1)
+    fits = np.clip(limit + 1 - change, 0, 1, dtype=np.float32)
     fits = lost * np.minimum(fits, mean3(fits))
     fits *= _ramp(_wide(fits), grain.EXTENT)
     if not fits.any():
@@ -81,7 +81,7 @@ def _drifted(drift: Plane, assumed: Plane) -> Plane:
     for level in (3, 2, 1, 0):
         error = np.abs(errors[level])
         noise = _wide(np.minimum(resized(error, weight.shape), grain.MOST_NOISE[level]) * weight) / total
-        error *= resized(1 / (noise + grain.LEAST_NOISE), error.shape)
+        error *= resized(np.reciprocal(noise + grain.LEAST_NOISE, dtype=np.float32), error.shape)
         error -= grain.DRIFT_LIMITS[level]
         worst = cv.max(resized(worst, error.shape), error, dst=error)
     cv.threshold(worst, grain.DRIFT_RAMP, 0, cv2.THRESH_TRUNC, dst=worst)

@@ -148,7 +148,7 @@ class SteadyPlanes:
             grey = self._half_maps.fetch(grey) if moves else grey
             trust *= drift_check(grey_now - grey, motion.assumed)
         keep, memory["age"] = self._keep_share(trust, age, self._half_maps.speed if moves else None)
-        if motion.assumed is not None:
+        if motion.assumed is not None and grey is not None:
             memory["grey"] = blend(grey_now, grey, keep)
         share = resized(keep, self._areas)
         self._update_means(styled, gain, keep, moves)
