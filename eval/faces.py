@@ -1,6 +1,6 @@
 """Checks of `--faces anime`.
 
-    python eval/faces.py sheets PORTRAITS OUT    contact sheets; how many are drawn, and the shift of skin tone
+    python eval/faces.py sheets PORTRAITS OUT    contact sheets; how many are drawn; shift of skin tone
     python eval/faces.py likeness PORTRAITS OUT  blind line-ups, with the answers in OUT/key.json
     python eval/faces.py blinks CLIPS            drawn against filmed blinks in LivePortrait's example clips
     python eval/faces.py jitter PORTRAITS        movement of drawn features on a still face with sensor noise
@@ -167,14 +167,14 @@ def blinks(folder: Path) -> None:
         )
         invented = [at for at in shut if not any(first - 1 <= at <= last + 1 for first, last in spans)]
         print(
-            f"{name}: {drawn} of {frames} frames drawn; {timely} of {len(spans)} closings within one frame;",
+            f"{name}: {drawn} of {frames}  frames drawn;",
             end="",
         )
-        print(f" eyes shut without cause in frames {sorted(invented)}")
+        print(f" {timely} of {len(spans)} closings within one frame; invented in frames {sorted(invented)}")
 
 
 def jitter(folder: Path, noise: float = 4.0) -> None:
-    random, steps = np.random.default_rng(0), []
+    random = np.random.default_rng(0)
     for path in sorted(folder.glob("*.jpg"))[2::20]:
         photo, layer, places = read(path), People(load_models("")), []
         noisy = (
@@ -183,10 +183,8 @@ def jitter(folder: Path, noise: float = 4.0) -> None:
         for scene in scenes(noisy):
             layer(scene)
             places += [np.vstack([track.face.points[:, :2], *track.face.eyes]) for track in layer.tracks[:1]]
-        steps.append(np.linalg.norm(np.diff(places, axis=0), axis=2))
-        print(
-            f"{path.stem}: mean {steps[-1].mean():.3f} px a frame, 99th percentile {np.percentile(steps[-1], 99):.3f}"
-        )
+        steps = np.linalg.norm(np.diff(places, axis=0), axis=2)
+        print(f"{path.stem}: mean {steps.mean():.3f} px a frame, 99 % under {np.percentile(steps, 99):.3f}")
 
 
 def things(folder: Path) -> None:

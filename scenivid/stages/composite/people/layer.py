@@ -28,6 +28,8 @@ _FADE_IN, _FADE_OUT = 0.25, 0.34
 """Change of a drawing's opacity per frame."""
 _OUTLINE_FRAMES = 45
 """Frames for which a figure keeps its outline after the last face has turned away."""
+_SURELY_HUMAN = 22.0
+"""Pixels between the eyes. A smaller face that can't be drawn may be a toy's, and gets no outline."""
 _STORED = {kind.__name__: kind for kind in (Track, Face, Character, Sheet, Glasses, Palette, Matte)}
 
 
@@ -108,12 +110,12 @@ class People:
             flatten_skin(scene, self._matte, faces, head.skin, opacity * track.opacity)
         for track, character, head in reversed(shown):  # smaller faces are farther away
             draw(scene.result, track.face, character, head.person, self._strength, opacity * track.opacity)
-        if self.tracks:
+        if any(track.character or track.face.unit > _SURELY_HUMAN for track in self.tracks):
             self._unit += (self.tracks[0].face.unit - self._unit) * (0.1 if self._unit else 1)
         self._outline = (
             0.0 if self._matte is None else 1.0 if self._frames == 0 else min(self._outline + _FADE_IN, 1.0)
         )
-        if self._matte:
+        if self._matte and self._unit:
             fading = ramp(self._faceless, _OUTLINE_FRAMES, _OUTLINE_FRAMES - 10)
             draw_outline(scene.result, self._matte, self._unit, opacity * self._outline * fading)
         for track, _, _ in shown:

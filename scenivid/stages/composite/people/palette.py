@@ -97,7 +97,7 @@ def _in_style(filmed: Array, styled: Array, brightest: float) -> Array:
     filmed, styled = filmed + 0.005, styled + 0.005
     gain = float(styled @ LUMA / (filmed @ LUMA))
     # What darkens is the scene's light, such as a night sky's, and is followed in full.
-    hue = mix(filmed * gain, styled, 0.5 + 0.5 * ramp(gain, 1.0, 0.8))
+    hue = mix(filmed * gain, styled, 0.35 + 0.65 * ramp(gain, 1.0, 0.8))
     colour = hue * min(brightest / gain, 1)
     return np.asarray(colour / max(colour.max(), 1), float)
 

@@ -69,6 +69,8 @@ def follow(models: PeopleModels, source: Canvas, tracks: list[Track], frames: in
         elif len(tracks) < 2 * MOST_FACES:
             points, presence = _settled(models, source, view)
             if presence > _FOUND:
+                # Once more, as the next frame will see it, or a still face would twitch.
+                points, _ = locate(models, source, mesh_view(Face(points, np.empty(0))))
                 tracks.append(Track(with_eyes(models, source, points), np.zeros(2)))
     return _distinct([track for track in tracks if track.missed <= _MEMORY])
 
