@@ -61,7 +61,9 @@ MOVES: dict[str, Callable[[float], Array]] = {
 
 def sky_of(pixels: Array) -> Array:
     """The segmenter's probability at the frame's size."""
-    return np.asarray(cv.resize(sky_segmenter()(pixels / np.float32(255))[0], pixels.shape[1::-1]))
+    return np.asarray(
+        cv.resize(sky_segmenter()(np.divide(pixels, 255, dtype=np.float32))[0], pixels.shape[1::-1])
+    )
 
 
 def slip_px(photo: Array, move: Callable[[float], Array]) -> float:

@@ -1,5 +1,6 @@
 """What the sky and glow layers draw."""
 
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -11,13 +12,17 @@ from landscapes import OVERCAST, as_bytes, by_colour, canvas, drawn, landscape
 
 import scenivid
 from scenivid.errors import InputError
+from scenivid.stages.composite import layers
 from scenivid.stages.composite.light import Glow
 from scenivid.stages.composite.scene import Scene
 from scenivid.stages.composite.sky.clouds import Cloud, paint_cloud
 from scenivid.stages.composite.sky.layer import NO_SKY, Sky
-from scenivid.stages.composite.sky.layout import compose
+from scenivid.stages.composite.sky.layout import Layout, compose
 from scenivid.stages.composite.sky.matte import sky_matte
+from scenivid.stages.composite.sky.painted import PaintedSky
 from scenivid.stages.composite.sky.palettes import hour_of
+from scenivid.stages.composite.sky.pose import Pose
+from scenivid.stages.composite.sky.view import View
 
 HILLS = landscape(180, 320)
 SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
@@ -172,3 +177,31 @@ def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
     top = played([rgb], sky="auto")[0, :25]
     assert np.median(rgb[:25, :, 2] - rgb[:25, :, 0]) < 0.15
     assert np.median(top[..., 2] - top[..., 0]) > 0.4
+
+
+@pytest.mark.parametrize("size", [(1, 1), (2, 2), (9, 17), (3, 700), (700, 5), (111, 63)])
+@pytest.mark.parametrize("share", [0.5, 1.0])
+def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
+    def upper(rgb):
+        return (np.linspace(0, 1, 16)[:, None] <= share) * np.ones((16, 16), np.float32), True
+
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: upper)
+    frames = played([np.full((*size, 3), 0.9)] * 2, sky="night", glow=1.0)
+    assert frames.shape == (2, *size, 3)
+    assert frames[:, 0].mean() < 0.6
+
+
+@pytest.mark.parametrize(
+    "pose", [Pose(tilt=1.57), Pose(pan=40, roll=2), Pose(zoom=3), Pose(zoom=-0.7, tilt=-0.4)]
+)
+def test_the_sky_is_the_same_whatever_was_painted_before(pose):
+    layout, hours, like = Layout(1, 0.05, 0.3, 1.0, 0.2, 1.0), np.float32([0, 0, 1]), canvas(HILLS[:54, :96])
+    used = PaintedSky()
+    for nudge in (0.4, 0.05):
+        used.render(layout, hours, View.of(replace(pose, pan=pose.pan + nudge), like.size, 54), like)
+    fresh, again = (
+        sky.render(layout, hours, View.of(pose, like.size, 54), like) for sky in (PaintedSky(), used)
+    )
+    assert np.array_equal(fresh.luma, again.luma)
+    assert np.array_equal(fresh.chroma, again.chroma)
+    assert 0.03 < fresh.luma.mean() < 0.7

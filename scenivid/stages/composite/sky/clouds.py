@@ -106,7 +106,7 @@ def _cumulus(
     shade += 0.22 * smoothstep(level, 0.20, 0.25) + 0.16 * smoothstep(level, 0.3, 0.75)
     foot = smoothstep(rise + 0.011 * streaks, -0.005, 0.03 + 0.04 * tall)
     veil = 1 - 0.4 * low * smoothstep(shade, 0.8, 0.3)
-    return shade, smoothstep(cover, 0.1, 0.9) * foot * veil
+    return np.asarray(shade, np.float32), smoothstep(cover, 0.1, 0.9) * foot * veil
 
 
 def _lobes(rng: np.random.Generator, tall: float) -> Spheres:

@@ -49,7 +49,7 @@ class ImageSky:
                 f"the sky {path} has {width}x{height} pixels; crop it to a shape between 1:2 and 12:1"
             )
         scale = min(1.0, 2 * DENSEST / width, DENSEST / height)
-        pixels = resized(pixels, (round(height * scale), round(width * scale)))
+        pixels = cv.resize(pixels, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
         image = pixels * np.float32(1 / np.iinfo(pixels.dtype).max)
         rgb = np.ascontiguousarray(image[..., :3])
         if image.shape[2] == 4:
@@ -73,7 +73,7 @@ class ImageSky:
             else (max(1, round(texels / aspect)), texels)
         )
         if self._fitted.shape[:2] != size:
-            self._fitted = resized(self._image, size)
+            self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
         repeats = 2 * max(1, round(view.pose.turn / width / 2))  # whole pairs of mirror images in a turn
         turns = np.round(view.across / view.pose.turn)
         offset = view.across - turns * view.pose.turn

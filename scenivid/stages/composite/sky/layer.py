@@ -98,7 +98,7 @@ class Sky:
     def _advanced(self, before: Shot | None, scene: Scene, highlights: float) -> Shot:
         time_s = float(scene.time_s)
         elapsed_s = 0.0 if before is None else min(max(time_s - before.time_s, 1e-3), 0.25)
-        presence = observe(before and before.presence, scene, self._segmenter, elapsed_s)
+        presence = observe(None if before is None else before.presence, scene, self._segmenter, elapsed_s)
         ground = 1.001 - presence.probability[::4, ::4]
         midtone = float((luma_of(scene.small[::4, ::4]) * ground).sum() / ground.sum())
         shot = before or Shot(

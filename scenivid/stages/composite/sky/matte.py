@@ -141,7 +141,7 @@ def _grown(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:
     grown, passable = cv.convertScaleAbs(sky, alpha=255), cv.convertScaleAbs(passable, alpha=255)
     for _ in range(side // 24):
         grown = cv.min(cv.dilate(grown, _square(1)), passable)
-    return np.maximum(sky, cv.dilate(grown, _square(2)) / np.float32(255))
+    return np.asarray(np.maximum(sky, cv.dilate(grown, _square(2)) / np.float32(255)), np.float32)
 
 
 def _unless_thin(luma: Plane, side: int) -> NDArray[np.uint8]:

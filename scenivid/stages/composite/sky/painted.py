@@ -9,13 +9,14 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.colour import halved
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import smoothstep
 from scenivid.stages.composite.sky.clouds import Cloud, paint_cloud
 from scenivid.stages.composite.sky.layout import Layout, clouds_in
 from scenivid.stages.composite.sky.palettes import Palette, along, palette_at
 from scenivid.stages.composite.sky.view import View
-from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.plane_tools import cv, enlarged
 from scenivid.stages.planes import Plane
 
 Texture = NDArray[np.uint8]
@@ -119,7 +120,8 @@ class PaintedSky:
                 part = plane[
                     (y0 - top) // step : (y1 - top) // step, (x0 - left) // step : (x1 - left) // step
                 ]
-                tone, opacity = resized(tone, part.shape), resized(opacity, part.shape)
+                if tone.shape != part.shape:
+                    tone, opacity = halved(tone), halved(opacity)
                 part += (cv.LUT(tone, table) - part) * (opacity * np.float32(1 / 255))
         self._sprites = sprites
         return planes

@@ -34,7 +34,7 @@ class Palette:
 
 
 def _ramp(colours: str) -> Plane:
-    return np.array([list(bytes.fromhex(colour)) for colour in colours.split()], np.float32) / 255
+    return np.array([list(bytes.fromhex(colour)) for colour in colours.split()], np.float32) / np.float32(255)
 
 
 def _values(*values: float) -> Plane:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.stages.composite.sky.pose import Pose
 from scenivid.stages.plane_tools import enlarged
@@ -38,7 +40,7 @@ class View:
         """The view of the first `rows` rows of a frame of that height and width."""
         y, x = np.mgrid[-1 : -(-rows // _GRID) + 1, -1 : -(-frame[1] // _GRID) + 1]
         centred = np.stack([(x + 0.5) * _GRID - frame[1] / 2, (y + 0.5) * _GRID - frame[0] / 2])
-        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(frame))
+        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(*frame, 4 * _GRID))
         across, down, fading = (part.reshape(x.shape).astype(np.float32) for part in (*places, detail))
         return cls(pose, (rows, frame[1]), max(frame), across, down, fading)
 
@@ -46,9 +48,12 @@ class View:
     def density(self) -> float:
         """Texels per canvas unit at which to paint; it follows the zoom in octaves."""
         octave = math.ceil(self.pose.zoom / math.log(2) - 0.35)
-        return self.unit * 2.0 ** min(octave, math.floor(math.log2(DENSEST / self.unit)))
+        # Near the zenith a view spans the whole turn, which must not be painted at full resolution.
+        span = float(np.ptp(self.across[self.detail > 0])) if self.detail.any() else 0.0
+        most = min(DENSEST, 3 * max(self.unit, 256) / max(span, 0.01))
+        return max(self.unit * 2.0 ** min(octave, math.floor(math.log2(most / self.unit))), 64.0)
 
-    def spread(self, grid: Plane, step: int = 1) -> Plane:
+    def spread(self, grid: NDArray[Any], step: int = 1) -> Plane:
         """Interpolate values on the grid at every `step`-th pixel."""
         cell = _GRID // step
         dense = enlarged(grid, (grid.shape[0] * cell, grid.shape[1] * cell))
