@@ -34,6 +34,7 @@ from fuzz_cases import Case, case, sound_files
 
 from scenivid.cli import main as command_line
 from scenivid.machine import atomic
+from scenivid.video.container import TEXT_ERRORS
 
 _LOADED_ONCE = (
     "onnxruntime",
@@ -231,7 +232,7 @@ def _run(words: list[str], log: Path, home: Path) -> None:
 def _announced(path: str) -> int:
     """Frames that the file says or shows to have; many where the demuxer meets damage."""
     try:
-        with av.open(path) as file:
+        with av.open(path, **TEXT_ERRORS) as file:
             video = file.streams.video[0]
             packets = [packet for packet in file.demux(video) if packet.size]
             rate = float(video.average_rate or 0)

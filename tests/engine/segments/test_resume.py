@@ -190,7 +190,7 @@ def test_a_damaged_piece_is_said(clip: Path) -> None:
     content = bytearray(data.read_bytes())
     content[len(content) // 2] ^= 1
     data.write_bytes(content)
-    with pytest.raises(OutputError, match=r"piece 1 has changed.*begin again without --resume"):
+    with pytest.raises(OutputError, match=r"segment 1 has changed.*begin again without --resume"):
         stylize(clip, output, PLAIN)
     assert not output.exists()
 
