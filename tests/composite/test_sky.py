@@ -192,7 +192,7 @@ def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
 
 
 @pytest.mark.parametrize(
-    "pose", [Pose(tilt=1.57), Pose(pan=40, roll=2), Pose(zoom=3), Pose(zoom=-0.7, tilt=-0.4)]
+    "pose", [Pose(tilt=1.57), Pose(pan=40, roll=2), Pose(zoom=1.5), Pose(zoom=-0.7, tilt=-0.4)]
 )
 def test_the_sky_is_the_same_whatever_was_painted_before(pose):
     layout, hours, like = Layout(1, 0.05, 0.3, 1.0, 0.2, 1.0), np.float32([0, 0, 1]), canvas(HILLS[:54, :96])

@@ -68,7 +68,7 @@ _PALETTES = (
         sun=_values(0.1, 0.17, 0.24),
         sun_height=_values(0.72),
         stars=_values(1),
-        light=_values(0.4, 0.53, 0.78),
+        light=_values(0.33, 0.44, 0.66),
         shade=_values(0.18, 0.27, 0.52),
         skin=_values(0.5, 0.53, 0.7),
     ),
