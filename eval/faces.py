@@ -211,9 +211,8 @@ def cost(clip: Path, turns: int = 2) -> None:
             ]
             subprocess.run([*command, "--faces", faces], check=True, capture_output=True)
             seconds[faces] += (sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before) / turns
-    print(
-        f"keep {seconds['keep']:.1f} s, anime {seconds['anime']:.1f} s: {seconds['anime'] / seconds['keep']:.2f} times"
-    )
+    keep, anime = seconds.values()
+    print(f"keep {keep:.1f} s, anime {anime:.1f} s: {anime / keep:.2f} times")
 
 
 def main() -> None:

@@ -163,16 +163,14 @@ def _relit(old: Palette, new: Palette, share: float) -> Palette:
     return replace(palette, hairline=old.hairline + share * (new.hairline - old.hairline))
 
 
-def draw(
-    result: Canvas, face: Face, character: Character, person: Array, strength: float, opacity: float
-) -> None:
+def draw(result: Canvas, head: Head, character: Character, strength: float, opacity: float) -> None:
     """Draw a head over the stylized frame.
 
     Args:
-        person: the person matte on the head grid.
         strength: from the filmed proportions, 0, to anime's, 1.
     """
-    drawn = (character.skin_fields[..., 0] + character.skin_fields[..., 1]) * person > 0.3
+    face = head.face
+    drawn = (character.skin_fields[..., 0] + character.skin_fields[..., 1]) * head.person * head.own > 0.3
     x, y, width, height = cv.boundingRect(drawn.astype(np.uint8))
     corners = np.array([(x, y), (x + width, y), (x, y + height), (x + width, y + height)])
     extent = np.vstack([mapped(GRID, corners), face.mesh * 1.3])
@@ -183,9 +181,7 @@ def draw(
     matrix = face.matrix - np.array([[0, 0, box[0]], [0, 0, box[1]]])
     cel = Cel(matrix, np.empty((*size, 3), np.float32), np.empty(size, np.float32))
     sheet, palette = character.sheet, character.palette
-    skin = draw_flats(
-        cel, face, (character.skin_fields, character.hair_fields), person, sheet, palette, strength
-    )
+    skin = draw_flats(cel, head, (character.skin_fields, character.hair_fields), sheet, palette, strength)
     draw_lines(cel, face, sheet, palette, skin)
     draw_nose(cel, face, sheet, palette, skin)
     draw_mouth(cel, face, sheet, palette, character.mouth, strength, skin)

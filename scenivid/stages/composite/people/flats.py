@@ -91,9 +91,8 @@ def jaw_line(face: Face, strength: float) -> Array:
 
 def draw_flats(
     cel: Cel,
-    face: Face,
+    head: Head,
     fields: tuple[Array, Array],
-    person: Array,
     sheet: Sheet,
     palette: Palette,
     strength: float,
@@ -102,8 +101,8 @@ def draw_flats(
 
     Args:
         fields: `skin_fields` and `hair_fields`.
-        person: the person matte on the head grid.
     """
+    face, person = head.face, head.person
     skin, hair, tone, light, bearded = cv.split(fields[0])
     cover = blurred(skin + hair, 1.4)
     scalp = hair * ramp(palette.hairline, 0.4, 0.1)
@@ -114,7 +113,9 @@ def draw_flats(
     to_skin = _distance(skin - 0.5)
     to_cover = np.minimum(_distance(cover - 0.55), figure)
     shadow = _distance(blurred(_shadow(face, jaw, front, skin, hair, light, palette), 0.8) - 0.5)
-    sure = ramps(blurred(hair, 4) + cv.dilate(skin, np.ones((5, 5), np.uint8)), 0.45, 0.7) * _fade()
+    sure = (
+        ramps(blurred(hair, 4) + cv.dilate(skin, np.ones((5, 5), np.uint8)), 0.45, 0.7) * _fade() * head.own
+    )
     inner = ramps(figure, 1.0, 3.0) * ramps(blurred(abs(skin - 0.5), 3), 0.17, 0.27)
 
     matrix, size = chained(TO_GRID, inverted(cel.matrix)), (cel.alpha.shape[0], cel.alpha.shape[1])

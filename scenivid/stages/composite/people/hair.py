@@ -40,7 +40,7 @@ def hair_fields(head: Head, hair: Array) -> Array:
     """
     gx, gy = (cv.Scharr(head.brightness, -1, *order, scale=1 / 32) for order in ((1, 0), (0, 1)))
     energy = gx * gx + gy * gy
-    weight = hair * ramps(head.person, 0.3, 0.7) + 1e-3
+    weight = hair * head.own * ramps(head.person, 0.3, 0.7) + 1e-3
     equal = weight / (energy + 0.0006)  # a strong edge counts no more than a faint strand
     full = cv.merge([(gx * gx - gy * gy) * equal, 2 * gx * gy * equal, energy * equal, weight])
     small = cv.resize(full, _HALF, interpolation=cv2.INTER_AREA)

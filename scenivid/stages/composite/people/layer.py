@@ -17,7 +17,7 @@ from scenivid.stages.composite.people.geometry import ramp
 from scenivid.stages.composite.people.glasses import Glasses
 from scenivid.stages.composite.people.matte import Matte, next_matte
 from scenivid.stages.composite.people.palette import Palette
-from scenivid.stages.composite.people.regions import Head
+from scenivid.stages.composite.people.regions import Head, territory, with_skull
 from scenivid.stages.composite.people.sheet import Sheet
 from scenivid.stages.composite.people.tracking import Track, follow
 from scenivid.stages.composite.people.visibility import judged
@@ -68,7 +68,7 @@ class People:
         self._matte = next_matte(
             self._models, scene, self._matte if self._faceless < _OUTLINE_FRAMES else None, heads
         )
-        seen = [self._head(scene, track.face) for track in tracks]
+        seen = [self._head(scene, track.face, found) for track in tracks]
         self.tracks = [self._observed(scene, track, head) for track, head in zip(tracks, seen, strict=True)]
         self._draw(scene, seen)
         self._frames += 1
@@ -79,11 +79,11 @@ class People:
     def restore(self, state: Any, /) -> None:
         self.tracks, self._matte, self._frames, self._faceless, self._unit, self._outline = _unpacked(state)
 
-    def _head(self, scene: Scene, face: Face) -> Head:
+    def _head(self, scene: Scene, face: Face, faces: list[Face]) -> Head:
         person = (
             self._matte.on(face.view, scene.source.size) if self._matte else np.zeros(GRID_SIZE, np.float32)
         )
-        return Head(face, face.view.read(scene.source), person)
+        return Head(face, face.view.read(scene.source), with_skull(person, face), territory(face, faces))
 
     def _observed(self, scene: Scene, track: Track, head: Head) -> Track:
         clear, appearance = (
@@ -109,7 +109,7 @@ class People:
             faces = [one.face for one in self.tracks]
             flatten_skin(scene, self._matte, faces, head.skin, opacity * track.opacity)
         for track, character, head in reversed(shown):  # smaller faces are farther away
-            draw(scene.result, track.face, character, head.person, self._strength, opacity * track.opacity)
+            draw(scene.result, head, character, self._strength, opacity * track.opacity)
         if any(track.character or track.face.unit > _SURELY_HUMAN for track in self.tracks):
             self._unit += (self.tracks[0].face.unit - self._unit) * (0.1 if self._unit else 1)
         self._outline = (

@@ -20,7 +20,7 @@ from scenivid.stages.plane_tools import cv
 
 _SIDE = 640
 """Long side of the matte, in pixels."""
-_MOST_CROPS = 4
+_MOST_CROPS = 8
 _STALE_PER_FRAME, _STALE_PER_PIXEL = 0.26, 0.15
 """The segmenter runs in every fourth frame while people are still, and in each while they move fast."""
 _PADDING = 8
@@ -68,17 +68,15 @@ def next_matte(models: PeopleModels, scene: Scene, before: Matte | None, heads: 
         if not len(heads):
             return None
         # A first pass finds the extent of the bodies, which gives the second one tighter crops.
-        guessed = [
-            np.array([(x - 8 * unit, y - 5 * unit), (x + 8 * unit, y + 24 * unit)]) for x, y, unit in heads
-        ]
-        carried = _connected(_segmented(models, scene, guessed, small, mirror=True), heads, None)
+        carried = _connected(
+            _segmented(models, scene, _crops(heads, None, small), small, mirror=True), heads, None
+        )
     else:
         carried = scene.carried(before.values)
         staleness = before.staleness + _STALE_PER_FRAME + _STALE_PER_PIXEL * _movement(scene, before.values)
         if staleness < 1:
             return Matte(carried, staleness) if carried.max() > 0.5 else None
-    extents = [np.array([(x - 4 * unit, y - 4 * unit), (x + 4 * unit, y + 7 * unit)]) for x, y, unit in heads]
-    found = _connected(_segmented(models, scene, extents + _extents(carried), small), heads, carried)
+    found = _connected(_segmented(models, scene, _crops(heads, carried, small), small), heads, carried)
     if before is None:  # the two passes err in different places
         found = np.sqrt(found * cv.max(carried, 0.3 * found))
     else:
@@ -96,43 +94,51 @@ def _movement(scene: Scene, matte: Array) -> float:
     return float(abs(flow[inside]).max(initial=0)) * len(matte) / len(scene.motion)
 
 
-def _extents(matte: Array) -> list[Array]:
-    """Two corners of a box around each figure, with room to move."""
-    contours, _ = cv.findContours(
-        (matte[::2, ::2] > 0.5).astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE
-    )
+def _crops(heads: Array, known: Array | None, size: tuple[int, int]) -> list[Box]:
+    """Boxes for the segmenter: around each head with its body, and around known figures without a head.
+
+    Neighbours share a box as long as their heads are large enough in it.
+    """
+    figures = np.array([[(0, 0), size[::-1]]]) if known is None else _extents(known)
+    wanted: list[tuple[Array, Array]] = []
+    for x, y, unit in sorted(heads.tolist(), key=lambda head: -head[2]):
+        head = np.array([x, y]) + unit * np.array([(-2.5, -3), (2.5, 3)])
+        body = np.array([x, y]) + unit * np.array([(-9, -5), (9, 28)])
+        corners = np.vstack([head, *(one.clip(*body) for one in figures if _holds(one, np.array([x, y])))])
+        wanted.append((head, np.array([corners.min(0), corners.max(0)])))
+    wanted += [(one, one) for one in figures if known is not None]
+
+    frame, crops = np.array([(0, 0), size[::-1]]), []
+    for needed, extent in wanted:
+        needed, extent = needed.clip(*frame), extent.clip(*frame)
+        side = np.ptp(extent, axis=0).max()
+        if not any(_holds(one, needed) and np.ptp(one, axis=0).max() < 1.5 * side for one in crops):
+            margin = np.maximum(0.7 * side - np.ptp(extent, axis=0), 0.1 * side) / 2
+            crops.append(extent + np.array([-margin, margin]))
+    return [box for crop in crops[:_MOST_CROPS] if (box := bounds(crop, size))]
+
+
+def _holds(box: Array, points: Array) -> bool:
+    return bool((box[0] <= points).all() and (points <= box[1]).all())
+
+
+def _extents(matte: Array) -> Array:
+    """Two corners of a box around each figure, with room to move, [n, 2, 2]."""
+    solid = (matte[::2, ::2] > 0.5).astype(np.uint8)
+    contours, _ = cv.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
     boxes = 2 * np.array([cv.boundingRect(contour) for contour in contours]).reshape(-1, 2, 2)
-    return [
-        np.array([corner - 0.12 * size.max(), corner + size + 0.12 * size.max()])
-        for corner, size in boxes
-        if size.min() > 6
-    ]
-
-
-def _crops(extents: list[Array], size: tuple[int, int]) -> list[Box]:
-    """Few boxes that don't overlap and hold all extents."""
-    groups: list[Array] = []
-    for extent in extents:
-        narrow = np.maximum(0.6 * np.ptp(extent, axis=0).max() - np.ptp(extent, axis=0), 0) / 2
-        merged = extent + np.array([-narrow, narrow])
-        while touching := [
-            one for one in groups if (one[0] < merged[1]).all() and (merged[0] < one[1]).all()
-        ]:
-            groups = [one for one in groups if not any(one is other for other in touching)]
-            corners = np.vstack([merged, *touching])
-            merged = np.array([corners.min(0), corners.max(0)])
-        groups.append(merged)
-    if len(groups) > _MOST_CROPS:
-        groups = [np.vstack(groups)]
-    return [box for group in groups if (box := bounds(group, size))]
+    corners, sizes = boxes[boxes[:, 1].min(1) > 6].transpose(1, 0, 2)
+    room = 0.08 * sizes.max(1, keepdims=True)
+    return np.stack([corners - room, corners + sizes + room], axis=1)
 
 
 def _segmented(
-    models: PeopleModels, scene: Scene, extents: list[Array], size: tuple[int, int], mirror: bool = False
+    models: PeopleModels, scene: Scene, crops: list[Box], size: tuple[int, int], mirror: bool = False
 ) -> Array:
-    matte = np.zeros(size, np.float32)
+    """The mean of the crops' mattes, in which tighter crops and their middles weigh more."""
+    total, weights = np.zeros((2, *size), np.float32)
     scale = np.array(scene.source.size[::-1]) / size[::-1]
-    for left, top, right, bottom in _crops(extents, size):
+    for left, top, right, bottom in crops:
         step = np.array([right - left, bottom - top]) / MATTE_SIDE
         to_matte = np.column_stack([np.diag(step), np.array([left, top]) + step / 2 - 0.5])
         view = View(
@@ -140,8 +146,15 @@ def _segmented(
         )
         image = view.read(scene.source)
         found = cv.flip(models.matte(cv.flip(image, 1)), 1) if mirror else models.matte(image)
-        matte[top:bottom, left:right] = cv.resize(_refined(image, found), (right - left, bottom - top))
-    return matte
+        found = cv.resize(_refined(image, found), (right - left, bottom - top))
+        if len(crops) == 1:
+            total[top:bottom, left:right] = found
+            return total
+        # Missing somebody is the segmenter's usual error, so a crop weighs more where it sees a person.
+        weight = np.outer(*(np.hanning(side + 2)[1:-1] ** 0.5 / side for side in found.shape)) * (0.3 + found)
+        total[top:bottom, left:right] += weight * found
+        weights[top:bottom, left:right] += weight
+    return np.asarray(total / (weights + 1e-12))
 
 
 def _refined(image: Array, matte: Array) -> Array:

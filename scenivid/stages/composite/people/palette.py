@@ -72,7 +72,7 @@ def read_palette(head: Head, result: Array, hair: Array) -> Palette:
     chroma = [float(np.ptp(image, axis=2).mean()) + 0.004 for image in (styled, source)]
     saturation = ramp(chroma[0] / chroma[1], 0.15, 0.6)
     skin = _in_style(head.skin, head.skin_colour(result), 1.04 + 0.1 * ramp(head.skin @ LUMA, 0.45, 0.65))
-    weight = (hair * head.person)[::4, ::4] * (YS[::4, ::4] < 1)
+    weight = (hair * head.person * head.own)[::4, ::4] * (YS[::4, ::4] < 1)
     where = weight > 0.6
     if where.sum() < 20:
         colour, hairline = skin, 0.0

@@ -25,7 +25,17 @@ from scenivid.stages.composite.people.face import (
     UNIT,
     Face,
 )
-from scenivid.stages.composite.people.geometry import Array, blurred, ellipse, mapped, ramp, ramps, sampled
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    blurred,
+    chained,
+    ellipse,
+    inverted,
+    mapped,
+    ramp,
+    ramps,
+    sampled,
+)
 from scenivid.stages.plane_tools import cv
 
 LUMA = np.array([0.299, 0.587, 0.114], np.float32)
@@ -63,6 +73,30 @@ def area(*outlines: Array, grow: float = 0.0) -> Array:
     return mask * np.float32(1 / 255)
 
 
+def territory(face: Face, faces: list[Face]) -> Array | float:
+    """1 on the part of the head grid that is nearer to this head than to the others, and 0 on theirs."""
+    own: Array | float = 1.0
+    for other in faces:
+        to_here = chained(inverted(face.matrix), other.matrix)
+        (x, y), size = mapped(to_here, other.mesh[[234, 454]].mean(0)), other.unit / face.unit
+        if other is not face and np.hypot(x, y) < 4 + 3 * size:
+            middle = face.mesh[[234, 454]].mean(0).tolist()
+            mine = np.hypot(XS - middle[0], 0.75 * (YS - middle[1]))
+            theirs = np.hypot(XS - float(x), 0.75 * (YS - float(y))) / size
+            own = own * np.maximum(ramps(theirs - mine, -0.15, 0.15), blurred(area(face.outline), 1))
+    return own
+
+
+def with_skull(person: Array, face: Face) -> Array:
+    """The person matte on the head grid, with a head and a neck added as far as it misses the face."""
+    missed = ramp(sampled(person, mapped(TO_GRID, face.mesh[[10, 151, 9, 50, 280, 199]])).mean(), 0.85, 0.6)
+    if not missed:
+        return person
+    middle = face.mesh[[127, 356], 0].mean()
+    skull = area(ellipse((middle, -0.35), 1.2, 1.4), ellipse((middle, 1.5), 0.65, 0.9), face.outline)
+    return np.asarray(np.maximum(person, missed * blurred(skull, 2)))
+
+
 @dataclass(frozen=True, eq=False)
 class Head:
     """A face, and the frame sampled on its head grid."""
@@ -72,6 +106,8 @@ class Head:
     """RGB."""
     person: Array
     """The person matte."""
+    own: Array | float = 1.0
+    """`territory`."""
 
     def at(self, image: Array, points: Array) -> Array:
         """An image of the head grid at points in head coordinates."""
@@ -168,7 +204,7 @@ _AROUND = np.array([(0, 0), (0.04, 0.02), (-0.04, 0.02), (0, -0.04)])
 def learn_colours(head: Head) -> Array:
     """Histograms of colour, then texture, for each class of `Head.priors`: [_BINS³ + _TEXTURE_BINS, 4]."""
     mesh = head.face.mesh
-    person, clear = ramps(head.person, 0.7, 0.95), 1 - features(head.face)
+    person, clear = ramps(head.person, 0.7, 0.95) * head.own, 1 - features(head.face)
     skin = area(mesh[[116, 111, 6, 340, 345, 411, 327, 2, 98, 187]]) * clear
     skin += 0.15 * area(mesh[[108, 151, 337, 336, 168, 107]]) * clear
     distance = cv.transform(head.relative**2, np.array([[1 / 0.45**2, 1 / 0.11**2, 1 / 0.11**2]], np.float32))
@@ -206,7 +242,7 @@ def learn_colours(head: Head) -> Array:
 
 
 def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Array]:
-    """The probabilities of skin and of hair in a person. Features count as what surrounds them."""
+    """The probabilities of skin and of hair. Features and glasses count as what surrounds them."""
     skin, hair, *_ = _posteriors(head, colours)
     face, mesh, ys = head.face, head.face.mesh, YS[:, :1]
     chin = float(mesh[152, 1])
@@ -214,6 +250,8 @@ def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Arr
     beside = (hair * head.person)[(ys[:, 0] > 0.9) & (ys[:, 0] < 1.3)].mean(0, keepdims=True)
     long = ramps(cv.blur(beside, (UNIT * 3 // 2 | 1, 1)), 0.06, 0.16)
     hair = hair * (1 - (1 - long) * ramps(ys, 1.1, chin))
+
+    hair = hair * _one_hue(head, hair * head.person * head.own)
 
     hidden = features(face)
     if rims is not None:
@@ -235,9 +273,21 @@ def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Arr
     )
     skin += ramps(ys, 1.0, 1.5) * (1 - head.oval) * (blurred(skin, 3.5) - skin)
     skin = np.maximum(skin, head.sheen)
+    count, labels = cv.connectedComponents((skin > 0.4).astype(np.uint8))
+    attached = np.bincount(labels[head.oval > 0.5], minlength=count) > 0
+    skin *= attached.astype(np.float32)[labels]
     around = blurred(skin, 4)  # holes and specks would each get an outline
     skin = np.clip(skin, ramps(around, 0.7, 0.82), ramps(around, 0.12, 0.3))
     return skin, np.minimum(hair + hidden, 1 - skin)
+
+
+def _one_hue(head: Head, hair: Array) -> Array | float:
+    """0 where a pixel's hue is far from most of the hair's: ribbons, flowers and badges keep their colours."""
+    hues = head.relative[::4, ::4][hair[::4, ::4] > 0.5]
+    if not len(hues):
+        return 1.0
+    change = blurred(cv.transform(head.relative, np.column_stack([np.eye(3), -np.median(hues, axis=0)])), 1.5)
+    return ramps(cv.transform(change**2, np.array([[0, 1, 1]], np.float32)), 0.42**2, 0.28**2)
 
 
 def features(face: Face) -> Array:

@@ -204,6 +204,7 @@ def _beard(head: Head) -> tuple[Array, Array]:
         grains.append(ramp(grain - wrinkled + 0.02 * max(dark - 0.65, 0), 0.0025, 0.009))
         brown = ramp(dark, 0.0, 0.24) * grains[-1]
         white = ramp(grey, 0.07, 0.14) * ramp(dark, 0.15, 0.0) * ramp(grain / (smooth + 1e-3), 0.9, 1.4)
+        white = min([white, *densities[:1]])  # without a moustache it is a collar or a scarf
         densities.append(max(brown, white))
         found = head.at(head.source, np.vstack(points))
         order = np.argsort(found @ LUMA, kind="stable")

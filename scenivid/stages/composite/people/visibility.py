@@ -16,7 +16,7 @@ _SMALLEST_UNIT = 16.0
 """Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
 _LARGEST_YAW, _LARGEST_PITCH = 0.68, 0.62
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
-_LEAST_CONTRAST = np.array([0.36, 0.36, 0.29, 0.19])
+_LEAST_CONTRAST = np.array([0.36, 0.36, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
 _LENIENCE = 0.75
 """A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
@@ -44,6 +44,10 @@ def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | 
     least = _LEAST_CONTRAST * expected * slack
     if drawn:  # closed lids and a wide-open mouth show less
         least[:2] *= np.where(face.openings < 0.18, 0.5, 1)
+    else:
+        least[:2] = max(least[0], 0.25 * contrasts[:2].max())
+    if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
+        least[3] = -np.inf
     if (contrasts < least).any() or _sunglasses(head):
         return False, usual
     now = np.concatenate([contrasts, head.at(head.relative, face.mesh[_PROBES]).ravel()])
@@ -82,4 +86,7 @@ def _sunglasses(head: Head) -> bool:
     below = head.face.lids[:, 2:7, None] + np.array([(0, 0.1), (0, 0.16)])
     tones = np.median(head.at(head.relative, below.reshape(2, -1, 2)), axis=1)
     tones[:, 0] = np.minimum(tones[:, 0], 0)
-    return bool(np.linalg.norm(tones / (0.9, 0.55, 0.4), axis=1).min() > 1)
+    return bool(
+        np.linalg.norm(tones / (0.9, 0.55, 0.4), axis=1).min()
+        > 0.6 + 0.4 * ramp(head.face.unit, _SMALLEST_UNIT, 45)
+    )
