@@ -147,4 +147,4 @@ def test_what_a_newer_program_wrote_is_named_as_such(stored: Path, caplog: pytes
     ):
         with pytest.raises(ScenividError, match="newer scenivid"):
             read()
-    assert Jobs(Place(stored / "window")).load() == [] and "newer scenivid" in caplog.text
+    assert Jobs(Place(stored / "window")).load() == [] and "newer version" in caplog.text
