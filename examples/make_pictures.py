@@ -7,6 +7,7 @@ The strip shows a frame of the clip and each further image; docs/styles.md credi
 
 from __future__ import annotations
 
+import math
 import sys
 from dataclasses import replace
 from fractions import Fraction
@@ -15,7 +16,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
-from PIL import Image
+from PIL import Image, ImageDraw
 from steady_any_network import Restless
 
 from scenivid import StylizeSettings, stylize
@@ -26,6 +27,7 @@ SHOWN = ("aozora", "cel", "gouache")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
+MOST_BYTES = 1_500_000
 
 
 def main() -> None:
@@ -36,6 +38,8 @@ def main() -> None:
     with TemporaryDirectory() as scratch:
         place = Path(scratch)
         stills(clip, more, place, pictures)
+        skies(clip, place, pictures)
+        before_after(clip, place, pictures)
         flicker(clip, place, pictures)
 
 
@@ -62,6 +66,41 @@ def stills(clip: Path, more: list[Path], place: Path, pictures: Path) -> None:
     ):
         shown = [(f"--{option} {value}", detail(image, style=style, **{option: value})) for value in values]
         save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{option}.jpg")
+
+
+def skies(clip: Path, place: Path, pictures: Path) -> None:
+    """The clip's first frame under each painted sky."""
+    first = StylizeSettings(duration=Fraction(1, 100))
+    variants = {
+        "source": replace(first, style="none"),
+        "--sky day --glow 0.5": replace(first, sky="day", glow=0.5),
+        "--style dusk": replace(first, style="dusk"),
+        "--style night": replace(first, style="night"),
+    }
+    shown = [
+        (label, frames(clip, place / f"sky-{number}", settings)[0])
+        for number, (label, settings) in enumerate(variants.items())
+    ]
+    save(contact_sheet(shown, 800, 2), pictures / "skies.jpg")
+
+
+def before_after(clip: Path, place: Path, pictures: Path) -> None:
+    """A loop in which a wipe reveals the stylized clip, at the best quality that fits MOST_BYTES."""
+    before = frames(clip, place / "before", replace(MOVING, style="none"))[::2]
+    after = frames(clip, place / "after", replace(MOVING, sky="auto", glow=0.5))[::2]
+    made = []
+    for index, (source, result) in enumerate(zip(before, after, strict=True)):
+        x = round(source.width * 0.5 * (1 - math.sin(math.pi / 2 * index / (len(before) - 1))))
+        result.paste(source.crop((0, 0, x, source.height)), (0, 0))
+        ImageDraw.Draw(result).line([(x, 0), (x, result.height)], "white", 3)
+        made.append(result.resize((880, 880 * result.height // result.width), Image.Resampling.LANCZOS))
+    made += made[-2:0:-1]
+    times = [900 if index in (0, len(before) - 1) else 83 for index in range(len(made))]
+    output = pictures / "before-after.webp"
+    for quality in range(80, 0, -10):
+        made[0].save(output, save_all=True, append_images=made[1:], duration=times, loop=0, quality=quality)
+        if output.stat().st_size <= MOST_BYTES:
+            return
 
 
 def flicker(clip: Path, place: Path, pictures: Path) -> None:
