@@ -51,6 +51,8 @@ if TYPE_CHECKING:
     from scenivid.flow.consistency import Motion, estimate_motion
     from scenivid.flow.estimators import FlowEstimator, open_estimator
     from scenivid.pixels import Clip, Layout, StoredClip
+    from scenivid.stages.composite.effects import Effects
+    from scenivid.stages.paint.keyframes import Keyframes
     from scenivid.stages.steady.tensors import Memory, steady
     from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
     from scenivid.styles.onnx.options import OnnxOptions
@@ -79,6 +81,8 @@ _NAMES = {
     "batch.jobs": "Job Result find_jobs run_jobs",
     "batch.sources": "PassedOver",
     "pixels": "Clip Layout StoredClip",
+    "stages.composite.effects": "Effects",
+    "stages.paint.keyframes": "Keyframes",
     "stages.steady.tensors": "Memory steady",
     "styles.checkpoint": "ModelCard load_checkpoint read_card save_checkpoint",
     "styles.onnx.options": "OnnxOptions",
@@ -105,6 +109,7 @@ __all__ = [
     "DataError",
     "DependencyError",
     "DivergedError",
+    "Effects",
     "FlickerReport",
     "FlickerSettings",
     "FlowEstimator",
@@ -114,6 +119,7 @@ __all__ = [
     "ImagesSettings",
     "InputError",
     "Job",
+    "Keyframes",
     "Layout",
     "Memory",
     "ModelCard",

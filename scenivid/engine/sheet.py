@@ -21,6 +21,7 @@ from scenivid.styles.zoo import entries
 from scenivid.video.open import open_video
 from scenivid.video.poster import poster_time
 from scenivid.video.rgb import over_black
+from scenivid.weights.wheel import FACES
 
 SUFFIXES = (".jpg", ".jpeg", ".png", ".webp")
 _PAPER, _TEXT = (250, 250, 248), (40, 40, 44)
@@ -84,8 +85,12 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
 
 
 def styles_here() -> tuple[str, ...]:
-    """Every style that is on this machine: embedded and installed."""
-    return tuple(entry.name for entry in entries() if entry.path is not None)
+    """Every style that runs without a download."""
+    return tuple(
+        entry.name
+        for entry in entries()
+        if entry.path is not None and (FACES.here or not StylizeSettings(entry.name).effects.faces)
+    )
 
 
 def first_frame(source: Path, at: Fraction, look: StylizeSettings) -> tuple[Clip, tuple[int, int]]:

@@ -107,3 +107,9 @@ def test_the_command_names_what_it_shows(
         )
     assert stopped.value.code == 0
     assert output.is_file() and "two, none" in " ".join(capsys.readouterr().out.split())
+
+
+def test_a_sheet_downloads_no_face_models_unasked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
+    assert "dusk" in styles_here()
+    assert "anime" not in styles_here()

@@ -364,7 +364,7 @@ def test_the_command_shows_a_file_and_tells_where_and_how(
         main(["live", str(clip), "--style", "none", "--no-open", "--json"])
     captured = capsys.readouterr()
     assert stopped.value.code == 0
-    assert "shown at http://127.0.0.1:" in captured.err and "frames shown" in captured.err
+    assert "streaming at http://127.0.0.1:" in captured.err and "frames shown" in captured.err
     assert json.loads(captured.out)["width"] == 96
 
 

@@ -135,6 +135,7 @@ def test_the_module_of_frames_stands_beside_the_function() -> None:
 @pytest.mark.parametrize("program", RECIPES)
 def test_recipes_are_read_by_the_modules_of_their_programs(program: str) -> None:
     """Where the programs of training lay, each with its recipe and what runs it."""
-    module = import_module(f"scenivid.training.programs.{program}")
+    with pytest.deprecated_call():
+        module = import_module(f"scenivid.training.programs.{program}")
     assert callable(module.run)
     load_recipe(module.Recipe, None, RECIPES[program].split())

@@ -48,8 +48,15 @@ def list_(as_json: bool) -> None:
         return
     terminal.table(
         ("name", "about", "licence", "place"),
-        [(entry.name, entry.card.description, _briefly(entry.card), entry.place) for entry in found],
+        [
+            (entry.name, entry.card.description, _briefly(entry.card), entry.place)
+            for entry in found
+            if entry.place != "preset"
+        ],
     )
+    for entry in found:
+        if entry.place == "preset":
+            terminal.out(f"preset {entry.name}: {entry.card.description}")
     if before := earlier_editions():
         terminal.out(f"earlier model versions: {', '.join(before)}")
 
