@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from scenivid.flow.estimators import FlowEstimator, open_estimator
     from scenivid.pixels import Clip, Layout, StoredClip
     from scenivid.stages.composite.effects import Effects
-    from scenivid.stages.paint.keyframes import Keyframes
+    from scenivid.stages.paint.keyframes import Doubt, Keyframe, Keyframes
     from scenivid.stages.steady.tensors import Memory, steady
     from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
     from scenivid.styles.onnx.options import OnnxOptions
@@ -82,7 +82,7 @@ _NAMES = {
     "batch.sources": "PassedOver",
     "pixels": "Clip Layout StoredClip",
     "stages.composite.effects": "Effects",
-    "stages.paint.keyframes": "Keyframes",
+    "stages.paint.keyframes": "Doubt Keyframe Keyframes",
     "stages.steady.tensors": "Memory steady",
     "styles.checkpoint": "ModelCard load_checkpoint read_card save_checkpoint",
     "styles.onnx.options": "OnnxOptions",
@@ -109,6 +109,7 @@ __all__ = [
     "DataError",
     "DependencyError",
     "DivergedError",
+    "Doubt",
     "Effects",
     "FlickerReport",
     "FlickerSettings",
@@ -119,6 +120,7 @@ __all__ = [
     "ImagesSettings",
     "InputError",
     "Job",
+    "Keyframe",
     "Keyframes",
     "Layout",
     "Memory",
