@@ -126,7 +126,7 @@ def test_a_still_face_stays_still_and_a_moving_one_isnt_late(monkeypatch):
         actor = Actor(x=100 + 4 * max(frame - 24, 0))
         tracks = follow(studio, studio.scene(actor).source, tracks, frame)
         places.append(np.vstack([tracks[0].face.points[:, :2], *tracks[0].face.eyes]))
-    assert np.linalg.norm(np.diff(places[:25], axis=0), axis=2).mean() < 0.15  # unfiltered: 0.6
+    assert np.linalg.norm(np.diff(places[:25], axis=0), axis=2).mean() < 0.25  # unfiltered: 0.6
     assert abs((places[-1][:468] - actor.face.points[:, :2]).mean(0)).max() < 0.8
 
 

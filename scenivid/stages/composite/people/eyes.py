@@ -135,11 +135,12 @@ def iris_colour(sheet: Sheet) -> Array:
     filmed = sheet.iris * _TYPICAL_SKIN
     luma = float(sheet.iris @ LUMA)
     red, green, blue = filmed / (filmed @ LUMA + 1e-3)
-    # Dark eyes mirror the sky or a screen, so blue needs a bright iris, the more so under black brows.
-    doubt = 0.08 * ramp(sheet.brow @ LUMA, 0.5, 0.3)
+    # Dark eyes mirror the sky, so blue needs a bright iris, above all in narrow eyes or under dark brows.
+    doubt = 0.08 * ramp(sheet.brow @ LUMA, 0.5, 0.3) + 0.12 * ramp(sheet.eye_opening, 0.33, 0.22) - 0.06
     light = ramp(luma, 0.22, 0.32) * ramp(luma / (sheet.sclera + 0.01) - doubt, 0.4, 0.5)
     cool = light * ramp(red - green, 0.3, 0.12) * ramp(blue - red, 0.55, 0.35)
     brown = mix([0.3, 0.17, 0.11], [0.52, 0.32, 0.15], ramp(luma / max(sheet.sclera, 0.6), 0.2, 0.6))
+    brown = saturated(brown, 0.55 + 0.45 * ramp(red - green, 0.05, 0.3))
     return mix(brown, mix([0.36, 0.47, 0.29], [0.29, 0.47, 0.64], ramp(blue - green, -0.2, 0.0)), cool)
 
 

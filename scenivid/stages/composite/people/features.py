@@ -64,7 +64,7 @@ def draw_lines(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask)
     """The few strokes by which an animator shows age."""
     mesh, width, colour = face.mesh, pen(cel), mix(palette.line, palette.shade, 0.15)
     folds, bags, forehead = sheet.lines
-    folds = max(folds, 0.4 * face.smile)
+    folds = max(folds, 0.4 * face.smile * ramp(sheet.age, 0.05, 0.3))
     for fold, bag, jowl, corner, outwards in zip(FOLDS, BAGS, _JOWLS, (226, 446), (-1, 1), strict=True):
         shown = ramp(outwards * face.yaw, 0.6, 0.3)
         cel.fill(

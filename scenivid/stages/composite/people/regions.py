@@ -157,7 +157,10 @@ class Head:
     @cached_property
     def grain(self) -> float:
         """`texture` of the cheeks."""
-        return float(np.percentile(self.at(self.texture, self.skin_points), 40))
+        below_glasses = np.percentile(
+            self.at(self.texture, self.face.mesh[[205, 425, 187, 411, 5, 4, 207, 427]]), 40
+        )
+        return float(min(np.percentile(self.at(self.texture, self.skin_points), 40), 1.4 * below_glasses))
 
     @cached_property
     def sheen(self) -> Array:

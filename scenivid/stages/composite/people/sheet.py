@@ -178,15 +178,10 @@ def _lines(head: Head, skin: Array, glasses: bool) -> Array:
     folds = depth([mesh[one] for one in FOLDS], (0.09, 0))
     # Rims pass for lines under the eyes.
     bags = folds if glasses else depth([mesh[one] + (0, 0.04) for one in BAGS], (0, 0.06))
-    # A smile creases young skin too, though it leaves the cheeks smooth.
-    lasting = 1 - 0.8 * head.face.smile * ramp(head.grain, 0.011, 0.007)
-    return np.array([lasting, lasting, ramp(head.grain, 0.0045, 0.007)]) * np.array(
-        [
-            ramp(folds, 0.025, 0.08),
-            ramp(bags + 0.3 * folds, 0.04, 0.09),
-            bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028),
-        ]
-    )
+    # A smile creases young skin too, and children have bags under their eyes, but their cheeks are smooth.
+    weathered = ramp(head.grain - 0.003 * head.face.smile, 0.0045, 0.008)
+    depths = [ramp(folds, 0.025, 0.08), ramp(bags + 0.3 * folds, 0.04, 0.09)]
+    return weathered * np.array([*depths, bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028)])
 
 
 def _beard(head: Head) -> tuple[Array, Array]:

@@ -77,16 +77,21 @@ def _contrasts(head: Head) -> Array:
         valley = max(valley, np.median(np.ptp(profiles, axis=0)))
     lips, around = (np.median(head.at(head.relative, mesh[one])[:, 1]) for one in (_LIPS, _AROUND_LIPS))
     valley += 1.5 * np.clip(lips - around, 0, 0.15)
+    valley *= ramp(lips, -0.2, -0.1)  # lips are never much greyer than skin; a cup is
     nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
     return np.array([*eyes, valley, head.at(brightness, mesh[[4, 45, 275]]).mean() - nostrils])
 
 
 def _sunglasses(head: Head) -> bool:
-    """Whether what lies below both eyes is much darker than skin, or of another colour."""
-    below = head.face.lids[:, 2:7, None] + np.array([(0, 0.1), (0, 0.16)])
+    """Whether the eyes show no white, and are dark or have something else than skin below them."""
+    lids = head.face.lids
+    whites = np.ptp(head.at(head.brightness, (lids[:, 1:8] + lids[:, 9:16]) / 2), axis=1)
+    if whites.min() > 0.9:
+        return False
+    below = lids[:, 2:7, None] + np.array([(0, 0.1), (0, 0.16)])
     tones = np.median(head.at(head.relative, below.reshape(2, -1, 2)), axis=1)
     tones[:, 0] = np.minimum(tones[:, 0], 0)
-    return bool(
-        np.linalg.norm(tones / (0.9, 0.55, 0.4), axis=1).min()
-        > 0.6 + 0.4 * ramp(head.face.unit, _SMALLEST_UNIT, 45)
-    )
+    around = head.at(head.brightness, (lids[:, :16, None] + 0.075 * _ACROSS[::4, 0]).reshape(2, -1, 2))
+    darkest = -0.45 if whites.max() < 0.5 and head.face.openings.min() > 0.18 else -0.8
+    foreign = np.linalg.norm(tones / (0.9, 0.55, 0.4), axis=1).min() > 1
+    return bool(foreign or np.percentile(around, 75, axis=1).max() < darkest)
