@@ -68,3 +68,12 @@ def test_spoilt_files_are_read_or_refused(fuzz: ModuleType, tmp_path: Path) -> N
     assert last.startswith("40 cases, seed 7"), done.stdout + done.stderr
     for never in ("signal", "hang", "traceback", "left over", "status", "no error said", "without a word"):
         assert never not in done.stdout, done.stdout
+
+
+def test_tags_that_are_not_utf_8_do_not_count_as_lost_frames(fuzz: ModuleType, tmp_path: Path) -> None:
+    path = tmp_path / "in.mp4"
+    path.write_bytes((ROOT / "examples" / "clip.mp4").read_bytes())
+    frames = fuzz._announced(str(path))
+    assert b"VideoHandler" in path.read_bytes()
+    path.write_bytes(path.read_bytes().replace(b"VideoHandler", b"\xff" * 12))
+    assert fuzz._announced(str(path)) == frames < 1000
