@@ -19,6 +19,8 @@ _SURPRISE = 0.002
 """Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
 _FOLLOW = 0.15
 """Share of the segmenter's latest result in each frame's probability."""
+_SETTLE = 0.88
+"""Share of `Presence.stirred` that is left after a frame."""
 _CONFIRM_S, _LOSE_S = 0.25, 1.5
 """How long the segmenter must disagree before a sky appears in the middle of a shot, or is given up."""
 _FADE_S = 0.5
@@ -33,6 +35,8 @@ class Presence:
     """Filtered over time, at the size of `Scene.small`."""
     latest: Plane
     """The segmenter's last result, carried to this frame."""
+    stirred: Plane
+    """0..1: where things have recently moved by themselves. Flow drags the sky along with them."""
     age: int
     """Frames since the segmenter ran."""
     sure: bool
@@ -51,14 +55,17 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     if before is None:
         found, sure = segment(scene.small)
         found = resized(found, size)
-        return Presence(found, found, 0, sure, sure, 0.0, float(sure))
+        return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure))
     probability, latest = cv.split(scene.carried(cv.merge([before.probability, before.latest])))
     age, sure = before.age + 1, before.sure
     changed = _changed(scene, size)
-    if age >= _EVERY or (before.opacity > 0 and (changed * probability).mean() > _SURPRISE):
+    stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, _moving(scene, size)))
+    surprised = (changed * probability).mean() > _SURPRISE
+    busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
+    if age >= _EVERY or (before.opacity > 0 and (surprised or busy)):
         found, sure = segment(scene.small)
         latest, age = resized(found, size), 0
-    probability += np.maximum(changed, _FOLLOW) * (latest - probability)
+    probability += np.maximum(stirred, _FOLLOW) * (latest - probability)
 
     accepted = before.accepted
     # A sky that shrinks to a sliver or leaves the frame is no reason for doubt.
@@ -67,7 +74,15 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     if doubt_s > (_LOSE_S if accepted else _CONFIRM_S):
         accepted, doubt_s = not accepted, 0.0
     opacity = min(1.0, max(0.0, before.opacity + (1 if accepted else -1) * elapsed_s / _FADE_S))
-    return Presence(probability, latest, age, sure, accepted, doubt_s, opacity)
+    return Presence(probability, latest, stirred, age, sure, accepted, doubt_s, opacity)
+
+
+def _moving(scene: Scene, size: tuple[int, ...]) -> Plane:
+    """0..1: where the flow departs from the frame's overall motion."""
+    assert scene.motion is not None
+    own = np.abs(scene.motion - np.median(scene.motion[::8, ::8], axis=(0, 1)))
+    speed = cv.dilate(own[..., 0] + own[..., 1], np.ones((9, 9), np.uint8))
+    return resized(np.clip(speed / 2 - 0.6, 0, 1), size)
 
 
 def _changed(scene: Scene, size: tuple[int, ...]) -> Plane:
