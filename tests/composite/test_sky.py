@@ -205,3 +205,16 @@ def test_the_sky_is_the_same_whatever_was_painted_before(pose):
     assert np.array_equal(fresh.luma, again.luma)
     assert np.array_equal(fresh.chroma, again.chroma)
     assert 0.03 < fresh.luma.mean() < 0.7
+
+
+def test_a_passer_by_is_kept_and_leaves_no_trail_of_old_sky(segmenter):
+    figure = cv2.resize(np.random.default_rng(0).random((20, 8, 3), np.float32) * 0.4, (60, 150))
+
+    def frame(left):
+        rgb = HILLS.copy()
+        rgb[30:, left : left + 60] = figure
+        return rgb
+
+    frames = played(map(frame, range(20, 200, 20)), sky="night")
+    assert np.abs(frames[-1, 40:80, 100:165] - frames[0, 40:80, 100:165]).mean() < 0.02
+    assert frames[-1, 40:80, 190:230, 2].mean() < 0.25

@@ -129,7 +129,8 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
     decided = smoothstep(probability, 0.25, 0.6)
     near = smoothstep(blurred(decided, side / 45), 0.015, 0.12)
     most = np.maximum(_grown(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
-    inside = smoothstep(cv.blur(cv.erode(sure, _square(side / 120)), _square(side / 160).shape), 0.1, 0.9)
+    likely = smoothstep(probability, 0.45, 0.7)
+    inside = smoothstep(cv.blur(cv.erode(likely, _square(side / 80)), _square(side / 160).shape), 0.1, 0.9)
     faint = smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
     return _Fields(colour, same, other, np.maximum(inside, faint), most)
 
