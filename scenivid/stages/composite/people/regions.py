@@ -254,7 +254,9 @@ def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Arr
     long = ramps(cv.blur(beside, (UNIT * 3 // 2 | 1, 1)), 0.06, 0.16)
     hair = hair * (1 - (1 - long) * ramps(ys, 1.1, chin))
 
-    hair = hair * _one_hue(head, hair * head.person * head.own)
+    hair = hair * np.maximum(
+        _one_hue(head, hair * head.person * head.own), ramps(blurred(skin, 5), 0.0, 0.08)
+    )
 
     hidden = features(face)
     if rims is not None:
@@ -285,7 +287,7 @@ def classify(head: Head, colours: Array, rims: Array | None) -> tuple[Array, Arr
 
 
 def _one_hue(head: Head, hair: Array) -> Array | float:
-    """0 where a pixel's hue is far from most of the hair's: ribbons, flowers and badges keep their colours."""
+    """0 where a pixel's hue is far from most of the hair's: ribbons and badges keep their colours."""
     hues = head.relative[::4, ::4][hair[::4, ::4] > 0.5]
     if not len(hues):
         return 1.0

@@ -48,7 +48,7 @@ def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | 
         least[:2] = max(least[0], 0.25 * contrasts[:2].max())
     if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
         least[3] = -np.inf
-    if (contrasts < least).any() or _sunglasses(head):
+    if (contrasts < least).any() or (not drawn and _sunglasses(head)):  # putting them on shows as a change
         return False, usual
     now = np.concatenate([contrasts, head.at(head.relative, face.mesh[_PROBES]).ravel()])
     if usual is None:
@@ -77,7 +77,7 @@ def _contrasts(head: Head) -> Array:
         valley = max(valley, np.median(np.ptp(profiles, axis=0)))
     lips, around = (np.median(head.at(head.relative, mesh[one])[:, 1]) for one in (_LIPS, _AROUND_LIPS))
     valley += 1.5 * np.clip(lips - around, 0, 0.15)
-    valley *= ramp(lips, -0.2, -0.1)  # lips are never much greyer than skin; a cup is
+    valley *= ramp(max(lips, around), -0.2, -0.12)  # either may be greyer than skin, but only a cup is both
     nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
     return np.array([*eyes, valley, head.at(brightness, mesh[[4, 45, 275]]).mean() - nostrils])
 
