@@ -126,7 +126,6 @@ def test_every_example_of_the_help_works(
         monkeypatch.setattr("scenivid.learn.measure._SIDE", 64)
         request.getfixturevalue("few_colours")
     if "--minutes" in words:
-        monkeypatch.setattr("scenivid.painted.learn._FEWEST", 0)
         words[words.index("--minutes") + 1] = "0.02"
     assert _status(*words) == 0
 

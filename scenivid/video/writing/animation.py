@@ -7,7 +7,6 @@ motion.
 from __future__ import annotations
 
 import contextlib
-from dataclasses import replace
 from fractions import Fraction
 from types import TracebackType
 
@@ -29,13 +28,15 @@ class AnimationWriter(VideoWriter):
         self._writer, self._suffix, self._tick = writer, suffix, tick
         self._shortest = _TOO_SHORT + tick
         self._usual = 1 / rate_hz if rate_hz > 0 else self._shortest
-        self._held: list[Clip | StoredClip] = []
+        self._held: list[Clip] = []
         """The last two frames that were chosen: the very last may turn out too short."""
         self._first = self._end = Fraction(0)
         self._given = self._written = 0
 
     def write(self, clip: Clip | StoredClip) -> None:
         """Append frames; see `VideoWriter.write`."""
+        if isinstance(clip, StoredClip):
+            raise ValueError("expected RGB")
         for index, pts in enumerate(clip.pts):
             if not self._given:
                 self._first = pts
@@ -77,5 +78,6 @@ class AnimationWriter(VideoWriter):
 
     def _pass_on(self, until: Fraction) -> None:
         frame = self._held.pop(0)
-        self._writer.write(replace(frame, durations=(max(self._ticks(frame.pts[0], until), self._shortest),)))
+        duration = max(self._ticks(frame.pts[0], until), self._shortest)
+        self._writer.write(Clip(frame.array, frame.pts, (duration,), frame.opacity))
         self._written += 1
