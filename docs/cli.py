@@ -16,7 +16,7 @@ PAGE = Path(__file__).with_suffix(".md")
 _HEAD = """# Command-line reference
 <!-- Generated from the commands' help: edit that, then run `python docs/cli.py`. -->
 This page lists what `scenivid COMMAND --help-all` prints; `--help` adds examples. Options can also be set in
-a [configuration file or the environment](configuration.md). Every command accepts `-h, --help`,
+a [configuration file or the environment](configuration.md). Every command accepts `-h, --help`, `--help-all`,
 `-v, --verbose` (print more details) and `--debug` (show the traceback of an error)."""
 _EVERYWHERE = {"-h, --help", "--help", "--help-all", "-v, --verbose", "--debug"}
 _MODEL = "stylize"

@@ -139,13 +139,15 @@ class StylizeSettings:
     duration: Fraction | None = option(None, "Time and size", "time", most=1e8,
         help="Stop after this duration.")
     decoder: str = option("auto", "Input", words=("auto", "decord", "pyav"),
-        help="Video decoder; auto is PyAV, or decord on CUDA as long as the two agree.")
+        help="Video decoder; auto is PyAV on a CPU, and decord on CUDA unless its frames differ from"
+             " PyAV's.")
     max_pixels: int = option(MAX_PIXELS, "Input", "whole", 1,
         help="Refuse frames with more pixels than this.")
     deinterlace: str = option("auto", "Input", words=DEINTERLACE,
         help="Deinterlace interlaced video.")
     on_error: str = option("stop", "Damaged files", words=ON_ERROR,
-        help="For a damaged frame, stop or skip it; keep also uses the source frame where inference fails.")
+        help="stop: end with an error. skip or keep: omit damaged frames, and pass a frame through"
+             " unstylized if the model fails on it.")
     """Where the network returns NaN or infinity, 'stop' stops the run too; 'skip' and 'keep' both keep the
     source's frame."""
     strict: bool = option(False, "Damaged files", "flag",
@@ -178,14 +180,14 @@ class StylizeSettings:
     twos: bool = option(False, "Style", "flag",
         help="Animate on twos: hold each drawing for two or three frames while the camera moves smoothly.")
     encoder: str = option("auto", "Performance", words=ENCODERS,
-        help="gpu uses a hardware encoder (NVENC, Quick Sync, AMF, VideoToolbox); auto does so only on the"
-             " GPU that runs inference.")
+        help="gpu uses a hardware encoder (NVENC, Quick Sync, AMF, VideoToolbox); auto uses one only if"
+             " inference runs on that GPU.")
     strip_location: bool = option(False, "Output", "flag",
         help="Remove the GPS location from tags, metadata tracks, subtitles and EXIF data.")
     sky: str | Path | None = option(None, "Style", metavar="keep|auto|day|dusk|night|FILE",
         help="Replace the sky with a painted one or your own image. [default: from the style]")
     glow: float | None = option(None, "Style", "number", 0, 1,
-        help="Bloom and diffusion around bright areas. [default: from the style]")
+        help="Bloom around bright areas. [default: from the style]")
     faces: str | None = option(None, "Style", words=("keep", "anime"),
         help="Draw people as anime characters; downloads face models at first use. [default: from the"
              " style]")

@@ -79,7 +79,7 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (place / "frames").mkdir()
     subprocess.run([*run, *scene, "-frames:v", "3", str(place / "frames" / "%04d.png")], check=True)
     subprocess.run([*run, *scene, str(place / "moving.gif")], check=True)
-    (place / "look.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
+    (place / "log-to-709.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
     (place / "photos").mkdir()
     for name, size in (("photo.jpg", (80, 60)), ("photos/one.jpg", (64, 48)), ("photos/two.png", (48, 64))):
         pixels = np.random.default_rng(0).integers(0, 255, (6, 8, 3), dtype=np.uint8)

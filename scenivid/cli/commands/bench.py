@@ -57,7 +57,7 @@ def command(
     plotted: Path | None,
     as_json: bool,
 ) -> None:
-    """Benchmark each stage and whole runs from 640x360 to 3840x2160, compared with the machine's peak."""
+    """Benchmark each stage and whole runs from 640x360 to 3840x2160, and the machine's peak FLOP/s."""
     from typing import Any, cast
 
     from scenivid.engine.bench import bench, plot

@@ -17,7 +17,7 @@ from scenivid.machine.atomic import writing
 @click.command("demo", cls=Command, examples=("scenivid demo",))
 @click.argument("output", metavar="[FILE.mp4]", type=Name(), default="examples/clip.mp4")
 def command(output: Path) -> None:
-    """Write the sample clip that the examples use. The default name is examples/clip.mp4.
+    """Write the sample clip that the examples in --help use. Its default name is examples/clip.mp4.
 
     An existing file is not replaced.
     """

@@ -115,7 +115,7 @@ def import_(file: Path, name: str | None) -> None:
 @click.argument("name", metavar="NAME|FILE")
 @click.argument("output", metavar="FILE.onnx", type=click.Path(path_type=Path))
 def export(name: str, output: Path) -> None:
-    """Export a style's network to ONNX, with dynamic batch size, height and width, and RGB in [0, 1]."""
+    """Export a style's network to ONNX, with dynamic sizes (multiples of 16 for the built-in styles)."""
     from scenivid.styles.onnx.export import export_onnx
 
     with terminal.working(f"exporting {name}"):
@@ -200,13 +200,14 @@ _HEADINGS = {
     "--from",
     "start",
     metavar="NAME|FILE",
-    help="Lite model to fine-tune; cel means cel-1. [default: aozora-1; with --pairs the closest]",
+    help="aozora-1, cel-1, gouache-1 or a learned style to start from. [default: aozora-1; with --pairs,"
+    " the closest to your paintings]",
 )
 @click.option(
     "--photos",
     type=Name(),
     metavar="DIR|VIDEO",
-    help="Content to train on: photographs, or your own video. [default: data/open/photos or a stock clip]",
+    help="Content to train on: photographs, or your own video. [default: data/open/photos or a bundled clip]",
 )
 @click.option(
     "--ink",

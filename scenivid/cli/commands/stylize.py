@@ -39,9 +39,9 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
     "--painted",
     type=Name(),
     metavar="IMAGE|DIR",
-    help="Propagate keyframes that you painted (see `scenivid frame`) through the video. A number in a"
-    " file's name says which frame it is. Transparent keyframes are composited over the video or over"
-    " --style; without --style, ProRes and PNG outputs keep their alpha.",
+    help="Propagate keyframes that you painted (see `scenivid frame`) through the video. A number in a file"
+    " name is read as the frame number. Transparent areas show the source, or the style if you pass --style;"
+    " otherwise ProRes and PNG output holds only your paint, with alpha.",
 )
 @click.option("--minutes", type=Number(0, min_open=True), default=3.0, hidden=True)  # has no effect
 @declared("start")
