@@ -20,6 +20,7 @@ from small_runs import random_style
 from scenivid.cli import COMMANDS, main
 from scenivid.cli.command import Command
 from scenivid.cli.parameters import Seconds
+from scenivid.evaluation.tally import Networks
 from scenivid.learn.recipe import Recipe
 from scenivid.styles.lite.network import LiteParams
 from scenivid.styles.zoo import find
@@ -112,6 +113,8 @@ def test_every_example_of_the_help_works(
         monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: ready("http://127.0.0.1/"))
     if words[:2] == ["weights", "fetch"]:  # would need the network
         monkeypatch.setattr("scenivid.styles.published.obtain", lambda entry: Path(entry.name))
+    if words[:2] == ["eval", "flicker"]:  # would download and run DINO
+        monkeypatch.setattr("scenivid.evaluation.flicker._networks", lambda settings, device: Networks())
     if "--dry-run" in words:
         request.getfixturevalue("unweighed")
         request.getfixturevalue("unlearnt")

@@ -3,35 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 from statistics import fmean
 
 import key_frames
 import numpy as np
+import torch
 
 import scenivid
+from scenivid.evaluation.fidelity import sharpness
+from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.warping import Frames, PairFlow, field, pair_flow, warp_error
+from scenivid.flow.dis import Dis
 
 STYLES = ("aozora", "cel", "gouache", "anime")
 
 
 def style_rows(work: Path, clips: Mapping[str, Path], styles: Sequence[str] = STYLES) -> Iterator[list[str]]:
-    """The heading, then for each style E_warp divided by the source's, and the sharpness that remains."""
+    """The heading, then for each style E_warp divided by the source's, and the sharpness that remains.
+
+    The figures are those of `scenivid eval flicker`, but the flow of a clip is estimated once for all styles.
+    """
     yield ["Style", *clips, "Sharpness"]
-    how = scenivid.FlickerSettings(device="cpu", perceptual=False)
-    steady, alone = work / "steady.mkv", work / "per-frame.mkv"
+    motion = {clip: _motion(_read(clip)) for clip in clips.values()}
     for style in styles:
-        cells, sharpness = [], []
+        cells, sharp = [], []
         for clip in clips.values():
-            scenivid.stylize(clip, steady, scenivid.StylizeSettings(style, codec="ffv1", overwrite=True))
-            per_frame = scenivid.StylizeSettings(style, consistency=0, codec="ffv1", overwrite=True)
-            scenivid.stylize(clip, alone, per_frame)
-            report = scenivid.evaluate_flicker(clip, steady, alone, how)
-            ratios = (report.value("e_warp_over_source", column) for column in ("output", "per_frame"))
-            cells.append("{:.2f} ({:.2f})".format(*ratios))
-            ratio = report.value("sharpness_ratio")
-            assert ratio is not None, "no clip of the benchmark is blank"
-            sharpness.append(ratio)
-        yield [f"`{style}`", *cells, f"{fmean(sharpness):.2f}"]
+            usual = scenivid.StylizeSettings(style, codec="ffv1", overwrite=True)
+            results = []
+            for settings in (usual, replace(usual, consistency=0)):
+                scenivid.stylize(clip, work / "result.mkv", settings)
+                results.append(_read(work / "result.mkv"))
+            source, steady, alone = (_e_warp(frames, motion[clip]) for frames in (_read(clip), *results))
+            cells.append(f"{steady / source:.2f} ({alone / source:.2f})")
+            sharp.append(sharpness(results[0]).mean() / sharpness(results[1]).mean())
+        yield [f"`{style}`", *cells, f"{fmean(sharp):.2f}"]
 
 
 def interpolation_rows(clips: Mapping[str, Path]) -> Iterator[list[str]]:
@@ -40,3 +48,18 @@ def interpolation_rows(clips: Mapping[str, Path]) -> Iterator[list[str]]:
     for name, clip in clips.items():
         frames = [pixels for pixels, _ in scenivid.frames(clip, scenivid.StylizeSettings("none"))]
         yield list(key_frames.row(name, np.stack(frames), STYLES[0]))
+
+
+def _read(path: Path) -> Frames:
+    with open_together([path], Window()) as together:
+        return np.concatenate([moment.frames for moment in together])
+
+
+def _motion(source: Frames) -> list[PairFlow]:
+    flow, frames = Dis(), torch.from_numpy(source)[:, None]
+    return [pair_flow(field(flow(one, other)), field(flow(other, one))) for one, other in pairwise(frames)]
+
+
+def _e_warp(frames: Frames, motion: Sequence[PairFlow]) -> float:
+    pairs = zip(frames[:-1, None], frames[1:, None], motion, strict=True)
+    return fmean(float(warp_error(one, other, pair)[0]) for one, other, pair in pairs)

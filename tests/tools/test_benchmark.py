@@ -7,6 +7,8 @@ import pytest
 from benchmarks import flicker, speed
 from benchmarks.clips import SAMPLE, excerpt
 
+import scenivid
+
 
 def test_only_the_marked_paragraph_of_the_page_is_replaced():
     page = benchmark.PAGE.read_text(encoding="utf-8")
@@ -22,7 +24,7 @@ def test_start_up_is_subtracted_and_slow_programs_get_fewer_frames(tmp_path, mon
     counts = []
 
     def run(words):
-        counts.append(len(list(speed.scenivid.frames(words[1], speed.scenivid.StylizeSettings("none")))))
+        counts.append(len(list(scenivid.frames(words[1], scenivid.StylizeSettings("none")))))
         return type("Used", (), {"wall_s": 3 + counts[-1] / 4, "peak_mb": 100})
 
     monkeypatch.setattr(speed, "run", run)
@@ -32,8 +34,10 @@ def test_start_up_is_subtracted_and_slow_programs_get_fewer_frames(tmp_path, mon
     assert rows == [["fast", "4.0", "100"], ["slow", "4.0", "100"]] and counts == [1, 6, 1, 3]
 
 
-def test_deflickering_beats_frame_by_frame_inference(tmp_path):
+def test_the_flicker_table_agrees_with_eval_flicker(tmp_path):
     clip = excerpt(SAMPLE, tmp_path / "clip.mp4", (128, 72), 8, crf=0)
     _, (_, cell, _) = flicker.style_rows(tmp_path, {"sample": clip}, ["cel"])
     steady, alone = (float(word.strip("()")) for word in cell.split())
-    assert 0 < steady < alone
+    how = scenivid.FlickerSettings(device="cpu", perceptual=False)
+    report = scenivid.evaluate_flicker(clip, tmp_path / "result.mkv", None, how)  # the frame-by-frame result
+    assert 0 < steady < alone == pytest.approx(report.value("e_warp_over_source"), abs=0.02)
