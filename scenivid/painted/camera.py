@@ -8,7 +8,7 @@ import numpy as np
 from scenivid.stages.paint.places import Mask
 from scenivid.stages.planes import Plane
 
-_APART = 4
+_APART = 6
 """Distance, in pixels, between the places that are asked."""
 _FEWEST = 50
 """Places that tell a motion."""

@@ -27,8 +27,10 @@ _SAMPLES = 30_000
 """Pixels of all keyframes together that the regression is fitted to."""
 _FLAT = 0.15
 """Weight of a pixel on a flat area among those, compared with up to 2 on an edge."""
-_MARKS = 3.0
+_MARKS = 4.0
 """Strongest brush mark, as a multiple of the median. Larger residuals are pieces of lines."""
+_SHARPER = 0.2
+"""Unsharp masking of what the regression is fitted to: a prediction averages, which would weaken lines."""
 _ADDED = 50
 """Residual in any channel, of 255, from which paint counts as the painter's own addition."""
 _SMALLEST = 24
@@ -109,7 +111,7 @@ class Manner:
         marks -= cv2.blur(marks, (15, 15))
         painted = paint[..., 3] > 127 if paint.shape[2] == 4 else example.known
         most = min(_MARKS * float(np.median(np.abs(marks[painted]))), NO_MARKS - 1) if painted.any() else 0
-        marks[cv2.dilate(labels, np.ones((15, 15), np.uint8)) > 0] = 0
+        marks[(labels > 0) | (cv2.dilate(labels, np.ones((13, 13), np.uint8)) >= COVERING)] = 0
         guide = np.dstack([example.before, np.rint(np.clip(marks, -most, most) + NO_MARKS).astype(np.uint8)])
         return Artwork(paint, guide, labels if labels.any() else None)
 
@@ -125,7 +127,13 @@ def _samples(example: Example, count: int) -> tuple[Plane, Plane]:
     if paint.shape[2] == 4:  # sunglasses would otherwise be learnt as the colour of eyes
         strokes = _additions(paint, paint > 0) >= COVERING
         paint = paint * (~strokes | (figures(paint[..., 3]) > 0))[..., None]
-    return seen[chosen], paint[some][chosen].astype(np.float32)
+    sharp = (
+        paint
+        if paint.shape[2] == 4
+        else cv2.addWeighted(paint, 1 + _SHARPER, cv2.blur(paint, (11, 11)), -_SHARPER, 0)
+    )
+    at = np.flatnonzero(some)[chosen]
+    return seen[chosen], sharp.reshape(-1, paint.shape[2])[at].astype(np.float32)
 
 
 def _additions(paint: Bitmap, unexplained: Mask) -> Bitmap:

@@ -145,9 +145,7 @@ class Tracker:
         trust = np.exp(-np.square(unlike(picture, shown(self.sources, anchor)) / _MISMATCH))
         if (trust * within).mean() < 0.05:
             return anchor
-        ripples = anchor.shift - np.stack(
-            [cv2.GaussianBlur(part, (0, 0), _RIPPLES[0]) for part in anchor.shift]
-        )
+        ripples = anchor.shift - np.stack([_blurred(part, _RIPPLES[0]) for part in anchor.shift])
         shift = anchor.shift - ripples * (np.abs(ripples).max(axis=0) < _RIPPLES[1])
         lost = np.clip(1.5 - 3 * trust, 0, 1) * within
         shift += lost * (mean_around(shift, trust**2 * within * (sure + np.float32(0.1))) - shift)
@@ -186,9 +184,7 @@ class Tracker:
                 np.copyto(still, way, where=mine)
         weight = np.square(np.square(sure)) + np.float32(1e-3)  # edges tell more than noise
         error, other = (
-            cv2.GaussianBlur(
-                weight * (unlike(picture, shown(self.sources, one), 3) + _NOISE), (0, 0), SURROUNDINGS
-            )
+            _blurred(weight * (unlike(picture, shown(self.sources, one), 3) + _NOISE), SURROUNDINGS)
             for one in (places, Places(still, places.key, places.own))
         )
         least, most = _WORSE
@@ -239,14 +235,20 @@ def _subpixel(picture: Bitmap, seen: Bitmap, weight: Plane) -> Plane:
 def _shapes_apart(one: Bitmap, other: Bitmap) -> Plane:
     """How different light and dark shapes around each pixel are, however strong: 0 to 1."""
     first, second = (_shapes(side) for side in (one, other))
-    apart = cv2.GaussianBlur(np.abs(first - second), (0, 0), _AROUND)
-    strong = cv2.GaussianBlur(np.abs(first) + np.abs(second), (0, 0), _AROUND)
+    apart = _blurred(np.abs(first - second), _AROUND)
+    strong = _blurred(np.abs(first) + np.abs(second), _AROUND)
     return np.asarray(apart / (strong + _FAINT))
 
 
 def _shapes(picture: Bitmap) -> Plane:
     light = cv2.GaussianBlur(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32), (0, 0), 1.0)
-    return np.asarray(light - cv2.GaussianBlur(light, (0, 0), 5.0))
+    return np.asarray(light - _blurred(light, 5.0))
+
+
+def _blurred(plane: Plane, sigma: float) -> Plane:
+    """Nearly a Gaussian blur, from two box filters whose cost doesn't grow with their size."""
+    side = 2 * round(1.22 * sigma) + 1
+    return np.asarray(cv2.blur(cv2.blur(plane, (side, side)), (side, side)), np.float32)
 
 
 def _soft(picture: Bitmap) -> Bitmap:
@@ -258,9 +260,7 @@ def _distorted(places: Places) -> Mask:
     # Two paintings that meet say nothing of each other.
     meeting = cv2.morphologyEx(places.key, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) > 0
     along, across, down, below = (
-        cv2.GaussianBlur(
-            np.where(meeting, np.float32(0), cv2.Sobel(part, -1, *way, scale=1 / 8)), (0, 0), 3.0
-        )
+        _blurred(cv2.Sobel(part, -1, *way, scale=1 / 8) * ~meeting, 3.0)
         for part in places.shift
         for way in ((1, 0), (0, 1))
     )

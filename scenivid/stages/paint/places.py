@@ -213,8 +213,9 @@ def _most_around(places: Places, column: Plane, row: Plane) -> Places:
     )
 
     def like(one: NDArray[np.intp]) -> Mask:
-        along, down = np.abs(shift - shift[:, one, every][:, None])
-        return np.asarray((np.maximum(along, down) < _THINGS) & (key == key[one, every]))
+        at = one * len(row) + every
+        along, down = (np.abs(part - part.take(at)) for part in shift)
+        return np.asarray((np.maximum(along, down) < _THINGS) & (key == key.take(at)))
 
     first = weight.argmax(axis=0)
     alike = like(first)

@@ -44,6 +44,7 @@ _NEAR_LAYER = 0.08
 """Distance from a transparent keyframe's paint, as a share of the frame, within which paint may be added."""
 _RING = 7
 """Width in pixels of the unchanged ring to which the colours of a redrawn area are matched."""
+_CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 Box = tuple[slice, slice]
 
 
@@ -71,14 +72,14 @@ def changed(picture: Bitmap, expected: Bitmap) -> Bitmap:
     apart = cv2.blur(cv2.max(cv2.max(red, green), blue), (5, 5))
     usual = cv2.blur(cv2.resize(cv.min(apart, 16), coarse).astype(np.float32), (21, 21))
     floor = cv2.resize(_NOISE + _BUSY * usual, (width, height))
-    return np.asarray(cv.convertScaleAbs(cv.max(apart / floor - 1.2, 0), alpha=300), np.uint8)
+    return np.asarray(cv.convertScaleAbs(cv.max(apart / floor - 1.4, 0), alpha=450), np.uint8)
 
 
 def widened(change: Bitmap, diameter: int = _GROW) -> Bitmap:
     """Changes with their gaps closed and a soft border, 0 to 255."""
     closed = cv2.morphologyEx(change, cv2.MORPH_CLOSE, np.ones((diameter, diameter), np.uint8))
-    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (diameter, diameter))
-    return np.asarray(cv2.blur(cv2.dilate(closed, disc), (5, 5)), np.uint8)
+    wide = cv2.dilate(closed, np.ones((diameter - 4, diameter - 4), np.uint8))
+    return np.asarray(cv2.blur(cv2.dilate(wide, _CROSS, iterations=2), (3, 3)), np.uint8)
 
 
 def redrawn(picture: Bitmap, places: Places, artworks: Mapping[int, Artwork], model: Regression) -> Bitmap:
@@ -98,13 +99,13 @@ def redrawn(picture: Bitmap, places: Places, artworks: Mapping[int, Artwork], mo
         tracked, alpha = made.copy(), np.ascontiguousarray(made[..., 3])
         beside = widened(change * _near(alpha)) * (alpha < 128)
         change *= cv2.erode(alpha, np.ones((5, 5), np.uint8)) > 127
-    share = widened(np.maximum(change, _stretched_near(change, places)))
+    share = widened(np.maximum(change, _stretched_near(change, places))) if change.any() else change
     if tracked is not None:
         share = np.maximum(share, beside)
     for key, one in artworks.items():
         if one.labels is not None:
             labels = sampled(one.labels, places.shift, cv2.INTER_NEAREST)
-            labels[places.key != key] = 0
+            labels *= places.key == key
             share = _around_strokes(share, change, labels, within)
     for box, where in _areas(share):
         _redraw(made[box], picture[box], guide[box][..., 3], share[box], where, model)
@@ -123,11 +124,11 @@ def _stretched_near(change: Bitmap, places: Places) -> Bitmap:
     size = change.shape[::-1]
     slopes = []
     for part in places.shift:
-        half = cv2.resize(part, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
+        coarse = np.ascontiguousarray(part[1::3, 1::3])
         for way in ((1, 0), (0, 1)):
-            slope = cv.Sobel(half, -1, *way, scale=1 / 16)
+            slope = cv.Sobel(coarse, -1, *way, scale=1 / 24)
             slopes.append(cv2.convertScaleAbs(slope - np.mean(slope), alpha=255 / _STRETCH))
-    stretch = cv2.resize(cv2.blur(np.maximum.reduce(slopes), (3, 3)), size)
+    stretch = cv2.resize(np.maximum.reduce(slopes), size)
     near = cv2.dilate(cv2.blur(change, (7, 7)), np.ones((2 * _GROW + 1,) * 2, np.uint8))
     return np.asarray(cv2.addWeighted(cv2.min(stretch, near), 2, near, 0, -255), np.uint8)
 

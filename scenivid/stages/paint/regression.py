@@ -7,7 +7,7 @@ in the source explains are ignored and don't reappear on similar areas.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, product
 
 import cv2
 import numpy as np
@@ -48,14 +48,18 @@ def features(picture: Bitmap, where: Mask) -> Plane:
     at = np.flatnonzero(where)
     levels = [plane.take(at) for plane in blurs]
     bands = [fine - coarse for fine, coarse in pairwise(levels)]
-    rows = [levels[1] / 64 - 2]
-    rows += [cv2.blur(plane, (side, side)).take(at) / 16 - 8 for side in (3, 9) for plane in colours]
-    rows += [np.tanh(band / scale) for band, scale in zip(bands, (16, 12, 12, 12, 24), strict=True)]
-    rows += [np.tanh(band / faint) for band in bands[1:4] for faint in _FAINT]
+    rows = np.empty((18, len(at)), np.float32)
+    rows[0] = levels[1] / 64 - 2
+    for row, (side, plane) in zip(rows[_CHROMA], product((3, 9), colours), strict=True):
+        row[:] = cv2.blur(plane, (side, side)).take(at) / 16 - 8
+    scaled = [*zip(bands, (16, 12, 12, 12, 24), strict=True), *product(bands[1:4], _FAINT)]
     for plane in (blurs[1], blurs[3]):
-        slope = cv2.magnitude(cv2.Sobel(plane, -1, 1, 0), cv2.Sobel(plane, -1, 0, 1))
-        rows.append(2 * np.tanh(slope.take(at) / 80))
-    return np.stack(rows, dtype=np.float32).T
+        along, down = (cv2.Sobel(plane, -1, *way).take(at) for way in ((1, 0), (0, 1)))
+        scaled.append((np.sqrt(along * along + down * down), 80))
+    for row, (values, scale) in zip(rows[_CHROMA.stop :], scaled, strict=True):
+        np.tanh(values / np.float32(scale), out=row)
+    rows[SLOPE:] *= 2
+    return rows.T
 
 
 @dataclass(frozen=True, eq=False)
@@ -79,6 +83,7 @@ class Regression:
         sizes = list(pairwise((seen.shape[1], *_HIDDEN, aim.shape[1])))
         ends = np.cumsum([(inputs + 1) * outputs for inputs, outputs in sizes])
         values, gradient, mean, power = np.zeros((4, ends[-1]), np.float32)
+        seen = np.ascontiguousarray(seen)
         layers, slopes = (
             [part.reshape(-1, size[1]) for part, size in zip(np.split(flat, ends[:-1]), sizes, strict=True)]
             for flat in (values, gradient)
@@ -105,7 +110,8 @@ class Regression:
 
     def paint(self, picture: Bitmap, where: Mask) -> Plane:
         """Colours for some pixels of an RGB image, [n, channels], 0 to 255."""
-        seen = np.clip(features(picture, where), *self.bounds)
+        seen = features(picture, where)
+        np.clip(seen, *self.bounds, out=seen)
         made = np.empty((len(seen), self.layers[-1].shape[1]), np.float32)
         for first in range(0, len(seen), _AT_ONCE):
             made[first : first + _AT_ONCE] = _activations(self.layers, seen[first : first + _AT_ONCE])[-1]
