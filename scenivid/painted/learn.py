@@ -62,11 +62,11 @@ def learn_style_from_pairs(
     card = ModelCard(
         name=name,
         architecture="lite",
-        description=f"Learnt from {len(pairs)} painted frame{'s' if len(pairs) > 1 else ''}: {after.name}",
+        description=f"Trained on {len(pairs)} painted frame{'s' if len(pairs) > 1 else ''}: {after.name}",
         licence=licence,
         data=(f"pairs: {before.name}, {after.name}; licence: {licence}", _start_line(start)),
         recipe=f"scenivid styles learn --pairs --name {name} --minutes {settings.minutes:g}",
-        limits="Knows what its pairs show; other things are painted like what they resemble.",
+        limits="Trained only on its pairs; other subjects are painted like whatever they resemble.",
         notes="; ".join(notes),
     )
     figures = teach(start, pairs, began + 60 * settings.minutes, style, card, sheet, tell, settings.seed)
@@ -86,7 +86,7 @@ def chosen_start(name: str | None, pairs: Sequence[Pair]) -> Start:
         return nearest_style(pairs)
     start = start_named(name)
     if start is None:
-        raise ConfigError(f"{name} is no lite network: --from takes a lite style")
+        raise ConfigError(f"{name} is not a lite network: --from needs a lite style")
     return start
 
 
@@ -117,7 +117,7 @@ def teach(
         "steps": steps,
         "psnr_start": _psnr(shown, first),
         "psnr_learnt": _psnr(shown, results),
-        "held_out": "nothing: the figures are of the pairs that were learnt from",
+        "held_out": "nothing: the figures are measured on the training pairs",
     }
     ink = start.ink if net.params.line else None
     card = replace(

@@ -77,6 +77,7 @@ class Manner:
         """
         height, width = picture.shape[:2]
         paint, guide = np.zeros_like(self.artworks[0].paint), np.zeros((height, width, 4), np.uint8)
+        guide[..., 3] = NO_MARKS  # a frame that samples beyond the drawn area is redrawn there
         if not where.any():
             return Artwork(paint, guide)
         places = pieced(at_size(picture, self._small), self._sources, where)

@@ -68,12 +68,12 @@ def first_number(paths: Sequence[Path], source: Path, film: Survey, look: Styliz
     numbers = {path: number.value for path in paths if (number := number_in(path.name))}
     if 0 in numbers.values():
         return 0
-    if sequence_numbers(film.names) or film.skipped + len(film.times) in numbers.values():
+    if sequence_numbers(film.names) or (look.duration is None and film.numbers.stop in numbers.values()):
         return 1
     lead = 0.0
     for path, number in list(numbers.items())[:_VOTERS]:
-        begin, end = film.time_of(number - 1), film.time_of(number)
-        if begin is not None and end is not None:
+        if number - 1 in film.numbers and number in film.numbers:
+            begin, end = film.time_of(number - 1), film.time_of(number)
             earlier, *_, later = 2 * [seen.picture for seen in _frames(source, begin - _ROUNDED, end, look)]
             painting = Edges.of(read_keyframe(path), earlier)
             if painting.match(frame := Edges.of(later)) > _FIGURE / 2:
@@ -107,7 +107,9 @@ def moment_of(
     number, numbered = number_in(path.name), None
     if number is not None:
         index = (sequence_numbers(film.names) or {number.value: number.value - first}).get(number.value, -1)
-        numbered = at(film.time_of(index), "number")
+        trimmed = (look.start, look.duration) != (None, None)
+        if index in film.numbers or (trimmed and number.padded and index >= 0):
+            numbered = at(film.time_of(index), "number")
     trusted = numbered is not None and number is not None and number.padded
     alike = _by_content(painted, source, film, look, _AROUND_S if trusted else _FARTHEST_S)
     if numbered is not None and (alike is None or not _overrules(alike, numbered, painted, trusted)):

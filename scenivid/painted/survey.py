@@ -60,21 +60,29 @@ class Survey:
     """When the film's first frame is shown, by its own clock."""
     times: Sequence[float]
     """When each frame that was read begins, in seconds after the video's first frame."""
-    skipped: int
-    """Frames before the first that was read; estimated from the frame rate."""
+    rate_hz: Fraction
+    """Frames per second, by which frames outside the part that was read are counted."""
     names: tuple[str, ...]
     """File names of an image sequence; empty for a video file."""
 
-    def number_at(self, time: Fraction | float) -> int:
-        """The number of the frame that begins at a time, counted from 0."""
-        return self.skipped + bisect_left(self.times, float(time) - 1e-6)
+    @property
+    def numbers(self) -> range:
+        """Those of the frames that were read, counted from 0."""
+        first = round(self.times[0] * self.rate_hz)
+        return range(first, first + len(self.times))
 
-    def time_of(self, number: int) -> Fraction | None:
-        """When a frame begins; None if it wasn't read."""
+    def number_at(self, time: Fraction) -> int:
+        """The number of the frame that begins at a time."""
+        if not self.glances[0].time <= time <= self.end:
+            return round(time * self.rate_hz)
+        return self.numbers[bisect_left(self.times, float(time))]
+
+    def time_of(self, number: int) -> Fraction:
+        """When a frame begins, or would begin."""
         return (
-            Fraction(self.times[number - self.skipped])
-            if 0 <= number - self.skipped < len(self.times)
-            else None
+            Fraction(self.times[self.numbers.index(number)])
+            if number in self.numbers
+            else number / self.rate_hz
         )
 
     def shot_at(self, time: Fraction) -> int:
@@ -120,9 +128,8 @@ def survey(
             number += 1
             if progress is not None:
                 progress(number, info.frames)
-    skipped = round(times[0] * info.rate_hz) if times else 0
     shape = info.width, info.height, info.sample_aspect
-    return Survey(tuple(kept), tuple(begins), time, *shape, info.start, times, skipped, info.names)
+    return Survey(tuple(kept), tuple(begins), time, *shape, info.start, times, info.rate_hz, info.names)
 
 
 def _smaller(image: NDArray[np.uint8], aspect: Fraction) -> Image:

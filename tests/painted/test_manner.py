@@ -8,6 +8,7 @@ from paintings import scene
 
 from scenivid.painted.manner import Example, Manner
 from scenivid.pixels import Bitmap
+from scenivid.stages.paint.redraw import NO_MARKS
 
 SIZE = (160, 240)
 ALL = np.ones(SIZE, np.bool_)
@@ -42,5 +43,6 @@ def test_only_what_is_asked_for_is_drawn() -> None:
     manner = Manner([Example(known, painted(known), ALL)])
     assert not manner.drawn(known, some).paint.any()
     some[:40, :50] = True
+    assert (manner.drawn(known, some).guide[42:, :, 3] == NO_MARKS).all()
     made = manner.drawn(known, some).paint
     assert made[:40, :50].any(axis=2).mean() > 0.9 and not made[42:].any() and not made[:, 52:].any()

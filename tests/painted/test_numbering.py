@@ -1,6 +1,8 @@
 """Numbers in file names say which frame, and small differences tell similar frames apart."""
 
 import os
+from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 
 import cv2
@@ -17,11 +19,11 @@ LOOK = StylizeSettings(device="cpu")
 FRAMES = [face(shut=number == 4, talks=number == 14) for number in range(16)]
 
 
-def placed(source, folder):
+def placed(source, folder, look=LOOK):
     """The frame of each image in a folder, and how it was found."""
-    video, paths = survey(source, LOOK), pictures_in(folder)
-    first = first_number(paths, source, video, LOOK)
-    moments = [moment_of(path, read_keyframe(path), source, video, LOOK, first) for path in paths]
+    video, paths = survey(source, look), pictures_in(folder)
+    first = first_number(paths, source, video, look)
+    moments = [moment_of(path, read_keyframe(path), source, video, look, first) for path in paths]
     return [(video.number_at(one.seen.time), one.by) for one in moments]
 
 
@@ -53,6 +55,13 @@ def test_the_images_show_whether_numbers_count_from_0_or_1(tmp_path, first):
     for number in (4, 9):  # frame 9 looks like its neighbours: the blink decides for both
         save(inked(FRAMES[number]), tmp_path / "keys" / f"{number + first:05d}.png")
     assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys") == [(4, "number"), (9, "number")]
+
+
+def test_numbers_count_from_the_beginning_when_only_a_part_is_rendered(tmp_path):
+    for number in (4, 14):
+        save(inked(FRAMES[number]), tmp_path / "keys" / f"{number + 1:05d}.png")
+    part = replace(LOOK, start=Fraction(2, 24), duration=Fraction(5, 24))
+    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys", part) == [(4, "number"), (14, "number")]
 
 
 def test_an_image_sequence_says_how_frames_are_numbered(tmp_path):

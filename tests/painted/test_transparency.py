@@ -79,6 +79,14 @@ def test_strokes_lie_over_the_video_or_a_style_and_cover_a_blink():
         assert (np.abs(made - FRAMES[3])[outer].mean() < 0.5) == (style == "none")
 
 
+def test_opaque_and_transparent_keyframes_go_together(tmp_path):
+    save(inked(FRAMES[0]), tmp_path / "keys" / "000.png")
+    drawn = glasses("keys/003.png", right=3)
+    assert stylize("out", "--painted", "keys") == 0
+    assert np.asarray(Image.open("out/000000.png"))[..., 3].min() == 255
+    assert ((last("out")[..., 3] > 127) != drawn).mean() < 0.002
+
+
 def test_a_mask_limits_the_paint_and_its_alpha(tmp_path):
     mask = np.zeros((120, 160, 3), np.uint8)
     mask[:, :80] = 255

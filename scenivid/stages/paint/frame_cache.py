@@ -32,7 +32,9 @@ class FrameCache:
 
     def get(self, stretch: Path, picture: Bitmap, time: Fraction, render: Callable[[], Bitmap]) -> Bitmap:
         """The result for a source frame at a time: the stored one, or else what `render` returns."""
-        name = f"{time.numerator}-{time.denominator}-{picture.shape[1]}-{zlib.crc32(picture.data):08x}.npy"
+        name = (
+            f"{time.numerator}-{time.denominator}-{picture.shape[1]}-{zlib.crc32(picture.tobytes()):08x}.npy"
+        )
         file = stretch.with_suffix(SUFFIX) / name
         with contextlib.suppress(OSError, ValueError, EOFError):
             return np.asarray(np.load(file, allow_pickle=False), np.uint8)

@@ -17,7 +17,7 @@ from scenivid.stages.paint.places import Mask
 from scenivid.stages.planes import Plane
 
 REACH = 16
-"""Distance in pixels up to which the source affects a prediction."""
+"""Distance in pixels beyond which the source hardly affects a prediction."""
 SLOPE = 16
 """The feature that holds the steepness of fine edges, 0 to 2."""
 _FAINT = 1.0, 4.0
@@ -32,6 +32,8 @@ _CHROMA_NOISE = 0.03
 """Noise added to the colour features while fitting, about 2 units of Lab. Without it, the network amplifies
 the source's compression noise into coloured speckles."""
 _CHROMA = slice(1, 5)
+_BAND = 2**19
+"""Pixels whose features are held at a time, so that large frames need little more memory."""
 _AT_ONCE = 2**12
 """Pixels per matrix product, so that the activations stay in the processor's cache."""
 
@@ -110,11 +112,18 @@ class Regression:
 
     def paint(self, picture: Bitmap, where: Mask) -> Plane:
         """Colours for some pixels of an RGB image, [n, channels], 0 to 255."""
-        seen = features(picture, where)
-        np.clip(seen, *self.bounds, out=seen)
-        made = np.empty((len(seen), self.layers[-1].shape[1]), np.float32)
-        for first in range(0, len(seen), _AT_ONCE):
-            made[first : first + _AT_ONCE] = _activations(self.layers, seen[first : first + _AT_ONCE])[-1]
+        made, done = np.empty((np.count_nonzero(where), self.layers[-1].shape[1]), np.float32), 0
+        rows = max(_BAND // where.shape[1], 8 * REACH)
+        for top in range(0, len(where), rows):
+            begin = max(0, top - 2 * REACH)
+            band = np.zeros_like(where[begin : top + rows + 2 * REACH])
+            band[top - begin : top - begin + rows] = where[top : top + rows]
+            seen = features(picture[begin : begin + len(band)], band)
+            np.clip(seen, *self.bounds, out=seen)
+            for first in range(0, len(seen), _AT_ONCE):
+                part = _activations(self.layers, seen[first : first + _AT_ONCE])[-1]
+                made[done : done + len(part)] = part
+                done += len(part)
         return np.asarray(np.clip(255 * made + 127.5, 0, 255), np.float32)
 
 
