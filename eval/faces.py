@@ -167,7 +167,7 @@ def blinks(folder: Path) -> None:
         )
         invented = [at for at in shut if not any(first - 1 <= at <= last + 1 for first, last in spans)]
         print(
-            f"{name}: {drawn} of {frames}  frames drawn;",
+            f"{name}: {drawn} of {frames} frames drawn;",
             end="",
         )
         print(f" {timely} of {len(spans)} closings within one frame; invented in frames {sorted(invented)}")

@@ -25,7 +25,7 @@ def openness(face: Face, sheet: Sheet) -> Array:
     ratios = face.openings / max(sheet.eye_opening, 0.17)
     wink = ramp(np.ptp(ratios), 0.25, 0.4) * ramp(ratios.max(), 0.62, 0.72)
     ratios = mix(mix(ratios.mean(), ratios.min(), ramp(ratios.mean(), 0.75, 0.5) * 0.7), ratios, wink)
-    shut = 0.4 + 0.09 * wink
+    shut = 0.4 + max(0.09 * wink, 0.08 * ramp(face.unit, 70, 35))  # in a small face, lashes pass for a gap
     return np.asarray(np.interp(ratios, [shut, shut + 0.1, 0.88, 1.0, 1.4], [0, 0.35, 0.95, 1, 1.2]))
 
 

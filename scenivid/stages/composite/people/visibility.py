@@ -65,11 +65,12 @@ def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | 
 def _contrasts(head: Head) -> Array:
     """How much darker than their surroundings each eye, the line of the mouth and the nostrils are."""
     mesh, brightness = head.face.mesh, head.brightness
-    eyes = [
-        np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
-        - np.sort(head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + 0.1 * _ACROSS).min(0))[1]
-        for lids in head.face.lids
-    ]
+    eyes = []
+    for lids in head.face.lids:
+        darkest = head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + 0.1 * _ACROSS).min(0)
+        iris = head.at(brightness, lids[16] + 0.03 * _ACROSS[:, 0]).mean()  # it may be in a corner
+        below = np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
+        eyes.append(below - min(np.sort(darkest)[1], iris))
     top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
     profiles = head.at(brightness, (top + bottom) / 2 + (0.16 + 0.5 * (bottom - top)[:, 1:]) * _ACROSS)
     valley = np.median(np.minimum(profiles[:4].max(0), profiles[5:].max(0)) - profiles[2:7].min(0))
