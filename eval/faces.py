@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import argparse
 import json
-import resource
+import os
 import subprocess
 import sys
 import tempfile
@@ -104,6 +104,7 @@ def sheets(folder: Path, out: Path) -> None:
             glasses += [path.stem] * track.character.glasses.worn
         else:
             kept.append(path.stem)
+        drawing = drawing.copy()
         drawing[-130:, :130] = cv2.resize(photo, (130, 130), interpolation=cv2.INTER_AREA)
         tiles.append(drawing)
     for start in range(0, len(tiles), 30):
@@ -122,7 +123,9 @@ def likeness(folder: Path, out: Path, count: int = 20) -> None:
 
     The faces are cut out on grey, so that neither clothes nor backgrounds give the answer away.
     """
-    photos, drawings, traits = [], [], []
+    photos: list[Array] = []
+    drawings: list[Array] = []
+    traits = []
     for _, photo, drawing, layer in portraits(folder):
         if layer.tracks and (character := layer.tracks[0].character):
             face, palette = layer.tracks[0].face, character.palette
@@ -199,7 +202,7 @@ def cost(clip: Path, turns: int = 2) -> None:
     seconds = {"keep": 0.0, "anime": 0.0}
     with tempfile.TemporaryDirectory() as place:
         for faces in [*seconds] * turns:
-            before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+            before = sum(os.times()[2:4])
             command = [
                 sys.executable,
                 "-m",
@@ -210,7 +213,7 @@ def cost(clip: Path, turns: int = 2) -> None:
                 "--overwrite",
             ]
             subprocess.run([*command, "--faces", faces], check=True, capture_output=True)
-            seconds[faces] += (sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before) / turns
+            seconds[faces] += (sum(os.times()[2:4]) - before) / turns
     keep, anime = seconds.values()
     print(f"keep {keep:.1f} s, anime {anime:.1f} s: {anime / keep:.2f} times")
 

@@ -63,7 +63,7 @@ class PeopleModels:
         direction, and 16 is the centre of the iris.
         """
         contour, iris = self._run("iris_landmark", image)
-        return np.vstack([contour.reshape(-1, 3)[:16, :2], iris.reshape(-1, 3)[:1, :2]]) / EYE_SIDE
+        return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
 
     def matte(self, image: Array) -> Array:
         """The probability that a pixel shows a person, [256, 256]."""

@@ -92,6 +92,15 @@ def test_glasses_are_drawn_only_on_those_who_wear_them(studio, wears):
     assert (image[97:104, 119, 0].min() < 0.45) == bool(wears)
 
 
+def test_glasses_that_are_taken_off_disappear(studio, monkeypatch):
+    monkeypatch.setattr("scenivid.stages.composite.people.character._SETTLED", 0.5)
+    monkeypatch.setattr("scenivid.stages.composite.people.character._GLASSES_INTERVAL", 1)
+    layer = People(studio)
+    for wears in ("glasses", "", "", ""):
+        drawn(layer, studio, Actor(wears=wears))
+    assert not layer.tracks[0].character.glasses.worn
+
+
 @pytest.mark.parametrize(
     "change", [{"wears": "mask"}, {"wears": "hand"}, {"wears": "sunglasses"}, {"yaw": 1.0}]
 )

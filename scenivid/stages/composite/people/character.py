@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 import numpy as np
 
 from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.cel import Cel
 from scenivid.stages.composite.people.eyes import draw_brows, draw_eyes
 from scenivid.stages.composite.people.face import GRID, GRID_SIZE, Face
@@ -32,7 +33,7 @@ from scenivid.stages.composite.people.geometry import (
 from scenivid.stages.composite.people.glasses import Glasses, fit_glasses, lens_plane, rectified
 from scenivid.stages.composite.people.hair import hair_fields
 from scenivid.stages.composite.people.palette import Palette, read_palette
-from scenivid.stages.composite.people.regions import LUMA, Head, classify, learn_colours
+from scenivid.stages.composite.people.regions import Head, classify, learn_colours
 from scenivid.stages.composite.people.sheet import Sheet, eye_patches, measure
 from scenivid.stages.plane_tools import cv, resized
 
@@ -43,6 +44,8 @@ _SETTLED = 6.0
 _MOST_SKIPPED = 2
 """Consecutive frames that reuse the flat shapes of the last analysis."""
 _AROUND_FACE = slice(20, 116), slice(24, 96)
+_GLASSES_INTERVAL = 10
+"""Analyses between two checks whether glasses were put on or taken off, which starts a new sheet."""
 _COLOUR_INTERVAL = 6
 """Analyses between two updates of the colour histograms, which must follow changes of the light."""
 
@@ -96,6 +99,10 @@ def _analysed(
     weight = _quality(face, before) if evidence < _SETTLED else 0.0
     share = weight / (evidence + weight)
 
+    if before and not weight and analyses % _GLASSES_INTERVAL == 0 and _quality(face, before) > 0.6:
+        found = fit_glasses(rectified(source, face), face).evidence
+        if found < 0.1 * min(before.glasses.evidence, 4) if before.glasses.worn else found > 4:
+            return _analysed(None, head, source, result, seen, mouth)
     if before is None or weight:
         glasses = fit_glasses(rectified(source, face), face)
         glasses = replace(glasses, colour=(glasses.colour + 0.01) / (head.skin + 0.01))
@@ -123,7 +130,7 @@ def _analysed(
     else:
         palette = _relit(before.palette, palette, share)
         # Shapes hold still where the image does, and follow at once where it changes.
-        follow = 0.1 + 0.9 * ramps(blurred(abs(seen - before.seen), 2.0), 0.03, 0.16)
+        follow: Array = 0.1 + 0.9 * ramps(blurred(abs(seen - before.seen), 2.0), 0.03, 0.16)
         seen = before.seen + follow * (seen - before.seen)
         of_hair = cv.blendLinear(before.hair_fields, of_hair, 1 - 0.5 * follow, 0.5 * follow)
         of_skin, follow = skin_fields(head, skin, hair, of_hair, sheet), resized(follow, GRID_SIZE)

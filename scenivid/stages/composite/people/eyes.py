@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.cel import Cel, Mask, between, stroke
 from scenivid.stages.composite.people.face import BROW_BOTTOMS, BROW_TOPS, EYE_CORNERS, Face
 from scenivid.stages.composite.people.geometry import Array, chained, curve, ellipse, ramp
 from scenivid.stages.composite.people.palette import Palette, mix, saturated
-from scenivid.stages.composite.people.regions import LUMA
 from scenivid.stages.composite.people.sheet import Sheet
 
 SHUT = 0.12

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.cel import Cel, Mask, between, stroke
 from scenivid.stages.composite.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.stages.composite.people.geometry import (
@@ -19,7 +20,7 @@ from scenivid.stages.composite.people.geometry import (
 )
 from scenivid.stages.composite.people.glasses import Glasses, lens_plane
 from scenivid.stages.composite.people.palette import Palette, mix, saturated
-from scenivid.stages.composite.people.regions import LUMA, Head
+from scenivid.stages.composite.people.regions import Head
 from scenivid.stages.composite.people.sheet import BAGS, FOLDS, Sheet
 
 _JOWLS = [[57, 202, 211], [287, 422, 431]]
@@ -98,7 +99,7 @@ def mouth_contents(head: Head) -> Array:
     # Teeth are brighter than the throat, and less red than the lips and the tongue.
     red, green = np.median((colours[..., :2] + 0.01) / (head.skin[:2] + 0.01), axis=1).T
     bright = ramps(green, 0.2, 0.4) * ramps(green / red, 0.8, 0.95)
-    return np.array([bright[:5].sum(), bright[5:].sum(), ramps(red, 0.6, 0.4).sum()]) / 8
+    return np.array([part.sum() / 8 for part in (bright[:5], bright[5:], ramps(red, 0.6, 0.4))])
 
 
 def draw_mouth(
@@ -124,7 +125,9 @@ def draw_mouth(
     upper, lower = curve(upper), curve(lower)
 
     lipstick = ramp(np.log(sheet.lips[0] / sheet.lips[1]), 0.15, 0.5)
-    lips = palette.of(sheet.lips / max(sheet.lips @ LUMA, 0.1) ** 0.3 * mix((0.97, 0.9, 0.88), 1, lipstick))
+    lips = palette.of(
+        sheet.lips / max(float(sheet.lips @ LUMA), 0.1) ** 0.3 * mix((0.97, 0.9, 0.88), 1, lipstick)
+    )
     tint = 0.55 + 0.4 * max(lipstick, ramp(lower[:, 1].max() - upper[:, 1].min() - gap, 0.2, 0.3))
     cel.fill(
         between(upper, top), np.minimum(lips * (0.9, 0.84, 0.86), palette.shade * (1, 0.95, 0.95)), tint, skin

@@ -70,9 +70,15 @@ def skin_fields(head: Head, skin: Array, hair: Array, strands: Array, sheet: She
     if sheet.beard.max() > _STUBBLE:
         target = tones_of(sheet.beard_colour * head.skin) - tones_of(head.skin)
         weights = target * (1 if target[0] < 0 else 0.15, 6, 6)  # a white beard stays grey in shadow
-        along = cv.transform(head.relative, (weights / (weights @ target + 0.01))[None])
+        along = cv.transform(head.relative, (weights / (weights @ target + 0.01))[None]).clip(-0.3, 1.3)
+        # Beards are symmetrical, and the shadows that pass for them are not.
+        middle = float(mapped(TO_GRID, head.face.mesh[[2, 0, 17]].mean(0))[0])
+        mirrored = warped(along, np.array([[-1, 0, 2 * middle], [0, 1, 0]]), GRID_SIZE)
+        share = 0.5 * ramp(abs(head.face.yaw), 0.25, 0.1)
+        neck = 0.012 if target[0] < 0 else 0.0  # the shadow on the neck is dark too, but smooth
+        along = cv.addWeighted(along, 1 - share, mirrored, share, 0)
         beard = blurred(
-            along.clip(-0.3, 1.3) * ramps(head.texture - 0.012 * (1 - head.oval), 0.002, 0.012) * head.person,
+            along * ramps(head.texture - neck * (1 - head.oval), 0.002, 0.012) * head.person,
             1.3,
         )
     tone = cv.resize(strands[..., 0], GRID_SIZE[::-1])
@@ -170,7 +176,7 @@ def _distance(field: Array) -> Array:
 def _fade() -> Array:
     """Fades the drawing out towards the borders of the grid."""
     bottom = float(YS.max())
-    return (
+    return np.asarray(
         ramps(abs(XS), 2.65, 2.2)
         * ramps(YS, bottom - 0.1, bottom - 0.7)
         * ramps(YS, GRID[1, 2] + 0.1, GRID[1, 2] + 0.4)
@@ -247,7 +253,7 @@ def _beard(cel: Cel, face: Face, filmed: Array, sheet: Sheet, palette: Palette) 
         area(above) * moustache,
     )
     zones = blurred(zones, 1.5)
-    hanging = area(np.vstack([below, mesh[JAW[::-1]]]), grow=0.06) * ramp(min(chin, cheeks), 0.5, 0.9)
+    hanging = area(np.vstack([below, mesh[JAW[::-1]]]), grow=0.06) * ramp(min(chin, cheeks), 0.5, 0.8)
     hanging *= ramps(blurred(filmed, 4), 0.45, 0.7)
     lips = blurred(area(mesh[LIP_TOP + LIP_BOTTOM[::-1]]), 0.8)
     density = np.maximum(np.sqrt(zones) * (0.3 * zones + 0.75 * filmed), hanging * filmed) * (1 - lips)

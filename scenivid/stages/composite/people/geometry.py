@@ -119,13 +119,13 @@ def _corner_cutting(count: int, closed: bool) -> Array:
 
 def ellipse(centre: ArrayLike, width: float, height: float) -> Array:
     """The outline of an upright ellipse with these radii."""
-    return np.asarray(centre) + _CIRCLE * [width, height]
+    return np.asarray(centre + _CIRCLE * [width, height])
 
 
 _CIRCLE = np.array([(np.cos(angle), np.sin(angle)) for angle in np.arange(40) * np.pi / 20])
 
 
-def ramp(value: float, start: float, end: float) -> float:
+def ramp(value: float | Array, start: float, end: float) -> float:
     """0 at `start` and 1 at `end`, linear between them and constant beyond."""
     return min(max(float((value - start) / (end - start)), 0.0), 1.0)
 
@@ -138,7 +138,7 @@ def ramps(values: Array, start: float, end: float) -> Array:
 
 
 def blurred(image: Array, sigma: float) -> Array:
-    """A Gaussian blur; wide ones are approximated by box filters, whose cost doesn't grow with the width."""
+    """A Gaussian blur for small grids; wide ones are two box filters, which is faster than resampling."""
     if sigma > 2.5:
         side = 2 * round(1.22 * sigma - 0.4) + 1
         return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))

@@ -8,6 +8,7 @@ from functools import cache
 import cv2
 import numpy as np
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.cel import Cel
 from scenivid.stages.composite.people.face import GRID, GRID_SIZE, TO_GRID, UNIT
 from scenivid.stages.composite.people.geometry import (
@@ -22,7 +23,7 @@ from scenivid.stages.composite.people.geometry import (
     warped,
 )
 from scenivid.stages.composite.people.palette import Palette, mix, saturated
-from scenivid.stages.composite.people.regions import LUMA, XS, YS, Head
+from scenivid.stages.composite.people.regions import XS, YS, Head
 from scenivid.stages.plane_tools import cv
 
 _HALF = GRID_SIZE[1] // 2, GRID_SIZE[0] // 2
@@ -87,7 +88,7 @@ def _teeth() -> Array:
     """How far the fringe is pulled back at each column of the grid, in its pixels."""
     gaps = np.random.default_rng(3).uniform(0.09, 0.17, 64)
     depths = np.random.default_rng(4).uniform(0.1, 0.24, 64) * np.tile([1, -0.35], 32)
-    return (np.interp(XS[0], gaps.cumsum() - 4, depths) * UNIT).astype(np.float32)
+    return np.asarray(np.interp(XS[0], gaps.cumsum() - 4, depths) * UNIT, np.float32)
 
 
 def hair_colours(palette: Palette) -> tuple[Array, Array, Array, Array]:

@@ -108,7 +108,8 @@ def _crops(heads: Array, known: Array | None, size: tuple[int, int]) -> list[Box
         wanted.append((head, np.array([corners.min(0), corners.max(0)])))
     wanted += [(one, one) for one in figures if known is not None]
 
-    frame, crops = np.array([(0, 0), size[::-1]]), []
+    frame = np.array([(0, 0), size[::-1]])
+    crops: list[Array] = []
     for needed, extent in wanted:
         needed, extent = needed.clip(*frame), extent.clip(*frame)
         side = np.ptp(extent, axis=0).max()

@@ -8,9 +8,10 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import ArrayLike
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import CHEEKS, UNIT
 from scenivid.stages.composite.people.geometry import Array, ramp
-from scenivid.stages.composite.people.regions import LUMA, YS, Head
+from scenivid.stages.composite.people.regions import YS, Head
 
 
 @dataclass(frozen=True, eq=False)
@@ -104,7 +105,7 @@ def _in_style(filmed: Array, styled: Array, brightest: float) -> Array:
 
 def mix(one: ArrayLike, other: ArrayLike, share: float) -> Array:
     """Linear interpolation from `one` to `other`."""
-    return np.asarray(one) + share * (np.asarray(other) - np.asarray(one))
+    return np.asarray(np.add(one, share * np.subtract(other, one)))
 
 
 def saturated(colour: Array, gain: float) -> Array:

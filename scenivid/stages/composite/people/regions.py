@@ -13,6 +13,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import (
     BROW_BOTTOMS,
     BROW_TOPS,
@@ -38,7 +39,6 @@ from scenivid.stages.composite.people.geometry import (
 )
 from scenivid.stages.plane_tools import cv
 
-LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 XS, YS = (
     np.ascontiguousarray(one, np.float32)
     for one in GRID[:, :2].diagonal()[:, None, None] * np.indices(GRID_SIZE)[::-1] + GRID[:, 2, None, None]
@@ -168,7 +168,7 @@ class Head:
         mesh = self.face.mesh
         forehead = area(ellipse(mesh[151] - np.array([0, 0.15]), 0.8, 0.6))
         pale = ramps(self.brightness, -0.35, -0.15) * ramps(self.relative[..., 2], 0.05, 0.0)
-        return forehead * pale * ramps(self.texture / (self.grain + 0.004), 2.0, 1.3)
+        return np.asarray(forehead * pale * ramps(self.texture / (self.grain + 0.004), 2.0, 1.3))
 
     @cached_property
     def bins(self) -> tuple[Array, Array]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import (
     BROW_BOTTOMS,
     BROW_TOPS,
@@ -19,7 +20,7 @@ from scenivid.stages.composite.people.face import (
     Face,
 )
 from scenivid.stages.composite.people.geometry import Array, View, blurred, chained, curve, ramp
-from scenivid.stages.composite.people.regions import LUMA, Head
+from scenivid.stages.composite.people.regions import Head
 
 FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
 """Mesh points along the lines from the nose to the corners of the mouth."""
@@ -181,7 +182,8 @@ def _lines(head: Head, skin: Array, glasses: bool) -> Array:
     # A smile creases young skin too, and children have bags under their eyes, but their cheeks are smooth.
     weathered = ramp(head.grain - 0.003 * head.face.smile, 0.0045, 0.008)
     depths = [ramp(folds, 0.025, 0.08), ramp(bags + 0.3 * folds, 0.04, 0.09)]
-    return weathered * np.array([*depths, bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028)])
+    depths.append(bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028))
+    return np.array([weathered * one for one in depths])
 
 
 def _beard(head: Head) -> tuple[Array, Array]:
@@ -190,7 +192,8 @@ def _beard(head: Head) -> tuple[Array, Array]:
     cheeks = [np.median(head.at(head.relative, mesh[side]), 0) for side in CHEEKS]
     smooth = head.grain
     wrinkled = max(1.25 * smooth, 2.8 * smooth - 0.012)
-    densities, colours, grains = [], [], []
+    densities: list[float] = []
+    colours, grains = [], []
     for zone, shaded in zip(_BEARD_ZONES, (0.04, 0.0, 0.15), strict=True):
         points = [curve(mesh[side]) for side in zone]
         change = np.array([np.median(head.at(head.relative, one), 0) for one in points]) - cheeks

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.stages.composite.people.geometry import Array, ramp
-from scenivid.stages.composite.people.regions import LUMA, Head
+from scenivid.stages.composite.people.regions import Head
 
 _SMALLEST_UNIT = 16.0
 """Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
@@ -69,7 +70,7 @@ def _contrasts(head: Head) -> Array:
     for lids in head.face.lids:
         darkest = head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + 0.1 * _ACROSS).min(0)
         iris = head.at(brightness, lids[16] + 0.03 * _ACROSS[:, 0]).mean()  # it may be in a corner
-        below = np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
+        below = max(np.median(head.at(brightness, lids[2:7] + np.array([0, y]))) for y in (0.1, 0.16))
         eyes.append(below - min(np.sort(darkest)[1], iris))
     top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
     profiles = head.at(brightness, (top + bottom) / 2 + (0.16 + 0.5 * (bottom - top)[:, 1:]) * _ACROSS)
