@@ -31,6 +31,7 @@ from scenivid.stages.composite.people.geometry import (
     ellipse,
     gradient,
     inverted,
+    mapped,
     ramp,
     ramps,
     translation,

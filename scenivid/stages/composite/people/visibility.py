@@ -17,7 +17,7 @@ _SMALLEST_UNIT = 16.0
 """Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
 _LARGEST_YAW, _LARGEST_PITCH = 0.68, 0.62
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
-_LEAST_CONTRAST = np.array([0.36, 0.36, 0.29, 0.1])
+_LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
 _LENIENCE = 0.75
 """A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
@@ -70,7 +70,7 @@ def _contrasts(head: Head) -> Array:
     for lids in head.face.lids:
         darkest = head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + 0.1 * _ACROSS).min(0)
         iris = head.at(brightness, lids[16] + 0.03 * _ACROSS[:, 0]).mean()  # it may be in a corner
-        below = max(np.median(head.at(brightness, lids[2:7] + np.array([0, y]))) for y in (0.1, 0.16))
+        below = np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
         eyes.append(below - min(np.sort(darkest)[1], iris))
     top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
     profiles = head.at(brightness, (top + bottom) / 2 + (0.16 + 0.5 * (bottom - top)[:, 1:]) * _ACROSS)
