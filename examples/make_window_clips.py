@@ -16,7 +16,7 @@ from scenivid import StylizeSettings, frames
 
 ROOT = Path(__file__).resolve().parents[1]
 CLIP, STATIC = ROOT / "examples" / "clip.mp4", ROOT / "scenivid" / "ui" / "static"
-LOOKS = ("none", "aozora", "cel", "gouache")
+LOOKS = ("none", "anime", "dusk", "night")
 TILE = 960, 540
 """Width and height of each of the four: together they are 1080p, which every browser decodes."""
 
@@ -26,7 +26,7 @@ def main() -> None:
     ways = [
         [
             cv2.resize(frame.pixels, TILE, interpolation=cv2.INTER_AREA)
-            for frame in frames(CLIP, StylizeSettings(style=look))
+            for frame in frames(CLIP, StylizeSettings(style=look, faces="keep"))
         ]
         for look in LOOKS
     ]

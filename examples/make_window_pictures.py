@@ -1,4 +1,4 @@
-"""The pictures of the window in the documentation: python examples/make_window_pictures.py CLIP docs/pictures
+"""The screenshot of the web UI: python examples/make_window_pictures.py CLIP docs/pictures
 
 Needs the extras ui and dev, and a Chromium. CLIP: a second or two is enough. It takes a minute or some.
 """
@@ -6,7 +6,6 @@ Needs the extras ui and dev, and a Chromium. CLIP: a second or two is enough. It
 from __future__ import annotations
 
 import io
-import re
 import sys
 import tempfile
 from pathlib import Path
@@ -14,12 +13,13 @@ from pathlib import Path
 from PIL import Image
 from playwright.sync_api import Page, expect
 
+from scenivid.ui.stills import THUMBNAIL_SHORT_SIDE
+
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "ui"))
 from pages import launched
 from servers import serving
 
-LAPTOP, PHONE = (1280, 760), (390, 760)
-GAP = 20
+LAPTOP = 1280, 760
 PATIENCE_MS = 600_000
 
 
@@ -29,19 +29,8 @@ def shot(page: Page) -> Image.Image:
     return Image.open(io.BytesIO(page.screenshot())).convert("RGB")
 
 
-def side_by_side(parts: list[Image.Image]) -> Image.Image:
-    """Pictures of one height with a gap between them."""
-    width = sum(part.width for part in parts) + GAP * (len(parts) - 1)
-    whole = Image.new("RGB", (width, parts[0].height), (148, 163, 184))
-    left = 0
-    for part in parts:
-        whole.paste(part, (left, 0))
-        left += part.width + GAP
-    return whole
-
-
 def main(clip: Path, out: Path) -> None:
-    """Write window.webp and window-narrow.webp."""
+    """Write window.webp."""
     expect.set_options(timeout=PATIENCE_MS)
     with tempfile.TemporaryDirectory() as home, serving(Path(home)) as server, launched() as browser:
         page = browser.new_page(viewport={"width": LAPTOP[0], "height": LAPTOP[1]})
@@ -49,20 +38,13 @@ def main(clip: Path, out: Path) -> None:
         page.goto(server.address)
         page.locator("#sv-file").set_input_files(clip)
         page.locator(".sv-compare").wait_for()
+        page.get_by_role("radio", name="anime", exact=True).check()
+        page.locator("#sv-models").wait_for(state="hidden")
         for image in page.locator(".sv-look:not([hidden]) img").all():
             image.wait_for()
-        wide = shot(page)
-        page.set_viewport_size({"width": PHONE[0], "height": PHONE[1]})
-        narrow = [shot(page)]
-        page.locator("#sv-adjust-open").click()
-        for image in page.locator("#sv-adjust img").all():
-            expect(image).to_have_attribute("src", re.compile("^blob:"))
-        narrow.append(shot(page))
-        page.locator("#sv-adjust-close").click()
-        page.locator("#sv-theme").click()
-        narrow.append(shot(page))
-    wide.save(out / "window.webp", quality=85, method=6)
-    side_by_side(narrow).save(out / "window-narrow.webp", quality=85, method=6)
+        expect(page.locator("#sv-estimate")).not_to_be_empty()
+        expect(page.locator("img.sv-after")).not_to_have_js_property("naturalHeight", THUMBNAIL_SHORT_SIDE)
+        shot(page).save(out / "window.webp", quality=85, method=6)
 
 
 if __name__ == "__main__":

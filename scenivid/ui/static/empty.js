@@ -4,7 +4,7 @@ import { now, on } from "./state.js";
 import { add } from "./tray.js";
 import { t } from "./words.js";
 
-const LOOKS = ["aozora", "cel", "gouache"]; // in looks.mp4, a picture of four: the source, then these
+const LOOKS = ["anime", "dusk", "night"]; // in looks.mp4, a picture of four: the source, then these
 const [SWEEP, STAY] = [[0.12, 0.5], 1]; // shares of a round in which the line crosses the picture
 const calm = matchMedia("(prefers-reduced-motion: reduce)");
 
