@@ -15,6 +15,7 @@ from scenivid.stages.composite.people.geometry import View, ellipse
 from scenivid.stages.composite.scene import Scene
 
 MEAN = np.loadtxt(Path(__file__).with_name("mean_face.txt")).reshape(468, 3) / 100
+BEARD = [*mesh.JAW[3:18], 436, 327, 98, 216]
 WALL = (0.3, 0.55, 0.6)
 
 
@@ -60,6 +61,10 @@ class Actor:
         fill(oval(0, -0.4, 1.4, 1.4), (0.1, 0.08, 0.07))
         fill(oval(0, 1.7, 0.6, 0.9), skin * 0.9)
         fill(points[mesh.OVAL], skin)
+        if self.wears == "beard":
+            zone = cv2.fillPoly(np.zeros(image.shape[:2], np.uint8), [np.int32(points[BEARD])], 1) > 0
+            grain = np.random.default_rng(0).uniform(0.1, 0.6, (zone.sum(), 1))
+            image[zone] = grain * skin * 255
         fill(points[mesh.LIP_TOP + mesh.LIP_BOTTOM[::-1]], skin * (0.9, 0.65, 0.7))
         for path in (mesh.MOUTH_TOP, [60, 2, 290], *mesh.BROW_TOPS):
             line(points[path], skin * 0.3, 1)

@@ -92,6 +92,13 @@ def test_glasses_are_drawn_only_on_those_who_wear_them(studio, wears):
     assert (image[97:104, 119, 0].min() < 0.45) == bool(wears)
 
 
+@pytest.mark.parametrize("skin", SKINS[::2])
+def test_a_beard_stays_and_nobody_else_gets_one(studio, skin):
+    bare, bearded = (drawn(People(studio), studio, Actor(skin=skin, wears=wears)) for wears in ("", "beard"))
+    chin = np.s_[137:143, 94:106]
+    assert bare[chin].mean() > 0.9 * np.mean(skin) and bearded[chin].mean() < 0.8 * np.mean(skin)
+
+
 def test_glasses_that_are_taken_off_disappear(studio, monkeypatch):
     monkeypatch.setattr("scenivid.stages.composite.people.character._SETTLED", 0.5)
     monkeypatch.setattr("scenivid.stages.composite.people.character._GLASSES_INTERVAL", 1)
