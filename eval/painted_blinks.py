@@ -12,7 +12,6 @@ applied to that frame. Printed for each event:
     shown    that minus its PSNR against the reference before the event: above 0, it looks more like the event
     before   PSNR against the reference in the 3 resting frames before the event; the keyframe is left out
     after    the same in the 3 resting frames after it, when the face is often still moving
-    settled  the same in the 3 frames of the following second in which the source looks most as it did before
 
 `--release` measures the scenivid of another checkout. `--keep` keeps the videos for `--reuse`.
 """
@@ -136,15 +135,6 @@ def crop_of(picture: Picture, points: Plane, part: str) -> Plane:
     )
 
 
-def most_alike(frames: Sequence[Picture], points: Plane, event: Event) -> list[int]:
-    """The frames of the second after an event in which the source looks most as it did before."""
-    if not (event.before and event.after):
-        return []
-    later = range(event.after[0], min(len(frames), event.after[0] + RATE_HZ))
-    before, *crops = (crop_of(frames[at], points[at], event.part) for at in (event.before[0], *later))
-    return [later[at] for at in np.argsort([np.square(crop - before).mean() for crop in crops])[:RESTING]]
-
-
 def measure(clip: Path, folder: Path, words: argparse.Namespace) -> None:
     """Render one clip and print its events."""
     frames = [shrunk(frame) for frame in frames_of(clip)]
@@ -178,8 +168,7 @@ def measure(clip: Path, folder: Path, words: argparse.Namespace) -> None:
         peak = psnr(part, [event.peak])
         shown = peak - psnr(part, [event.peak], rest)
         before, after = psnr(part, event.before), psnr(part, event.after)
-        settled = psnr(part, most_alike(frames, points, event))
-        figures = f"{peak:5.1f} {shown:+6.1f} {before:7.1f} {after:6.1f} {settled:8.1f}"
+        figures = f"{peak:5.1f} {shown:+6.1f} {before:7.1f} {after:6.1f} {after - before:+7.1f}"
         print(f"{clip.stem:8} {part:10} {event.peak:5} {figures}", flush=True)
 
 
@@ -200,7 +189,7 @@ def main() -> None:
     parser.add_argument("--keep", type=Path, help="a folder for the videos")
     parser.add_argument("--reuse", action="store_true", help="measure the videos in --keep without rendering")
     words = parser.parse_args()
-    print("clip     part       frame  peak  shown  before  after  settled")
+    print("clip     part       frame  peak  shown  before  after  change")
     for clip in words.clips:
         with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
             measure(clip, (words.keep or Path(scratch)) / clip.stem, words)

@@ -21,6 +21,7 @@ from scenivid.stages.paint.places import Mask, at_places
 from scenivid.stages.paint.redraw import COVERING, NO_MARKS, Artwork, with_marks
 from scenivid.stages.paint.regression import REACH, SLOPE, Regression, features
 from scenivid.stages.paint.tracks import station_size
+from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
 
 _SAMPLES = 30_000
@@ -140,7 +141,7 @@ def _samples(example: Example, count: int) -> tuple[Plane, Plane]:
 def _additions(paint: Bitmap, unexplained: Mask) -> Bitmap:
     """`Artwork.labels`: the largest solid areas of unexplained paint, each with its anti-aliased border."""
     square = np.ones((3, 3), np.uint8)
-    solid = cv2.morphologyEx(unexplained.any(axis=2).view(np.uint8), cv2.MORPH_OPEN, square)
+    solid = cv.morphologyEx(unexplained.any(axis=2).view(np.uint8), cv2.MORPH_OPEN, square)
     if paint.shape[2] == 4:  # on a transparent layer, even a thin line is an addition
         solid |= unexplained[..., 3] & (paint[..., 3] > 0)
     _, areas, boxes, _ = cv2.connectedComponentsWithStats(solid)

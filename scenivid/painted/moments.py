@@ -65,7 +65,7 @@ class Moment:
 
 def first_number(paths: Sequence[Path], source: Path, film: Survey, look: StylizeSettings) -> int:
     """Whether numbered images count from 0 or from 1; if they don't show it, from 1, as FFmpeg does."""
-    numbers = {path: number.value for path in paths if (number := number_in(path.name))}
+    numbers = {path: found.value for path in paths if (found := number_in(path.name))}
     if 0 in numbers.values():
         return 0
     if sequence_numbers(film.names) or (look.duration is None and film.numbers.stop in numbers.values()):
@@ -112,7 +112,7 @@ def moment_of(
             numbered = at(film.time_of(index), "number")
     trusted = numbered is not None and number is not None and number.padded
     alike = _by_content(painted, source, film, look, _AROUND_S if trusted else _FARTHEST_S)
-    if numbered is not None and (alike is None or not _overrules(alike, numbered, painted, trusted)):
+    if numbered is not None and (alike is None or not _overrules(alike, numbered, painted)):
         return numbered
     if alike is not None and (found := _moment(alike, painted, "content")):
         return found
@@ -147,12 +147,13 @@ def _moment(seen: Seen, painted: Bitmap, by: str) -> Moment | None:
     return Moment(seen, found, by) if found or painted.shape[2] == 4 else None
 
 
-def _overrules(alike: Seen, numbered: Moment, painted: Bitmap, trusted: bool) -> bool:
+def _overrules(alike: Seen, numbered: Moment, painted: Bitmap) -> bool:
     """Whether an image clearly shows another frame than its number names."""
-    named = numbered.seen.picture
-    if trusted and numbered.found is not None:  # an image that was shifted would match a later frame of a pan
-        painted = laid_on(named, painted, numbered.found.move)
-    return Edges.of(painted, named).lead(Edges.of(alike.picture), Edges.of(named)) > _DECISIVE
+    picture = numbered.seen.picture
+    painting, named, other = Edges.of(painted, picture), Edges.of(picture), Edges.of(alike.picture)
+    # An image that a tool has shifted matches no frame well until it is aligned.
+    aligned = painting if numbered.found is None else Edges.of(laid_on(picture, painted, numbered.found.move))
+    return painting.lead(other, named) > _DECISIVE and painting.match(other) > _NEARLY * aligned.match(named)
 
 
 def _fit(seen: Bitmap, painted: Bitmap) -> Fit | None:

@@ -14,6 +14,7 @@ import numpy as np
 
 from scenivid.painted.frame import at_size
 from scenivid.pixels import Bitmap
+from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
 
 _SIDE = 512
@@ -43,7 +44,7 @@ class Edges:
         height, width = (picture if like is None else like).shape[:2]
         scale = min(1.0, _SIDE / max(height, width))
         soft = np.asarray(
-            cv2.GaussianBlur(at_size(picture, (round(height * scale), round(width * scale))), (3, 3), 0)
+            cv.GaussianBlur(at_size(picture, (round(height * scale), round(width * scale))), (3, 3), 0)
         )
         along, down = (cv2.Sobel(soft, cv2.CV_32F, *way) for way in ((1, 0), (0, 1)))
         mean = np.full((1, soft.shape[2]), 1 / 3, np.float32)
@@ -53,7 +54,7 @@ class Edges:
     def match(self, frame: Edges, weight: Plane | float = 1.0) -> float:
         """Correlation of this painting's edges with a frame's, up to 1; transparent areas don't count."""
         if self.soft.shape[2] == 4:
-            weight = weight * (self.soft[..., 3] / np.float32(255))
+            weight = np.multiply(weight, self.soft[..., 3] / 255, dtype=np.float32)
         own, other = self.directions * weight, frame.directions * weight
         power = float(np.vdot(own, self.directions)) * float(np.vdot(other, frame.directions))
         return float(np.vdot(own, frame.directions)) / math.sqrt(max(power, 1e-9))

@@ -63,7 +63,7 @@ class Stations:
             if gap < (_QUICK_S if apart.mean() > _MUCH else _STILL_S if still else _GAP_S):
                 return
         self._last = parts
-        size = painted_size(*pixels.shape[1:], self._paint)
+        size = painted_size(pixels.shape[1], pixels.shape[2], self._paint)
         picture = np.stack([np.asarray(resized(plane, size)) for plane in pixels])
         self.add(interleaved(of_depth(picture, np.uint8)), time, shot)
 

@@ -31,6 +31,7 @@ from scenivid.stages.paint.places import (
     unmoved,
 )
 from scenivid.stages.paint.redraw import changed, widened
+from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
 
 _ALIKE = 26.0, 0.24
@@ -169,7 +170,10 @@ class Tracker:
         around = mean_around(anchor.shift, (change == 0) * (sure + np.float32(0.1))) - anchor.shift
         anchor.shift[:] += around * (change * (np.abs(around).max(axis=0) < _CRUMPLED))
         for _ in range(2):
-            anchor = moved(anchor, _subpixel(picture, shown(self.sources, anchor), 1 - change))
+            anchor = moved(
+                anchor,
+                _subpixel(picture, shown(self.sources, anchor), np.subtract(1, change, dtype=np.float32)),
+            )
         return self._with_camera(picture, anchor, sure)
 
     def _with_camera(self, picture: Bitmap, places: Places, sure: Plane) -> Places:
@@ -241,7 +245,7 @@ def _shapes_apart(one: Bitmap, other: Bitmap) -> Plane:
 
 
 def _shapes(picture: Bitmap) -> Plane:
-    light = cv2.GaussianBlur(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32), (0, 0), 1.0)
+    light = cv.GaussianBlur(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32), (0, 0), 1.0)
     return np.asarray(light - _blurred(light, 5.0))
 
 
@@ -260,7 +264,7 @@ def _distorted(places: Places) -> Mask:
     # Two paintings that meet say nothing of each other.
     meeting = cv2.morphologyEx(places.key, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) > 0
     along, across, down, below = (
-        _blurred(cv2.Sobel(part, -1, *way, scale=1 / 8) * ~meeting, 3.0)
+        _blurred(cv.Sobel(part, -1, *way, scale=1 / 8) * ~meeting, 3.0)
         for part in places.shift
         for way in ((1, 0), (0, 1))
     )

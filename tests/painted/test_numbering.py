@@ -7,7 +7,7 @@ from pathlib import Path
 
 import cv2
 import pytest
-from paintings import face, inked, save, sequence
+from paintings import face, inked, save, scene, sequence
 
 from scenivid.engine import StylizeSettings
 from scenivid.painted.moments import first_number, is_unpainted, moment_of
@@ -77,6 +77,14 @@ def test_content_decides_without_a_number_or_against_one_that_counts_files(tmp_p
         (4, "content"),
         (14, "content"),
     ]
+
+
+def test_in_a_pan_a_number_that_counts_files_is_overruled_and_a_shifted_image_keeps_its_own(tmp_path):
+    wide = scene(1)
+    frames = [wide[10:130, 2 * number : 2 * number + 160] for number in range(8)]
+    save(inked(frames[6]), tmp_path / "keys" / "001.png")
+    save(inked(wide[6:126, 6:166]), tmp_path / "keys" / "003.png")
+    assert placed(sequence(frames, tmp_path / "in"), tmp_path / "keys") == [(6, "content"), (3, "number")]
 
 
 def test_one_small_stroke_counts_as_painted():

@@ -44,6 +44,7 @@ from scenivid.stages.paint.tracks import (
     read_station,
     reading,
     save_carried,
+    scaled,
     station_size,
     upgrade,
 )
@@ -110,7 +111,7 @@ class Carried:
             CheckpointError: a stretch is missing or damaged.
         """
         size = picture.shape[0], picture.shape[1]
-        around = self._around(glance(np.asarray(resized(picture, station_size(*size)), np.uint8)), time)
+        around = self._around(glance(scaled(picture, station_size(*size))), time)
         file = self._files[around[0]]
 
         def made() -> Bitmap:
@@ -127,7 +128,7 @@ class Carried:
         """The places of a frame, along the flow to the stations before and after it."""
         reference, before = self._read(read_station, self._files[first], int(self._order[first]))
         size = picture.shape[0], picture.shape[1]
-        picture = np.asarray(resized(picture, reference.shape[:2]), np.uint8)
+        picture = scaled(picture, reference.shape[:2])
         sure = textured(picture)
         way, error = self._way(picture, reference, sure, redraws)
         if share == 0:

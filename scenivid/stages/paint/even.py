@@ -7,6 +7,7 @@ import numpy as np
 
 from scenivid.pixels import Bitmap
 from scenivid.stages.paint.places import Mask
+from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
 
 _EVEN = 1.0
@@ -52,7 +53,7 @@ def backdrop(way: Plane, sure: Plane) -> Mask:
     moving = [((np.abs(way[strip]).max(axis=0) > _MOVES[0]) & (sure[strip] > 0.5)).mean() for strip in strips]
     if min(moving) > _MOVES[1]:
         return np.zeros((height, width), np.bool_)
-    count, labels = cv2.connectedComponents((sure < 0.5).view(np.uint8), connectivity=4)
+    count, labels = cv.connectedComponents((sure < 0.5).view(np.uint8), connectivity=4)
     behind = np.zeros(count, np.bool_)
     behind[labels[: height // 4 + 1, [0, -1]]] = True
     behind[0] = False

@@ -8,6 +8,7 @@ import numpy as np
 from scenivid.pixels import Bitmap
 from scenivid.stages.paint.even import calm
 from scenivid.stages.paint.places import sampled, unlike
+from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
 
 _LARGE = 0.02
@@ -22,7 +23,7 @@ _WORSE = 1.0
 
 def figures(alpha: Bitmap) -> Bitmap:
     """255 on the large connected areas of a layer's alpha, else 0."""
-    _, labels, boxes, _ = cv2.connectedComponentsWithStats((alpha > 127).view(np.uint8))
+    _, labels, boxes, _ = cv.connectedComponentsWithStats((alpha > 127).view(np.uint8))
     large = boxes[:, 4] > _LARGE * alpha.size
     large[0] = False
     return np.asarray(large.take(labels).view(np.uint8) * 255, np.uint8)

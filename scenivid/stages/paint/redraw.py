@@ -64,7 +64,7 @@ def changed(picture: Bitmap, expected: Bitmap) -> Bitmap:
     """How clearly a frame differs from what was expected, 0 to 255, [H, W]; a pixel's offset is tolerated."""
     height, width = picture.shape[:2]
     coarse = max(1, width // _COARSE), max(1, height // _COARSE)
-    now, then = (cv2.GaussianBlur(one, (3, 3), 0) for one in (picture, expected))
+    now, then = (cv.GaussianBlur(one, (3, 3), 0) for one in (picture, expected))
     small = [cv2.resize(one, coarse).astype(np.int16) for one in (now, then)]
     light = cv2.blur(np.clip(small[0] - small[1], -_LIGHT, _LIGHT), (9, 9)) + 128
     then = cv2.addWeighted(then, 1, cv2.resize(light.astype(np.uint8), (width, height)), 1, -128)

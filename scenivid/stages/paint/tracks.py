@@ -30,7 +30,7 @@ from scenivid.stages.paint.keyframes import ENTRY, Keyframes
 from scenivid.stages.paint.places import Places, unmoved
 from scenivid.stages.paint.redraw import Artwork
 from scenivid.stages.paint.regression import Regression
-from scenivid.stages.plane_tools import resized
+from scenivid.stages.plane_tools import cv, resized
 
 Entries = Mapping[str, NDArray[Any]]
 _UNITS = 32
@@ -153,7 +153,7 @@ def read_artwork(entries: Entries, number: int, size: tuple[int, int]) -> Artwor
     """An artwork at a height and width."""
     guide, labels = entries.get(f"guide{number}"), entries.get(f"labels{number}")
     if labels is not None:
-        labels = cv2.resize(labels, size[::-1], interpolation=cv2.INTER_NEAREST)
+        labels = cv.resize(labels, size[::-1], interpolation=cv2.INTER_NEAREST)
     return Artwork(
         scaled(entries[f"painting{number}"], size), None if guide is None else scaled(guide, size), labels
     )
