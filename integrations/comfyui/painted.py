@@ -157,6 +157,8 @@ class ScenividPaintLike:
         from scenivid.painted.film import painted_settings
 
         with _folders(images[..., :3], painted[..., :3]) as (source, pictures):
+            for file in sorted(pictures.iterdir()):  # digits in a name would be read as a frame number
+                file.rename(file.with_stem(file.stem.translate(str.maketrans("0123456789", "abcdefghij"))))
             wanted = scenivid.StylizeSettings(consistency=consistency, device=device)
             settings = painted_settings(source, pictures, wanted, minutes, _shown)
             return (_made(source, settings, images[..., :3]),)

@@ -60,11 +60,11 @@ def test_what_is_there_is_kept_and_other_kinds_are_refused(clip: Path, tmp_path:
     (tmp_path / "there.png").write_text("mine")
     with pytest.raises(OutputError, match="already exists"):
         save_frame(clip, Fraction(0), tmp_path / "there.png", LOOK)
-    with pytest.raises(ConfigError, match=r"is a \.png"):
+    with pytest.raises(ConfigError, match="lossless PNG"):
         save_frame(clip, Fraction(0), tmp_path / "frame.jpg", LOOK)
     with pytest.raises(InputError, match="no frame in the requested range"):
         save_frame(clip, Fraction(9), tmp_path / "late.png", LOOK)
-    with pytest.raises(ConfigError, match="go into a folder"):
+    with pytest.raises(ConfigError, match="needs a folder"):
         suggest(clip, 2, tmp_path / "there.png", LOOK)
     with pytest.raises(ConfigError, match="a pipe"):
         survey(Path("-"), LOOK)

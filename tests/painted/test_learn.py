@@ -39,9 +39,9 @@ def test_what_makes_no_pair_is_one_clear_line(tmp_path: Path) -> None:
     tall = save(scene(0)[:, 80:160], tmp_path / "tall.png")
     alien = save(repainted(scene(8)), tmp_path / "alien.png")
     for one, other, says in (
-        (before / "shot-0.png", tall, "a shape that .* doesn't have"),
-        (before / "shot-0.png", alien, "doesn't show what .* shows"),
-        (before, tmp_path / "nothing", "no such picture or folder"),
+        (before / "shot-0.png", tall, "another aspect ratio"),
+        (before / "shot-0.png", alien, "doesn't match"),
+        (before, tmp_path / "nothing", "no such image or folder"),
         (before, alien, "matched by name"),
     ):
         with pytest.raises(DataError, match=says):
