@@ -11,6 +11,7 @@ from functools import cache
 
 import numpy as np
 
+from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.cel import Cel, Mask, stroke
 from scenivid.stages.composite.people.face import (
     GRID,
@@ -76,7 +77,7 @@ def skin_fields(head: Head, skin: Array, hair: Array, strands: Array, sheet: She
         middle = float(mapped(TO_GRID, head.face.mesh[[2, 0, 17]].mean(0))[0])
         mirrored = warped(along, np.array([[-1, 0, 2 * middle], [0, 1, 0]]), GRID_SIZE)
         share = 0.5 * ramp(abs(head.face.yaw), 0.25, 0.1)
-        neck = 0.012 if target[0] < 0 else 0.0  # the shadow on the neck is dark too, but smooth
+        neck = 0.024 if target[0] < 0 else 0.0  # the shadow on the neck is dark too, but smooth
         along = cv.addWeighted(along, 1 - share, mirrored, share, 0)
         beard = blurred(
             along * ramps(head.texture - neck * (1 - head.oval), 0.002, 0.012) * head.person,
@@ -261,7 +262,8 @@ def _beard(cel: Cel, face: Face, filmed: Array, sheet: Sheet, palette: Palette) 
     density *= 1 + _bristles()
     box = cel.shape(np.vstack([mesh[234] - (0.2, 0.2), below * (1.15, 1.05), mesh[454] + (0.2, -0.2)]))
     colour, zoom = saturated(palette.of(sheet.beard_colour), 0.75), 1 / (cel.pixel * UNIT)
-    solid = ramp(max(sheet.beard), 0.5, 0.9)
+    luma = sheet.beard_colour @ LUMA  # skin shows through stubble, which puts its tone between the two
+    solid = ramp(max(sheet.beard), 0.5, 0.9) * max(ramp(luma, 0.5, 0.2), ramp(luma, 0.9, 1.1))
     grain = np.minimum(density - 0.5, _bristles() - 0.1)
     for field, paint, opacity in (
         (density - 0.25, colour, 0.35),

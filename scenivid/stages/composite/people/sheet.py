@@ -206,7 +206,7 @@ def _beard(head: Head) -> tuple[Array, Array]:
         densities.append(max(brown, white))
         found = head.at(head.source, np.vstack(points))
         order = np.argsort(found @ LUMA, kind="stable")
-        colours.append(found[order[len(order) // 2 :] if white > brown else order[: len(order) // 2]].mean(0))
+        colours.append(found[order[len(order) // 2 :] if white > brown else order[: len(order) // 3]].mean(0))
     densities[1] = max(densities[1], 0.6 * grains[1] * densities[2])
     densities[2] = min(densities[2], 1.5 * densities[1])  # by itself it is hair that hangs beside the face
     densities[1] = min(densities[1], 0.25 + 2 * max(densities[0], densities[2]))
