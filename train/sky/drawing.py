@@ -11,7 +11,7 @@ from numpy.random import Generator
 Size = tuple[int, int]
 
 _SKIES = (
-    ((255, 255, 255), (255, 255, 255)),
+    *[((270, 270, 270), (270, 270, 270))] * 3,  # overexposed, as in most phone videos on a grey day
     ((236, 240, 246), (250, 250, 250)),
     ((190, 196, 206), (226, 228, 230)),
     ((130, 140, 156), (200, 204, 208)),
@@ -96,6 +96,42 @@ def tree(rng: Generator, foliage: np.ndarray | None) -> np.ndarray:
     return rgba
 
 
+def outline(rng: Generator, size: Size) -> np.ndarray:
+    """The mask of something that hides the sky: a ridge or roofs below it, or a canopy with gaps. uint8."""
+    height, width = size
+    rows = np.linspace(0, 1, height, dtype=np.float32)[:, None]
+    edge = rng.uniform(0.03, 0.4) + rng.normal(0, 0.2) * np.linspace(-1, 1, width, dtype=np.float32)
+    kind = rng.random()
+    if kind < 0.3:  # roofs
+        steps = rng.normal(0, 0.1, (1, rng.integers(3, 12))).astype(np.float32)
+        return _step(rows - edge - cv2.resize(steps, (width, 1), interpolation=cv2.INTER_NEAREST), height)
+    if kind < 0.7:  # a ridge
+        return _step(rows - edge - noise(rng, (1, width), (1, 4), 5) * rng.uniform(0.02, 0.12), height)
+    leaves = noise(rng, size, (5, 6)) * 0.6 + noise(rng, size, (20, 26), 3)
+    return _step(leaves + (rows - edge) * rng.uniform(0.5, 7) + rng.uniform(0, 0.5), 3)
+
+
+def overhang(rng: Generator, size: Size) -> np.ndarray:
+    """The mask of something above the sky: eaves, an arch or the wall around a window. uint8."""
+    y, x = np.mgrid[-1 : 1 : size[0] * 1j, -1 : 1 : size[1] * 1j].astype(np.float32)
+    if rng.random() < 0.4:
+        return _step(rng.uniform(-0.95, -0.5) - y + x * rng.normal(0, 0.4), size[0] / 2)
+    power, centre, radius = rng.choice([2, 2, 12]), rng.normal(0, 0.2, 2), rng.uniform(0.55, 0.95, 2)
+    distance = abs((x - centre[0]) / radius[0]) ** power + abs((y - centre[1]) / radius[1]) ** power
+    return _step(distance ** (1 / power) - 1 + noise(rng, size, (4, 4), 3) * rng.choice([0, 0.06]), 60)
+
+
+def title_card(rng: Generator, size: Size) -> np.ndarray:
+    """One flat colour, as in a fade, sometimes with lettering. RGB."""
+    colour = paint_colour(rng) if rng.random() < 0.3 else rng.choice([0, 255, rng.uniform(0, 255)])
+    card = np.full((*size, 3), colour, np.uint8)
+    for _ in range(rng.integers(4)):
+        text = "".join(map(chr, rng.integers(65, 123, 12)))
+        origin = int(rng.integers(size[1] // 2)), int(rng.integers(size[0]))
+        cv2.putText(card, text, origin, 0, rng.uniform(0.3, 1), rng.uniform(0, 255, 3).tolist())
+    return card
+
+
 def add_wires(rng: Generator, rgba: np.ndarray) -> None:
     """Draw a pole and wires in place. The wires stay labelled as sky: the matte finds them at full size."""
     height, width = rgba.shape[:2]
@@ -125,6 +161,10 @@ def with_torso(rng: Generator, head: np.ndarray) -> np.ndarray:
     region = figure[:128, 48:176]
     region[small[..., 3] > region[..., 3] // 2] = small[small[..., 3] > region[..., 3] // 2]
     return figure
+
+
+def _step(distance: np.ndarray, sharpness: float) -> np.ndarray:
+    return _bytes((distance * sharpness + 0.5) * 255)
 
 
 def _bytes(values: np.ndarray) -> np.ndarray:

@@ -6,6 +6,7 @@ photographs without sky, so that neither a foreground nor a pasted edge predicts
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TypeVar
@@ -20,6 +21,8 @@ from sky.drawing import Size
 
 T = TypeVar("T")
 _TREES = 60
+_NATURE = re.compile("_animals-|scratch-(Nature|Outdoors)|tuxpaint-data|scenetext0")
+"""Names of photographs that were taken outdoors."""
 
 
 class Sampler:
@@ -45,14 +48,28 @@ class Sampler:
         self._cutouts = {kind: read_cutouts(cutouts / kind) for kind in kinds}
         rng = np.random.default_rng(0)
         green = sorted(self._grounds + self._skyless, key=_greenness)[-_TREES:]
+        self._nature = green + [
+            photo.rgba for photo in photos if _NATURE.search(photo.name) and not photo.sky_share
+        ]
         self._trees = [
             drawing.tree(rng, _pick(rng, green)[..., :3] if index % 3 else None) for index in range(_TREES)
         ]
 
     def __call__(self, rng: Generator, size: Size) -> np.ndarray:
         """One sample, uint8 [H, W, 4]."""
-        scenes = self._outdoor, self._low_angle, self._no_sky, self._ground, self._indoor
-        rgba = scenes[rng.choice(len(scenes), p=(0.43, 0.11, 0.25, 0.07, 0.14))](rng, size)
+        shares = {
+            self._outdoor: 0.38,
+            self._low_angle: 0.09,
+            self._close_up: 0.12,
+            self._no_sky: 0.21,
+            self._ground: 0.06,
+            self._indoor: 0.13,
+            _title: 0.01,
+        }
+        rgba = list(shares)[rng.choice(len(shares), p=list(shares.values()))](rng, size)
+        if rng.random() < 0.03:  # black bars
+            bar = rng.integers(2, size[0] // 7)
+            rgba[:bar] = rgba[-bar:] = 0, 0, 0, 255
         return _photographed(rng, rgba)
 
     def _outdoor(self, rng: Generator, size: Size) -> np.ndarray:
@@ -63,6 +80,12 @@ class Sampler:
             if rgba[..., 0].mean() > rgba[..., 2].mean() + 20:
                 land = cv2.multiply(land, (*[rng.uniform(0.15, 0.8)] * 3, 1))
             rgba = _over(rgba, land)
+        if rng.random() < 0.12:
+            above = _crop(rng, _pick(rng, self._rooms if rng.random() < 0.5 else self._grounds), size)
+            if rng.random() < 0.3:
+                above[..., :3] = drawing.wall(rng, size)
+            above[..., 3] = drawing.overhang(rng, size)
+            rgba = _over(rgba, cv2.multiply(above, (*[rng.uniform(0.25, 1)] * 3, 1)))
         return self._populated(rng, rgba) if rng.random() < 0.45 else rgba
 
     def _low_angle(self, rng: Generator, size: Size) -> np.ndarray:
@@ -75,6 +98,13 @@ class Sampler:
         top = int(size[0] * rng.uniform(0, 0.6))
         land[top:] = cv2.resize(skyline, size[::-1], interpolation=cv2.INTER_AREA)[: size[0] - top]
         return self._populated(rng, _over(rgba, land))
+
+    def _close_up(self, rng: Generator, size: Size) -> np.ndarray:
+        """A drawn outline filled with outdoor scenery, for the small, broken skies that landscapes lack."""
+        front = _crop(rng, _pick(rng, self._nature if rng.random() < 0.6 else self._grounds), size)
+        front[..., 3] = drawing.outline(rng, size)
+        rgba = _over(self._sky(rng, size), front)
+        return self._populated(rng, rgba) if rng.random() < 0.7 else rgba
 
     def _no_sky(self, rng: Generator, size: Size) -> np.ndarray:
         rgba = _crop(rng, _pick(rng, self._skyless), size)
@@ -142,11 +172,15 @@ class Sampler:
                 thing = _pick(rng, self._cutouts["outdoor"])
                 rgba = _over(rgba, _placed(rng, thing, size, rng.uniform(0.2, 0.9), rng.uniform(0.6, 1.1)))
             elif kind == 2:
-                tall = rng.uniform(0.6, 1.8)
-                rgba = _over(rgba, _placed(rng, _pick(rng, self._trees), size, tall, 1 + tall / 8))
+                tall = rng.uniform(0.6, 2.4)
+                rgba = _over(rgba, _placed(rng, _pick(rng, self._trees), size, tall, max(1.05, tall * 0.7)))
             else:
                 drawing.add_wires(rng, rgba)
         return rgba
+
+
+def _title(rng: Generator, size: Size) -> np.ndarray:
+    return cv2.cvtColor(drawing.title_card(rng, size), cv2.COLOR_RGB2RGBA)
 
 
 def _pick(rng: Generator, choices: Sequence[T]) -> T:
@@ -211,7 +245,7 @@ def _photographed(rng: Generator, rgba: np.ndarray) -> np.ndarray:
         amount = rng.uniform(-1, 1)
         rgb = cv2.addWeighted(rgb, 1 - amount, cv2.GaussianBlur(rgb, (3, 3), 0), amount, 0)
     if rng.random() < 0.35:
-        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.5, 4)
+        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.7, 2.7) ** 2
         rgb = (rgb + grain).clip(0, 255).astype(np.uint8)
     if rng.random() < 0.2:
         quality = [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(50, 95))]

@@ -33,7 +33,7 @@ from sky.samples import Sampler
 
 SIZES = (160, 288), (192, 256), (256, 160), (192, 256)
 """Height and width of the samples, taken in turns."""
-BATCH, FRESH, REFINED = 16, 3, 6
+BATCH, FRESH, REFINED = 16, 4, 6
 """Samples in a step with a frozen encoder; how many of them are new; how many train the finest levels."""
 TUNING_BATCH = 6
 CACHED = 2400
@@ -174,7 +174,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path, help="folder filled by sky.prepare and sky.teacher")
     parser.add_argument("run", type=Path, help="folder for the checkpoint and the weights")
-    parser.add_argument("--frozen", type=int, default=4000, help="steps with a frozen encoder")
+    parser.add_argument("--frozen", type=int, default=2100, help="steps with a frozen encoder")
     parser.add_argument("--tuned", type=int, default=600, help="steps that fine-tune the whole network")
     args = parser.parse_args()
     torch.set_num_threads(1)

@@ -1,0 +1,98 @@
+"""The built-in sky segmenter: what it finds, what it refuses, and its interface."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+import pytest
+from sky.corrections import Corrections, is_held_out
+
+from scenivid.errors import CheckpointError
+from scenivid.perception.sky import WEIGHTS, SkySegmenter, has_sky, network_size
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+@pytest.fixture(scope="module")
+def segmenter():
+    return SkySegmenter()
+
+
+def first_frame(path):
+    with av.open(str(path)) as file:
+        return next(file.decode(video=0)).to_ndarray(format="rgb24") / np.float32(255)
+
+
+@pytest.fixture(scope="module")
+def city():
+    """The example clip, which is not in the training data. Its horizon lies near half of the height."""
+    return first_frame(ROOT / "examples" / "clip.mp4")
+
+
+def test_it_finds_an_overcast_sky_and_leaves_out_the_tower_and_the_ground(segmenter, city):
+    sky = segmenter(city)
+    assert sky.dtype == np.float32 and sky.shape == (192, 352) and has_sky(sky)
+    assert sky[:70, :100].min() > 0.5 and sky[:65, 170:].min() > 0.5
+    assert sky[35:90, 132:144].max() < 0.5
+    assert sky[105:].max() < 0.1
+
+
+def test_the_ground_alone_has_no_sky(segmenter, city):
+    assert not has_sky(segmenter(city[400:, 300:870]))
+
+
+@pytest.mark.parametrize("colour", [(0, 0, 0), (1, 1, 1), (0.5, 0.5, 0.5), (0, 0.8, 0), (0, 0, 1)])
+def test_a_fade_or_a_chroma_screen_has_no_sky(segmenter, colour):
+    assert not has_sky(segmenter(np.full((90, 160, 3), colour, np.float32)))
+
+
+def test_a_result_depends_on_neither_earlier_nor_concurrent_calls(segmenter, city):
+    images = [city[::4, ::4], city[::4, ::-4], city[::-4, ::4]]
+    alone = [segmenter(image) for image in images]
+    assert not np.array_equal(alone[0], alone[1])
+    with ThreadPoolExecutor(3) as pool:
+        together = list(pool.map(segmenter, images[::-1]))
+    np.testing.assert_array_equal(together[::-1], alone)
+
+
+@pytest.mark.parametrize("size", [(1, 1), (3000, 2)])
+def test_any_size_gives_probabilities(segmenter, size):
+    sky = segmenter(np.random.default_rng(0).random((*size, 3), np.float32))
+    assert sky.shape == network_size(*size) and sky.min() >= 0 and sky.max() <= 1
+
+
+def test_the_cost_is_about_the_same_for_every_size_and_aspect_ratio():
+    for height, width in np.random.default_rng(0).integers(1, 8000, (200, 2)):
+        rows, columns = network_size(height, width)
+        assert rows % 32 == columns % 32 == 0 and 55_000 < rows * columns < 80_000
+
+
+def test_a_speck_or_a_hesitant_region_is_not_sky():
+    speck, hesitant, sure = np.zeros((3, 100, 100), np.float32)
+    speck[:5, :10] = sure[:10] = 1
+    hesitant[:40], hesitant[:5] = 0.7, 1
+    assert [has_sky(sky) for sky in (speck, hesitant, sure)] == [False, False, True]
+
+
+def test_the_weights_fit_in_three_megabytes():
+    assert WEIGHTS.stat().st_size <= 3_000_000
+
+
+def test_damaged_weights_are_reported_in_one_line(tmp_path):
+    (tmp_path / "cut.safetensors").write_bytes(WEIGHTS.read_bytes()[:50_000])
+    with pytest.raises(CheckpointError, match="reinstall scenivid"):
+        SkySegmenter(tmp_path / "cut.safetensors")
+
+
+def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, shared):
+    corrections, accepted = Corrections.read(), []
+    for group, folder in (("portraits", shared / "people" / "portraits"), ("things", shared / "things")):
+        for path in sorted(folder.glob("*.jpg")):
+            name = f"{group}-{path.stem}"
+            if is_held_out(name) and corrections.has_no_sky(name) and not corrections.is_unusable(name):
+                accepted.append(has_sky(segmenter(cv2.imread(str(path))[..., ::-1] / np.float32(255))))
+    assert len(accepted) > 50 and np.mean(accepted) <= 0.02

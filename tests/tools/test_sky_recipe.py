@@ -1,0 +1,114 @@
+"""The sky segmenter's recipe (train/sky) and its evaluation (eval/sky_segmenter.py)."""
+
+from __future__ import annotations
+
+import struct
+
+import cv2
+import numpy as np
+import pytest
+import torch
+from open_data.qt_resources import resources
+from sky import samples, train
+from sky.corrections import Corrections, is_held_out
+from sky.dataset import Photo, read_photos
+from sky.network import SkyNetwork
+from sky_segmenter import Result, summary
+
+from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.perception.sky import SkySegmenter
+from scenivid.perception.sky_network import encode, locate, refine
+
+
+def landscape(rng, horizon):
+    """Blue sky above red noise."""
+    rgba = np.full((240, 320, 4), (0, 0, 255, 0), np.uint8)
+    rgba[horizon:] = 255, 0, 0, 255
+    rgba[horizon:, :, 0] = rng.integers(150, 256, (240 - horizon, 320))
+    return rgba
+
+
+@pytest.fixture
+def sampler(tmp_path, monkeypatch):
+    monkeypatch.setattr(samples, "_TREES", 2)
+    monkeypatch.setattr("sky.dataset.is_held_out", lambda name: False)
+    rng = np.random.default_rng(0)
+    for kind in ("heads", "figures", "outdoor", "indoor", "skylines"):
+        (tmp_path / kind).mkdir()
+        cv2.imwrite(str(tmp_path / kind / "cutout.png"), landscape(rng, 100))
+    return samples.Sampler([Photo("field", landscape(rng, 100)), Photo("rug", landscape(rng, 0))], tmp_path)
+
+
+def test_corrections_overrule_the_teacher(tmp_path):
+    for name in ("wall", "wall-outdoors", "lake", "drawing", "unlabelled"):
+        cv2.imwrite(str(tmp_path / f"{name}.jpg"), np.zeros((40, 40, 3), np.uint8))
+        if name != "unlabelled":
+            cv2.imwrite(str(tmp_path / f"{name}.png"), np.full((8, 8), 255, np.uint8))
+    corrections = Corrections(["drawing"], ["wall*"], ["wall-outdoors"], {"lake": 0.5}, {})
+    shares = {photo.name: photo.sky_share for photo in read_photos(tmp_path, tmp_path, corrections)}
+    assert shares == {"lake": 0.5, "wall": 0, "wall-outdoors": 1}
+
+
+def test_all_photographs_of_a_subject_fall_on_one_side_of_the_split():
+    sides = [{is_held_out(f"things-toy{toy}-0{shot}") for shot in range(6)} for toy in range(20)]
+    assert all(len(side) == 1 for side in sides) and set.union(*sides) == {False, True}
+
+
+def test_the_example_clip_is_not_trained_on():
+    assert Corrections.read().is_unusable("endless-sky-data-land-city14-sfiera")
+
+
+def test_samples_are_seeded_and_come_with_and_without_sky(sampler):
+    drawn = [sampler(np.random.default_rng(seed), (96, 128)) for seed in range(60)]
+    assert all(sample.shape == (96, 128, 4) and sample.dtype == np.uint8 for sample in drawn)
+    assert 0.3 < np.mean([sample[..., 3].min() < 128 for sample in drawn]) < 0.8
+    np.testing.assert_array_equal(drawn[7], sampler(np.random.default_rng(7), (96, 128)))
+
+
+def test_a_stopped_run_resumes_and_its_export_computes_what_torch_does(
+    sampler, tmp_path, monkeypatch, capsys
+):
+    monkeypatch.setattr(train, "SIZES", ((64, 96),))
+    train.train(sampler, tmp_path, frozen=2, tuned=0)
+    train.train(sampler, tmp_path, frozen=2, tuned=1)
+    assert [line.split(":")[0] for line in capsys.readouterr().out.splitlines()] == ["step 2", "step 3"]
+
+    network = SkyNetwork(load_efficientnet()).eval()
+    pretrained = network.encoder["stem"].weight.clone()
+    network.load_state_dict(torch.load(tmp_path / "checkpoint.pt", weights_only=True)[1])
+    assert not torch.equal(network.encoder["stem"].weight, pretrained)
+    rgb = cv2.resize(np.random.default_rng(0).random((12, 22, 3), np.float32), (352, 192))
+    with torch.no_grad():
+        image = torch.from_numpy(rgb).permute(2, 0, 1)[None] * 2 - 1
+        maps, half = encode(network, image), network.halve(image)
+        logits = refine(network, *locate(network, maps, half)[:2], maps[0], half)
+        expected = network.double(logits).sigmoid()[0, 0].numpy()
+    # The tolerance allows for the int8 weights.
+    assert np.abs(SkySegmenter(tmp_path / "sky_segmenter.safetensors")(rgb) - expected).max() < 0.03
+    assert np.ptp(expected) > 0.1
+
+
+def test_a_rejected_sky_counts_as_zero_and_an_accepted_wall_is_named():
+    sky, none = np.arange(100).reshape(10, 10) < 50, np.zeros((10, 10), bool)
+    rgb = np.zeros((10, 10, 3), np.uint8)
+    results = [
+        Result("found", rgb, sky, sky, True),
+        Result("rejected", rgb, sky, sky, False),
+        Result("wall", rgb, none, sky, True),
+        Result("room", rgb, none, sky, False),
+    ]
+    false, found = summary(results)
+    assert false == "2 images without sky: accepted 1 wall"
+    assert "rejected 1" in found and "median 0.500" in found
+
+
+def test_a_qt_resource_file_is_unpacked_without_its_folders(tmp_path):
+    name = "../a.jpg"
+    tree = struct.pack(">IHII", 0, 2, 1, 1) + struct.pack(">IHII", 0, 0, 0, 0)
+    contents, names = (
+        struct.pack(">I", 4) + b"JPEG",
+        struct.pack(">HI", len(name), 0) + name.encode("utf-16-be"),
+    )
+    header = b"qres" + struct.pack(">4I", 1, 20, 20 + len(tree), 20 + len(tree) + len(contents))
+    (tmp_path / "a.rcc").write_bytes(header + tree + contents + names)
+    assert list(resources(tmp_path / "a.rcc")) == [("a.jpg", b"JPEG")]
