@@ -32,10 +32,10 @@ def read_photos(images: Path, labels: Path, corrections: Corrections) -> Iterato
         name, label = path.stem, labels / f"{path.stem}.png"
         if corrections.is_unusable(name) or (corrections.needs_teacher(name) and not label.exists()):
             continue
-        rgba = cv2.cvtColor(cv2.imread(str(path)), cv2.COLOR_BGR2RGBA)
+        rgba = cv2.cvtColor(_read(path, cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGBA)
         height, width = rgba.shape[:2]
         if corrections.needs_teacher(name):
-            rgba[..., 3] = 255 - cv2.resize(cv2.imread(str(label), cv2.IMREAD_GRAYSCALE), (width, height))
+            rgba[..., 3] = 255 - cv2.resize(_read(label, cv2.IMREAD_GRAYSCALE), (width, height))
             rgba[round(height * corrections.ground_below.get(name, 1)) :, :, 3] = 255
             rgba[: round(height * corrections.sky_above.get(name, 0)), :, 3] = 0
         yield Photo(name, rgba)
@@ -44,7 +44,14 @@ def read_photos(images: Path, labels: Path, corrections: Corrections) -> Iterato
 def read_cutouts(folder: Path) -> list[np.ndarray]:
     """The cutouts of a folder that are not held out, uint8 RGBA."""
     return [
-        cv2.cvtColor(cv2.imread(str(path), cv2.IMREAD_UNCHANGED), cv2.COLOR_BGRA2RGBA)
+        cv2.cvtColor(_read(path, cv2.IMREAD_UNCHANGED), cv2.COLOR_BGRA2RGBA)
         for path in sorted(folder.glob("*.png"))
         if not is_held_out(path.stem)
     ]
+
+
+def _read(path: Path, flags: int) -> np.ndarray:
+    image = cv2.imread(str(path), flags)
+    if image is None:
+        raise SystemExit(f"{path} is not a readable image; delete it, or collect the data again")
+    return image

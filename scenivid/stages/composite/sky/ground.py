@@ -51,8 +51,8 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
     light, old_light = luma_of(source) + 0.03, luma_of(old) + 0.03
     hues = source / light[..., None] - old / old_light[..., None]
     alike = smoothstep(cv.transform(hues * hues, np.ones((1, 3), np.float32)), 0.16, 0.0)
-    upright = blurred(np.abs(cv.Sobel(light, -1, 1, 0, scale=1 / 8)), side / 100)
-    mirror = alike * smoothstep(light / old_light, 0.15, 0.5) * smoothstep(upright, 0.03, 0.004)
+    upright = blurred(np.abs(cv.Sobel(light, -1, 1, 0, scale=1 / 8)), side / 40)
+    mirror = alike * smoothstep(light / old_light, 0.15, 0.5) * smoothstep(upright, 0.022, 0.004)
     return Skylight(
         colour,
         0.26 * blurred(alpha, side / 30),
