@@ -20,6 +20,7 @@ _OUTSIDE = (
     "eval/README.md",
     "train/**/README.md",
     "integrations/*/README.md",
+    "scenivid/weights/*.md",
 )
 _PREFIX = "repository/"
 """Folder of the site that holds the files of `_OUTSIDE`."""
