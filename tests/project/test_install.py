@@ -19,8 +19,8 @@ import pytest
 from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
-LARGEST = 16_000_000
-"""Bytes: three networks of a few megabytes, and the code."""
+LARGEST = 17_000_000
+"""Bytes: the styles with their earlier versions, RAFT, the sky segmenter (2.9 MB), and the code."""
 
 
 @pytest.fixture(scope="module")

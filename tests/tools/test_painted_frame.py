@@ -17,4 +17,4 @@ def test_strokes_that_melt_are_told_from_those_that_last() -> None:
     melting = [cv2.GaussianBlur(frame, (0, 0), 1 + abs(step - 2)) for step, frame in enumerate(lasting)]
     strong, weak = (script.strengths(script.Shot(source), 2, lasting[2], made) for made in (lasting, melting))
     assert np.nanmin(strong) > 0.8 and np.nanmax(strong) < 1.25
-    assert np.nanmax(weak[0]) < 0.5 and script.Found(weak, 0).jump > 2 * script.Found(strong, 0).jump
+    assert np.nanmax(weak[0]) < 0.5 and script.Found(weak, 0, 0).jump > 2 * script.Found(strong, 0, 0).jump

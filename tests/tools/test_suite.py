@@ -42,7 +42,7 @@ def test_every_suite_of_the_repository_can_be_read(path: Path) -> None:
             "[[clips]]\nname='a'\nphoto='x'\ncamera={pann=1}\n[[styles]]\nname='b'",
             r"clips\[0\].camera.pann",
         ),
-        ("a = ", "can't be read"),
+        ("a = ", "is not valid TOML"),
     ],
 )
 def test_a_suite_that_makes_no_sense_is_refused(text: str, message: str, tmp_path: Path) -> None:
@@ -54,7 +54,7 @@ def test_a_suite_that_makes_no_sense_is_refused(text: str, message: str, tmp_pat
 
 def test_a_part_of_a_suite_is_named() -> None:
     suite = load_suite(SUITES / "coherence.toml")
-    part = only(suite, ["flower", "walker"], ["aozora-1"])
+    part = only(suite, ["flower", "walker"], ["aozora"])
     assert [clip.name for clip in part.clips] == ["flower", "walker"] and len(part.styles) == 1
     assert only(suite) == suite
     with pytest.raises(ConfigError, match="has no 'flour'"):

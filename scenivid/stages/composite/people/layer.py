@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -10,15 +10,12 @@ import numpy as np
 from scenivid.errors import ConfigError
 from scenivid.machine.openvino_import import core
 from scenivid.perception.people import PeopleModels
-from scenivid.stages.composite.people.character import Character, draw, observe
+from scenivid.stages.composite.people.character import draw, observe
 from scenivid.stages.composite.people.face import GRID_SIZE, Face
 from scenivid.stages.composite.people.figure import draw_outline, flatten_skin, shape_jaw
 from scenivid.stages.composite.people.geometry import ramp
-from scenivid.stages.composite.people.glasses import Glasses
 from scenivid.stages.composite.people.matte import Matte, next_matte
-from scenivid.stages.composite.people.palette import Palette
 from scenivid.stages.composite.people.regions import Head, territory, with_skull
-from scenivid.stages.composite.people.sheet import Sheet
 from scenivid.stages.composite.people.tracking import Track, follow
 from scenivid.stages.composite.people.visibility import judged
 from scenivid.stages.composite.scene import Scene
@@ -30,7 +27,6 @@ _OUTLINE_FRAMES = 45
 """Frames for which a figure keeps its outline after the last face has turned away."""
 _SURELY_HUMAN = 22.0
 """Pixels between the eyes. A smaller face that can't be drawn may be a toy's, and gets no outline."""
-_STORED = {kind.__name__: kind for kind in (Track, Face, Character, Sheet, Glasses, Palette, Matte)}
 
 
 def load_models(otherwise: str) -> PeopleModels:
@@ -74,10 +70,10 @@ class People:
         self._frames += 1
 
     def state(self) -> object:
-        return _packed((self.tracks, self._matte, self._frames, self._faceless, self._unit, self._outline))
+        return self.tracks, self._matte, self._frames, self._faceless, self._unit, self._outline
 
     def restore(self, state: Any, /) -> None:
-        self.tracks, self._matte, self._frames, self._faceless, self._unit, self._outline = _unpacked(state)
+        self.tracks, self._matte, self._frames, self._faceless, self._unit, self._outline = state
 
     def _head(self, scene: Scene, face: Face, faces: list[Face]) -> Head:
         person = (
@@ -120,22 +116,3 @@ class People:
             draw_outline(scene.result, self._matte, self._unit, opacity * self._outline * fading)
         for track, _, _ in shown:
             shape_jaw(scene.result, track.face, self._strength * track.opacity)
-
-
-def _packed(value: Any) -> Any:
-    """Dataclasses as dictionaries, which `--resume` can store."""
-    if is_dataclass(value):
-        return {"kind": type(value).__name__} | {
-            one.name: _packed(getattr(value, one.name)) for one in fields(value)
-        }
-    if isinstance(value, list | tuple):
-        return [_packed(one) for one in value]
-    return np.ascontiguousarray(value) if isinstance(value, np.ndarray) else value
-
-
-def _unpacked(value: Any) -> Any:
-    if isinstance(value, dict):
-        return _STORED[value["kind"]](
-            **{name: _unpacked(one) for name, one in value.items() if name != "kind"}
-        )
-    return [_unpacked(one) for one in value] if isinstance(value, list | tuple) else value

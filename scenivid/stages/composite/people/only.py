@@ -49,11 +49,10 @@ class Only:
         scene.result.mix(scene.source, ramps(resized(self._matte.values, scene.result.size), *edge))
 
     def state(self) -> object:
-        return self._matte and (self._matte.values, self._matte.staleness), self._frames, self._unseen
+        return self._matte, self._frames, self._unseen
 
     def restore(self, state: Any, /) -> None:
-        values, self._frames, self._unseen = state
-        self._matte = None if values is None else Matte(*values)
+        self._matte, self._frames, self._unseen = state
 
     def _heads(self, scene: Scene) -> Array:
         """Heads as `next_matte` takes them, from this frame's share of the search."""
