@@ -9,10 +9,10 @@ from scenivid.flow.consistency import working_size
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import blurred, luma_of, smoothstep
 from scenivid.stages.composite.scene import Scene
-from scenivid.stages.plane_tools import cv, resized
+from scenivid.stages.plane_tools import cv, enlarged
 from scenivid.stages.planes import Plane
 
-_GLOW_SIDE = 240
+_GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
 
 
@@ -32,12 +32,10 @@ def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
     """
     scale = luma_of(gain)
     rest = cv.transform(rgb * (gain - cv.merge([scale] * 3)) + offset, canvas.from_rgb)
-    dense = scale
     for plane, added in zip((canvas.luma, *canvas.chroma), cv.split(rest), strict=True):
-        if dense.shape != plane.shape:
-            dense = resized(scale, plane.shape)
+        dense = enlarged(scale, plane.shape)
         plane *= dense
-        plane += resized(added, plane.shape)
+        plane += enlarged(added, plane.shape, dense)
 
 
 class Glow:
@@ -59,7 +57,7 @@ class Glow:
         light = blurred(bloom + spill, side / 240) * (self._strength * spared)[..., None]
         added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
         for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
-            plane += resized(part, plane.shape)
+            plane += enlarged(part, plane.shape)
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
 
     def state(self) -> object:

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.colour import halved
 from scenivid.flow.consistency import working_size
 from scenivid.flow.dis import Dis
 from scenivid.stages.composite.canvas import Canvas
@@ -20,7 +21,7 @@ from scenivid.stages.planes import Plane
 
 Grey = NDArray[np.uint8]
 """8-bit luma, [h, w]."""
-ANALYSIS_SIDE = 480
+ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""
 _FLOW_SIDE = 320
 """Long side at which optical flow is estimated, in pixels; it only has to carry coarse masks."""
@@ -50,14 +51,27 @@ class Scene:
     """Estimator for `motion`."""
 
     @cached_property
+    def reduced(self) -> Canvas:
+        """The source, halved for as long as its long side stays at 640 pixels or more."""
+        luma = self.source.luma
+        while max(luma.shape) >= 1280 and luma.shape[0] % 2 == luma.shape[1] % 2 == 0:
+            luma = halved(luma)
+        if luma is self.source.luma:
+            return self.source
+        chroma = self.source.chroma
+        if chroma.shape[1:] != luma.shape:
+            chroma = np.stack([resized(plane, luma.shape) for plane in chroma])
+        return Canvas(luma, chroma, self.source.matrix)
+
+    @cached_property
     def small(self) -> Plane:
         """The source as RGB with a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
-        return self.source.read(size=working_size(*self.source.size, ANALYSIS_SIDE))
+        return self.reduced.read(size=working_size(*self.source.size, ANALYSIS_SIDE))
 
     @cached_property
     def grey(self) -> Grey:
         """The source's luma at the size of the optical flow."""
-        luma = resized(self.source.luma, working_size(*self.source.size, _FLOW_SIDE))
+        luma = resized(self.reduced.luma, working_size(*self.source.size, _FLOW_SIDE))
         return np.asarray(cv.convertScaleAbs(np.maximum(luma, 0), alpha=255), np.uint8)
 
     @cached_property

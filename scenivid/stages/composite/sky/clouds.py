@@ -152,8 +152,8 @@ def _puffs(rng: np.random.Generator, lobes: Spheres, sun: float, unit: float) ->
 
     generation, facing, ambient = lobes, np.zeros(len(lobes)), daylight(lobes)
     spheres, lit = [lobes], [ambient - 0.06]
-    for level, (count, own) in enumerate(((22, 0.37), (10, 0.2), (4, 0.09))):
-        if level > 0 and np.median(generation[:, 3]) * unit < 3.5:
+    for level, (count, own) in enumerate(((22, 0.37), (10, 0.2), (3, 0.09))):
+        if level > 0 and np.median(generation[:, 3]) * unit < 4.5:
             break
         parents = np.repeat(generation, count, axis=0)
         outward = rng.normal(size=(len(parents), 3)) + np.array([0, 0.45, 0])

@@ -16,7 +16,7 @@ from scenivid.stages.composite.sky.palettes import Palette
 from scenivid.stages.plane_tools import cv, resized
 from scenivid.stages.planes import Plane
 
-SIDE = 240
+SIDE = 192
 """Long side at which light is computed, in pixels."""
 _SCATTER = 0.07
 """Share of the ground's light that the air diffuses; it offsets the contrast that light and shade add."""

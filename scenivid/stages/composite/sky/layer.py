@@ -159,6 +159,6 @@ def _inside(scene: Scene, size: tuple[int, ...], margin: int = 0) -> Grey:
 
 
 def _tracked_image(scene: Scene) -> tuple[Grey, Grey]:
-    luma = resized(scene.source.luma, working_size(*scene.source.size, SIDE))
+    luma = resized(scene.reduced.luma, working_size(*scene.source.size, SIDE))
     smooth = cv.GaussianBlur(luma, (5, 5), 0.8)  # aliased detail would bias the tracker
     return cv.convertScaleAbs(smooth, alpha=255), _inside(scene, luma.shape, 8)

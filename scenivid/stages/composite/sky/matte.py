@@ -15,6 +15,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.colour import FULL_LUMA, to_values
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import blurred, smoothstep
 from scenivid.stages.plane_tools import cv, resized
@@ -34,6 +35,8 @@ class Matte:
 
     alphas: tuple[Plane, Plane]
     """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
+    mixed: tuple[NDArray[np.intp], NDArray[np.intp]]
+    """Flat indices of the pixels of each that are neither 0 nor 1."""
     behind: list[Plane]
     """Y, Cb and Cr of the source's sky in these rows, continued behind the foreground."""
     colour: Plane
@@ -44,9 +47,8 @@ class Matte:
 
         It is solved from: source = alpha * sky + (1 - alpha) * foreground.
         """
-        luma_alpha, chroma_alpha = self.alphas
-        for alpha, planes, limits in ((luma_alpha, (0,), (0, 1)), (chroma_alpha, (1, 2), (-0.15, 0.15))):
-            mixed = np.flatnonzero((alpha > 0) & (alpha < 1))
+        ranges = (0, 1), (-0.15, 0.15)
+        for alpha, mixed, planes, limits in zip(self.alphas, self.mixed, ((0,), (1, 2)), ranges, strict=True):
             share = alpha.take(mixed)
             for index in planes:
                 filmed, styled = ((canvas.luma, *canvas.chroma)[index] for canvas in (source, result))
@@ -105,9 +107,11 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     alpha = cv.multiply(margin, spread(255 / (fields.other - fields.same)), dtype=cv2.CV_8U)
     floor = cv.multiply(_unless_thin(luma, max(height, width)), levels(fields.least), scale=1 / 255)
     alpha = cv.multiply(cv.max(alpha, floor), levels(fields.most), scale=1 / 255)
-    alphas = (one / np.float32(255) for one in (alpha, resized(alpha, blue.shape)))
+    both = alpha, resized(alpha, blue.shape)
+    alphas = (to_values(one, FULL_LUMA) for one in both)
+    mixed = (np.flatnonzero(cv.inRange(one, 1, 254) > 0) for one in both)
     colour = cv.copyMakeBorder(fields.colour, 0, total - used, 0, 0, cv2.BORDER_REPLICATE)
-    return Matte((next(alphas), next(alphas)), behind, colour)
+    return Matte((next(alphas), next(alphas)), (next(mixed), next(mixed)), behind, colour)
 
 
 def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fields | None:

@@ -13,7 +13,7 @@ from scenivid.stages.planes import Plane
 
 Segmenter = Callable[[Plane], tuple[Plane, bool]]
 """RGB, [h, w, 3], to the probability of sky at any size, and whether the image surely has sky."""
-_EVERY = 6
+_EVERY = 8
 """Frames between runs of the segmenter; optical flow carries its result in between."""
 _SURPRISE = 0.002
 """Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""

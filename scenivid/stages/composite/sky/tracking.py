@@ -20,7 +20,7 @@ Misfit = Callable[[Points], Points]
 """A change of pan, tilt, roll, zoom and `Pose.wide` to the corners' unexplained motion in pixels, [2, n]."""
 SIDE = 640
 """Long side of the image in which corners are tracked, in pixels."""
-_CELL = 28
+_CELL = 32
 """Side of the grid cells, in pixels. Each holds one corner, so that a person can't outvote the scenery."""
 _CORNER = 2e-4
 """Smallest eigenvalue of a usable corner; sensor noise and compression in a plain sky stay below it."""
