@@ -218,3 +218,19 @@ def test_a_passer_by_is_kept_and_leaves_no_trail_of_old_sky(segmenter):
     frames = played(map(frame, range(20, 200, 20)), sky="night")
     assert np.abs(frames[-1, 40:80, 100:165] - frames[0, 40:80, 100:165]).mean() < 0.02
     assert frames[-1, 40:80, 190:230, 2].mean() < 0.25
+
+
+def test_a_sky_stays_whole_while_the_segmenter_is_briefly_unsure(monkeypatch):
+    calls = []
+
+    def wavering(rgb):
+        probability, _ = by_colour(rgb)
+        calls.append(rgb)
+        if len(calls) > 1:
+            probability[:, :20] = 0
+        return probability, len(calls) == 1
+
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
+    frames = played([HILLS[::2, ::2]] * 24, sky="night")
+    assert len(calls) > 2
+    assert np.abs(frames[-1, :40] - frames[0, :40]).max() < 0.02

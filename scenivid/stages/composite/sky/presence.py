@@ -64,7 +64,9 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
     if age >= _EVERY or (before.opacity > 0 and (surprised or busy)):
         found, sure = segment(scene.small)
-        latest, age = resized(found, size), 0
+        found = resized(found, size)
+        # An unsure result is patchy. A sky that is shown keeps its shape, until it fades out as a whole.
+        latest, age = found if sure or before.opacity == 0 else np.maximum(found, latest * (1 - stirred)), 0
     probability += np.maximum(stirred, _FOLLOW) * (latest - probability)
 
     accepted = before.accepted
