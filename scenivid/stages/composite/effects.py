@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from scenivid.stages.composite.textures.parameters import Textures
+
 SKIES = ("keep", "auto", "day", "dusk", "night")
 """Values of `--sky` that aren't file names."""
 
@@ -23,11 +25,13 @@ class Effects:
     """'people' or 'background': the rest of the frame stays as filmed."""
     mask: Path | None = None
     """The user's matte: white is stylized, black stays as filmed."""
+    textures: Textures = Textures()
+    """The medium that is imitated: screentone, watercolour, film and so on."""
 
     @property
     def draws(self) -> bool:
         """Whether anything is added to the stylized frame."""
-        return self.sky is not None or self.glow > 0 or self.faces > 0
+        return self.sky is not None or self.glow > 0 or self.faces > 0 or bool(self.textures)
 
     def __bool__(self) -> bool:
         return self != Effects()

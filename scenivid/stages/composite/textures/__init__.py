@@ -1,0 +1,1 @@
+"""Textures: compositing layers that imitate a medium, such as screentone, watercolour or film."""
