@@ -1,0 +1,196 @@
+/**
+ * What the front end needs from a back end. `src/http` implements it with the HTTP API, and the browser app with a worker.
+ * An optional member is a capability: the front end shows the control for it only where the back end has it.
+ * All times are seconds from the first frame of the source.
+ */
+import type { FunctionComponent } from "preact";
+
+export type Quality = "draft" | "standard" | "best";
+
+/** The options of a job, named as in the HTTP API. Null leaves the value to the style or the back end. */
+export interface Options {
+  style: string;
+  strength: number;
+  ink: number | null;
+  consistency: number;
+  paint: number | "auto" | "full";
+  /** A built-in sky, or the id of a source. */
+  sky: string | null;
+  glow: number | null;
+  faces: "keep" | "anime" | null;
+  face_strength: number | null;
+  only: "people" | "background" | null;
+  twos: boolean | null;
+  /** `like`, `mask` and `painted` are ids of sources. */
+  like: string | null;
+  mask: string | null;
+  painted: string[] | null;
+  quality: Quality | null;
+  /** Shorter side of the result, in pixels. */
+  size: number | null;
+  start: number | null;
+  duration: number | null;
+  /** Null is MP4 for a video and PNG for an image. */
+  format: string | null;
+  hdr: "keep" | null;
+}
+
+export interface Style {
+  name: string;
+  description: string;
+  nonCommercial?: boolean;
+  /** The values that null options take with this style. */
+  defaults?: Partial<Options>;
+}
+
+export interface Capabilities {
+  /** The first one is the default. */
+  styles: Style[];
+  /** The options that have an effect, besides `style`. `start` stands for trimming. */
+  options: (keyof Options)[];
+  /** Values of `format`, for videos and images. */
+  formats: string[];
+}
+
+export interface Source {
+  id: string;
+  title: string;
+  width: number;
+  height: number;
+  /** Frames per second. */
+  rate: number;
+  /** 1 for an image. */
+  frames: number;
+  isImage: boolean;
+  hdr?: boolean;
+  /** The time to show first. */
+  poster?: number;
+  /** Shown below the preview, in the user's language. */
+  warning?: string;
+}
+
+export interface Progress {
+  /** From 0 to 1; null while it is unknown. */
+  fraction: number | null;
+  secondsLeft?: number | null;
+  /** Replaces the remaining time, in the user's language. */
+  label?: string;
+}
+
+export interface Keyframes {
+  times: number[];
+  /** Where another keyframe would help most. */
+  next: number | null;
+}
+
+export interface Job {
+  id: string;
+  source: Pick<Source, "id" | "title" | "isImage">;
+  /** As submitted: the front end finds a clip's job by comparing them. */
+  options: Options;
+  state: "queued" | "running" | "stopped" | "failed" | "done";
+  progress?: Progress;
+  /** The newest stylized frame of a running job. The front end doesn't close the image. */
+  latest?: { at: number; image: ImageBitmap };
+  error?: Failure;
+  result?: { url: string; name: string; bytes: number; posterUrl?: string; seconds?: number; notes?: string[] };
+  command?: string;
+  keyframes?: Keyframes;
+  flicker?: { verdict: string; warnings: string[]; rows: Record<"key" | "label" | "source" | "output" | "better", string>[] };
+}
+
+/** A file that the browser can show. `offset` is the time in it at which the result begins. */
+export type View = { url: string; offset: number };
+
+/** `with` and `without` are stylized with and without deflickering. */
+export type Track = "source" | "with" | "without";
+
+/** A few seconds that can be played while they are rendered. */
+export interface MotionPreview extends Progress {
+  /** Frames that are ready. `without` may stay 0. */
+  ready: Record<Track, number>;
+  frame(track: Track, index: number): Promise<Blob>;
+}
+
+export interface Preset {
+  id: string;
+  name: string;
+  options: Partial<Options>;
+  imageUrl: string;
+  /** The preset as a style file. */
+  fileUrl?: string;
+  command?: string;
+}
+
+/** A fix for an error: the options with which the job would succeed. */
+export type Offer = { label: string; settings: Partial<Options> };
+
+/** An error for the user. An English message is introduced by a translation of its kind (see `errors.tsx`). */
+export type Failure = Error & { translated?: boolean; offers?: Offer[]; status?: number };
+
+/** The shorter side of `thumbnail` and `draft` is about 216 pixels, and `thumbnail` may wait for all other sizes. */
+export type StillSize = "thumbnail" | "draft" | "screen" | "full";
+
+export interface OpenRequest {
+  signal?: AbortSignal;
+  onProgress?(progress: Progress): void;
+  /** The file is a painted keyframe. */
+  keyframe?: boolean;
+}
+
+export interface Backend {
+  /** Jobs continue without the page. If not, the front end keeps the screen awake and warns before unsaved work is lost. */
+  persistent: boolean;
+  /** `showcase` is a video or an image in a 2 × 2 grid: the source, then `styles`. */
+  example: { clip: string; showcase: string; styles: string[] };
+  /** Parts of the page that only this back end has. They may import from `src/ui`. */
+  slots?: Partial<Record<"header" | "landing" | "messages" | "options" | "footer", FunctionComponent>>;
+
+  /** Called once, before anything is shown. `onJobs` gets a new array, newest job first, whenever a job changes. */
+  connect(onJobs: (jobs: Job[]) => void): Promise<Capabilities>;
+  /** Several sources can be open at once. */
+  open(file: File, request?: OpenRequest): Promise<Source>;
+  /** One frame; without options, that of the source. The caller owns the image. */
+  still(source: Source, at: number, options: Options | null, size: StillSize): Promise<{ image: ImageBitmap; notes?: string[] }>;
+  /** A camera frame, stylized. It closes `image`. */
+  live(image: ImageBitmap, options: Options): Promise<ImageBitmap>;
+  /** `quality` is what the job would use if that option is null. */
+  estimate(source: Source, options: Options): Promise<{ seconds: number | null; quality?: Quality }>;
+  /** Queues a job. `submit` and `control` call `onJobs` before they resolve. */
+  submit(source: Job["source"], options: Options): Promise<void>;
+  /** `resume` may start again from the first frame. `restore` undoes the last `remove`. */
+  control(job: Job, action: "cancel" | "resume" | "remove" | "restore"): Promise<void>;
+  /** A finished job for playback. If the browser can't play the source, the result is shown alone. */
+  views(job: Job): Promise<{ source: View; result: View; rate: number }>;
+
+  /** The source is no longer listed. Jobs may still need it. */
+  close?(id: string): void;
+  /** A source by its id: after a reload, or to reopen a job. */
+  find?(id: string): Promise<Source>;
+  /** Scene cuts with `start` < time <= `end`. The front end asks for a few seconds at a time, while no job runs. */
+  cuts?(source: Source, start: number, end: number): Promise<number[]>;
+  /** Renders about five seconds from `at`, until `signal` aborts. */
+  preview?(source: Source, at: number, options: Options, onUpdate: (preview: MotionPreview) => void, signal: AbortSignal): Promise<void>;
+  /** Makes a short before/after video, and returns its URL. */
+  comparison?(job: Job, layout: "wipe" | "upright", onProgress: (progress: Progress) => void): Promise<string>;
+  /** Fills in `job.flicker`. */
+  measure?(job: Job, onProgress: (progress: Progress) => void): Promise<void>;
+  /** The URL of an archive of results. Without it, they are downloaded one by one. */
+  archiveUrl?(jobs: Job[]): string;
+  /** The equivalent command line. */
+  command?(source: Source, options: Options): Promise<string>;
+  /** A picture of a built-in sky. */
+  skyUrl?(name: string): string;
+  presets?: {
+    list(): Promise<Preset[]>;
+    save(name: string, source: Source, at: number, options: Options): Promise<void>;
+    remove(preset: Preset): Promise<void>;
+  };
+  keyframes?: {
+    /** The frame to paint over, as a download. */
+    frameUrl(source: Source, at: number): string;
+    /** Propagates `options.painted`. Previews work once `keyframes` is reported. */
+    propagate(source: Source, at: number, options: Options, signal: AbortSignal,
+      onUpdate: (update: Progress & { notes: string[]; keyframes?: Keyframes }) => void): Promise<void>;
+  };
+}
