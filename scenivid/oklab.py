@@ -95,6 +95,12 @@ def cubed(image: Image) -> Image:
     return image * image * image
 
 
+def rise(value: Image, low: float, high: float) -> Image:
+    """0 below `low`, 1 above `high`, smooth between."""
+    t = ((value - low) / (high - low)).clip(0, 1)
+    return t * t * (3 - 2 * t)
+
+
 def module_of(image: Any) -> Any:
     """The module whose array it is; neither is imported for it."""
     return sys.modules[type(image).__module__.partition(".")[0]]

@@ -235,6 +235,14 @@ def pad(image: Tensor, multiple: int) -> tuple[Tensor, Padding]:
     return functional.pad(image, (0, padding.right, 0, padding.bottom), mode=mode), padding
 
 
+def resampled(planes: Picture, size: tuple[int, int]) -> Picture:
+    """[C, H, W] at another height and width, bilinearly; it aliases below half the size."""
+    result = np.empty((len(planes), *size), np.float32)
+    for plane, place in zip(planes, result, strict=True):
+        cv2.resize(plane, size[::-1], dst=place)
+    return result
+
+
 def pad_planes(planes: Picture, multiple: int) -> Picture:
     """`pad` for [C, H, W]."""
     _, height, width = planes.shape

@@ -13,7 +13,7 @@ from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.video.open import open_video
 
 IDENTITY = StylizeSettings(style="none", codec="ffv1", device="cpu")

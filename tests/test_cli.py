@@ -22,7 +22,7 @@ from scenivid.cli.command import Command
 from scenivid.cli.parameters import Seconds
 from scenivid.evaluation.tally import Networks
 from scenivid.learn.recipe import Recipe
-from scenivid.styles.lite.network import LiteParams
+from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.styles.zoo import find
 
 ROOT = Path(__file__).resolve().parents[1]

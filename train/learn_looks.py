@@ -31,7 +31,7 @@ from torch import Tensor
 
 from scenivid.machine.atomic import whole
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.lite.spans import Spans
+from scenivid.styles.int8 import Spans
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams
 from scenivid.styles.pyramid.shape import MULTIPLE

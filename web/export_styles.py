@@ -20,9 +20,9 @@ from torch import Tensor, nn
 from scenivid import StylizeSettings, frames, ink
 from scenivid.stages.finish import planes as finish_planes
 from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY, MOVING_PX, OLDEST, rates
+from scenivid.styles.card import GENTLEST
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.colour_table import NODES, tabulate
-from scenivid.styles.lite.shape import GENTLEST
 from scenivid.styles.onnx.export import export_onnx, trace
 from scenivid.styles.pyramid.network import Drawing, Pyramid
 from scenivid.styles.zoo import find

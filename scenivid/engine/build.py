@@ -28,8 +28,8 @@ from scenivid.stages.plan import Plan
 from scenivid.stages.shots import Pieces, Shots
 from scenivid.stages.unchanged import Count, PassOn
 from scenivid.styles.graph_style import GraphStyle
+from scenivid.styles.legacy.redraw.enlarged import enlarged_size
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.redraw.enlarged import enlarged_size
 from scenivid.styles.tiling import auto_tile
 from scenivid.video.reading.pictures.images import RATE_HZ
 

@@ -149,8 +149,8 @@ class Loaded:
     def in_engine(
         self, style: Stylizer, wanted: str, size: tuple[int, int], threads: Threads
     ) -> tuple[Stylizer, str]:
-        """`in_engine` of `styles.lite.converted`, cached."""
-        from scenivid.styles.lite.converted import in_engine
+        """`in_engine` of `styles.converted`, cached."""
+        from scenivid.styles.converted import in_engine
 
         key = (id(style), wanted, size, threads)
         return self._once(key, lambda: (style, *in_engine(style, wanted, size, threads)))[1:]

@@ -19,7 +19,7 @@ from scenivid.ink import inked
 from scenivid.oklab import rgb_to_oklab
 from scenivid.perception.transport import Transport
 from scenivid.pixels import to_float
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.data.images import Entry, decode
 from scenivid.training.run.random_state import generator
 

@@ -23,7 +23,7 @@ from scenivid.machine.devices import resolve_device
 from scenivid.pixels import Bitmap, pad, to_float, unpad
 from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.places import earlier_editions
 from scenivid.styles.zoo import embedded, find
 from scenivid.training.losses.lite import inner, reconstruction

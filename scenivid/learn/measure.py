@@ -24,7 +24,7 @@ from scenivid.oklab import rgb_to_oklab
 from scenivid.perception.distances import kernel_distance
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.transport import palette_distance
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.data.images import Entry
 from scenivid.training.run.log import grid
 

@@ -30,7 +30,7 @@ from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.perceptual import unit_distance
 from scenivid.perception.transport import transport_between
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.data.images import Entry
 from scenivid.training.losses.contrastive import ProjectionHeads, draw_places, over_layers, patch_nce
 from scenivid.training.losses.lite import inner, reconstruction

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 from scenivid.errors import ConfigError
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.losses.temporal import MotionSettings
 from scenivid.training.recipe import RunSettings, harmless
 

@@ -29,7 +29,7 @@ from scenivid.learn.recipe import Recipe
 from scenivid.machine.atomic import whole
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.styles.checkpoint import UNKNOWN_LICENCE, ModelCard, load_checkpoint, read_card, save_checkpoint
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.offered import check_name, spelled
 from scenivid.styles.places import earlier_editions, lite_network, models_dir
 from scenivid.styles.zoo import entries, find

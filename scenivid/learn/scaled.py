@@ -11,7 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.func import functional_call
 
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 
 
 class ScaledLite(nn.Module):

@@ -2,7 +2,7 @@
 
     flat = start's painting + tone(base),   tone(base) ≈ aim − painting
 
-where base is the photograph under the flat brush (see `styles.lite.network`).
+where base is the photograph under the flat brush (see `styles.legacy.lite.network`).
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.perception.transport import Transport
-from scenivid.styles.lite.brush import dabbed
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.brush import dabbed
+from scenivid.styles.legacy.lite.network import Lite
 
 _BLOCKS = 4096
 """Squares of 2 × 2 pixels in a step."""

@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 
 
 class Clock:

@@ -21,7 +21,7 @@ from scenivid.live.newest import Arrived, Newest
 from scenivid.live.sizes import Sizes
 from scenivid.live.sources import shots, shown
 from scenivid.pixels import Pixels
-from scenivid.styles.lite.shape import PAINTED_AT
+from scenivid.styles.card import PAINTED_AT
 
 if TYPE_CHECKING:
     from scenivid.styles.stylizer import Stylizer

@@ -19,7 +19,7 @@ from scenivid.machine import atomic
 from scenivid.pixels import Bitmap, Clip, interleaved, of_depth
 from scenivid.stages.finish.planes import painting_size
 from scenivid.stages.plane_tools import resized
-from scenivid.styles.lite.shape import PAINTED_AT
+from scenivid.styles.card import PAINTED_AT
 from scenivid.video.grade import Grade
 from scenivid.video.open import open_video
 from scenivid.video.rgb import over_black

@@ -29,8 +29,8 @@ from scenivid.learn.pair import Pair
 from scenivid.learn.run import LearnSettings, Learnt, check_free, install
 from scenivid.machine.atomic import whole
 from scenivid.painted.pairs import gather_pairs
+from scenivid.styles.card import PAINTED_AT
 from scenivid.styles.checkpoint import UNKNOWN_LICENCE, ModelCard, save_checkpoint
-from scenivid.styles.lite.shape import PAINTED_AT
 
 _log = logging.getLogger(__name__)
 _HOW = FewShot()

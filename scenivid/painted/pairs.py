@@ -16,7 +16,7 @@ from scenivid.painted.align import FITS, Fit, brought_together, fit, shapes_agre
 from scenivid.painted.frame import at_size, time_in
 from scenivid.pixels import Bitmap
 from scenivid.stages.finish.planes import painting_size
-from scenivid.styles.lite.shape import PAINTED_AT
+from scenivid.styles.card import PAINTED_AT
 from scenivid.training.data.images import Entry, decode
 from scenivid.video.formats import STILL_SUFFIXES
 

@@ -23,6 +23,10 @@ _LONGEST_CARD = 1 << 20
 """Characters of a card, at most: a longer one is damaged."""
 NEARLY = 1.1
 """Ratio of a frame's size to the painting size up to which the frame is painted at its own size."""
+GENTLEST = 0.25
+"""Least strength at which a network with a dial is run; below, its picture is blended with the source."""
+PAINTED_AT = 540
+"""Shorter side, in pixels, of the pictures that styles learnt from, where their card says nothing."""
 UNKNOWN_LICENCE = "unknown: ask the owners of the training pictures"
 
 

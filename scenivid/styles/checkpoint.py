@@ -17,12 +17,12 @@ from torch.overrides import TorchFunctionMode
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.atomic import whole
-from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.card import KEY, UNKNOWN_LICENCE, VERSION, ModelCard, check_kind, is_pickle, read_card
-from scenivid.styles.lite.first_release import OldLite, OldLiteParams
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
+from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.redraw.network import Redraw, RedrawParams
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams
-from scenivid.styles.redraw.network import Redraw, RedrawParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
 

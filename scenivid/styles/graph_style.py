@@ -16,19 +16,19 @@ from scenivid.errors import ConfigError
 from scenivid.ink import DEFAULT_INK
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings
-from scenivid.styles.abstraction.painter import AbstractionPainter, abstraction_graph
-from scenivid.styles.abstraction.shape import AbstractionParams
-from scenivid.styles.card import ModelCard, read_card
+from scenivid.styles.card import GENTLEST, PAINTED_AT, ModelCard, read_card
 from scenivid.styles.graph_weights import Weights, read_weights
-from scenivid.styles.lite.extended_planes import extended_size
-from scenivid.styles.lite.graph import LiteWeights, lite_graph, read_lite
-from scenivid.styles.lite.painter import LitePainter
-from scenivid.styles.lite.shape import GENTLEST, MULTIPLE, PAINTED_AT
+from scenivid.styles.legacy.abstraction.painter import AbstractionPainter, abstraction_graph
+from scenivid.styles.legacy.abstraction.shape import AbstractionParams
+from scenivid.styles.legacy.lite.extended_planes import extended_size
+from scenivid.styles.legacy.lite.graph import LiteWeights, lite_graph, read_lite
+from scenivid.styles.legacy.lite.painter import LitePainter
+from scenivid.styles.legacy.lite.shape import MULTIPLE
+from scenivid.styles.legacy.redraw.painter import RedrawPainter, redraw_graph
+from scenivid.styles.legacy.redraw.shape import RedrawParams
 from scenivid.styles.painter import Painter
 from scenivid.styles.pyramid.painter import PyramidPainter, pyramid_graph
 from scenivid.styles.pyramid.shape import PyramidParams
-from scenivid.styles.redraw.painter import RedrawPainter, redraw_graph
-from scenivid.styles.redraw.shape import RedrawParams
 from scenivid.styles.tiling import SMALLEST, windows
 
 _ALIKE = 51 * MULTIPLE

@@ -10,8 +10,7 @@ import numpy as np
 
 from scenivid.colour import Matrix
 from scenivid.machine.lazy import torch
-from scenivid.pixels import Picture
-from scenivid.styles.redraw.enlarged import resampled
+from scenivid.pixels import Picture, resampled
 
 if TYPE_CHECKING:
     from scenivid.styles.stylizer import StyleState, Stylizer
@@ -70,7 +69,7 @@ class TensorPainter:
 
 
 class EnlargedPainter:
-    """A painter that enlarges small frames first, see `styles.redraw.enlarged`."""
+    """A painter that enlarges small frames first, see `styles.legacy.redraw.enlarged`."""
 
     def __init__(self, painter: Painter, size: tuple[int, int]) -> None:
         """Args:

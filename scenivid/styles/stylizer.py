@@ -14,13 +14,13 @@ from scenivid.errors import ConfigError
 from scenivid.ink import DEFAULT_INK, inked
 from scenivid.machine.devices import choose_dtype
 from scenivid.pixels import from_signed, pad, to_signed, unpad
-from scenivid.styles.abstraction.network import Abstraction
+from scenivid.styles.card import GENTLEST, PAINTED_AT
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.lite.first_release import OldLite
-from scenivid.styles.lite.network import Lite
-from scenivid.styles.lite.shape import GENTLEST, PAINTED_AT
+from scenivid.styles.legacy.abstraction.network import Abstraction
+from scenivid.styles.legacy.lite.first_release import OldLite
+from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.legacy.redraw.network import Redraw
 from scenivid.styles.pyramid.network import Pyramid
-from scenivid.styles.redraw.network import Redraw
 from scenivid.styles.tiling import check_tile, run_tiled
 from scenivid.styles.translator.layerwise import translate_tiled, translate_whole
 from scenivid.styles.translator.network import Translator
@@ -92,7 +92,7 @@ class LiteStylizer:
     run: Callable[[Tensor], Tensor] | None = None
     """The network in another engine: whole frames of one size, [1, 3, H, W], on the CPU."""
     larger: tuple[int, int] | None = None
-    """Height and width to which smaller frames are enlarged first, see `styles.redraw.enlarged`."""
+    """Height and width to which smaller frames are enlarged first, see `styles.legacy.redraw.enlarged`."""
 
     @property
     def multiple(self) -> int:

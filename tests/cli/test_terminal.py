@@ -17,7 +17,7 @@ import pytest
 from scenivid.cli import main, terminal
 from scenivid.cli.progress import metered
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
 HOSTILE = [
     "[/a]",

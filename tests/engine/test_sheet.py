@@ -17,7 +17,7 @@ from scenivid.engine.sheet import SheetSettings, contact_sheet, first_frame, she
 from scenivid.errors import CheckpointError, ConfigError, InputError, OutputError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
 CPU = StylizeSettings(device="cpu", engine="torch")
 

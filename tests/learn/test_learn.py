@@ -24,7 +24,7 @@ from scenivid.learn.run import LearnSettings, learn_style
 from scenivid.learn.scaled import ScaledLite
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import read_card
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.training.losses.look import (
     draw_directions,
     moments,

@@ -15,7 +15,7 @@ from scenivid.errors import DataError
 from scenivid.learn.aims import Aims, ink_of, photograph
 from scenivid.learn.toned import fit_tone, with_tone
 from scenivid.perception.transport import Transport, transport_between
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.training.data.images import Entry
 
 pytestmark = pytest.mark.usefixtures("few_colours")

@@ -9,9 +9,9 @@ import pytest
 import torch
 
 from scenivid.errors import ConfigError
-from scenivid.styles.abstraction.look import LOOKS
-from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.legacy.abstraction.look import LOOKS
+from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.places import earlier_dir
 
 SMALL = AbstractionParams(width=8, wide=8, far=2, after=1)

@@ -10,10 +10,10 @@ import torch
 
 from scenivid.machine.cores import Threads
 from scenivid.styles import graph_style as engine
-from scenivid.styles.abstraction.look import ColourLook
-from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.graph_style import graph_style
+from scenivid.styles.legacy.abstraction.look import ColourLook
+from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.places import earlier_dir
 from scenivid.styles.zoo import load_style
 

@@ -9,11 +9,11 @@ import pytest
 
 from scenivid.errors import ConfigError
 from scenivid.oklab import rgb_to_oklab
-from scenivid.styles.abstraction.look import LOOKS, ColourLook, coloured
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.colour_table import tabulate
+from scenivid.styles.legacy.abstraction.look import LOOKS, ColourLook, coloured
+from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.places import embedded_dir
-from scenivid.styles.pyramid.grade import Grade
 
 
 @pytest.fixture(params=["today", "fourth"], scope="module")

@@ -17,7 +17,7 @@ from scenivid.errors import CheckpointError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.graph_style import GraphStyle, graph_style
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.stylizer import stylizer_for
 

@@ -10,10 +10,10 @@ from scenes import texture
 
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine.cores import Threads
+from scenivid.styles import converted
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.lite import converted
-from scenivid.styles.lite.converted import in_engine
-from scenivid.styles.lite.first_release import OldLite, OldLiteParams
+from scenivid.styles.converted import in_engine
+from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
 from scenivid.styles.stylizer import LiteStylizer
 
 THREADS = Threads(2, 1, 1)

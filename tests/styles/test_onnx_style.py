@@ -13,10 +13,10 @@ import torch
 
 from scenivid.errors import CheckpointError, ConfigError, DependencyError, OutputError
 from scenivid.styles import zoo
-from scenivid.styles.abstraction.look import ColourLook
-from scenivid.styles.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.abstraction.look import ColourLook
+from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.onnx.export import export_onnx
 from scenivid.styles.onnx.opening import open_onnx
 from scenivid.styles.onnx.options import OnnxOptions

@@ -10,7 +10,7 @@ import pytest
 from scenivid import StylizeSettings, frames
 from scenivid.errors import ConfigError
 from scenivid.styles.colour_table import apply_to_planes, table_image, tabulate
-from scenivid.styles.pyramid.grade import Grade
+from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.shape import PyramidParams
 from scenivid.styles.zoo import card_of, find

@@ -15,9 +15,9 @@ from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.graph_style import _has_vnni, graph_style
+from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.pyramid import filters
-from scenivid.styles.pyramid.grade import Grade
 from scenivid.styles.pyramid.network import Drawing, Pyramid, PyramidParams
 from scenivid.styles.zoo import load_style
 

@@ -11,9 +11,9 @@ import torch.nn.functional as F
 
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.legacy.redraw.look import LOOKS, RedrawLook, paint_small
+from scenivid.styles.legacy.redraw.network import Redraw, RedrawParams
 from scenivid.styles.places import earlier_dir
-from scenivid.styles.redraw.look import LOOKS, RedrawLook, paint_small
-from scenivid.styles.redraw.network import Redraw, RedrawParams
 
 SMALL = RedrawParams(width=8, layers=1)
 

@@ -14,11 +14,11 @@ from scenivid.styles import graph_style as engine
 from scenivid.styles.card import read_card
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.graph_style import graph_style
+from scenivid.styles.legacy.redraw.enlarged import enlarged_size
+from scenivid.styles.legacy.redraw.look import LOOKS
+from scenivid.styles.legacy.redraw.network import Redraw, RedrawParams
 from scenivid.styles.painter import EnlargedPainter
 from scenivid.styles.places import earlier_dir
-from scenivid.styles.redraw.enlarged import enlarged_size
-from scenivid.styles.redraw.look import LOOKS
-from scenivid.styles.redraw.network import Redraw, RedrawParams
 from scenivid.styles.zoo import load_style
 
 

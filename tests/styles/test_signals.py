@@ -10,8 +10,8 @@ import torch
 from small_runs import SMALL
 
 from scenivid.machine.cores import Threads
-from scenivid.styles.lite.converted import Converted
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.converted import Converted
+from scenivid.styles.legacy.lite.network import Lite
 
 pytest.importorskip("openvino")
 

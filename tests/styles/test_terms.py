@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.terms import non_commercial, terms
 from scenivid.weights.catalogue import CLIP, MASK2FORMER, VGG19
 

@@ -17,7 +17,7 @@ from safetensors.torch import save_file
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.places import find_here
 from scenivid.styles.published import fetch, import_checkpoint, models_dir
 from scenivid.styles.stylizer import LiteStylizer, TranslatorStylizer

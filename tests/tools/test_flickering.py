@@ -9,7 +9,7 @@ from suite.flickering import fixed_translator, flickering
 
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.stylizer import Stylizer, stylizer_for
 
 CPU = torch.device("cpu")

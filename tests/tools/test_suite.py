@@ -17,9 +17,9 @@ from suite.spec import ClipSpec, StyleSpec, Suite, load_suite, only
 from suite.synthetic import Path2D
 
 from scenivid.errors import ConfigError, DataError
+from scenivid.styles import converted
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.lite import converted
-from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
 SUITES = Path(__file__).resolve().parents[2] / "eval" / "suites"
 

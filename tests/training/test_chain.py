@@ -16,7 +16,7 @@ from PIL import Image
 from scenivid.cli import main
 from scenivid.errors import Cancelled, ConfigError, DataError
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.chain import finish
 from scenivid.training.chain import run as chain
 from scenivid.training.chain.page import curves

@@ -8,7 +8,7 @@ import pytest
 
 from scenivid.errors import ConfigError
 from scenivid.styles.card import read_card
-from scenivid.styles.lite.network import LiteParams
+from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.styles.places import lite_network
 from scenivid.training.finetune import run as finetune
 from scenivid.training.flow import run as flow

@@ -13,7 +13,7 @@ import numpy as np
 
 from flattening.filters import Array, blur, luma, warp
 from flattening.teacher import Lesson, Pixels, lesson
-from scenivid.styles.redraw.look import rise
+from scenivid.oklab import rise
 
 ROOM = 2.0
 """Side of a head's square, in widths of its face."""

@@ -25,7 +25,7 @@ from flattening.filters import (
     warp,
 )
 from flattening.looks import LOOKS, Brush
-from scenivid.styles.redraw.look import rise
+from scenivid.oklab import rise
 
 Pixels = NDArray[np.uint8]
 _GAMMA = 0.75

@@ -1,4 +1,4 @@
-/** The colours of a look at any strength: `scenivid.styles.pyramid.grade`, as tables that the page was given. */
+/** The colours of a look at any strength: `scenivid.styles.pyramid.palette`, as tables that the page was given. */
 import { unpacked } from "./packed.ts";
 import type { Style } from "./styles.ts";
 

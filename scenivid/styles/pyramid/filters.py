@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from scenivid.machine.lazy import torch
-from scenivid.styles.redraw.enlarged import resampled
+from scenivid.pixels import resampled
 
 _SLOPE, _SAME = (-0.5, 0.0, 0.5), (1.0,)
 

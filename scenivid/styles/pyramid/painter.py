@@ -13,11 +13,11 @@ from scenivid.oklab import exp
 from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.colour_table import Array, apply_to_planes, sample, table_image, tabulate
 from scenivid.styles.graph_weights import Weights
+from scenivid.styles.int8 import quantized
 from scenivid.styles.pyramid.filters import scaled
 from scenivid.styles.pyramid.patches import patched
 from scenivid.styles.pyramid.shading import shaded
 from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
-from scenivid.styles.redraw.painter import quantized
 
 _BAND = 144
 """Rows that are finished at once, an even number."""

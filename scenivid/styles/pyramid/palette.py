@@ -12,9 +12,8 @@ from dataclasses import dataclass, fields, replace
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import oklab_to_rgb, rgb_to_oklab
+from scenivid.oklab import oklab_to_rgb, rgb_to_oklab, rise
 from scenivid.styles.colour_table import NODES, Array
-from scenivid.styles.redraw.look import rise
 
 Curve = tuple[float, ...]
 HUES = 0, 45, 85, 105, 125, 150, 195, 235, 265, 305

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from importlib import import_module
 from typing import Any, ClassVar, Protocol
 
 from scenivid.errors import ConfigError
-from scenivid.styles.lite.spans import Spans, checked
+from scenivid.styles.colour_table import Array
+from scenivid.styles.int8 import Spans, checked
 from scenivid.styles.pyramid import patches, shading
-from scenivid.styles.pyramid.grade import Grade
 from scenivid.styles.pyramid.palette import Palette
 
 LEVELS = 4
@@ -22,12 +23,19 @@ MID_GREY = 0.45
 Shape = tuple[int, ...]
 
 
+class Look(Protocol):
+    """A colour grade: a function of sRGB images in [0, 1], [3, h, w], that can be weakened."""
+
+    def __call__(self, rgb: Array) -> Array: ...
+    def softened(self, strength: float) -> Look: ...
+
+
 @dataclass(frozen=True)
 class PyramidParams:
     """Size and look of a Pyramid network."""
 
-    look: Grade | Palette = Grade()
-    """The colour grade: a `Palette`, or the `Grade` of model version 5."""
+    look: Look = Palette()
+    """The colour grade."""
     kept: float = 0.0
     """Share of the frame itself in the flat picture, 0..1."""
     shading: float = 0.0
@@ -45,8 +53,8 @@ class PyramidParams:
 
     def __post_init__(self) -> None:
         look: Any = self.look
-        if isinstance(look, Mapping):  # as a card holds it
-            kind = Palette if "lift_light" in look else Grade
+        if isinstance(look, Mapping):  # as a card holds it; those of model version 5 have no `lift_light`
+            kind = Palette if "lift_light" in look else import_module("scenivid.styles.legacy.grade").Grade
             object.__setattr__(self, "look", kind(**look))
         object.__setattr__(self, "widths", tuple(self.widths))
         if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):

@@ -11,7 +11,7 @@ from scenivid.styles.checkpoint import (
     load_checkpoint,
     load_strictly,
 )
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.places import lite_network
 from scenivid.styles.terms import non_commercial, terms
 from scenivid.training.lite.recipe import Recipe

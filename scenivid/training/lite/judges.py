@@ -16,7 +16,7 @@ from torch import Tensor, nn
 from scenivid.ink import inked
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.images import scan
 from scenivid.training.data.memory import MemorySet

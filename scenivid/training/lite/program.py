@@ -14,7 +14,7 @@ from torch.func import functional_call
 from scenivid.ink import inked
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.data.samples import EndlessSet, Stream
 from scenivid.training.lite.files import begin_from
 from scenivid.training.lite.judges import Judges, PaintingContrast

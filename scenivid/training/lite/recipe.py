@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 from scenivid.errors import ConfigError
-from scenivid.styles.lite.network import GENTLEST, Lite, LiteParams
+from scenivid.styles.legacy.lite.network import GENTLEST, Lite, LiteParams
 from scenivid.training.losses.contrastive import ContrastSettings
 from scenivid.training.losses.temporal import MotionSettings
 from scenivid.training.painter.batches import Degrade

@@ -23,7 +23,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.places import lite_network
 from scenivid.training.data.images import scan
 from scenivid.training.lite.files import card

@@ -1,4 +1,4 @@
-"""Looks of the painter that `train lite` learns from. The built-in styles use `styles/pyramid/grade.py`."""
+"""Looks of the painter that `train lite` learns from. The built-in styles use `styles/pyramid/palette.py`."""
 
 from __future__ import annotations
 

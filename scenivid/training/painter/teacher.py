@@ -12,7 +12,7 @@ from scenivid.errors import CheckpointError
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import pad, unpad
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.translator.network import Translator
 from scenivid.training.painter.painter import Layers
 from scenivid.training.translator.translation import FeatureGenerator

@@ -17,7 +17,7 @@ from torch import Tensor
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.perceptual import open_distance
 from scenivid.pixels import to_float
-from scenivid.styles.lite.network import Lite
+from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.translator.network import Translator
 from scenivid.training.data.samples import EndlessSet, Stream
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic

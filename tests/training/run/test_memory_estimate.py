@@ -21,7 +21,7 @@ from torch import nn
 from scenivid.perception import perceptual, semantic
 from scenivid.perception.dino import unlearnt_dino
 from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.styles.lite.network import LiteParams
+from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.training.data.augment import Augment
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import run as lite

@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from scenivid.errors import ConfigError
-from scenivid.styles.lite.spans import Spans, checked
-from scenivid.styles.redraw.look import RedrawLook
+from scenivid.styles.int8 import Spans, checked
+from scenivid.styles.legacy.redraw.look import RedrawLook
 
 SHRUNK = 4
 """Pixels each way of which the network sees the mean."""

@@ -6,10 +6,6 @@ any.
 
 from __future__ import annotations
 
-import cv2
-import numpy as np
-
-from scenivid.pixels import Picture
 from scenivid.styles.card import NEARLY, ModelCard
 
 MOST = 2.0
@@ -23,11 +19,3 @@ def enlarged_size(card: ModelCard, size: tuple[int, int]) -> tuple[int, int] | N
         return None
     height, width = (2 * round(side * times / 2) for side in size)
     return height, width
-
-
-def resampled(planes: Picture, size: tuple[int, int]) -> Picture:
-    """[C, H, W] at another height and width, up to `MOST` times larger or smaller."""
-    result = np.empty((len(planes), *size), np.float32)
-    for plane, place in zip(planes, result, strict=True):
-        cv2.resize(plane, size[::-1], dst=place)
-    return result

@@ -13,8 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import linear_to_srgb, oklab_to_linear, pulled, rgb_to_oklab
-from scenivid.styles.redraw.look import rise
+from scenivid.oklab import linear_to_srgb, oklab_to_linear, pulled, rgb_to_oklab, rise
 
 Array = NDArray[np.float32]
 Curve = tuple[float, ...]

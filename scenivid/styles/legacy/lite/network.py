@@ -8,7 +8,7 @@ paint and letters can show through:
 
     flat = x + cover · (base − x) + colour,   0 ≤ cover ≤ 1
 
-where base is the image under a flat brush (`styles.lite.brush`), or middle grey for networks without one. A
+where base is the image under a flat brush (`brush`), or middle grey for networks without one. A
 separate map can turn each colour of base into one of paint, independent of its surroundings, so it
 generalises from few pictures. The network also returns a line field, which `scenivid.ink.compose` draws over
 the colours.
@@ -25,9 +25,10 @@ from collections.abc import Sequence
 import torch.nn.functional as F
 from torch import Tensor, nn, no_grad
 
-from scenivid.styles.lite.brush import dabbed
-from scenivid.styles.lite.dial import Dialled
-from scenivid.styles.lite.shape import BORDER, GENTLEST, MULTIPLE, SLOPE, LiteParams, receptive_radius
+from scenivid.styles.card import GENTLEST
+from scenivid.styles.legacy.lite.brush import dabbed
+from scenivid.styles.legacy.lite.dial import Dialled
+from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE, SLOPE, LiteParams, receptive_radius
 
 __all__ = ["BORDER", "GENTLEST", "Lite", "LiteParams", "receptive_radius"]
 

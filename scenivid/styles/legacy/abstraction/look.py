@@ -11,10 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import linear_to_srgb, off_hue, oklab_to_linear, pulled, rgb_to_oklab
+from scenivid.oklab import linear_to_srgb, off_hue, oklab_to_linear, pulled, rgb_to_oklab, rise
 from scenivid.styles.colour_table import NODES as NODES
 from scenivid.styles.colour_table import tabulate
-from scenivid.styles.redraw.look import rise
 
 Array = NDArray[np.float32]
 _GREEN, _AZURE, _SKIN = (128, 30), (248, 34), (50, 44)

@@ -6,16 +6,12 @@ import math
 from dataclasses import dataclass
 
 from scenivid.errors import ConfigError
-from scenivid.styles.lite.brush import dab_reach
+from scenivid.styles.legacy.lite.brush import dab_reach
 
-GENTLEST = 0.25
-"""Least strength at which a network with a dial is run; below, its picture is blended with the source."""
 BORDER = 8
 """Pixels by which a frame is extended on every side, in eval mode."""
 MULTIPLE = 16
 """Sides of the network's input are multiples of this, in pixels."""
-PAINTED_AT = 540
-"""Shorter side, in pixels, of the pictures that styles learnt from, where their card says nothing."""
 SLOPE = 0.1
 """Slope of the activations below zero."""
 

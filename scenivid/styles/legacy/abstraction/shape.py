@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from scenivid.errors import ConfigError
-from scenivid.styles.abstraction.look import ColourLook
-from scenivid.styles.lite.spans import Spans, checked
+from scenivid.styles.int8 import Spans, checked
+from scenivid.styles.legacy.abstraction.look import ColourLook
 
 FINE, COARSE = 2, 4
 """Pixels of the frame, each way, for one of the network: where it draws, and where it sees far."""

@@ -22,10 +22,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from scenivid.oklab import rise
 from scenivid.pixels import luma
-from scenivid.styles.lite.shape import SLOPE
-from scenivid.styles.redraw.look import paint_small, rise
-from scenivid.styles.redraw.shape import (
+from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.legacy.redraw.look import paint_small
+from scenivid.styles.legacy.redraw.shape import (
     AROUND,
     EDGE,
     FAINT,

@@ -22,6 +22,7 @@ from scenivid.oklab import (
     power,
     pulled,
     rgb_to_oklab,
+    rise,
 )
 
 Array = Any
@@ -214,12 +215,6 @@ def _stepped(light: Array, tones: float) -> Array:
     tone = light * tones
     floor = module_of(light).floor(tone)
     return (floor + 0.5 + 0.5 * module_of(light).tanh(4 * (tone - floor - 0.5)) / math.tanh(2.0)) / tones
-
-
-def rise(value: Array, low: float, high: float) -> Array:
-    """0 below `low`, 1 above `high`, smooth between."""
-    t = ((value - low) / (high - low)).clip(0, 1)
-    return t * t * (3 - 2 * t)
 
 
 def _part(image: Array, axis: int, first: int, stop: int) -> Array:

@@ -1,4 +1,4 @@
-"""An Abstraction network (see `styles.abstraction.network`) without torch: in OpenVINO and OpenCV."""
+"""An Abstraction network (see `styles.legacy.abstraction.network`) without torch: in OpenVINO and OpenCV."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.pixels import Picture, pad_planes
-from scenivid.styles.abstraction.look import colour_table
-from scenivid.styles.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.colour_table import apply_to_planes, table_image
 from scenivid.styles.graph_weights import Weights
-from scenivid.styles.lite.shape import SLOPE
-from scenivid.styles.redraw.painter import quantized
+from scenivid.styles.int8 import quantized
+from scenivid.styles.legacy.abstraction.look import colour_table
+from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
+from scenivid.styles.legacy.lite.shape import SLOPE
 
 Array = NDArray[np.float32]
 _PLANES = 4

@@ -20,10 +20,10 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.styles.abstraction.look import colour_table
-from scenivid.styles.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor
-from scenivid.styles.lite.shape import SLOPE
+from scenivid.styles.legacy.abstraction.look import colour_table
+from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
+from scenivid.styles.legacy.lite.shape import SLOPE
 
 __all__ = ["Abstraction", "AbstractionParams"]
 

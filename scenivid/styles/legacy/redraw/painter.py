@@ -9,11 +9,13 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.oklab import rise
 from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.graph_weights import Weights
-from scenivid.styles.lite.shape import SLOPE
-from scenivid.styles.redraw.look import paint_small, rise
-from scenivid.styles.redraw.shape import (
+from scenivid.styles.int8 import quantized
+from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.legacy.redraw.look import paint_small
+from scenivid.styles.legacy.redraw.shape import (
     AROUND,
     EDGE,
     FAINT,
@@ -32,9 +34,6 @@ _RISE = np.asarray(rise(np.linspace(0, 1, 256), 0, 1), np.float32)
 
 _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
 """The frame within the enlarged small picture, in rows and columns."""
-
-_WEIGHT_STEPS = 127
-"""7 bits: with 8, processors without VNNI overflow when they add two products, and pictures would differ."""
 
 
 class RedrawPainter:
@@ -137,25 +136,3 @@ def redraw_graph(weights: Weights[RedrawParams], size: tuple[int, int], int8: bo
             y = op.prelu(y, op.constant(np.array([SLOPE], np.float32)))
     drawn = op.transpose(y, op.constant(np.array([0, 2, 3, 1], np.int64)))
     return openvino.Model([drawn.output(0)], [small], "redraw")
-
-
-def quantized(y: Any, weight: Array, span: tuple[float, float]) -> tuple[Any, Any]:
-    """The input and the kernel of a convolution that multiplies whole numbers.
-
-    Args:
-        span: the least and the greatest value of the input.
-    """
-    from openvino import opset13 as op
-
-    largest = np.abs(weight).max((1, 2, 3), keepdims=True)
-    return _stepped(y, *span, 256), _stepped(op.constant(weight), -largest, largest, _WEIGHT_STEPS)
-
-
-def _stepped(x: Any, low: Any, high: Any, steps: int) -> Any:
-    """Values rounded to steps between two limits, by which OpenVINO knows what may be whole numbers:
-    https://docs.openvino.ai/2025/documentation/openvino-ir-format/operation-sets/operation-specs/quantization/fake-quantize-1.html
-    """
-    from openvino import opset13 as op
-
-    limits = [op.constant(np.asarray(limit, np.float32)) for limit in (low, high)]
-    return op.fake_quantize(x, *limits, *limits, steps)

@@ -11,9 +11,9 @@ from numpy.typing import NDArray
 
 from scenivid.colour import Matrix
 from scenivid.pixels import Picture
-from scenivid.styles.lite.extended_planes import extend, extended_size
-from scenivid.styles.lite.paint_planes import dabbed_planes, laid_on, laid_on_planes
-from scenivid.styles.lite.shape import BORDER
+from scenivid.styles.legacy.lite.extended_planes import extend, extended_size
+from scenivid.styles.legacy.lite.paint_planes import dabbed_planes, laid_on, laid_on_planes
+from scenivid.styles.legacy.lite.shape import BORDER
 from scenivid.styles.tiling import Box
 
 _Image = NDArray[Any]

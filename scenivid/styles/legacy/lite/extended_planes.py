@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.pixels import Picture
-from scenivid.styles.lite.shape import BORDER, MULTIPLE
+from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE
 
 _STRIP = 32
 """Rows that are worked on at once; even, and more than `MULTIPLE`."""

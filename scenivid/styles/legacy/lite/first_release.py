@@ -13,8 +13,8 @@ import torch.nn.functional as F
 from torch import Tensor, cat, nn
 
 from scenivid.errors import ConfigError
-from scenivid.styles.lite.dial import Dialled
-from scenivid.styles.lite.shape import SLOPE
+from scenivid.styles.legacy.lite.dial import Dialled
+from scenivid.styles.legacy.lite.shape import SLOPE
 
 
 @dataclass(frozen=True)

@@ -15,14 +15,14 @@ from numpy.typing import NDArray
 
 from scenivid.colour import Matrix, to_planes
 from scenivid.pixels import Picture
-from scenivid.styles.lite.brush import EVEN, offset_of, places_of, sigma, taps_of
+from scenivid.styles.legacy.lite.brush import EVEN, offset_of, places_of, sigma, taps_of
 
 _EDGE = cv2.BORDER_REPLICATE
 cv: Any = cv2
 
 
 def dabbed_planes(small: Picture, radius: int, out: Picture) -> None:
-    """As `styles.lite.brush.dabbed`, between halving and enlarging.
+    """As `styles.legacy.lite.brush.dabbed`, between halving and enlarging.
 
     Args:
         small: an image at half its size, [3, h, w] in [0, 1]; overwritten.
@@ -56,7 +56,7 @@ _STRIP = 10
 
 
 def laid_on(raw: NDArray[Any], image: Picture, base: Picture | None, edge: int, out: Picture) -> None:
-    """Paint over the image: x + c · (b − x) + p, as at the end of `styles.lite.network`.
+    """Paint over the image: x + c · (b − x) + p, as at the end of `styles.legacy.lite.network`.
 
     Args:
         raw: what the network gives at half the size, [H/2, W/2, 4 · (colours, maybe line, cover)]:

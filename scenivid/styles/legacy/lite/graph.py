@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from scenivid.errors import ConfigError
 from scenivid.styles.card import ModelCard
 from scenivid.styles.graph_weights import fits, read_arrays
-from scenivid.styles.lite.shape import SLOPE, LiteParams, receptive_radius
+from scenivid.styles.legacy.lite.shape import SLOPE, LiteParams, receptive_radius
 
 Array = NDArray[np.float32]
 _ENLARGED = np.array([[0.25, 0.75, 0], [0, 0.75, 0.25]])
@@ -80,7 +80,7 @@ def lite_graph(weights: LiteWeights, size: tuple[int, int], short: bool) -> Any:
 
     Args:
         weights: without a dial.
-        size: H and W, multiples of `styles.lite.shape.MULTIPLE`.
+        size: H and W, multiples of `styles.legacy.lite.shape.MULTIPLE`.
         short: whether it takes bytes and gives bfloat16, as is enough for one that multiplies bfloat16;
             else float32 in [0, 1], and float32.
     """
