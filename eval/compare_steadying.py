@@ -33,10 +33,10 @@ from scenivid.evaluation.warping import (
     warp_error,
 )
 from scenivid.flow.estimators import open_estimator
+from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.stages.deflicker.planes import SteadyPlanes
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.frame import RGB_MATRIX, as_planes
-from scenivid.stages.look.motion import MotionPlanes
-from scenivid.stages.steady.planes import SteadyPlanes
-from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY
 
 APART = 8
 OURS = "`scenivid steady`"

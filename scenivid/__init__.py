@@ -52,8 +52,8 @@ if TYPE_CHECKING:
     from scenivid.flow.estimators import FlowEstimator, open_estimator
     from scenivid.pixels import Clip, Layout, StoredClip
     from scenivid.stages.composite.effects import Effects
-    from scenivid.stages.paint.keyframes import Doubt, Keyframe, Keyframes
-    from scenivid.stages.steady.tensors import Memory, steady
+    from scenivid.stages.deflicker.tensors import Memory, steady
+    from scenivid.stages.stylize.keyframes import Doubt, Keyframe, Keyframes
     from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
     from scenivid.styles.onnx.options import OnnxOptions
     from scenivid.styles.stylizer import Stylizer
@@ -82,8 +82,8 @@ _NAMES = {
     "batch.sources": "PassedOver",
     "pixels": "Clip Layout StoredClip",
     "stages.composite.effects": "Effects",
-    "stages.paint.keyframes": "Doubt Keyframe Keyframes",
-    "stages.steady.tensors": "Memory steady",
+    "stages.stylize.keyframes": "Doubt Keyframe Keyframes",
+    "stages.deflicker.tensors": "Memory steady",
     "styles.checkpoint": "ModelCard load_checkpoint read_card save_checkpoint",
     "styles.onnx.options": "OnnxOptions",
     "styles.stylizer": "Stylizer",

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
 from types import ModuleType
 from typing import Any
 
@@ -37,12 +38,12 @@ PLACES = {
     "engine.shots": "stages.shots",
     "engine.stages.bars": "stages.bars",
     "engine.stages.batches": "stages.batches",
-    "engine.stages.between": "stages.between.stage",
-    "engine.stages.fetch": "stages.paint.fetch",
+    "engine.stages.between": "stages.interpolate.stage",
+    "engine.stages.fetch": "stages.stylize.fetch",
     "engine.stages.finish": "stages.finish.stage",
     "engine.stages.formats": "stages.formats",
-    "engine.stages.guard": "stages.paint.guard",
-    "engine.stages.hold": "stages.between.hold",
+    "engine.stages.guard": "stages.stylize.guard",
+    "engine.stages.hold": "stages.interpolate.hold",
     "engine.stages.order": "engine.order",
     "engine.stages.plan": "stages.plan",
     "engine.stages.streams": "stages.streams",
@@ -69,9 +70,9 @@ PLACES = {
     "nets.stylegan2_discriminator": "training.stylegan.discriminator",
     "nets.stylegan2_ops": "training.stylegan.ops",
     "nets.translator": "styles.translator.network",
-    "perception.bars": "stages.look.bars",
-    "perception.palette": "stages.paint.palette",
-    "perception.regions": "stages.paint.regions",
+    "perception.bars": "stages.analyse.bars",
+    "perception.palette": "stages.stylize.palette",
+    "perception.regions": "stages.stylize.regions",
     "styles.engines.abstraction_painter": "styles.legacy.abstraction.painter",
     "styles.engines.converted": "styles.converted",
     "styles.engines.extended_planes": "styles.legacy.lite.extended_planes",
@@ -87,19 +88,19 @@ PLACES = {
     "styles.finish_planes": "stages.finish.planes",
     "styles.ink_planes": "stages.finish.ink_planes",
     "styles.layerwise": "styles.translator.layerwise",
-    "styles.like": "stages.paint.like",
-    "temporal.camera": "stages.look.camera",
-    "temporal.carried": "stages.paint.carried",
-    "temporal.cuts": "stages.look.cuts",
-    "temporal.in_between": "stages.between.drawing",
-    "temporal.key_frames": "stages.look.key_frames",
-    "temporal.places": "stages.paint.places",
-    "temporal.plane_motion": "stages.look.motion",
-    "temporal.plane_steady": "stages.steady.planes",
+    "styles.like": "stages.stylize.like",
+    "temporal.camera": "stages.analyse.camera",
+    "temporal.carried": "stages.stylize.carried",
+    "temporal.cuts": "stages.analyse.cuts",
+    "temporal.in_between": "stages.interpolate.drawing",
+    "temporal.key_frames": "stages.analyse.key_frames",
+    "temporal.places": "stages.stylize.places",
+    "temporal.plane_motion": "stages.analyse.motion",
+    "temporal.plane_steady": "stages.deflicker.planes",
     "temporal.plane_tools": "stages.plane_tools",
     "temporal.planes": "stages.planes",
-    "temporal.steady": "stages.steady.tensors",
-    "temporal.twos": "stages.look.twos",
+    "temporal.steady": "stages.deflicker.tensors",
+    "temporal.twos": "stages.analyse.twos",
     "training.painter.oklab": "training.painter.hues oklab",
     "training.programs.chain": "training.chain.run",
     "training.programs.data": "training.prepare.run",
@@ -111,14 +112,29 @@ PLACES = {
     "training.programs.translator": "training.translator.run",
     "video.color": "video.colour_tags video.rgb",
     "video.writing.encoding.presets": "video.writing.encoding.codecs",
-    "engine.stages.planes": "stages.frame stages.look.stage stages.paint.stage stages.steady.stage",
+    "engine.stages.planes": "stages.frame stages.analyse.stage stages.stylize.stage stages.deflicker.stage",
     "engine.stages": "",
     "nets": "",
     "styles.engines": "",
-    "temporal": "stages.steady.tensors",
+    "temporal": "stages.deflicker.tensors",
 }
 """Former name, and where its contents are now."""
-_RENAMED = {"MATRICES": "MATRIX_TAGS", "PRIMARIES": "PRIMARIES_TAGS", "TRANSFERS": "TRANSFER_TAGS"}
+FOLDERS = {
+    "stages.between": "stages.interpolate",
+    "stages.look": "stages.analyse",
+    "stages.paint": "stages.stylize",
+    "stages.steady": "stages.deflicker",
+}
+"""Former and current names of packages that moved with all their modules."""
+_RENAMED = {
+    "Between": "Interpolate",
+    "Look": "Analyse",
+    "MATRICES": "MATRIX_TAGS",
+    "Paint": "Stylize",
+    "PRIMARIES": "PRIMARIES_TAGS",
+    "Steady": "Deflicker",
+    "TRANSFERS": "TRANSFER_TAGS",
+}
 """Contents that have another name there."""
 
 
@@ -129,10 +145,13 @@ class _Finder:
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         name = fullname.removeprefix("scenivid.")
-        if name == fullname or name not in PLACES:
+        if name == fullname or (places := _places(fullname)) == [fullname]:
+            return None
+        if name not in PLACES and find_spec(places[0]) is None:
             return None
         loader: Any = self
-        return ModuleSpec(fullname, loader, is_package=any(other.startswith(name + ".") for other in PLACES))
+        package = name in FOLDERS or any(other.startswith(name + ".") for other in PLACES)
+        return ModuleSpec(fullname, loader, is_package=package)
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Leave it to Python."""
@@ -169,6 +188,9 @@ def content_of(module: str, name: str) -> Any:
 def _places(module: str) -> list[str]:
     """Full names of the modules that now hold the contents of `module`."""
     name = module.removeprefix("scenivid.")
+    for former, current in FOLDERS.items():
+        if name not in PLACES and f"{name}.".startswith(f"{former}."):
+            return [f"scenivid.{current}{name.removeprefix(former)}"]
     return [f"scenivid.{place}" for place in PLACES.get(name, name).split()]
 
 

@@ -18,8 +18,8 @@ from PIL import Image
 from torch import Tensor, nn
 
 from scenivid import StylizeSettings, frames, ink
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, MOVING_PX, OLDEST, rates
 from scenivid.stages.finish import planes as finish_planes
-from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY, MOVING_PX, OLDEST, rates
 from scenivid.styles.card import GENTLEST
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.colour_table import NODES, tabulate

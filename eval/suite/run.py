@@ -15,7 +15,7 @@ from scenivid.errors import DataError, ScenividError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.evaluation.lockstep import Window, open_together
 from scenivid.machine.devices import resolve_device
-from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.styles.stylizer import Stylizer
 from scenivid.styles.zoo import load_style
 from suite.clips import Prepared, prepare, save_frames

@@ -18,14 +18,14 @@ from scenivid.machine import cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
+from scenivid.stages.analyse.key_frames import FARTHEST
+from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.finish.planes import painting_size
-from scenivid.stages.look.key_frames import FARTHEST
-from scenivid.stages.look.stage import Look
-from scenivid.stages.paint.carried import Carried
-from scenivid.stages.paint.like import Untouched
 from scenivid.stages.pipeline import DEPTH, Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.shots import Pieces, Shots
+from scenivid.stages.stylize.carried import Carried
+from scenivid.stages.stylize.like import Untouched
 from scenivid.stages.unchanged import Count, PassOn
 from scenivid.styles.graph_style import GraphStyle
 from scenivid.styles.legacy.redraw.enlarged import enlarged_size
@@ -119,22 +119,21 @@ def build(request: Request) -> Chain:
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
     plan = Plan(
-        size,
-        sizes.small,
-        settings.consistency,
-        min(settings.strength / style.strength, 1.0),
-        settings.ink if settings.ink is not None else style.ink or 0.0,
-        sizes.tile,
-        settings.on_error,
-        request.depth,
-        None if tensors else request.stored,
-        threads.painters,
-        settings.guard == "on",
-        shots,
-        1 if twos else _key_frames(request, apart, can),
-        None if painting is None else painting.own,
-        twos,
-        composited=composite is not None,
+        size=size,
+        small=sizes.small,
+        consistency=settings.consistency,
+        blend=min(settings.strength / style.strength, 1.0),
+        ink=settings.ink if settings.ink is not None else style.ink or 0.0,
+        tile=sizes.tile,
+        on_error=settings.on_error,
+        depth=request.depth,
+        stored=None if tensors else request.stored,
+        workers=threads.painters,
+        guard=settings.guard == "on",
+        shots=shots,
+        key_frames=1 if twos else _key_frames(request, apart, can),
+        own=None if painting is None else painting.own,
+        twos=twos,
     )
     settled = {
         "device": str(device),
@@ -155,7 +154,7 @@ def build(request: Request) -> Chain:
         row = on_tensors(plan, styled, estimator, device, request.notes)
         return Chain(row, sizes.batch, *common, Batch, shots)
     row = on_planes(plan, styled, estimator, device, request.notes)
-    scout = Look(replace(plan, consistency=0.0), None)
+    scout = Analyse(replace(plan, consistency=0.0), None)
     return Chain(row, 1, *common, shots=shots, stored=request.stored is not None, scout=scout)
 
 

@@ -18,11 +18,22 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages import pipeline
 from scenivid.stages.bars import with_bars
 from scenivid.stages.frame import Frame
-from scenivid.stages.pipeline import DEPTH, Stage, Stopwatch
+from scenivid.stages.pipeline import CURRENT_NAMES, DEPTH, Stage, Stopwatch
 from scenivid.stages.shots import NAME, Edges, Shots, mark_of
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch
+
+
+@dataclass(frozen=True, eq=False)
+class Finished:
+    """Consecutive frames that have passed all stages."""
+
+    result: Clip | StoredClip
+    """The frames as they are written, with their bars."""
+    number: int
+    """Number of the first frame, counted from 0."""
+    edges: Edges
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,8 +85,8 @@ class Chain:
         return replace(self, stages=[] if self.scout is None else [self.scout])
 
     @contextmanager
-    def running(self, parts: Iterable[Frame | Batch], watch: Stopwatch) -> Iterator[Iterator[Frame | Batch]]:
-        """Send parts through the stages; see `pipeline.running`. Their `source` is then the finished clip."""
+    def running(self, parts: Iterable[Frame | Batch], watch: Stopwatch) -> Iterator[Iterator[Finished]]:
+        """Send parts through the stages; see `pipeline.running`."""
         if self.kind is Frame:
             at_once = cores.available() + 1  # with one for each core, a stage that waits would leave it idle
             with pipeline.running(
@@ -99,10 +110,10 @@ class Chain:
         known: dict[str, Any] = {stage.name: stage for stage in self.stages}
         known[NAME] = self.shots
         for name, state in states:
-            if name in known:
-                known[name].restore(state)
+            if (stage := known.get(CURRENT_NAMES.get(name, name))) is not None:
+                stage.restore(state)
 
 
-def _complete(part: Frame | Batch) -> Frame | Batch:
-    """A result with its bars."""
-    return replace(part, source=with_bars(part.source, part.barred), barred=()) if part.barred else part
+def _complete(part: Frame | Batch) -> Finished:
+    result = part.source if part.result is None else part.result  # a scouting chain makes none
+    return Finished(with_bars(result, part.barred) if part.barred else result, part.number, part.edges)

@@ -14,7 +14,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.cores import Threads, set_up
 from scenivid.machine.lazy import torch
-from scenivid.stages.paint.like import Untouched
+from scenivid.stages.stylize.like import Untouched
 from scenivid.styles.graph_style import GraphStyle, graph_style
 from scenivid.styles.painter import Painter, TensorPainter
 from scenivid.styles.places import find_here

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 
 from scenivid.flow.estimators import FlowEstimator
 from scenivid.machine.lazy import torch
-from scenivid.stages.between.hold import Hold
-from scenivid.stages.between.stage import Between
+from scenivid.stages.analyse.stage import Analyse
+from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish
-from scenivid.stages.look.stage import Look
-from scenivid.stages.paint.carried import Carried
-from scenivid.stages.paint.fetch import Carry, Fetch
-from scenivid.stages.paint.guard import Guard
-from scenivid.stages.paint.like import LikePainter, LikeStylizer, Untouched, palette_in
-from scenivid.stages.paint.stage import Paint
+from scenivid.stages.interpolate.hold import Hold
+from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
-from scenivid.stages.steady.stage import Steady
+from scenivid.stages.stylize.carried import Carried
+from scenivid.stages.stylize.fetch import Carry, Fetch
+from scenivid.stages.stylize.guard import Guard
+from scenivid.stages.stylize.like import LikePainter, LikeStylizer, Untouched, palette_in
+from scenivid.stages.stylize.stage import Stylize
 from scenivid.styles.painter import EnlargedPainter, Painter, TensorPainter
 
 if TYPE_CHECKING:
@@ -54,18 +54,18 @@ def on_planes(
         painter = EnlargedPainter(painter, styled.larger)
     if styled.like is not None:
         painter = LikePainter(painter, palette_in(styled.like))
-    row: list[Stage] = [Look(plan, estimator, device)]
+    row: list[Stage] = [Analyse(plan, estimator, device)]
     if isinstance(made, Carried):
         row.append(Carry(plan, made))
     elif made is not None:
         row.append(Fetch(plan, made))
-    row.append(Paint(plan, painter, notes))
+    row.append(Stylize(plan, painter, notes))
     if plan.guard:
         row.append(Guard())
     if plan.consistency > 0:
-        row.append(Steady(plan))
+        row.append(Deflicker(plan))
     if plan.key_frames > 1:
-        row.append(Between(plan))
+        row.append(Interpolate(plan))
     row.append(Finish(plan))
     if styled.composite is not None:
         row.append(styled.composite)
@@ -91,14 +91,14 @@ def on_tensors(
         style = replace(style, larger=styled.larger)
     if styled.like is not None:
         style = LikeStylizer(style, palette_in(styled.like))
-    row: list[Stage] = [tensors.Look(plan, estimator, torch.device(device))]
+    row: list[Stage] = [tensors.Analyse(plan, estimator, torch.device(device))]
     if made is not None:
         assert not isinstance(made, Carried), "carried strokes are for planes, see `build.by_planes`"
         row.append(tensors.Fetch(plan, made))
-    row.append(tensors.Paint(plan, style, notes))
+    row.append(tensors.Stylize(plan, style, notes))
     if plan.guard:
         row.append(tensors.Watch())
     if plan.consistency > 0:
-        row.append(tensors.Steady(plan))
+        row.append(tensors.Deflicker(plan))
     row.append(tensors.Finish(plan))
     return row if styled.composite is None else [*row, styled.composite]

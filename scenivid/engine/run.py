@@ -21,7 +21,8 @@ from scenivid.engine.session import Progress, Session, expected_frames
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import cloud
-from scenivid.stages.paint.keyframes import Keyframes, keyframes_of
+from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
+from scenivid.stages.stylize.keyframes import Keyframes, keyframes_of
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.writer import is_standard_output
@@ -51,7 +52,7 @@ class Report:
     fps: float
     output: Path
     stages: dict[str, float]
-    """Seconds by stage; stages overlap. `decode` is the time the loop waited for frames."""
+    """`timings` under the stage names of earlier releases."""
     settings: dict[str, Any]
     """Settings as they were resolved: device, precision, flow, batch, decoder, encoder, …"""
     notes: tuple[str, ...]
@@ -60,6 +61,15 @@ class Report:
     """Frames that the source should have: decoded and lost ones."""
     frames_lost: int = 0
     """Frames lost to damage, as far as that can be known."""
+
+    def __post_init__(self) -> None:
+        former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
+        object.__setattr__(self, "stages", former)
+
+    @property
+    def timings(self) -> dict[str, float]:
+        """Seconds by stage; stages overlap. `decode` is the time the loop waited for frames."""
+        return {CURRENT_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
 
     @property
     def keyframes(self) -> Keyframes | None:
@@ -70,7 +80,8 @@ class Report:
     def as_json(self) -> dict[str, Any]:
         """Plain values; the keys of the CLI contract."""
         painted = {"keyframes": keyframes.as_json()} if (keyframes := self.keyframes) else {}
-        return asdict(self) | {"output": str(self.output), "notes": list(self.notes)} | painted
+        plain = {"output": str(self.output), "notes": list(self.notes), "timings": self.timings}
+        return asdict(self) | plain | painted
 
 
 def stylize(

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from scenivid.engine import green_screen
 from scenivid.engine.agreed import agree
 from scenivid.engine.build import Request, build, by_planes
-from scenivid.engine.chain import Chain
+from scenivid.engine.chain import Chain, Finished
 from scenivid.engine.layer_output import layer_output
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.painted_film.painting import opened
@@ -28,7 +28,6 @@ from scenivid.engine.still import still
 from scenivid.machine.cores import set_up
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.frame import Frame
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import States, mark_of
 from scenivid.video.grade import Grade
@@ -42,7 +41,6 @@ from scenivid.video.writing.writer import WriterSettings, open_writer
 if TYPE_CHECKING:
     import torch
 
-    from scenivid.stages.batches import Batch
     from scenivid.styles.stylizer import Stylizer
 
 AnyClip = Clip | StoredClip
@@ -173,9 +171,9 @@ class Session:
                 with self.watch.stage("encode"):
                     if part.edges.begins:
                         self._end_piece(done, part.edges.before)
-                    self.writer.write(self._grade.after(part.source))
-                    done += len(part.source)
-                    self._last = part.source.pts[-1], part.edges.mark
+                    self.writer.write(self._grade.after(part.result))
+                    done += len(part.result)
+                    self._last = part.result.pts[-1], part.edges.mark
                     if part.edges.ends:
                         self._end_piece(done, part.edges.after)
                 if progress is not None:
@@ -191,10 +189,10 @@ class Session:
             for part in parts:
                 if part.edges.begins and part.edges.before:
                     yield Shot(self._boundary(done), part.edges.before)
-                self._grade.forget(part.source)
-                self.writer.skip(part.source)
-                done += len(part.source)
-                self._last = part.source.pts[-1], part.edges.mark
+                self._grade.forget(part.result)
+                self.writer.skip(part.result)
+                done += len(part.result)
+                self._last = part.result.pts[-1], part.edges.mark
                 if progress is not None:
                     progress(done, self.expected)
         return self._boundary(done)
@@ -231,7 +229,7 @@ class Session:
         )
 
     @contextmanager
-    def _running(self, chain: Chain, frames: int | None) -> Iterator[Iterator[Frame | Batch]]:
+    def _running(self, chain: Chain, frames: int | None) -> Iterator[Iterator[Finished]]:
         clips = self._clips() if frames is None else _first(self._clips(), frames)
         with (
             closing(chain.parts(clips, self._work.frames)) as parts,

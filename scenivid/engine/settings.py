@@ -197,6 +197,8 @@ class StylizeSettings:
         help="Stylize only this part and leave the rest as filmed.")
     mask: Path | None = option(None, "Style", "path", metavar="FILE|DIR",
         help="Matte as an image, image sequence or video; white is stylized and black stays as filmed.")
+    quality: str = option("standard", "Time and size", words=("draft", "standard", "best"),
+        help="draft is fastest and at most 540p; standard reuses what has not changed; best reuses nothing.")
     # fmt: on
 
     def __post_init__(self) -> None:

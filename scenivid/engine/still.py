@@ -35,7 +35,7 @@ def stylize_frame(
     request = Request(still(settings), (height, width), device, loaded=loaded or Loaded())
     chain = build(request)
     with set_up(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:
-        (painted,) = [part.source for part in results]
+        (painted,) = [part.result for part in results]
     assert isinstance(painted, Clip)
     if notes is not None:
         notes += request.notes

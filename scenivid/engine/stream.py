@@ -154,7 +154,7 @@ class FrameStylizer:
             self._next = _clip(pixels, self._count / self._rate_hz)
             self._count += 1
             try:
-                return _pictures(next(self._results).source)[0].pixels
+                return _pictures(next(self._results).result)[0].pixels
             except BaseException:
                 self._restart()
                 raise
@@ -209,7 +209,7 @@ def _stylized(
         whole = _joined(first, left, chain.batch)
         with set_up(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
             for part in results:
-                yield from _pictures(part.source)
+                yield from _pictures(part.result)
 
 
 def _closable(clips: Iterator[Clip]) -> Generator[Clip, None, None]:

@@ -29,7 +29,7 @@ from scenivid.flow.dis import Dis
 from scenivid.flow.estimators import open_estimator
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.stages.look.cuts import CutDetector
+from scenivid.stages.analyse.cuts import CutDetector
 
 _log = logging.getLogger(__name__)
 

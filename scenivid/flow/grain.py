@@ -8,7 +8,7 @@ Two frames can't tell a faint, slow object from grain. The difference between a 
 predecessors can, because a wrong assumption adds up in it while the grain averages out: `drift_check` is the
 motion detector of a recursive noise reducer, and withdraws the trust before such an object smears.
 
-These are the reference formulas; `stages/look/grain.py` has the same for planes on a CPU.
+These are the reference formulas; `stages/analyse/grain.py` has the same for planes on a CPU.
 """
 
 from __future__ import annotations

@@ -11,11 +11,11 @@ import numpy as np
 from scenivid import colour
 from scenivid.engine.stream import FrameStylizer
 from scenivid.pixels import Pixels, interleaved
-from scenivid.stages.between.drawing import InBetweens, Neighbour
+from scenivid.stages.analyse.cuts import CutDetector, thumbnail
+from scenivid.stages.analyse.key_frames import unexplained
+from scenivid.stages.analyse.motion import Match, Matcher, MotionFrame
 from scenivid.stages.frame import RGB_MATRIX, as_planes
-from scenivid.stages.look.cuts import CutDetector, thumbnail
-from scenivid.stages.look.key_frames import unexplained
-from scenivid.stages.look.motion import Match, Matcher, MotionFrame
+from scenivid.stages.interpolate.drawing import InBetweens, Neighbour
 from scenivid.stages.planes import Planes
 
 _TOO_MUCH = 0.12

@@ -15,7 +15,7 @@ from scenivid.engine.fingerprint import state_of
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.atomic import whole
 from scenivid.machine.places import cache_dir
-from scenivid.stages.paint import frame_cache
+from scenivid.stages.stylize import frame_cache
 
 _INPUTS = 7
 """Part of every digest. It must stay: a stopped run recognises the same inputs across releases by the

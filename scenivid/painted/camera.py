@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.stages.paint.places import Mask
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.places import Mask
 
 _APART = 6
 """Distance, in pixels, between the places that are asked."""

@@ -29,8 +29,8 @@ from scenivid.painted.stretches import PaintedFrame, followed, least_certain
 from scenivid.painted.suggest import places_of, shown_in
 from scenivid.painted.survey import Progress, Survey, survey
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.keyframes import Doubt, Keyframe, Keyframes, keyframes_of
-from scenivid.stages.paint.tracks import save_index
+from scenivid.stages.stylize.keyframes import Doubt, Keyframe, Keyframes, keyframes_of
+from scenivid.stages.stylize.tracks import save_index
 
 MINUTES = 3.0
 """Earlier versions had to learn for so long."""

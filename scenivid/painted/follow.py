@@ -2,7 +2,7 @@
 
 Where a large area appears that no keyframe shows, a slightly later frame is drawn in the keyframes' manner
 and tracked like a keyframe, so that the new area doesn't flicker. Small areas are left to
-`stages.paint.redraw`.
+`stages.stylize.redraw`.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from scenivid.painted.manner import Manner
 from scenivid.painted.stations import Stations, Stop
 from scenivid.painted.tracker import Tracked, Tracker, large
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.even import textured
-from scenivid.stages.paint.figure import figures
-from scenivid.stages.paint.places import Mask, Places, inside, keys_of, sampled, shown, unlike, unmoved
-from scenivid.stages.paint.redraw import COVERING, Artwork, changed, widened
-from scenivid.stages.paint.tracks import Station, station_size
+from scenivid.stages.stylize.even import textured
+from scenivid.stages.stylize.figure import figures
+from scenivid.stages.stylize.places import Mask, Places, inside, keys_of, sampled, shown, unlike, unmoved
+from scenivid.stages.stylize.redraw import COVERING, Artwork, changed, widened
+from scenivid.stages.stylize.tracks import Station, station_size
 
 _MET = 0.2
 """Share of a frame that another shot must show for a keyframe to be recognised in it."""

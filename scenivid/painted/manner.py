@@ -16,13 +16,13 @@ import numpy as np
 from scenivid.painted.frame import at_size
 from scenivid.painted.pieces import Source, guide_of, pieced
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.figure import figures
-from scenivid.stages.paint.places import Mask, at_places
-from scenivid.stages.paint.redraw import COVERING, NO_MARKS, Artwork, with_marks
-from scenivid.stages.paint.regression import REACH, SLOPE, Regression, features
-from scenivid.stages.paint.tracks import station_size
 from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.figure import figures
+from scenivid.stages.stylize.places import Mask, at_places
+from scenivid.stages.stylize.redraw import COVERING, NO_MARKS, Artwork, with_marks
+from scenivid.stages.stylize.regression import REACH, SLOPE, Regression, features
+from scenivid.stages.stylize.tracks import station_size
 
 _SAMPLES = 30_000
 """Pixels of all keyframes together that the regression is fitted to."""

@@ -17,8 +17,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.places import Mask, Places
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.places import Mask, Places
 
 Cells = Sequence[tuple[int, float]]
 CELLS: Cells = ((48, 0.0), (24, 1.5), (12, 3.0))

@@ -16,10 +16,10 @@ import numpy as np
 
 from scenivid.painted.frame import at_size, painted_size
 from scenivid.pixels import Bitmap, Pixels, interleaved, of_depth
-from scenivid.stages.look.cuts import Image
-from scenivid.stages.paint.places import Places
-from scenivid.stages.paint.tracks import station_size
+from scenivid.stages.analyse.cuts import Image
 from scenivid.stages.plane_tools import resized
+from scenivid.stages.stylize.places import Places
+from scenivid.stages.stylize.tracks import station_size
 
 _GAP_S = Fraction(1, 5)
 """Seconds from one station to the next."""

@@ -17,7 +17,7 @@ from scenivid.painted.manner import Example, Manner
 from scenivid.painted.stations import Stations, Stop
 from scenivid.painted.survey import Progress
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.tracks import Station, reading, save_carried
+from scenivid.stages.stylize.tracks import Station, reading, save_carried
 
 _MODELS = 3
 """Keyframes in whose manner a shot without its own is drawn, at most."""

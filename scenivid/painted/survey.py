@@ -17,7 +17,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.painted.frame import squared
 from scenivid.painted.stations import Stations
-from scenivid.stages.look.cuts import CutDetector, Image, thumbnail
+from scenivid.stages.analyse.cuts import CutDetector, Image, thumbnail
 from scenivid.video.container import is_pipe
 from scenivid.video.grade import Grade
 from scenivid.video.open import open_video

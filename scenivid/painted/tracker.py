@@ -16,9 +16,11 @@ import numpy as np
 from scenivid.flow.dis import Dis, Effort
 from scenivid.painted.camera import camera
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.even import SURROUNDINGS, backdrop, calm, mean_around, settled, textured
-from scenivid.stages.paint.figure import with_figure
-from scenivid.stages.paint.places import (
+from scenivid.stages.plane_tools import cv
+from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.even import SURROUNDINGS, backdrop, calm, mean_around, settled, textured
+from scenivid.stages.stylize.figure import with_figure
+from scenivid.stages.stylize.places import (
     Mask,
     Places,
     flow,
@@ -30,9 +32,7 @@ from scenivid.stages.paint.places import (
     unlike,
     unmoved,
 )
-from scenivid.stages.paint.redraw import changed, widened
-from scenivid.stages.plane_tools import cv
-from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.redraw import changed, widened
 
 _ALIKE = 26.0, 0.24
 """Differences of values, of 255, and of shapes, 0 to 1, up to which a pixel still shows what was painted."""

@@ -10,8 +10,8 @@ import numpy as np
 
 from scenivid import colour
 from scenivid.pixels import Clip, Pixels, StoredClip
+from scenivid.stages.analyse.bars import Bars, Light, light_of
 from scenivid.stages.formats import as_wanted
-from scenivid.stages.look.bars import Bars, Light, light_of
 
 
 @dataclass(frozen=True, eq=False)

@@ -11,8 +11,8 @@ from torch import Tensor
 
 from scenivid.flow.consistency import Motion
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Barred, light_in
-from scenivid.stages.look.cuts import thumbnail
 from scenivid.stages.shots import Edges, Seen, Shots, mark_of
 
 
@@ -43,8 +43,8 @@ class Batch:
     """Finished pixels, on the host once `ready` has happened."""
     ready: Any = None
     """The CUDA event after the last stage's work."""
-    original: Clip | StoredClip | None = None
-    """The frames as they were read, kept after `Finish` if they are to be composited."""
+    result: Clip | None = None
+    """The frames as they are written, from `Finish` on."""
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""

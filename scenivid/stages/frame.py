@@ -3,20 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
 
 from scenivid import colour
 from scenivid.pixels import Clip, Picture, StoredClip
+from scenivid.stages.analyse.key_frames import Sought
 from scenivid.stages.bars import Barred
-from scenivid.stages.look.key_frames import Sought
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.planes import PlaneMotion, Planes
 from scenivid.stages.shots import Edges
-
-if TYPE_CHECKING:
-    pass
-
 
 RGB_MATRIX = colour.MATRICES["bt709"]
 """Matrix that turns RGB sources into planes; any would do."""
@@ -27,7 +22,7 @@ class Frame:
     """One frame on its way through the stages; what later stages don't need is dropped."""
 
     source: Clip | StoredClip
-    """A clip of one frame: first as it was read, at the end as it is written."""
+    """A clip of one frame, as it was read."""
     number: int
     """The frame's number, counted from 0."""
     edges: Edges = Edges()
@@ -52,9 +47,9 @@ class Frame:
     styled: Planes | None = None
     """The painting as planes, from painters that return no picture."""
     steadied: Planes | None = None
-    """The painting after `Steady`, as planes; None without that stage."""
-    original: Clip | StoredClip | None = None
-    """The frame as it was read, kept after `Finish` if it is to be composited."""
+    """The painting after `Deflicker`, as planes; None without that stage."""
+    result: Clip | StoredClip | None = None
+    """The frame as it is written, from `Finish` on."""
 
     @property
     def between(self) -> bool:

@@ -18,7 +18,10 @@ from typing import Any, Protocol, runtime_checkable
 
 from scenivid.machine.ahead import ReadAhead
 
-STAGES = ("decode", "translate", "flow", "steady", "finish", "encode")
+STAGES = ("decode", "analyse", "stylize", "deflicker", "finish", "encode")
+FORMER_NAMES = {"analyse": "flow", "stylize": "translate", "deflicker": "steady", "interpolate": "between"}
+"""Stage names of earlier releases, which stored states and the `stages` key of reports use."""
+CURRENT_NAMES = {former: name for name, former in FORMER_NAMES.items()}
 DEPTH = 2
 """Parts that may wait between two stages: enough to overlap, small enough to bound memory."""
 

@@ -33,7 +33,7 @@ class Plan:
     workers: int = 1
     """Frames that may be painted at once."""
     guard: bool = False
-    """Whether the source replaces wrong paintings (`stages.paint.guard`)."""
+    """Whether the source replaces wrong paintings (`stages.stylize.guard`)."""
     shots: Shots = field(default_factory=Shots)
     """Finds where shots and pieces begin; not shared with other runs."""
     key_frames: int = 1
@@ -41,9 +41,7 @@ class Plan:
     own: Callable[[Fraction], bool] | None = None
     """Whether the frame shown at a time has a painting of its own; None where any can be painted."""
     twos: bool = False
-    """Whether each drawing is held for some frames (`stages.between.hold`)."""
-    composited: bool = False
-    """Whether `stages.composite` follows the finishing stage, and needs the source."""
+    """Whether each drawing is held for some frames (`stages.interpolate.hold`)."""
 
 
 def finished(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 
 from scenivid.flow.warp import CUBIC
+from scenivid.stages.deflicker.tensors import DARK, LEAST_LIGHT, LIGHT, LOOSE, MOST_LIGHT, WIDE
 from scenivid.stages.planes import Plane
-from scenivid.stages.steady.tensors import DARK, LEAST_LIGHT, LIGHT, LOOSE, MOST_LIGHT, WIDE
 
 _LUMA = (0.2126, 0.7152, 0.0722)
 PLANES = np.array(

@@ -15,8 +15,8 @@ from typing import Any
 from numpy.typing import NDArray
 
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.look.bars import Bars, Light, Watched
-from scenivid.stages.look.cuts import CutDetector, Image
+from scenivid.stages.analyse.bars import Bars, Light, Watched
+from scenivid.stages.analyse.cuts import CutDetector, Image
 
 State = Mapping[str, NDArray[Any]]
 States = tuple[tuple[str, object], ...]

@@ -18,20 +18,20 @@ from scenivid.machine.resampling import resize_area
 from scenivid.pixels import luma, to_float, to_pixels
 from scenivid.stages.bars import mirrored
 from scenivid.stages.batches import Batch, rgb_of
+from scenivid.stages.deflicker.tensors import Memory, steady
 from scenivid.stages.finish.tensors import at_painting_size, finish
-from scenivid.stages.paint.fetch import Paintings
-from scenivid.stages.paint.guard import Watched, mask_at, watch
-from scenivid.stages.paint.regions import looked_at
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan, failed, finished
-from scenivid.stages.steady.tensors import Memory, steady
+from scenivid.stages.stylize.fetch import Paintings
+from scenivid.stages.stylize.guard import Watched, mask_at, watch
+from scenivid.stages.stylize.regions import looked_at
 from scenivid.styles.stylizer import StyleState, Stylizer
 
 
-class Look:
+class Analyse:
     """Bring frames to the device, shrink them, find motion."""
 
-    name, workers = "flow", 1
+    name, workers = "analyse", 1
 
     def __init__(self, plan: Plan, estimator: FlowEstimator | None, device: torch.device) -> None:
         self._plan, self._estimator, self._device = plan, estimator, device
@@ -84,10 +84,10 @@ class Fetch:
         """Do nothing: this stage has no state."""
 
 
-class Paint:
+class Stylize:
     """Translate frames into the style."""
 
-    name, workers = "translate", 1
+    name, workers = "stylize", 1
 
     def __init__(self, plan: Plan, stylizer: Stylizer, notes: list[str]) -> None:
         self._plan, self._stylizer, self._notes = plan, stylizer, notes
@@ -167,10 +167,10 @@ class Watch:
         self._watched = state
 
 
-class Steady:
+class Deflicker:
     """Make frames agree with the ones before."""
 
-    name, workers = "steady", 1
+    name, workers = "deflicker", 1
 
     def __init__(self, plan: Plan) -> None:
         self._consistency = plan.consistency
@@ -230,8 +230,7 @@ class Finish:
         elif pixels.device.type != "cpu":
             pixels = pixels.cpu()
         done = finished(rgb_of(batch.source), pixels.numpy(), depth)
-        original = batch.source if plan.composited else None
-        result = Batch(done, batch.number, batch.edges, batch.barred, cuts=batch.cuts, original=original)
+        result = Batch(batch.source, batch.number, batch.edges, batch.barred, cuts=batch.cuts, result=done)
         return _with_state(result, self)
 
     def state(self) -> object:

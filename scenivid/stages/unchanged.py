@@ -13,7 +13,7 @@ from scenivid.stages.shots import Shots
 class Count:
     """Find where pieces begin, for runs to which shots make no difference."""
 
-    name, workers = "flow", 1
+    name, workers = "analyse", 1
 
     def __init__(self, shots: Shots) -> None:
         self._shots = shots
@@ -39,4 +39,4 @@ class PassOn(Count):
 
     def __call__(self, frame: Frame) -> Frame:
         found = super().__call__(frame)
-        return replace(found, source=as_wanted(found.source, self._depth, self._stored))
+        return replace(found, result=as_wanted(found.source, self._depth, self._stored))

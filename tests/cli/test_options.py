@@ -13,8 +13,8 @@ from scenivid.engine import StylizeSettings
 from scenivid.engine.settings import OPTIONS
 from scenivid.errors import ConfigError
 from scenivid.flow.estimators import ESTIMATORS
-from scenivid.stages.look.key_frames import FARTHEST
-from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY
+from scenivid.stages.analyse.key_frames import FARTHEST
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.video.open import DECODERS
 from scenivid.video.writing.stream_writer import STREAMS
 

@@ -115,7 +115,7 @@ def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device)
             open_video(pans) as reader,
             chain.running(chain.parts(reader.clips(chain.batch)), Stopwatch()) as parts,
         ):
-            results.append(np.concatenate([part.source.array for part in parts]).astype(int))
+            results.append(np.concatenate([part.result.array for part in parts]).astype(int))
     assert np.abs(results[0] - read(pans)[0].numpy()).mean() > 20
     assert np.abs(results[0] - results[1]).max() <= 1
 

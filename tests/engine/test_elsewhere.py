@@ -281,7 +281,7 @@ def test_tensors_go_the_same_way(film: Path) -> None:
         size, notes = (64, 96), []
         chain = build(Request(settings, size, "cpu", notes=notes, tensors=True, painting=painting))
         with chain.running(chain.parts(reader.clips(4)), Stopwatch()) as results:
-            made = torch.cat([part.source.pixels for part in results])
+            made = torch.cat([part.result.pixels for part in results])
     assert (made.int() - read(painted)[0].int()).abs().max() <= 1
 
 

@@ -194,7 +194,7 @@ def test_the_way_over_tensors_shows_the_same(clip: Path, paint: int | str, devic
         chain = build(Request(settings, (128, 192), where, stylizer=style, tensors=tensors))
         source = clips if tensors else [one for part in clips for one in _singles(part)]
         with chain.running(chain.parts(source), Stopwatch()) as parts:
-            results.append(torch.cat([part.source.pixels for part in parts]))
+            results.append(torch.cat([part.result.pixels for part in parts]))
     assert (results[0].float() - results[1].float()).abs().mean() < 1.5
 
 

@@ -141,7 +141,7 @@ def test_painting_stored_frames_is_painting_rgb(
     for clips, held in ((plain, None), (stored, layout)):
         chain = build(Request(settings, (96, 160), torch.device("cpu"), stylizer=_Tinting(), stored=held))
         with chain.running(chain.parts(clips), Stopwatch()) as parts:
-            done = [part.source for part in parts]
+            done = [part.result for part in parts]
         if held is None:
             pictures.append(torch.cat([clip.pixels.float() for clip in done if isinstance(clip, Clip)]))
         else:
@@ -198,7 +198,7 @@ def test_a_frame_that_is_kept_keeps_its_stored_bytes(tmp_path: Path) -> None:
     )
     with chain.running(chain.parts(stored), Stopwatch()) as parts:
         for before, part in zip(stored, parts, strict=True):
-            after = part.source
+            after = part.result
             assert isinstance(after, StoredClip) and np.array_equal(before.luma, after.luma)
     assert len(notes) == 6
 

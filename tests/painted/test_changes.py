@@ -10,9 +10,9 @@ from paintings import EYES, MOUTH, face, inked, save, sequence
 from scenivid.engine import StylizeSettings
 from scenivid.painted import stretches
 from scenivid.painted.film import painted_settings
-from scenivid.stages.paint import carried
-from scenivid.stages.paint.carried import Carried
-from scenivid.stages.paint.keyframes import keyframes_of
+from scenivid.stages.stylize import carried
+from scenivid.stages.stylize.carried import Carried
+from scenivid.stages.stylize.keyframes import keyframes_of
 
 LOOK = StylizeSettings(device="cpu")
 RED = (250, 20, 20)

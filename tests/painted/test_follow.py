@@ -15,9 +15,9 @@ from scenivid.painted.manner import Example, Manner
 from scenivid.painted.pieces import Source, guide_of, pieced
 from scenivid.painted.stations import Stations
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.even import calm, textured
-from scenivid.stages.paint.places import shown
-from scenivid.stages.paint.tracks import Station
+from scenivid.stages.stylize.even import calm, textured
+from scenivid.stages.stylize.places import shown
+from scenivid.stages.stylize.tracks import Station
 
 SIZE = (120, 180)
 ALL = np.ones(SIZE, np.bool_)

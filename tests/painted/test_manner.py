@@ -8,7 +8,7 @@ from paintings import scene
 
 from scenivid.painted.manner import Example, Manner
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.redraw import NO_MARKS
+from scenivid.stages.stylize.redraw import NO_MARKS
 
 SIZE = (160, 240)
 ALL = np.ones(SIZE, np.bool_)

@@ -19,9 +19,9 @@ from scenivid import colour
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
 from scenivid.pixels import Clip, Layout, Pixels, StoredClip
-from scenivid.stages.paint.like import palette_in
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import NAME, Pieces, States
+from scenivid.stages.stylize.like import palette_in
 
 HEIGHT, WIDTH, BAR = 96, 160, 13
 LAYOUT = Layout("bt709", False)
@@ -81,7 +81,7 @@ def made(
 
 def planes(parts: Sequence[Any]) -> list[list[Pixels]]:
     """What each frame holds: RGB, or luma and chroma."""
-    sources = [part.source for part in parts]
+    sources = [part.result for part in parts]
     if isinstance(sources[0], StoredClip):
         return [[one.luma[0], *one.chroma[0]] for one in sources]
     return [list(pixels) for one in sources for pixels in one.array]

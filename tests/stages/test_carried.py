@@ -10,8 +10,8 @@ import pytest
 from scenes import pan, texture
 
 from scenivid.errors import CheckpointError
-from scenivid.stages.paint.carried import Carried, Station, save_carried
-from scenivid.stages.paint.places import Places, enlarged, moved, shown, unmoved
+from scenivid.stages.stylize.carried import Carried, Station, save_carried
+from scenivid.stages.stylize.places import Places, enlarged, moved, shown, unmoved
 
 SIZE = (120, 200)
 CAMERA = pan(8, *SIZE, 2).numpy()

@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 
 from scenivid.pixels import Clip, to_pixels
-from scenivid.stages.look.cuts import CutDetector
+from scenivid.stages.analyse.cuts import CutDetector
 
 HEIGHT, WIDTH, LENGTH = 90, 160, 8
 

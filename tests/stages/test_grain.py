@@ -7,10 +7,10 @@ import torch
 
 from scenivid.flow.consistency import estimate_motion
 from scenivid.flow.dis import Dis
-from scenivid.stages.look.motion import MotionPlanes
+from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.stages.deflicker.planes import SteadyPlanes
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, steady
 from scenivid.stages.planes import Planes, half_size
-from scenivid.stages.steady.planes import SteadyPlanes
-from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY, steady
 
 HEIGHT, WIDTH, FRAMES, SETTLED = 112, 160, 16, 8
 ROWS, COLUMNS = np.mgrid[:HEIGHT, :WIDTH].astype(np.float32)

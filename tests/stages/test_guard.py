@@ -22,9 +22,9 @@ from scenivid.errors import ConfigError
 from scenivid.pixels import Clip, Picture
 from scenivid.stages.batches import Batch
 from scenivid.stages.frame import Frame
-from scenivid.stages.paint.guard import EVERY, Guard, Watched, mask_at, watch
-from scenivid.stages.paint.regions import disagreement, regions
 from scenivid.stages.shots import Pieces
+from scenivid.stages.stylize.guard import EVERY, Guard, Watched, mask_at, watch
+from scenivid.stages.stylize.regions import disagreement, regions
 from scenivid.stages.tensors import Watch
 from scenivid.styles.checkpoint import ModelCard
 

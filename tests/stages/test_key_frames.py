@@ -24,9 +24,9 @@ from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
 from scenivid.stages.frame import Frame
-from scenivid.stages.paint.carried import Station, save_carried
-from scenivid.stages.paint.places import unmoved
 from scenivid.stages.shots import Pieces
+from scenivid.stages.stylize.carried import Station, save_carried
+from scenivid.stages.stylize.places import unmoved
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.painter import TensorPainter
 

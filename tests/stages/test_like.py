@@ -20,7 +20,7 @@ from scenivid.errors import InputError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.oklab import rgb_to_oklab
 from scenivid.perception.transport import palette_distance
-from scenivid.stages.paint.like import (
+from scenivid.stages.stylize.like import (
     EASE,
     LikePainter,
     LikeStylizer,
@@ -29,7 +29,7 @@ from scenivid.stages.paint.like import (
     palette_in,
     through_cube,
 )
-from scenivid.stages.paint.palette import Array, identity_map, map_between, map_colours, palette_of
+from scenivid.stages.stylize.palette import Array, identity_map, map_between, map_colours, palette_of
 
 SHOT = 5
 

@@ -17,11 +17,11 @@ from scenivid.flow.consistency import estimate_motion
 from scenivid.flow.dis import Dis
 from scenivid.flow.filters import enlarge
 from scenivid.flow.warp import resize_flow, warp
-from scenivid.stages.look.motion import MotionPlanes
+from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.stages.deflicker.planes import SteadyPlanes
+from scenivid.stages.deflicker.tensors import steady
 from scenivid.stages.plane_tools import Maps, areas, product_areas
 from scenivid.stages.planes import PlaneMotion, Planes
-from scenivid.stages.steady.planes import SteadyPlanes
-from scenivid.stages.steady.tensors import steady
 
 
 def _planes(image: Tensor, whole: bool = False) -> Planes:

@@ -14,7 +14,7 @@ class _Step:
     """Adds one; may fail, wait, or work on several parts at once."""
 
     def __init__(self, work: Callable[[int], int] = lambda part: part + 1, workers: int = 1) -> None:
-        self.name, self.workers, self._work = "translate", workers, work
+        self.name, self.workers, self._work = "stylize", workers, work
 
     def __call__(self, part: int) -> int:
         return self._work(part)

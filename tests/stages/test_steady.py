@@ -14,7 +14,7 @@ from scenivid.flow.consistency import Motion, estimate_motion
 from scenivid.flow.dis import Dis
 from scenivid.flow.filters import mean3
 from scenivid.flow.warp import warp
-from scenivid.stages.steady.tensors import DEFAULT_CONSISTENCY, Memory, check_styled, rates, steady
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, Memory, check_styled, rates, steady
 
 
 def _run(source: Tensor, styled: Tensor, consistency: float = DEFAULT_CONSISTENCY) -> Tensor:

@@ -78,9 +78,9 @@ def test_the_host_waits_once_a_batch(style: str, flow: str) -> None:
     parts: Any = chain.parts(_clips(4, size, 2))
     for stage in chain.stages:
         parts = map(watched(stage, stage.name), parts)
-    assert sum(len(part.source) for part in parts) == 4
+    assert sum(len(part.result) for part in parts) == 4
     # The frames themselves come as arrays, to be copied to pinned memory.
-    assert waits == {"flow": ["lift_fresh"], "translate": ["is_nonzero"], "steady": [], "finish": []}
+    assert waits == {"analyse": ["lift_fresh"], "stylize": ["is_nonzero"], "deflicker": [], "finish": []}
 
 
 class _Lined(Failing):
@@ -106,7 +106,7 @@ def test_lines_are_steadied_and_drawn_at_full_size() -> None:
         chain = build(Request(settings, (128, 192), "cpu", stylizer=style, tensors=tensors))
         source = clips if tensors else [clips[0].part(index, index + 1) for index in range(3)]
         with chain.running(chain.parts(source), Stopwatch()) as parts:
-            results.append(torch.cat([part.source.pixels for part in parts]).float())
+            results.append(torch.cat([part.result.pixels for part in parts]).float())
     assert (results[0] - results[1]).abs().mean() < 1.5
     drawn = (clips[0].pixels.float().mean(1) < 60).float()  # well inside of lines
     assert (results[0].mean(1) * drawn).sum() / drawn.sum() < 40

@@ -1,5 +1,5 @@
 /**
- * What of a painting's past is still true: `scenivid.stages.steady.tensors`, made small enough for a phone.
+ * What of a painting's past is still true: `scenivid.stages.deflicker.tensors`, made small enough for a phone.
  *
  * Motion, trust and light are found on a small picture of the source. The result says for each place where its paint was
  * in the frame before, and how much of it is kept; the graphics card does the rest at full size.

@@ -80,9 +80,9 @@ def command(
     )
     sizes = list(dict.fromkeys(timing.size for timing in found.timings))
     rows = []
-    for stage in dict.fromkeys(timing.stage for timing in found.timings):
+    for stage in dict.fromkeys(timing.name for timing in found.timings):
         cells = {
-            t.size: f"{t.ms_per_frame:.1f} ({found.copies(t):.0f})" for t in found.timings if t.stage == stage
+            t.size: f"{t.ms_per_frame:.1f} ({found.copies(t):.0f})" for t in found.timings if t.name == stage
         }
         rows.append((stage, *(cells.get(size, "") for size in sizes)))
     terminal.table(("stage, CPU ms per frame (in copies of one float plane)", *sizes), rows)

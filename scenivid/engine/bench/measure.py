@@ -21,7 +21,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.processor import processor
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.pipeline import Stopwatch
+from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES, Stopwatch
 from scenivid.styles.zoo import find
 from scenivid.video.container import open_container, video_stream
 from scenivid.video.info import VideoInfo
@@ -46,10 +46,16 @@ class Timing:
     """One stage at one size, run alone."""
 
     stage: str
+    """`name` as earlier releases had it."""
     size: str
     """WIDTHxHEIGHT."""
     ms_per_frame: float
     """Processor time, summed over all threads."""
+
+    @property
+    def name(self) -> str:
+        """The stage's name."""
+        return CURRENT_NAMES.get(self.stage, self.stage)
 
 
 @dataclass(frozen=True)
@@ -211,14 +217,17 @@ def _stages(
             with serial.running(chain.parts(source[:_WARM]), Stopwatch()) as parts:
                 list(parts)
             with serial.running(chain.parts(source), watch) as parts:
-                done = [part.source for part in parts]
+                done = [part.result for part in parts]
         with watch.stage("encode"):
             for one in done:
                 writer.write(one)
             writing.close()  # the encoder gives its last frames now
         frames = sum(len(one) for one in source)
     name = f"{size[1]}x{size[0]}"
-    timings = [Timing(stage, name, 1000 * spent / frames) for stage, spent in watch.seconds().items()]
+    timings = [
+        Timing(FORMER_NAMES.get(stage, stage), name, 1000 * spent / frames)
+        for stage, spent in watch.seconds().items()
+    ]
     return timings, chain.settled
 
 
@@ -263,7 +272,7 @@ def _whole(info: VideoInfo, settings: StylizeSettings, frames: int) -> Whole:
 
 def _share(settings: StylizeSettings, sticks: list[Yardstick], timings: list[Timing]) -> float | None:
     """How near an embedded style's network comes to the speed of matrix multiplication at 960x540."""
-    spent = [one.ms_per_frame for one in timings if one.stage == "translate" and one.size == "960x540"]
+    spent = [one.ms_per_frame for one in timings if one.name == "stylize" and one.size == "960x540"]
     if not spent or not spent[0] or settings.style == "none" or Path(settings.style).suffix == ".onnx":
         return None
     if find_spec("torch") is None:

@@ -21,7 +21,7 @@ def plot(found: Bench) -> str:
     }
     for timing in found.timings:
         width, height = map(int, timing.size.split("x"))
-        curves.setdefault(timing.stage, []).append((width * height / 1e6, timing.ms_per_frame))
+        curves.setdefault(timing.name, []).append((width * height / 1e6, timing.ms_per_frame))
     points = [point for curve in curves.values() for point in curve if min(point) > 0]
     left, right = _decades([x for x, _ in points])
     low, high = _decades([y for _, y in points])

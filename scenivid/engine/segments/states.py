@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 
 _KEY = "structure"
 _CLASSES = {
-    "Memory": "stages.steady.tensors",
+    "Memory": "stages.deflicker.tensors",
     "Moments": "styles.translator.norms",
     "Planes": "stages.planes",
-    "ToneMap": "stages.paint.palette",
-    "Watched": "stages.paint.guard",
+    "ToneMap": "stages.stylize.palette",
+    "Watched": "stages.stylize.guard",
     "Character": "stages.composite.people.character",
     "Face": "stages.composite.people.face",
     "Glasses": "stages.composite.people.glasses",
@@ -44,7 +44,7 @@ _CLASSES = {
     "Presence": "stages.composite.sky.presence",
     "Shot": "stages.composite.sky.layer",
     "Tracking": "stages.composite.sky.tracking",
-    "_Shot": "stages.paint.like",
+    "_Shot": "stages.stylize.like",
     "_Smoothed": "styles.stylizer",
 }
 """The dataclasses in states, by the names under which they are stored, and their modules."""

@@ -7,8 +7,8 @@ import numpy as np
 
 from scenivid.stages.composite.scene import Scene
 from scenivid.stages.finish.planes import painting_size
-from scenivid.stages.paint.carried import Carried
-from scenivid.stages.paint.fetch import within_bars
+from scenivid.stages.stylize.carried import Carried
+from scenivid.stages.stylize.fetch import within_bars
 
 
 class Overlay:

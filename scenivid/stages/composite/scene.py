@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 from scenivid.colour import halved
 from scenivid.flow.consistency import working_size
 from scenivid.flow.dis import Dis
+from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.look.bars import Bars
 from scenivid.stages.plane_tools import FETCH, cv, resized
 from scenivid.stages.planes import Plane
 

@@ -9,6 +9,7 @@ import numpy as np
 
 from scenivid.flow.dis import Dis, Effort
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.bars import Barred
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
@@ -16,7 +17,6 @@ from scenivid.stages.composite.layers import drawing_layers, masking_layers
 from scenivid.stages.composite.scene import Grey, Layer, Scene
 from scenivid.stages.formats import as_wanted
 from scenivid.stages.frame import Frame
-from scenivid.stages.look.bars import Bars
 from scenivid.stages.pipeline import Closing
 
 if TYPE_CHECKING:
@@ -61,12 +61,13 @@ class Composite:
     def __call__(self, part: Frame | Batch) -> Frame | Batch:
         if isinstance(part, Frame) and part.between:
             return part
-        assert part.original is not None
         if isinstance(part, Frame):
-            done = self._frame(part.original, part.source, part.cut, part.number, *part.barred)
+            assert part.result is not None
+            done = self._frame(part.source, part.result, part.cut, part.number, *part.barred)
+            part = replace(part, result=done)
         else:
-            done = self._batch(part, part.original)
-        return replace(part, source=done, original=None, edges=part.edges.with_state(self.name, self.state))
+            part = replace(part, result=self._batch(part))
+        return replace(part, edges=part.edges.with_state(self.name, self.state))
 
     def state(self) -> object:
         return self._previous, [layer.state() for layer in (*self._drawing, *self._masking)]
@@ -82,17 +83,18 @@ class Composite:
             if isinstance(layer, Closing):
                 layer.close()
 
-    def _batch(self, batch: Batch, original: Clip | StoredClip) -> Clip:
+    def _batch(self, batch: Batch) -> Clip:
+        result = batch.result
+        assert result is not None
         if batch.ready is not None:
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
-        assert isinstance(batch.source, Clip)
-        pixels = np.empty_like(batch.source.array)
+        pixels = np.empty_like(result.array)
         for index, (cut, barred) in enumerate(zip(batch.cuts, batch.barred, strict=True)):
-            source, styled = (clip.part(index, index + 1) for clip in (original, batch.source))
+            source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
             done = self._frame(source, styled, cut, batch.number + index, barred)
             assert isinstance(done, Clip)
             pixels[index] = done.array[0]
-        return Clip(pixels, batch.source.pts, batch.source.durations, batch.source.opacity)
+        return Clip(pixels, result.pts, result.durations, result.opacity)
 
     def _frame(
         self,

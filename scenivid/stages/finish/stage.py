@@ -35,15 +35,14 @@ class Finish:
         else:
             depth = self._plan.depth or np.uint8
             done = finished(source, self._pixels(frame, source.array[0], depth)[None], depth)
-        original = source if self._plan.composited else None
         result = Frame(
-            done,
+            source,
             frame.number,
             frame.edges,
             frame.barred,
             cut=frame.cut,
             sought=frame.sought,
-            original=original,
+            result=done,
         )
         return with_state(result, self)
 

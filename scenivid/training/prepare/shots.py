@@ -12,7 +12,7 @@ import numpy as np
 import torch
 
 from scenivid.pixels import Clip, to_float, to_pixels
-from scenivid.stages.look.cuts import SIDE, CutDetector
+from scenivid.stages.analyse.cuts import SIDE, CutDetector
 from scenivid.training.prepare.bars import Darkness, darkness
 from scenivid.training.prepare.measures import blur
 from scenivid.training.prepare.picture import Image, luma, reduced, resized

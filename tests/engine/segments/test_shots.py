@@ -82,7 +82,7 @@ def test_after_a_piece_that_ends_at_a_cut_a_new_chain_makes_the_same(
     begun = {part.number: part.edges for part in whole if part.edges.begins}
     assert list(begun) == BEGINS[:3]
     assert [number for number, edges in begun.items() if edges.before] == AFRESH
-    assert [part.number + len(part.source) for part in whole if part.edges.ends] == [19]
+    assert [part.number + len(part.result) for part in whole if part.edges.ends] == [19]
     for number in AFRESH:
         rest = clips[number // len(clips[0]) :]
         gone = number % len(clips[0])

@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from scenivid.styles.stylizer import StyleState
 
 
-class Paint:
+class Stylize:
     """Translate a frame into the style."""
 
-    name = "translate"
+    name = "stylize"
 
     def __init__(self, plan: Plan, painter: Painter, notes: list[str]) -> None:
         self._plan, self._painter, self._notes = plan, painter, notes

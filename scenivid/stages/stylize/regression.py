@@ -13,8 +13,8 @@ import cv2
 import numpy as np
 
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.places import Mask
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.places import Mask
 
 REACH = 16
 """Distance in pixels beyond which the source hardly affects a prediction."""

@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.places import Mask
 from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.places import Mask
 
 _EVEN = 1.0
 """Slope of light on a surface that is nearly even, in values of 255 a pixel."""

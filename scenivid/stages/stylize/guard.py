@@ -13,7 +13,7 @@ import numpy as np
 
 from scenivid.pixels import Picture
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.paint.regions import Plane, disagreement, looked_at, regions
+from scenivid.stages.stylize.regions import Plane, disagreement, looked_at, regions
 
 EVERY = 3
 """Frames from one comparison to the next, counted from the beginning of a shot."""

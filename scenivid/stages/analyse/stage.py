@@ -13,12 +13,12 @@ from scenivid.flow.consistency import estimate_motion, working_size
 from scenivid.flow.estimators import FlowEstimator
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Clip, Picture, Pixels, StoredClip
+from scenivid.stages.analyse.cuts import SIDE, Image
+from scenivid.stages.analyse.key_frames import KeyMotion
+from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.stages.analyse.twos import TwosMotion
 from scenivid.stages.bars import Barred, light_in
 from scenivid.stages.frame import RGB_MATRIX, Frame, as_planes, matrix_of, with_state
-from scenivid.stages.look.cuts import SIDE, Image
-from scenivid.stages.look.key_frames import KeyMotion
-from scenivid.stages.look.motion import MotionPlanes
-from scenivid.stages.look.twos import TwosMotion
 from scenivid.stages.plan import Plan
 from scenivid.stages.plane_tools import LITTLE, resized
 from scenivid.stages.planes import PlaneMotion, Planes, State, copied
@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 
-class Look:
+class Analyse:
     """Shrink a frame, find out whether a shot begins, and how things moved."""
 
-    name, workers = "flow", 1
+    name, workers = "analyse", 1
 
     def __init__(
         self, plan: Plan, estimator: FlowEstimator | None, device: torch.device | str = "cpu"

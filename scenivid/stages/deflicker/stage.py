@@ -5,19 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from scenivid.stages.deflicker.planes import SteadyPlanes
 from scenivid.stages.frame import Frame, planes_of, with_state
 from scenivid.stages.plan import Plan
 from scenivid.stages.planes import State, copied
-from scenivid.stages.steady.planes import SteadyPlanes
 
 if TYPE_CHECKING:
     pass
 
 
-class Steady:
+class Deflicker:
     """Make a frame agree with the ones before."""
 
-    name, workers = "steady", 1
+    name, workers = "deflicker", 1
 
     def __init__(self, plan: Plan) -> None:
         self._steady = SteadyPlanes(*plan.small, plan.consistency)

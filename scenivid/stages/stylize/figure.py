@@ -6,10 +6,10 @@ import cv2
 import numpy as np
 
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.even import calm
-from scenivid.stages.paint.places import sampled, unlike
 from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.even import calm
+from scenivid.stages.stylize.places import sampled, unlike
 
 _LARGE = 0.02
 """Share of the frame from which connected paint is a figure rather than a stroke."""

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.stages.look.camera import View, in_pixels
+from scenivid.stages.analyse.camera import View, in_pixels
 from scenivid.stages.plane_tools import cv, mean_of
 from scenivid.stages.planes import Plane
 

@@ -19,11 +19,13 @@ import numpy as np
 
 from scenivid.flow.dis import Dis, Effort
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.even import calm, settled, textured
-from scenivid.stages.paint.figure import with_figure
-from scenivid.stages.paint.frame_cache import FrameCache
-from scenivid.stages.paint.keyframes import keyframes_of
-from scenivid.stages.paint.places import (
+from scenivid.stages.plane_tools import resized
+from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.even import calm, settled, textured
+from scenivid.stages.stylize.figure import with_figure
+from scenivid.stages.stylize.frame_cache import FrameCache
+from scenivid.stages.stylize.keyframes import keyframes_of
+from scenivid.stages.stylize.places import (
     Places,
     enlarged,
     flow,
@@ -35,8 +37,8 @@ from scenivid.stages.paint.places import (
     shown,
     unlike,
 )
-from scenivid.stages.paint.redraw import redrawn
-from scenivid.stages.paint.tracks import (
+from scenivid.stages.stylize.redraw import redrawn
+from scenivid.stages.stylize.tracks import (
     Station,
     glance,
     read_artwork,
@@ -48,8 +50,6 @@ from scenivid.stages.paint.tracks import (
     station_size,
     upgrade,
 )
-from scenivid.stages.plane_tools import resized
-from scenivid.stages.planes import Plane
 
 __all__ = ["Carried", "Station", "save_carried", "station_size"]
 

@@ -15,7 +15,8 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.stages.look.grain import drift_check
+from scenivid.stages.analyse.grain import drift_check
+from scenivid.stages.deflicker.tensors import AREA, FAINT, MOST_GAIN, MOVING_PX, OLDEST, SPREAD, rates
 from scenivid.stages.plane_tools import (
     Maps,
     areas,
@@ -31,7 +32,6 @@ from scenivid.stages.plane_tools import (
     same_light,
 )
 from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, check_finite, half_size
-from scenivid.stages.steady.tensors import AREA, FAINT, MOST_GAIN, MOVING_PX, OLDEST, SPREAD, rates
 
 
 class SteadyPlanes:

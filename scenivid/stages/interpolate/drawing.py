@@ -16,7 +16,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.stages.look.motion import Match, MotionFrame
+from scenivid.stages.analyse.motion import Match, MotionFrame
 from scenivid.stages.plane_tools import PLANES, Maps, cv, enlarged, mixed, resized
 from scenivid.stages.planes import Plane, Planes, half_size
 

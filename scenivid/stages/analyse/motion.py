@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from scenivid.flow.consistency import DOUBT, STILL_PX, STILL_SIDE, working_size
 from scenivid.flow.dis import Dis, Effort
 from scenivid.flow.grain import TRUST
-from scenivid.stages.look.grain import assume_motion
+from scenivid.stages.analyse.grain import assume_motion
 from scenivid.stages.plane_tools import COLOURS, FETCH, cv, mean3, mixed, resized
 from scenivid.stages.planes import Plane, PlaneMotion, Planes, State
 

@@ -12,9 +12,9 @@ import cv2
 import numpy as np
 
 from scenivid.pixels import Clip, Pixels, StoredClip
+from scenivid.stages.analyse.camera import View, in_pixels
+from scenivid.stages.analyse.overlays import Mask
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.look.camera import View, in_pixels
-from scenivid.stages.look.overlays import Mask
 
 _Seen = tuple[Clip | StoredClip, View]
 """A drawing, and where a frame lies in it."""
@@ -42,7 +42,7 @@ class Hold:
             self._held.append(frame)
             return []
         done = self._shown(frame)
-        self._drawing = frame.source
+        self._drawing = frame.result
         return [*done, with_state(replace(frame, sought=None), self)]
 
     def rest(self) -> list[Frame]:
@@ -65,9 +65,9 @@ class Hold:
             assert self._drawing is not None and frame.sought is not None and frame.sought.camera is not None
             view = frame.sought.camera.view
             seen = [(self._drawing, view)]
-            if following is not None and back is not None:
-                seen.insert(0, (following.source, np.linalg.inv(back.view) @ view))
-            done.append(replace(frame, source=_moved(frame.source, seen, frame.sought.overlays), sought=None))
+            if following is not None and following.result is not None and back is not None:
+                seen.insert(0, (following.result, np.linalg.inv(back.view) @ view))
+            done.append(replace(frame, result=_moved(frame.source, seen, frame.sought.overlays), sought=None))
         return done
 
 

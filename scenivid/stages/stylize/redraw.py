@@ -14,11 +14,11 @@ import cv2
 import numpy as np
 
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.figure import figures
-from scenivid.stages.paint.places import Mask, Places, inside, sampled, shown
-from scenivid.stages.paint.regression import REACH, Regression
 from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane
+from scenivid.stages.stylize.figure import figures
+from scenivid.stages.stylize.places import Mask, Places, inside, sampled, shown
+from scenivid.stages.stylize.regression import REACH, Regression
 
 NO_MARKS = 128
 """The value of `Artwork.guide`'s fourth channel where brush marks change nothing."""

@@ -26,11 +26,11 @@ from scenivid.flow.consistency import working_size
 from scenivid.flow.dis import Dis
 from scenivid.machine.atomic import whole
 from scenivid.pixels import Bitmap
-from scenivid.stages.paint.keyframes import ENTRY, Keyframes
-from scenivid.stages.paint.places import Places, unmoved
-from scenivid.stages.paint.redraw import Artwork
-from scenivid.stages.paint.regression import Regression
 from scenivid.stages.plane_tools import cv, resized
+from scenivid.stages.stylize.keyframes import ENTRY, Keyframes
+from scenivid.stages.stylize.places import Places, unmoved
+from scenivid.stages.stylize.redraw import Artwork
+from scenivid.stages.stylize.regression import Regression
 
 Entries = Mapping[str, NDArray[Any]]
 _UNITS = 32

@@ -8,9 +8,9 @@ from fractions import Fraction
 
 import numpy as np
 
-from scenivid.stages.look.camera import Camera
-from scenivid.stages.look.motion import Match, MotionFrame, MotionPlanes
-from scenivid.stages.look.overlays import Mask
+from scenivid.stages.analyse.camera import Camera
+from scenivid.stages.analyse.motion import Match, MotionFrame, MotionPlanes
+from scenivid.stages.analyse.overlays import Mask
 from scenivid.stages.plane_tools import mean_of
 from scenivid.stages.planes import PlaneMotion, Planes
 

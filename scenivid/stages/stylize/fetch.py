@@ -9,11 +9,11 @@ from typing import Protocol
 import numpy as np
 
 from scenivid.pixels import Picture
+from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.bars import mirrored
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.look.bars import Bars
-from scenivid.stages.paint.carried import Carried
 from scenivid.stages.plan import Plan
+from scenivid.stages.stylize.carried import Carried
 
 
 class Paintings(Protocol):

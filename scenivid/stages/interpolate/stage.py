@@ -1,4 +1,4 @@
-"""Frames between key frames, drawn from the painted ones on both sides (`stages.between.drawing`)."""
+"""Frames between key frames, drawn from the painted ones on both sides (`stages.interpolate.drawing`)."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.stages.between.drawing import InBetweens, Neighbour
+from scenivid.stages.analyse.motion import Matcher, MotionFrame
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.look.motion import Matcher, MotionFrame
+from scenivid.stages.interpolate.drawing import InBetweens, Neighbour
 from scenivid.stages.plan import Plan
 from scenivid.stages.planes import Planes
 
@@ -16,10 +16,10 @@ _Key = tuple[MotionFrame, Planes]
 """A key frame, and its painting."""
 
 
-class Between:
+class Interpolate:
     """Holds frames back until the next key frame is painted, the end of their shot, or that of the film."""
 
-    name, workers = "between", 1
+    name, workers = "interpolate", 1
 
     def __init__(self, plan: Plan) -> None:
         self._matcher = Matcher(*plan.small)

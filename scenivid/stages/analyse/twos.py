@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from fractions import Fraction
 
-from scenivid.stages.look.camera import camera_of
-from scenivid.stages.look.key_frames import Sought
-from scenivid.stages.look.motion import MotionPlanes
-from scenivid.stages.look.overlays import overlays
+from scenivid.stages.analyse.camera import camera_of
+from scenivid.stages.analyse.key_frames import Sought
+from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.stages.analyse.overlays import overlays
 from scenivid.stages.planes import Plane, Planes, State
 
 _LITTLE_PX = 0.5

@@ -20,8 +20,8 @@ from scenivid.machine.lazy import torch
 from scenivid.machine.resampling import resize_area
 from scenivid.oklab import rgb_to_oklab
 from scenivid.pixels import Picture
-from scenivid.stages.look.bars import bars_of, light_of
-from scenivid.stages.paint.palette import (
+from scenivid.stages.analyse.bars import bars_of, light_of
+from scenivid.stages.stylize.palette import (
     MOST_GAIN,
     Array,
     Palette,

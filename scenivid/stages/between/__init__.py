@@ -1,1 +1,0 @@
-"""Frames that are not painted themselves: drawn between painted ones, or held."""

@@ -1,0 +1,1 @@
+"""Deflickering: each frame is blended with its history, warped by the optical flow."""

@@ -1,0 +1,1 @@
+"""Frames on which the model doesn't run: interpolated between stylized ones, or held."""

@@ -1,1 +1,0 @@
-"""Before painting: where shots begin, what bars are, how things moved, which frames are painted."""

@@ -1,1 +1,0 @@
-"""Temporal coherence: each frame keeps what the ones before agreed on."""

@@ -1,0 +1,1 @@
+"""Stylization: by a model or from frames stylized elsewhere, with a reference palette and a guard."""
