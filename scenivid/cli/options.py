@@ -7,9 +7,11 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from scenivid.cli import terminal
 from scenivid.cli.parameters import Count, Name, Number, Rate, Seconds
+from scenivid.engine.look import LOOK_OPTIONS
 from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
 from scenivid.machine.names import as_stored
 
@@ -34,8 +36,9 @@ def some_options(names: str) -> Decorator:
 def declared(name: str) -> Decorator:
     """A setting of films as an option."""
     option, usual = OPTIONS[name], getattr(StylizeSettings, name)
+    flag = name.replace("_", "-")
     return click.option(
-        f"--{name.replace('_', '-')}",
+        f"--{flag}/--no-{flag}" if option.kind == "flag" and name in LOOK_OPTIONS else f"--{flag}",
         type=_type(option),
         is_flag=option.kind == "flag",
         default=usual,
@@ -43,6 +46,18 @@ def declared(name: str) -> Decorator:
         metavar=option.metavar,
         help=option.help,
     )
+
+
+def chosen(values: Mapping[str, Any]) -> dict[str, Any]:
+    """The values of options, without those that a style file can set and the user has not."""
+    context = click.get_current_context(silent=True)
+    return {
+        name: value
+        for name, value in values.items()
+        if not (
+            context and name in LOOK_OPTIONS and context.get_parameter_source(name) is ParameterSource.DEFAULT
+        )
+    }
 
 
 def _type(option: Option) -> click.ParamType[Any] | None:

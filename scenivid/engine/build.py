@@ -172,7 +172,7 @@ def _style(
     if made is not None:
         return Untouched(), replace(settings, key_frames=made.key_frames)
     style: Stylizer | GraphStyle | Untouched | None = request.stylizer
-    if style is None and settings.style != "none" and settings.strength > 0:
+    if style is None and settings.model != "none" and settings.strength > 0:
         graph = str(request.device) == "cpu" and not request.tensors
         style, settings = loaded_style(settings, request.device, graph, request.loaded)
     if style is None and settings.paints:  # a palette or compositing alone is as steady as the source
@@ -223,11 +223,11 @@ def device_of(name: str) -> torch.device | str:
 def _refuse(request: Request) -> None:
     """Raise ConfigError for settings that don't go together."""
     settings = request.settings
-    if settings.style == "none" and (settings.style_image or settings.style_predictor):
+    if settings.model == "none" and (settings.style_image or settings.style_predictor):
         from scenivid.styles.onnx.style_inputs import no_style_wanted
 
         raise no_style_wanted("none")
-    network = settings.style.lower().endswith(".onnx")
+    network = settings.model.lower().endswith(".onnx")
     if request.stylizer is None and settings.onnx != OnnxOptions() and not network:
         raise ConfigError(f"--onnx-* options apply only to ONNX models, and {settings.style} is not one")
     if settings.painted_film is not None and request.painting is None:

@@ -10,7 +10,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, values_of
 from scenivid.styles.places import earlier_editions, find_here
 from scenivid.video.container import is_pipe
 from scenivid.video.patterns import is_pattern, matching
@@ -38,6 +38,8 @@ _BLOCK, _BLOCKS = 2**18, 1024
 evenly spread samples of a larger one, so that a run starts within seconds."""
 _CHANGED = {
     "network": "the style's weights have changed",
+    "grade": "the style's colour grade or LUT has changed",
+    "textures": "the style's textures have changed",
     "mask": "the mask has changed",
     "painted_film": "the painted frames have changed",
 }
@@ -62,8 +64,10 @@ class Fingerprint:
         Raises:
             OSError: the source can't be looked at.
         """
-        shown = {**vars(settings), "painted_film": settings.painted_film and state_of(settings.painted_film)}
-        effects = settings.effects  # presets share their weights, so only their options tell them apart
+        shown = values_of(settings)
+        shown["painted_film"] = settings.painted_film and state_of(settings.painted_film)
+        effects, grade = settings.effects, settings.look.grade
+        shown |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         shown |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
         shown["mask"] = effects.mask and state_of(effects.mask)
         values = {name: _plain(value) for name, value in shown.items() if name not in _NO_DIFFERENCE}
@@ -85,7 +89,7 @@ class Fingerprint:
         if self.state != now.state and not (self.content and self.content == now.content):
             same = self.source == now.source
             changed.append("the source has changed" if same else f"it was made from {self.source}")
-        usual = {name: _plain(value) for name, value in vars(StylizeSettings()).items()}
+        usual = {name: _plain(value) for name, value in values_of(StylizeSettings()).items()}
         # Older records lack newer settings.
         for name in sorted((self.settings.keys() | now.settings.keys()) - renamed):
             before, after = (known.settings.get(name, usual.get(name)) for known in (self, now))

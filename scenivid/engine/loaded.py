@@ -35,8 +35,8 @@ def loaded_style(
 
     def load(settings: StylizeSettings) -> Stylizer | GraphStyle:
         style = loaded.graph(settings) if graph else None
-        if style is None and not Path(settings.style).suffix:
-            card_of(settings.style)  # a wrong name is told before torch is asked for
+        if style is None and not Path(settings.model).suffix:
+            card_of(settings.model)  # a wrong name is told before torch is asked for
         return style or loaded.style(settings, torch.device(device))
 
     style = load(settings)
@@ -108,7 +108,7 @@ class Loaded:
         Raises:
             CheckpointError: the file is damaged or none of ours.
         """
-        path = find_here(settings.style)
+        path = find_here(settings.model)
         if settings.style_image is not None:
             return None  # `style` says what is wrong with it
         if path is None or path.suffix != ".safetensors" or settings.engine == "torch":
@@ -131,12 +131,12 @@ class Loaded:
         """
         from scenivid.styles.zoo import load_style
 
-        key = (settings.style, str(device), settings.precision, settings.strength, settings.onnx)
-        files = (find_here(settings.style), settings.style_image, settings.style_predictor)
+        key = (settings.model, str(device), settings.precision, settings.strength, settings.onnx)
+        files = (find_here(settings.model), settings.style_image, settings.style_predictor)
         return self._once(
             (*key, *files, *(path and path.is_file() and path.stat().st_mtime_ns for path in files)),
             lambda: load_style(
-                settings.style,
+                settings.model,
                 device,
                 settings.precision,
                 strength=settings.strength,

@@ -18,7 +18,7 @@ from scenivid.engine.loaded import Loaded
 from scenivid.engine.segments.keyframed import with_keyframes_of
 from scenivid.engine.segments.work import Work, begun_as, open_work
 from scenivid.engine.session import Progress, Session, expected_frames
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, values_of
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
@@ -151,7 +151,7 @@ def _resumable(work: Work) -> Work:
 
 def resolved(session: Session) -> dict[str, Any]:
     """The settings of a run with every 'auto' resolved."""
-    return {**{name: _plain(value) for name, value in vars(session.settings).items()}, **session.settled}
+    return {name: _plain(value) for name, value in values_of(session.settings).items()} | session.settled
 
 
 def as_begun(target: Path, settings: StylizeSettings) -> StylizeSettings:

@@ -6,25 +6,28 @@ environment and docs/cli.md have it from here. The window offers those that `ui.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
-from dataclasses import KW_ONLY, dataclass, field, fields
+from dataclasses import KW_ONLY, InitVar, dataclass, field, fields, replace
 from fractions import Fraction
 from math import inf
 from numbers import Real
 from pathlib import Path
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal, Self, TypeVar
 
+from scenivid.engine.look import LOOK_OPTIONS, Look, look_of
 from scenivid.errors import ConfigError
 from scenivid.stages.composite.effects import SKIES, Effects
 from scenivid.styles.offered import spelled
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.places import preset_of
+from scenivid.styles.style_file import StyleFile
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ReadSettings
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
 Kind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate"]
 T = TypeVar("T")
 _NUMBERS = ("number", "whole", "time")
+_UNREAD = Look("", StyleFile("none"))
 
 
 @dataclass(frozen=True)
@@ -84,11 +87,14 @@ def option(
 # fmt: off
 @dataclass(frozen=True)
 class StylizeSettings:
-    """Everything that decides the output, besides the input."""
+    """Everything that decides the output, besides the input.
+
+    Options that aren't passed, or are None, take their values from the style file, and follow a change of
+    `style` through `dataclasses.replace`.
+    """
 
     style: str = option("aozora", "Style", metavar="NAME|FILE",
-        help="aozora, cel, gouache, anime, dusk, night, none, an installed style, or a .safetensors or"
-             " .onnx file.")
+        help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file.")
     strength: float = option(1.0, "Style", "number", 0, 1,
         help="Style strength; 0 is the source, 1 the full style.")
     """A style with a dial paints with smaller brushes and gentler colour, down to 0.25; below that, and for
@@ -199,10 +205,19 @@ class StylizeSettings:
         help="Matte as an image, image sequence or video; white is stylized and black stays as filmed.")
     quality: str = option("standard", "Time and size", words=("draft", "standard", "best"),
         help="draft is fastest and at most 540p; standard reuses what has not changed; best reuses nothing.")
+    look: InitVar[Look] = _UNREAD
+    """The style as read from its file. Never pass it; `dataclasses.replace` carries it over."""
     # fmt: on
 
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "style", spelled(self.style))
+    def __new__(cls, *args: Any, **kwargs: Any) -> Self:
+        # A value that is passed wins over the style file even if it equals the default.
+        settings = super().__new__(cls)
+        vars(settings)["_passed"] = {*kwargs, *(one.name for one in fields(cls)[: len(args)])}
+        return settings
+
+    def __post_init__(self, look: Look) -> None:
+        object.__setattr__(self, "style", spelled(os.fspath(self.style)))
+        self._inherit(look)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
@@ -217,23 +232,39 @@ class StylizeSettings:
             raise ConfigError("duration must be more than 0 seconds")
         _ = self.reading
 
+    def _inherit(self, before: Look) -> None:
+        """Fill in the options that are left to the style."""
+        passed = vars(self).pop("_passed")
+        look = before if before.style == self.style else look_of(self.style, _check_in_file)
+        inherited = {}
+        for name in LOOK_OPTIONS:
+            value, default = getattr(self, name), getattr(StylizeSettings, name)
+            carried = name in before.inherited and value == before.inherited[name]
+            if name not in passed or value is None is default or carried:
+                inherited[name] = look.options.get(name, default)
+        vars(self).update(inherited, look=replace(look, inherited=inherited))
+
+    @property
+    def model(self) -> str:
+        """The name or the path of the style's weights; 'none' if it has none."""
+        return self.look.file.base
+
     @property
     def paints(self) -> bool:
         """Whether these settings change the picture at all."""
-        something = self.style != "none" or any((self.like, self.painted_film, self.carried))
+        something = self.model != "none" or any((self.look.grade, self.like, self.painted_film, self.carried))
         return (something or self.effects.draws) and self.strength > 0
 
     @property
     def effects(self) -> Effects:
-        """The compositing options; those that aren't set are the style's own."""
-        preset = preset_of(self.style)
-        sky = self.sky or preset.sky
+        """The compositing options."""
         return Effects(
-            sky=None if sky == "keep" else sky,
-            glow=preset.glow if self.glow is None else self.glow,
-            faces=self.face_strength if (self.faces or preset.faces) == "anime" else 0.0,
+            sky=None if self.sky == "keep" else self.sky,
+            glow=self.glow or 0.0,
+            faces=self.face_strength if self.faces == "anime" else 0.0,
             only=self.only,
             mask=self.mask and Path(self.mask),
+            textures=self.look.textures,
         )
 
     @property
@@ -250,6 +281,19 @@ OPTIONS: Mapping[str, Option] = {
     one.name: one.metadata["option"] for one in fields(StylizeSettings) if one.metadata
 }
 """What is said of those settings that are options."""
+
+
+def values_of(settings: StylizeSettings) -> dict[str, Any]:
+    """The fields of some settings, by name."""
+    return {one.name: getattr(settings, one.name) for one in fields(settings)}
+
+
+def _check_in_file(name: str, value: Any) -> None:
+    """Check an option's value as TOML gives it."""
+    key = name.replace("_", "-")
+    if OPTIONS[name].kind == "flag" and not isinstance(value, bool):
+        raise ConfigError(f"{key} must be true or false, got {value!r}")
+    OPTIONS[name].check(key, value)
 
 
 def check(settings: Any) -> None:

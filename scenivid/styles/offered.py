@@ -8,8 +8,7 @@ from pathlib import Path
 from scenivid.errors import ConfigError
 from scenivid.machine.names import as_stored
 from scenivid.machine.places import is_device
-from scenivid.styles.places import earlier_dir, embedded_dir, find_here, models_dir
-from scenivid.styles.presets import presets
+from scenivid.styles.places import earlier_dir, embedded_dir, models_dir, style_files
 from scenivid.weights.catalogue import SHINKAI
 from scenivid.weights.entry import Published
 
@@ -23,13 +22,13 @@ def spelled(name_or_path: str) -> str:
 
     What isn't known stays as it is.
     """
-    if name_or_path == "none" or (name_or_path.islower() and find_here(name_or_path)):
+    if name_or_path == "none" or (name_or_path.islower() and name_or_path in style_files()):
         return name_or_path
     if (path := as_stored(Path(name_or_path))).is_file():
-        return str(path)
+        return name_or_path if name_or_path.islower() and path == Path(name_or_path) else str(path)
     folders = (embedded_dir(), earlier_dir(), models_dir())
     known = ["none", *(path.stem for folder in folders for path in folder.glob("*.safetensors"))]
-    known += [*presets(), *(entry.name for entry in PUBLISHED)]
+    known += [*style_files(), *(entry.name for entry in PUBLISHED)]
     same = [name for name in known if name.lower() == name_or_path.lower()]
     return name_or_path if name_or_path in same or not same else same[0]
 

@@ -6,7 +6,8 @@ from pathlib import Path
 
 from scenivid import weights
 from scenivid.machine import places
-from scenivid.styles.presets import Preset, presets
+from scenivid.styles.presets import built_in
+from scenivid.styles.style_file import StyleFile, is_style_file, read_style
 
 
 def models_dir() -> Path:
@@ -46,16 +47,49 @@ def lite_network(path: Path) -> Path:
 
 
 def find_here(name_or_path: str) -> Path | None:
-    """The file of a style, or None if it isn't on this machine; nothing is downloaded."""
+    """The weights of a style, or None if they aren't on this machine; nothing is downloaded.
+
+    Raises:
+        ConfigError: as `preset_of`.
+    """
     return _own_file(preset_of(name_or_path).base)
 
 
-def preset_of(style: str) -> Preset:
-    """The preset of that name; for any other style, one that changes nothing.
+def preset_of(style: str) -> StyleFile:
+    """The style file of a name or a path; for a model without one, a value that changes nothing.
 
-    A user's own style takes precedence over a preset of the same name.
+    Raises:
+        ConfigError: the file or one of its bases is missing or wrong.
     """
-    return presets()[style] if style in presets() and _own_file(style) is None else Preset(style)
+    if is_style_file(style):
+        return read_style(Path(style), _files_named)
+    files = _files_named(style)
+    if not files or Path(style).is_file():
+        return StyleFile(style)
+    if files[0].parent != models_dir() and _own_file(style) not in (None, _embedded(style)):
+        return StyleFile(style)  # the folder of a training run
+    return read_style(files[0], _files_named)
+
+
+def style_files() -> dict[str, Path]:
+    """The style file of every built-in or installed style that has one, by name."""
+    names = [*built_in(), *(file.stem for file in sorted(models_dir().glob("*.toml")))]
+    return {name: files[0] for name in names if (files := _files_named(name))}
+
+
+def _files_named(name: str) -> list[Path]:
+    """The style files of a name in any case. Installed styles hide built-in ones, except the models."""
+    own = [file for file in sorted(models_dir().glob("*.toml")) if file.stem.lower() == name.lower()]
+    ours = [file for stem, file in built_in().items() if stem == name.lower()]
+    if name.lower() == "none" or not (own or ours):
+        return []
+    if _embedded(name.lower()).is_file():
+        return ours
+    return own if (models_dir() / f"{name}.safetensors").is_file() else own + ours
+
+
+def _embedded(name: str) -> Path:
+    return embedded_dir() / f"{name}.safetensors"
 
 
 def _own_file(name_or_path: str) -> Path | None:

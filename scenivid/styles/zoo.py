@@ -6,15 +6,24 @@ import difflib
 import logging
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.offered import PUBLISHED, spelled
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.places import earlier_dir, earlier_editions, embedded_dir, in_run, models_dir, preset_of
-from scenivid.styles.presets import presets
+from scenivid.styles.places import (
+    earlier_dir,
+    earlier_editions,
+    embedded_dir,
+    find_here,
+    in_run,
+    models_dir,
+    preset_of,
+    style_files,
+)
+from scenivid.styles.style_file import StyleFile
 
 if TYPE_CHECKING:
     from torch import nn
@@ -39,11 +48,29 @@ class Entry:
     """"embedded", "installed", "published" (downloaded on first use) or "preset" (see `styles.presets`)."""
     card: ModelCard
     path: Path | None
-    """The file; None while it hasn't been downloaded."""
+    """The weights, or the style file of a style without any; None while they haven't been downloaded."""
 
 
 def entries() -> list[Entry]:
-    """Every style known by name: embedded, installed, presets, then published; names are unique."""
+    """Every style known by name: embedded, installed, style files, then published; names are unique."""
+    models = _models()
+    found = {name: entry for name, entry in models.items() if entry.place != "published"}
+    for name, file in style_files().items():
+        try:
+            style = preset_of(name)
+            card = _card_with(style, name, models)
+        except (CheckpointError, ConfigError) as exc:
+            _log.warning("%s", exc)
+            continue
+        place = (
+            found[name].place if name in found else "installed" if file.parent == models_dir() else "preset"
+        )
+        found[name] = Entry(name, place, card, file if style.base == "none" else find_here(name))
+    return [*found.values(), *(entry for name, entry in models.items() if name not in found)]
+
+
+def _models() -> dict[str, Entry]:
+    """The weights that are known by name."""
     found: dict[str, Entry] = {}
     for place, folder in (("embedded", embedded_dir()), ("installed", models_dir())):
         for path in sorted(folder.glob("*.safetensors")):
@@ -54,10 +81,6 @@ def entries() -> list[Entry]:
                 continue
             if card.architecture in STYLES:
                 found.setdefault(path.stem, Entry(path.stem, place, card, path))
-    for name, preset in presets().items():
-        if preset_of(name) == preset and (base := found.get(preset.base)) is not None:
-            card = replace(base.card, name=name, description=preset.description)
-            found[name] = Entry(name, "preset", card, base.path)
     for entry in PUBLISHED:
         card = ModelCard(
             entry.name,
@@ -67,7 +90,39 @@ def entries() -> list[Entry]:
             commercial_use=False,
         )
         found.setdefault(entry.name, Entry(entry.name, "published", card, None))
-    return list(found.values())
+    return found
+
+
+def _card_with(style: StyleFile, name: str, models: dict[str, Entry]) -> ModelCard:
+    """The card of a style file's model, with the file's name, description and ink."""
+    if style.base == "none":
+        card = ModelCard(name, "none", licence="no model", commercial_use=True)
+    elif style.base.lower().endswith(".onnx"):
+        card = ModelCard(name, "onnx")
+    else:
+        card = models[style.base].card if style.base in models else read_card(_weights(style.base))
+    ink = style.values.get("ink")
+    usable = isinstance(ink, int | float) and 0 <= ink <= 1  # a run says what is wrong with it
+    description = style.description or (card.description if style.base == name else f"Based on {card.name}.")
+    return replace(card, name=name, description=description, ink=ink if usable else card.ink)
+
+
+def model_values(model: str) -> dict[str, Any]:
+    """What a model's card says about its look, as the keys of a style file; nothing is downloaded.
+
+    Raises:
+        ConfigError: No model of this name.
+    """
+    from scenivid.styles.colour_grade import table_of
+
+    if model == "none" or model.lower().endswith(".onnx") or model in (one.name for one in PUBLISHED):
+        return {}
+    try:
+        card = read_card(find_here(model) or _weights(model))
+    except CheckpointError:  # loading the model reports it
+        return {}
+    values = {"ink": card.ink, "grade": table_of(card.params) or None}
+    return {key: value for key, value in values.items() if value is not None}
 
 
 def embedded() -> list[str]:
@@ -87,11 +142,19 @@ def find(name_or_path: str) -> Path:
         ConfigError: No style of this name; the message lists those there are.
         CheckpointError: The file isn't there or can't be downloaded.
     """
+    style = preset_of(spelled(name_or_path))
+    if style.path is not None and style.base == "none":
+        raise ConfigError(f"the style {name_or_path} has no model: its base is none")
+    return _weights(style.base)
+
+
+def _weights(name_or_path: str) -> Path:
+    """`find` for a model."""
     name_or_path = spelled(name_or_path)
     path = Path(name_or_path)
     if path.suffix == ".safetensors" or path.is_file():
         return path
-    known = {entry.name: entry for entry in entries()}
+    known = _models()
     if name_or_path in known:
         if (found := known[name_or_path].path) is not None:
             return found
@@ -102,11 +165,12 @@ def find(name_or_path: str) -> Path:
         return earlier_dir() / f"{name_or_path}.safetensors"
     if trained := in_run(path):
         return trained
-    close = difflib.get_close_matches(name_or_path, known, n=1)
+    names = list(dict.fromkeys([*known, *style_files()]))
+    close = difflib.get_close_matches(name_or_path, names, n=1)
     hint = f"did you mean {close[0]!r}? " if close else ""
     raise ConfigError(
-        f"unknown style {name_or_path!r}; {hint}available: {', '.join(known)}, or a .safetensors or .onnx "
-        "file"
+        f"unknown style {name_or_path!r}; {hint}available: {', '.join(names)}, or a .toml, .safetensors or "
+        ".onnx file"
     )
 
 
@@ -118,10 +182,10 @@ def card_of(name_or_path: str) -> ModelCard:
         CheckpointError: The file is damaged or not one of ours.
     """
     name_or_path = spelled(name_or_path)
-    for entry in entries():
-        if entry.name == name_or_path:
-            return entry.card
-    return read_card(find(name_or_path))
+    style, models = preset_of(name_or_path), _models()
+    if style.path is not None:
+        return _card_with(style, style.path.stem, models)
+    return models[name_or_path].card if name_or_path in models else read_card(_weights(name_or_path))
 
 
 def load_style(

@@ -9,9 +9,12 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 import numpy.typing as npt
+
+from scenivid.errors import InputError
 
 Colours = npt.NDArray[np.float64]
 """[N, 3]: red, green, blue; 0 is black and 1 white."""
@@ -23,6 +26,9 @@ _BLACK, _WHITE = 64 / 1023, 940 / 1023
 """Where black and white lie for tables that are meant for video range (Resolve's specification)."""
 _COMMENT = re.compile(r"#.*")
 _KEYWORD = re.compile(r"^[ \t]*([A-Za-z]\w*)(.*)$", re.MULTILINE)
+_LARGEST = 2**29
+"""Bytes of a table, at most: 256 values a side, the most that there are, need less."""
+_BYTE_ORDER_MARKS = {b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16"}
 _VLT_WHITE = 4095
 """Panasonic's tables hold whole numbers of 12 bits."""
 
@@ -45,6 +51,23 @@ class Table:
         return f"LUT_3D_SIZE {round(len(self.cube) ** (1 / 3))}\n{rows % tuple(self.cube.flat)}"
 
 
+def read_cube(path: Path) -> Table:
+    """Read a file in UTF-8 or UTF-16.
+
+    Raises:
+        InputError: it can't be read, or is no such table.
+    """
+    try:
+        with path.open("rb") as file:
+            data = file.read(_LARGEST)
+    except OSError as exc:
+        raise InputError(f"{path}: the LUT can't be read ({exc.strerror})") from exc
+    try:
+        return parse(data.decode(_BYTE_ORDER_MARKS.get(data[:2], "utf-8-sig"), errors="replace"))
+    except ValueError as exc:
+        raise InputError(f"{path}: {exc}") from exc
+
+
 def parse(text: str) -> Table:
     """Read a table whose keywords stand anywhere; unknown ones mean nothing to colours.
 
@@ -64,6 +87,8 @@ def parse(text: str) -> Table:
         colours = np.array(rows, np.float64).reshape(expected, 3)
     except ValueError as exc:
         raise ValueError("the LUT is damaged: some of its entries are not numbers") from exc
+    if not np.isfinite(colours).all():
+        raise ValueError("the LUT is damaged: some of its entries are not numbers")
     if "panasonic vlt" in text[:1000].lower():
         colours /= _VLT_WHITE
     return _without_ranges(colours[:long], colours[long:], words)

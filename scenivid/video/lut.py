@@ -12,13 +12,8 @@ from av.filter import Graph
 from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
 
-from scenivid.errors import InputError
 from scenivid.pixels import Clip, of_depth
-from scenivid.video.cube import Colours, parse
-
-_LARGEST = 2**29
-"""Bytes of a table, at most: 256 values a side, the most that there are, need less."""
-_BYTE_ORDER_MARKS = {b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16"}
+from scenivid.video.cube import Colours, read_cube
 
 
 class Lut:
@@ -26,16 +21,7 @@ class Lut:
 
     def __init__(self, path: Path) -> None:
         """Raises InputError where it can't be read, or is no such table."""
-        try:
-            with path.open("rb") as file:
-                data = file.read(_LARGEST)
-        except OSError as exc:
-            raise InputError(f"{path}: the LUT can't be read ({exc.strerror})") from exc
-        encoding = _BYTE_ORDER_MARKS.get(data[:2], "utf-8-sig")
-        try:
-            table = parse(data.decode(encoding, errors="replace"))
-        except ValueError as exc:
-            raise InputError(f"{path}: {exc}") from exc
+        table = read_cube(path)
         self._curve, self._after = _steps(table.curve), _steps(table.after)
         self._cube = None if table.cube is None else table.cube_text()
         self._graph: Graph | None = None

@@ -1,4 +1,4 @@
-"""scenivid styles: list, info, import, export, sheet, learn."""
+"""scenivid styles: list, show, info, import, export, sheet, learn."""
 
 from __future__ import annotations
 
@@ -15,17 +15,18 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.headings import MESSAGES
-from scenivid.cli.options import declared, progress_options
+from scenivid.cli.options import chosen, declared, progress_options
 from scenivid.cli.parameters import Name, Number, Seconds
 from scenivid.cli.progress import shown
 
 if TYPE_CHECKING:
     from scenivid.styles.card import ModelCard
+    from scenivid.styles.zoo import Entry
 
 
 @click.group("styles")
 def command() -> None:
-    """List, preview, import, export and learn styles.
+    """List, show, preview, import, export and learn styles.
 
     \b
     Example:
@@ -46,19 +47,30 @@ def list_(as_json: bool) -> None:
             json.dumps([{**asdict(entry.card), "name": entry.name, "place": entry.place} for entry in found])
         )
         return
-    terminal.table(
-        ("name", "about", "licence", "place"),
-        [
-            (entry.name, entry.card.description, _briefly(entry.card), entry.place)
-            for entry in found
-            if entry.place != "preset"
-        ],
+    terminal.table(("name", "about"), [(entry.name, _about(entry)) for entry in found])
+    versions: dict[str, list[str]] = {}
+    for name in earlier_editions():
+        versions.setdefault(name.rpartition("-")[0], []).append(name)
+    terminal.out(
+        "earlier model versions: " + ", ".join(f"{one[0]}..{one[-1][-1]}" for one in versions.values())
     )
-    for entry in found:
-        if entry.place == "preset":
-            terminal.out(f"preset {entry.name}: {entry.card.description}")
-    if before := earlier_editions():
-        terminal.out(f"earlier model versions: {', '.join(before)}")
+
+
+def _about(entry: Entry) -> str:
+    """A style's description, with its place and licence unless it is built in."""
+    if entry.place in ("embedded", "preset"):
+        return entry.card.description
+    return f"{entry.card.description} ({entry.place}; {_briefly(entry.card)})".strip()
+
+
+@command.command("show", cls=Command, examples=("scenivid styles show cel",))
+@click.argument("name", metavar="NAME|FILE")
+def show(name: str) -> None:
+    """Print a style as a style file. Save it as mine.toml, edit it, and run it with --style mine.toml."""
+    from scenivid.engine.settings import StylizeSettings
+    from scenivid.engine.style_files import style_text
+
+    click.echo(style_text(StylizeSettings(name)).encode(), nl=False)  # TOML is UTF-8 on every system
 
 
 @command.command("info", cls=Command, examples=("scenivid styles info aozora",))
@@ -104,7 +116,13 @@ def _told(value: object) -> str:
 @click.argument("file", type=click.Path(path_type=Path))
 @click.option("--as", "name", help="Name of the new style. [default: from the file name]")
 def import_(file: Path, name: str | None) -> None:
-    """Install FILE as a style: a scenivid .safetensors file or checkpoint, or a Scenimefy generator."""
+    """Install FILE as a style: a .toml style file, scenivid weights, or a Scenimefy generator."""
+    if file.suffix.lower() == ".toml":
+        from scenivid.engine.style_files import install_style
+
+        name = install_style(file, name)
+        terminal.out(f"{name}: installed; use it with --style {name}")
+        return
     from scenivid.styles.published import import_checkpoint
 
     card = import_checkpoint(file, name)
@@ -163,7 +181,7 @@ def sheet(
     from scenivid.engine.settings import StylizeSettings
     from scenivid.engine.sheet import SheetSettings, sheet
 
-    look = StylizeSettings(strength=strength, ink=ink, device=device)
+    look = StylizeSettings(**chosen({"strength": strength, "ink": ink}), device=device)
     names = sheet(source, output, SheetSettings(styles, at, width, columns, labels, look, overwrite))
     terminal.out(f"{output}: {', '.join(names)}")
 

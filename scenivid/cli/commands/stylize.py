@@ -12,7 +12,7 @@ from click.core import ParameterSource
 from scenivid.cli.command import Command
 from scenivid.cli.film import default_output, make_film
 from scenivid.cli.headings import FILMS
-from scenivid.cli.options import declared, progress_options, stylize_options
+from scenivid.cli.options import chosen, declared, progress_options, stylize_options
 from scenivid.cli.parameters import Name, Number
 from scenivid.cli.progress import shown
 from scenivid.cli.workers import crew_options
@@ -92,7 +92,7 @@ def settings_from(options: dict[str, Any], **more: Any) -> Any:
     from scenivid.engine import StylizeSettings
     from scenivid.styles.onnx.options import OnnxOptions
 
-    values = dict(options)
+    values = chosen(options)
     onnx = OnnxOptions(
         layout=values.pop("onnx_layout"),
         value_range=values.pop("onnx_range"),

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from scenivid.stages.composite.textures.parameters import Textures
+from scenivid.styles.style_file import SKIES
 
-SKIES = ("keep", "auto", "day", "dusk", "night")
-"""Values of `--sky` that aren't file names."""
+__all__ = ["SKIES", "Effects"]
 
 
 @dataclass(frozen=True)

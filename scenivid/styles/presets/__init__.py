@@ -1,28 +1,22 @@
-"""Built-in styles that combine another style's weights with compositing options; one TOML file each."""
+"""The built-in styles, one style file each (see `styles.style_file`). A new file here is a new style."""
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Mapping
-from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
 
+from scenivid.styles.style_file import StyleFile, read_style
 
-@dataclass(frozen=True)
-class Preset:
-    """A base style and defaults for options, under the options' names."""
-
-    base: str
-    """The built-in style whose weights are used."""
-    description: str = ""
-    sky: str = "keep"
-    glow: float = 0.0
-    faces: str = "keep"
+Preset = StyleFile
 
 
-@cache
-def presets() -> Mapping[str, Preset]:
-    """All presets by name."""
-    files = sorted(Path(__file__).parent.glob("*.toml"))
-    return {file.stem: Preset(**tomllib.loads(file.read_text(encoding="utf-8"))) for file in files}
+def built_in() -> Mapping[str, Path]:
+    """The file of each built-in style, by name."""
+    return {file.stem: file for file in sorted(Path(__file__).parent.glob("*.toml"))}
+
+
+def presets() -> Mapping[str, StyleFile]:
+    """The built-in styles that build on the model of another, by name."""
+    files = built_in()
+    styles = {name: read_style(file, lambda base: [files[base]]) for name, file in files.items()}
+    return {name: style for name, style in styles.items() if style.base != name}

@@ -1,0 +1,273 @@
+"""The `[grade]` table and the LUT of a style file, as a function of colours.
+
+The order is: tone curve and curves over hue (see `pyramid.palette`), global adjustments, LUT. Models evaluate
+the function once into a 3D table, so a grade's complexity costs nothing per frame.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from pathlib import Path
+from typing import Any, Protocol
+
+import numpy as np
+
+from scenivid.errors import ConfigError, InputError
+from scenivid.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
+from scenivid.styles.colour_table import NODES, Array, tabulate
+from scenivid.styles.pyramid.palette import Palette
+from scenivid.styles.style_file import check_keys
+from scenivid.video.cube import Table, read_cube
+
+HUE_NAMES = ("rose", "skin", "sand", "yellow", "grass", "green", "cyan", "sky", "blue", "purple")
+"""The keys of `[grade.hues]`, one for each of `palette.HUES`."""
+_BY_HUE = {
+    "saturation": ("gain", 0, 8),
+    "limit": ("limit", 0.01, 1),
+    "lift-shadows": ("lift_shade", -0.5, 0.5),
+    "lift-midtones": ("lift_light", -0.5, 0.5),
+    "shift-shadows": ("turn_shade", -180, 180),
+    "shift-highlights": ("turn_light", -180, 180),
+    "cool": ("cool", -0.2, 0.2),
+}
+"""The keys of each hue, with their field of `Palette` and their range."""
+_RANGES = {
+    "exposure": (-4, 4),
+    "contrast": (0.25, 4),
+    "saturation": (0, 4),
+    "temperature": (-1, 1),
+    "tint": (-1, 1),
+    "hue": (-180, 180),
+}
+_COLOURS = ("shadows", "highlights", "black", "white")
+_LUMINANCE = np.array([0.2126, 0.7152, 0.0722], np.float32)
+_PIVOT = 0.46
+"""The sRGB value of 18 % grey, which contrast leaves unchanged."""
+Rgb = tuple[float, ...]
+
+
+class Grading(Protocol):
+    """A function of sRGB images in [0, 1], [3, h, w], that `--strength` can weaken."""
+
+    def __call__(self, rgb: Array) -> Array: ...
+    def softened(self, strength: float) -> Grading: ...
+
+
+@dataclass(frozen=True)
+class Adjustments:
+    """The global controls of a colour grade, in the order in which they apply."""
+
+    exposure: float = 0.0
+    """In stops."""
+    temperature: float = 0.0
+    """From -1 (blue) to 1 (orange)."""
+    tint: float = 0.0
+    """From -1 (green) to 1 (magenta)."""
+    contrast: float = 1.0
+    """Slope of an S-curve at middle grey."""
+    saturation: float = 1.0
+    hue: float = 0.0
+    """Rotation in Oklab, in degrees."""
+    shadows: Rgb = (0.0, 0.0, 0.0)
+    highlights: Rgb = (1.0, 1.0, 1.0)
+    """Split toning: the chroma of these sRGB colours is added to dark and to light tones."""
+    black: Rgb = (0.0, 0.0, 0.0)
+    white: Rgb = (1.0, 1.0, 1.0)
+    """Output levels: the sRGB colours that black and white become."""
+
+    def __call__(self, rgb: Array) -> Array:
+        warm, pink = self.temperature, self.tint
+        gains = np.exp2([0.5 * warm, -0.3 * pink, -0.7 * warm])
+        gains *= 2**self.exposure / (gains @ _LUMINANCE)
+        linear = oklab_to_linear(rgb_to_oklab(rgb)) * _planes(gains)
+        rgb = linear_to_srgb(linear.clip(0, 1)).clip(0, 1)
+        dark = _PIVOT * (rgb / _PIVOT) ** self.contrast
+        bright = 1 - (1 - _PIVOT) * ((1 - rgb) / (1 - _PIVOT)) ** self.contrast
+        light, a, b = rgb_to_oklab(np.where(rgb < _PIVOT, dark, bright))
+        chroma = (a + 1j * b) * self.saturation * np.exp(1j * np.radians(self.hue))
+        for colour, weights in ((self.shadows, (0, 1, 0, 0)), (self.highlights, (0, 0, 1, 0))):
+            _, a, b = rgb_to_oklab(_planes(colour))
+            chroma = chroma + (a + 1j * b) * np.interp(light, (0, 0.35, 0.8, 1), weights)
+        rgb = to_gamut(np.stack([light, chroma.real, chroma.imag]).astype(np.float32))
+        black, white = _planes(self.black), _planes(self.white)
+        return np.asarray(black + rgb.clip(0, 1) * (white - black), np.float32)
+
+
+@dataclass(frozen=True)
+class ColourGrade:
+    """What a style file changes about its model's colours; false if it changes nothing."""
+
+    curve: tuple[float, ...] | None = None
+    """Replaces `Palette.curve`."""
+    hues: tuple[tuple[str, int, float], ...] = ()
+    """Values that replace those of the model's `Palette`: field, index of the hue, value."""
+    amount: float | None = None
+    """Replaces `Palette.strength`."""
+    adjustments: Adjustments = Adjustments()
+    lut: bytes = field(default=b"", repr=False)
+    """The LUT as `tabulate` gives it, in float32. Workers get it from here, so they needn't see the file."""
+
+    def __bool__(self) -> bool:
+        return self != ColourGrade()
+
+    @property
+    def digest(self) -> str:
+        """Changes with any value, and with the LUT's colours."""
+        return hashlib.sha256(repr(self).encode() + self.lut).hexdigest()[:20]
+
+    def over(self, own: Grading | None) -> Grading:
+        """This grade combined with a model's own; None for a model whose colours are in its weights."""
+        steps: list[Grading] = []
+        if own is not None and not isinstance(own, Palette):
+            steps.append(own.softened(1.0 if self.amount is None else self.amount))
+        if isinstance(own, Palette) or self.curve or self.hues:
+            steps.append(self._palette(own if isinstance(own, Palette) else Palette()))
+        return _Graded(tuple(steps), self)
+
+    def finish(self, rgb: Array) -> Array:
+        """Apply the adjustments and the LUT to an sRGB image, [3, h, w]."""
+        if self.adjustments != Adjustments():
+            rgb = self.adjustments(rgb)
+        if self.lut:
+            rgb = _trilinear(np.frombuffer(self.lut, np.float32).reshape(NODES, NODES, NODES, 3), rgb)
+        return rgb
+
+    def _palette(self, own: Palette) -> Palette:
+        curves: dict[str, Any] = {name: list(getattr(own, name)) for name, _, _ in _BY_HUE.values()}
+        for name, index, value in self.hues:
+            curves[name][index] = value
+        amount = own.strength if self.amount is None else self.amount
+        return replace(own, curve=self.curve or own.curve, strength=amount, **curves)
+
+
+@dataclass(frozen=True)
+class _Graded:
+    """Curves, followed by a grade's adjustments and LUT."""
+
+    steps: tuple[Grading, ...]
+    grade: ColourGrade
+    strength: float = 1.0
+
+    def softened(self, strength: float) -> _Graded:
+        steps = tuple(step.softened(strength) for step in self.steps)
+        return _Graded(steps, self.grade, self.strength * strength)
+
+    def __call__(self, rgb: Array) -> Array:
+        for step in self.steps:
+            rgb = step(rgb)
+        return np.asarray(rgb + self.strength * (self.grade.finish(rgb) - rgb), np.float32)
+
+
+def grade_of(values: Mapping[str, Any], own: Mapping[str, Any]) -> ColourGrade | None:
+    """The grade in a style file's values, or None if it leaves the model's colours as they are.
+
+    Args:
+        own: the model's own grade, from `table_of`.
+
+    Raises:
+        ConfigError: a key is unknown, a value is out of range, or the LUT can't be read.
+    """
+    table = check_keys(values.get("grade", {}), (*_RANGES, *_COLOURS, "curve", "hues", "amount"), "grade")
+    adjustments: dict[str, Any] = {
+        key: _number(f"grade.{key}", table[key], *_RANGES[key]) for key in _RANGES if key in table
+    }
+    adjustments |= {key: _colour(key, table[key]) for key in _COLOURS if key in table}
+    hues = []
+    for hue, row in check_keys(table.get("hues", {}), HUE_NAMES, "grade.hues").items():
+        for key, value in check_keys(row, _BY_HUE, f"grade.hues.{hue}").items():
+            name, low, high = _BY_HUE[key]
+            if value != own.get("hues", {}).get(hue, {}).get(key):
+                hues.append((name, HUE_NAMES.index(hue), _number(f"{key} of {hue}", value, low, high)))
+    changed = {key: table[key] for key in ("curve", "amount") if key in table and table[key] != own.get(key)}
+    grade = ColourGrade(
+        _curve(changed["curve"]) if "curve" in changed else None,
+        tuple(sorted(hues)),
+        _number("grade.amount", changed["amount"], 0, 1) if "amount" in changed else None,
+        Adjustments(**adjustments),
+        _lut(values["lut"]) if "lut" in values else b"",
+    )
+    return grade or None
+
+
+def table_of(params: Mapping[str, Any]) -> dict[str, Any]:
+    """The `[grade]` table of a model, from its card's params; empty unless its grade is a `Palette`."""
+    look = params.get("look")
+    if not isinstance(look, Mapping) or "lift_light" not in look:
+        return {}
+    try:
+        palette = Palette(**look)
+    except (ConfigError, TypeError, ValueError):  # loading the model reports it
+        return {}
+    hues = {
+        hue: {key: getattr(palette, name)[index] for key, (name, _, _) in _BY_HUE.items()}
+        for index, hue in enumerate(HUE_NAMES)
+    }
+    return {"amount": palette.strength, "curve": list(palette.curve), "hues": hues}
+
+
+def _number(name: str, value: object, low: float, high: float) -> float:
+    if isinstance(value, bool) or not isinstance(value, int | float) or not low <= value <= high:
+        raise ConfigError(f"{name} must be a number from {low:g} to {high:g}, got {value!r}")
+    return float(value)
+
+
+def _colour(key: str, value: object) -> Rgb:
+    if not (isinstance(value, str) and re.fullmatch("#[0-9a-fA-F]{6}", value)):
+        raise ConfigError(f'grade.{key} must be a colour such as "#203040", got {value!r}')
+    return tuple(channel / 255 for channel in bytes.fromhex(value[1:]))
+
+
+def _curve(value: object) -> tuple[float, ...]:
+    if not isinstance(value, list) or len(value) < 2:
+        raise ConfigError(f"grade.curve must list at least two numbers, such as [0, 0.6, 1], got {value!r}")
+    return tuple(_number("each point of grade.curve", point, 0, 1) for point in value)
+
+
+def _planes(colour: Any) -> Array:
+    return np.asarray(colour, np.float32).reshape(3, 1, 1)
+
+
+def _lut(path: Path) -> bytes:
+    try:
+        found = path.stat()
+        return _tabulated(path, (found.st_size, found.st_mtime_ns, found.st_ctime_ns))
+    except (InputError, OSError) as exc:
+        raise ConfigError(str(exc)) from exc
+
+
+@lru_cache(maxsize=8)
+def _tabulated(path: Path, state: tuple[int, ...]) -> bytes:
+    """A .cube file at the nodes of our tables. `state` keys the cache."""
+    table = read_cube(path)
+    return tabulate(lambda rgb: _through(table, rgb)).tobytes()
+
+
+def _through(table: Table, rgb: Array) -> Array:
+    def curved(curve: Any, rgb: Array) -> Any:
+        if curve is None:
+            return rgb
+        places = np.linspace(0, 1, len(curve))
+        return np.stack([np.interp(plane, places, one) for plane, one in zip(rgb, curve.T, strict=True)])
+
+    rgb = curved(table.curve, rgb)
+    if table.cube is not None:
+        side = round(len(table.cube) ** (1 / 3))
+        rgb = _trilinear(table.cube.reshape(side, side, side, 3), rgb)
+    return np.asarray(curved(table.after, rgb).clip(0, 1), np.float32)
+
+
+def _trilinear(cube: Any, rgb: Array) -> Array:
+    """Look up an image, [3, h, w], in a cube, [blue, green, red, 3]."""
+    place = rgb.clip(0, 1) * (len(cube) - 1)
+    below = np.minimum(place.astype(int), len(cube) - 2)
+    above = place - below
+    result = np.zeros((*rgb.shape[1:], 3))
+    for corner in np.ndindex(2, 2, 2):
+        step = np.reshape(corner, (3, 1, 1))
+        red, green, blue = below + step
+        result += np.where(step, above, 1 - above).prod(0)[..., None] * cube[blue, green, red]
+    return np.asarray(result.transpose(2, 0, 1), np.float32)

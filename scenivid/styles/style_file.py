@@ -1,0 +1,223 @@
+"""Style files: TOML that names a base and overrides some of its values.
+
+    base = "cel"        # a name, another style file, or a weights file
+    ink = 0.5
+    lut = "warm.cube"
+
+    [grade]
+    saturation = 1.2
+
+This module follows the chain of bases, confines paths to the file's folder, and prints the result.
+`styles.colour_grade` interprets the grade and the LUT, and `engine.look` the options and textures.
+"""
+
+from __future__ import annotations
+
+import difflib
+import json
+import os
+from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path, PureWindowsPath
+from typing import Any
+
+from scenivid.errors import ConfigError
+from scenivid.machine.names import as_stored
+from scenivid.machine.toml import read_toml
+
+OPTION_KEYS = (
+    "strength", "ink", "paint", "consistency", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
+    "face-strength", "only",
+)  # fmt: skip
+"""The command-line options that describe a look, rather than a source, an output or a machine."""
+KEYS = ("description", "base", *OPTION_KEYS, "lut", "grade", "textures")
+SKIES = ("keep", "auto", "day", "dusk", "night")
+"""Values of `sky` that aren't file names."""
+_FILE_KEYS = ("like", "style-image", "sky", "lut")
+_WEIGHTS = (".safetensors", ".onnx")
+_LARGEST = 2**16
+"""Bytes of a style file, at most; the built-in ones have less than 2000."""
+_LONGEST_CHAIN = 16
+"""Style files that may build on each other."""
+Lookup = Callable[[str], list[Path]]
+"""Finds the style files of a name, by precedence; none if the name is only that of a model, or unknown."""
+
+
+@dataclass(frozen=True)
+class StyleFile:
+    """A style file, merged with all its bases."""
+
+    base: str
+    """The model at the end of the chain: a name, the path of a weights file, or 'none'."""
+    description: str = ""
+    values: Mapping[str, Any] = field(default_factory=dict)
+    """All other keys. Files are absolute paths, and tables are dicts."""
+    path: Path | None = None
+    """None for a model that has no style file."""
+
+    @property
+    def sky(self) -> str | Path:
+        sky: str | Path = self.values.get("sky", "keep")
+        return sky
+
+    @property
+    def glow(self) -> float:
+        return float(self.values.get("glow", 0.0))
+
+    @property
+    def faces(self) -> str:
+        return str(self.values.get("faces", "keep"))
+
+
+def is_style_file(name: str) -> bool:
+    """Whether a value of `--style` or `base` names a style file."""
+    return name.lower().endswith(".toml")
+
+
+def read_style(path: Path, lookup: Lookup, children: tuple[Path, ...] = ()) -> StyleFile:
+    """Read a style file and its bases.
+
+    Args:
+        children: the files that are being read and build on this one.
+
+    Raises:
+        ConfigError: a file can't be read, has an unknown key or a path that leaves its folder, or the bases
+            form a cycle.
+    """
+    real = Path(os.path.realpath(path))
+    if real in children:
+        cycle = " -> ".join(one.name for one in (*children[children.index(real) :], real))
+        raise ConfigError(f"{path}: a style can't be its own base ({cycle})")
+    if len(children) >= _LONGEST_CHAIN:
+        raise ConfigError(f"{children[0]}: more than {_LONGEST_CHAIN} style files build on each other")
+    own = _keys(path)
+    base, description = own.pop("base"), own.pop("description", "")
+    for key in _FILE_KEYS:
+        value = own.get(key, False)
+        if key == "sky" and isinstance(value, str) and value.lower() in SKIES:
+            own[key] = value.lower()
+        elif value is not False:
+            own[key] = _inside(path, key, value)
+    below: Path | None = None
+    if is_style_file(base):
+        below = _inside(path, "base", base)
+    elif base.lower().endswith(_WEIGHTS):
+        base = str(_inside(path, "base", base))
+    elif not base.replace("-", "").replace("_", "").isalnum():
+        raise ConfigError(f"{path}: base must be a style's name, or a .toml, .safetensors or .onnx file")
+    else:  # a file's own name means what it hides, such as the model cel in cel.toml
+        below = next((file for file in lookup(base) if Path(os.path.realpath(file)) != real), None)
+    parent = StyleFile(base) if below is None else read_style(below, lookup, (*children, real))
+    return StyleFile(parent.base, " ".join(description.split()), _merged(parent.values, own), path)
+
+
+def check_keys(table: object, known: Collection[str], where: str = "") -> Mapping[str, Any]:
+    """`table`, if it is one and has only known keys.
+
+    Args:
+        where: its dotted name; empty for the top level.
+
+    Raises:
+        ConfigError: it doesn't; the message lists the known keys.
+    """
+    if not isinstance(table, Mapping):
+        raise ConfigError(f"{where} must be a table: write [{where}], with some of {', '.join(known)} below")
+    for key in table:
+        if key not in known:
+            close = difflib.get_close_matches(key, known, n=1)
+            hint = f"did you mean {close[0]}? " if close else ""
+            if where and key in KEYS:
+                hint = f"{key} belongs above the first [table]; "
+            place = f" in [{where}]" if where else ""
+            raise ConfigError(f"unknown key {key!r}{place}; {hint}known keys: {', '.join(known)}")
+    return table
+
+
+def as_toml(values: Mapping[str, Any]) -> str:
+    """The text of a style file with these keys; paths must have been made relative."""
+    return "\n".join(_lines({key: values[key] for key in KEYS if key in values}, "")).strip() + "\n"
+
+
+def _keys(path: Path) -> dict[str, Any]:
+    """The keys of one file, spelled as in `KEYS`."""
+    try:
+        if not path.is_file():
+            raise ConfigError(f"{path}: no such style file")
+        if path.stat().st_size > _LARGEST:
+            raise ConfigError(f"{path} is not a style file: it is larger than {_LARGEST // 1024} KB")
+        values = read_toml(path)
+    except OSError as exc:
+        raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
+    try:
+        own = _dashed(values)
+        if "style" in own and "base" not in own:  # as in config.toml, and in the web UI's earlier presets
+            own["base"] = own.pop("style")
+        check_keys(own, KEYS)
+    except ConfigError as exc:
+        raise ConfigError(f"{path}: {exc}") from exc
+    if not isinstance(own.get("base"), str):
+        raise ConfigError(f'{path}: a style file must name its base in the first lines, such as base = "cel"')
+    description = own.get("description", "")
+    if not isinstance(description, str) or not "".join(description.split()).isprintable():
+        raise ConfigError(f"{path}: description must be printable text in quotes")
+    return own
+
+
+def _dashed(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
+    found = {}
+    for key, value in table.items():
+        name = key.lower().replace("_", "-")
+        if name in found:
+            raise ConfigError(f"{name} is set twice")
+        if isinstance(value, dict) and depth > 3:
+            raise ConfigError(f"{name} is nested too deeply")
+        found[name] = _dashed(value, depth + 1) if isinstance(value, dict) else value
+    return found
+
+
+def _inside(path: Path, key: str, value: object) -> Path:
+    """The file that a key names; it must be in or below the style file's folder, after following links."""
+    if not isinstance(value, str) or not value or not value.isprintable():
+        raise ConfigError(f"{path}: {key} must be a file name in quotes, got {value!r}")
+    name = PureWindowsPath(value)  # it knows the separators and roots of every system
+    folder = Path(os.path.realpath(path)).parent
+    outside = bool(name.anchor) or ".." in name.parts
+    file = folder if outside else Path(os.path.realpath(as_stored(folder.joinpath(*name.parts))))
+    if outside or not file.is_relative_to(folder):
+        raise ConfigError(
+            f"{path}: {key} = {value!r} is outside the style file's folder; copy the file into that folder"
+            " and give its relative path"
+        )
+    if not os.path.isfile(file):  # noqa: PTH113 (Path.is_file raises for a name that is too long)
+        words = f"; or use one of {', '.join(SKIES)}" if key == "sky" else ""
+        raise ConfigError(f"{path}: {key} = {value!r}: no such file in {folder}{words}")
+    return file
+
+
+def _merged(base: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
+    """Tables are merged key by key, and `false` removes what the base has."""
+    merged = dict(base)
+    for key, value in own.items():
+        if value is False:
+            merged.pop(key, None)
+        elif isinstance(value, dict):
+            below = merged.get(key)
+            merged[key] = _merged(below if isinstance(below, dict) else {}, value)
+        else:
+            merged[key] = value
+    return merged
+
+
+def _lines(table: Mapping[str, Any], name: str) -> Iterator[str]:
+    tables = {key: value for key, value in table.items() if isinstance(value, dict) and name != "grade.hues"}
+    if name and (len(tables) < len(table) or not table):
+        yield f"\n[{name}]"
+    yield from (f"{key} = {_value(value)}" for key, value in table.items() if key not in tables)
+    for key, value in tables.items():
+        yield from _lines(value, f"{name}.{key}".lstrip("."))
+
+
+def _value(value: object) -> str:
+    if isinstance(value, dict):
+        return "{ " + ", ".join(f"{key} = {_value(one)}" for key, one in value.items()) + " }"
+    return json.dumps(value, ensure_ascii=False)  # JSON's numbers, strings and arrays are valid TOML
