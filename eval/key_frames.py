@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from pathlib import Path
 from statistics import fmean
-from typing import Any, Literal
+from typing import Literal
 
 import numpy as np
 import torch
@@ -28,6 +28,7 @@ import scenivid
 from scenivid.evaluation.fidelity import fine_energy, psnr
 from scenivid.evaluation.warping import field, pair_flow, warp_error
 from scenivid.flow.dis import Dis, Effort
+from scenivid.styles.interface import Wrapper
 from scenivid.styles.zoo import load_style
 from scenivid.video.reading.pictures.images import read_image
 
@@ -36,16 +37,13 @@ Frames = NDArray[np.uint8]
 HEADINGS = "Clip", "Inferred", "PSNR (mean, min)", "Change without", "Change with", "Fine contrast"
 
 
-class Watched:
+class Watched(Wrapper):
     """A style that notes which frames it has painted."""
 
     def __init__(self, style: str, frames: Frames) -> None:
-        self._style, self._frames = load_style(style, torch.device("cpu")), frames
-        self._read = 0
+        super().__init__(load_style(style, torch.device("cpu")))
+        self._frames, self._read, self.stateless = frames, 0, False
         self.painted: list[int] = []
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._style, name)
 
     def source(self) -> Iterator[NDArray[np.uint8]]:
         """The frames; without threads, the last one read is the one that is painted."""
@@ -58,7 +56,7 @@ class Watched:
     ) -> tuple[Tensor, object]:
         """As the style does it."""
         self.painted.append(self._read)
-        return self._style.translate(image, cuts, state, tile)
+        return self.stylizer.translate(image, cuts, state, tile)
 
 
 def run(frames: Frames, style: str, key_frames: int | Literal["auto"]) -> tuple[Frames, list[int]]:

@@ -2,7 +2,7 @@
 
     python examples/steady_any_network.py examples/clip.mp4 flickering.mp4 steady.mp4
 
-A style is anything with these few attributes and a `translate`; the engine does the rest.
+A model is a `Stylizer` with a card and one method; the engine does the rest.
 """
 
 from __future__ import annotations
@@ -15,19 +15,13 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid import ModelCard, StylizeSettings, stylize
+from scenivid import ModelCard, Stylizer, StylizeSettings, stylize
 
 
-class Restless:
+class Restless(Stylizer):
     """Paints the same scene differently each time, as networks do; the same at each run."""
 
-    card = ModelCard("restless", "lite", description="Six levels a channel, unsteady")
-    multiple = 1
-    radius = None  # what it does to a pixel depends on the whole frame
-    bytes_per_pixel = 64.0
-    strength = 1.0
-    paint_size = None  # whatever size comes
-    ink = None
+    card = ModelCard("restless", "own", description="Six levels a channel, unsteady")
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: int | None, tile: int | None

@@ -55,8 +55,8 @@ if TYPE_CHECKING:
     from scenivid.stages.deflicker.tensors import Memory, steady
     from scenivid.stages.stylize.keyframes import Doubt, Keyframe, Keyframes
     from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
+    from scenivid.styles.interface import Stylizer
     from scenivid.styles.onnx.options import OnnxOptions
-    from scenivid.styles.stylizer import Stylizer
     from scenivid.styles.zoo import load_style
     from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
     from scenivid.video.open import open_video, probe
@@ -86,7 +86,7 @@ _NAMES = {
     "stages.deflicker.tensors": "Memory steady",
     "styles.checkpoint": "ModelCard load_checkpoint read_card save_checkpoint",
     "styles.onnx.options": "OnnxOptions",
-    "styles.stylizer": "Stylizer",
+    "styles.interface": "Stylizer",
     "styles.zoo": "load_style",
     "video.info": "AudioInfo ColorInfo VideoInfo",
     "video.open": "open_video probe",

@@ -16,24 +16,13 @@ from importlib.util import find_spec
 from types import ModuleType
 from typing import Any
 
-_LEGACY = {
-    "abstraction": "look network painter shape",
-    "lite": "brush dial extended_planes first_release graph network paint_planes painter shape",
-    "redraw": "enlarged look network painter shape",
-}
-"""The modules of each family that moved into `styles.legacy`."""
 PLACES = {
-    **{f"styles.{family}": "" for family in _LEGACY},
-    **{
-        f"styles.{family}.{module}": f"styles.legacy.{family}.{module}"
-        for family, modules in _LEGACY.items()
-        for module in modules.split()
-    },
-    "styles.lite.converted": "styles.converted",
+    "styles.lite.converted": "styles.converted moved",
     "styles.lite.shape": "styles.legacy.lite.shape styles.card",
     "styles.lite.spans": "styles.int8",
+    "styles.painter": "styles.interface",
     "styles.pyramid.grade": "styles.legacy.grade",
-    "styles.redraw.enlarged": "styles.legacy.redraw.enlarged pixels",
+    "styles.redraw.enlarged": "styles.families styles.legacy.redraw.family pixels",
     "engine.pipeline": "stages.pipeline",
     "engine.shots": "stages.shots",
     "engine.stages.bars": "stages.bars",
@@ -74,7 +63,7 @@ PLACES = {
     "perception.palette": "stages.stylize.palette",
     "perception.regions": "stages.stylize.regions",
     "styles.engines.abstraction_painter": "styles.legacy.abstraction.painter",
-    "styles.engines.converted": "styles.converted",
+    "styles.engines.converted": "styles.converted moved",
     "styles.engines.extended_planes": "styles.legacy.lite.extended_planes",
     "styles.engines.graph_style": "styles.graph_style",
     "styles.engines.lite_graph": "styles.legacy.lite.graph",
@@ -82,7 +71,7 @@ PLACES = {
     "styles.engines.openvino_import": "machine.openvino_import",
     "styles.engines.paint_planes": "styles.legacy.lite.paint_planes",
     "styles.engines.redraw_painter": "styles.legacy.redraw.painter",
-    "styles.enlarged": "styles.legacy.redraw.enlarged pixels",
+    "styles.enlarged": "styles.families styles.legacy.redraw.family pixels",
     "styles.finish": "stages.finish.tensors",
     "styles.openvino_import": "machine.openvino_import",
     "styles.finish_planes": "stages.finish.planes",
@@ -124,6 +113,9 @@ FOLDERS = {
     "stages.look": "stages.analyse",
     "stages.paint": "stages.stylize",
     "stages.steady": "stages.deflicker",
+    "styles.abstraction": "styles.legacy.abstraction",
+    "styles.lite": "styles.legacy.lite",
+    "styles.redraw": "styles.legacy.redraw",
 }
 """Former and current names of packages that moved with all their modules."""
 _RENAMED = {
@@ -131,11 +123,21 @@ _RENAMED = {
     "Look": "Analyse",
     "MATRICES": "MATRIX_TAGS",
     "Paint": "Stylize",
+    "Painter": "Stylizer",
+    "PlanePainter": "Stylizer",
     "PRIMARIES": "PRIMARIES_TAGS",
     "Steady": "Deflicker",
     "TRANSFERS": "TRANSFER_TAGS",
 }
 """Contents that have another name there."""
+NAMES = {
+    "engine.loaded.precision_of": "moved.precision_of",
+    "stages.stylize.like.LikePainter": "stages.stylize.like.LikeStylizer",
+    "styles.stylizer.TranslatorStylizer": "styles.translator.stylizer.TranslatorStylizer",
+    "styles.stylizer._Smoothed": "styles.translator.stylizer._Smoothed",
+    "styles.stylizer.stateless": "moved.stateless",
+}
+"""Names that left a module which still exists, and what replaces them. That module calls `keep_names`."""
 
 
 class _Finder:
@@ -179,10 +181,24 @@ def content_of(module: str, name: str) -> Any:
     if name == "__all__":
         return sorted({public for found in modules for public in _public_names(found)})
     for found in modules:
+        if place := NAMES.get(f"{found.__name__}.{name}".removeprefix("scenivid.")):
+            return content_of(*f"scenivid.{place}".rsplit(".", 1))
         for known in (name, _RENAMED.get(name, name)):
             if hasattr(found, known):
                 return getattr(found, known)
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+
+def keep_names(module: str) -> None:
+    """Make a module answer for its former `NAMES`, with a deprecation warning."""
+
+    def former(name: str) -> Any:
+        if f"{module}.{name}".removeprefix("scenivid.") not in NAMES:
+            raise AttributeError(f"module {module!r} has no attribute {name!r}")
+        warnings.warn(f"{module}.{name} is deprecated", DeprecationWarning, stacklevel=2)
+        return content_of(module, name)
+
+    vars(sys.modules[module])["__getattr__"] = former
 
 
 def _places(module: str) -> list[str]:
@@ -198,6 +214,30 @@ def _public_names(module: ModuleType) -> list[str]:
     """What a star import of the former module gave. The current one's `__all__` may be narrower."""
     names = [name for name in vars(module) if not name.startswith("_")]
     return names + [former for former, name in _RENAMED.items() if name in names]
+
+
+# Functions of earlier releases that are now members of `Stylizer`.
+ENGINES = ("auto", "torch", "openvino", "onnx")
+
+
+def in_engine(style: Any, wanted: str, size: tuple[int, int], threads: Any) -> tuple[Any, str]:
+    """Now `Stylizer.for_size`."""
+    sized = _stylizer(style).for_size(size, threads, engine=wanted)
+    return getattr(sized, "stylizer", sized), sized.engine
+
+
+def precision_of(style: Any) -> str:
+    """Now `Stylizer.precision`."""
+    return str(_stylizer(style).precision)
+
+
+def stateless(stylizer: Any) -> bool:
+    """Now `Stylizer.stateless`."""
+    return bool(_stylizer(stylizer).stateless)
+
+
+def _stylizer(given: Any) -> Any:
+    return content_of("scenivid.styles.interface", "as_stylizer")(given)
 
 
 FINDER = _Finder()

@@ -49,6 +49,8 @@ ONLY_IN = {
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("flow/raft.py", "perception/", "training/"),
 }
+TRAIN_LEGACY = ("learn/", "training/")
+"""Programs that train or resume networks of an earlier generation."""
 
 
 def _imports(path: Path) -> set[str]:
@@ -116,5 +118,16 @@ def test_a_large_dependency_enters_at_one_place(imports: dict[str, set[str]]) ->
         for place, names in imports.items()
         for name in sorted(names)
         if (allowed := ONLY_IN.get(name.split(".")[0])) and not place.startswith(allowed)
+    ]
+    assert not wrong
+
+
+def test_nothing_current_imports_a_legacy_model(imports: dict[str, set[str]]) -> None:
+    wrong = [
+        f"{place} imports {name}"
+        for place, names in imports.items()
+        for name in sorted(names)
+        if name.startswith("scenivid.styles.legacy")
+        and not place.startswith(("styles/legacy/", *TRAIN_LEGACY))
     ]
     assert not wrong

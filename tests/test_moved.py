@@ -12,7 +12,7 @@ import pytest
 
 import scenivid
 from scenivid.engine.segments.states import _class
-from scenivid.moved import PLACES
+from scenivid.moved import NAMES, PLACES
 
 former_names = pytest.mark.filterwarnings("ignore:scenivid.* is deprecated:DeprecationWarning")
 
@@ -22,6 +22,8 @@ LEFT = {
     "nets.checkpoint": "ModelCard load_checkpoint save_checkpoint",
     "nets.stylegan2": "Generator",
     "styles.engines.graph_style": "GraphStyle",
+    "styles.painter": "EnlargedPainter Painter PlanePainter TensorPainter",
+    "styles.redraw.enlarged": "MOST enlarged_size resampled",
     "styles.finish": "at_painting_size finish",
     "temporal": "DEFAULT_CONSISTENCY Memory steady",
     "temporal.steady": "Memory steady",
@@ -35,7 +37,7 @@ def test_a_former_module_gives_what_is_elsewhere_now(name: str) -> None:
     former = import_module(f"scenivid.{name}")
     for content in LEFT[name].split():
         found = getattr(former, content)
-        assert any(getattr(import_module(f"scenivid.{place}"), content, None) is found
+        assert any(found in vars(import_module(f"scenivid.{place}")).values()
                    for place in PLACES[name].split())  # fmt: skip
     with pytest.raises(AttributeError, match="has no attribute 'nothing'"):
         _ = former.nothing
@@ -52,6 +54,13 @@ def test_every_place_exists_and_no_former_name_hides_a_module() -> None:
         for place in places.split():
             assert not import_module(f"scenivid.{place}").__name__.endswith(name)
         assert "moved" in repr(import_module(f"scenivid.{name}").__spec__)
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_name_that_left_its_module_is_still_found_there(name: str) -> None:
+    module, _, content = f"scenivid.{name}".rpartition(".")
+    with pytest.deprecated_call():
+        assert getattr(import_module(module), content).__name__ == NAMES[name].rpartition(".")[2]
 
 
 def test_in_a_fresh_program() -> None:
@@ -74,6 +83,7 @@ def test_stored_states_find_their_classes_without_a_warning(monkeypatch: pytest.
     monkeypatch.delitem(sys.modules, "scenivid.temporal.planes", raising=False)
     assert _class("scenivid.temporal.planes:Planes") is _class("Planes")
     assert "scenivid.temporal.planes" not in sys.modules
+    assert _class("scenivid.styles.stylizer:_Smoothed") is _class("_Smoothed")
 
 
 def test_the_package_uses_no_former_name() -> None:

@@ -36,7 +36,7 @@ from torch import Tensor
 from scenivid.flow.estimators import open_estimator
 from scenivid.pixels import to_float
 from scenivid.styles.checkpoint import ModelCard, read_card, read_tensors, write_tensors
-from scenivid.styles.legacy.redraw.enlarged import enlarged_size
+from scenivid.styles.families import enlarged_size
 from scenivid.training.recipe import load_recipe
 
 SHEET_CROP = 240

@@ -27,8 +27,8 @@ class _Count:
     frame: int = 0
 
 
-@dataclass(frozen=True, eq=False)
-class Flickering:
+@dataclass(eq=False)
+class Flickering(Stylizer):
     """A lite style with fresh noise in its features at each frame, the same at each run."""
 
     inner: LiteStylizer
@@ -36,40 +36,11 @@ class Flickering:
     """Standard deviation of the noise over that of the features."""
     seed: int = 0
 
-    @property
-    def card(self) -> ModelCard:
-        """The inner style's card, renamed."""
-        return replace(self.inner.card, name=f"{self.inner.card.name}+flicker")
-
-    @property
-    def multiple(self) -> int:
-        """The inner style's."""
-        return self.inner.multiple
-
-    @property
-    def radius(self) -> None:
-        """None: the noise's strength depends on the whole frame."""
-        return None
-
-    @property
-    def strength(self) -> float:
-        """The inner style's."""
-        return self.inner.strength
-
-    @property
-    def paint_size(self) -> int | None:
-        """The inner style's."""
-        return self.inner.paint_size
-
-    @property
-    def ink(self) -> float | None:
-        """The inner style's."""
-        return self.inner.ink
-
-    @property
-    def bytes_per_pixel(self) -> float:
-        """The inner style's."""
-        return self.inner.bytes_per_pixel
+    def __post_init__(self) -> None:
+        inner = self.inner
+        self.card = replace(inner.card, name=f"{inner.card.name}+flicker")
+        self.multiple, self.bytes_per_pixel = inner.multiple, inner.bytes_per_pixel
+        self.strength, self.paint_size, self.ink = inner.strength, inner.paint_size, inner.ink
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None

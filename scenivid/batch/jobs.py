@@ -35,7 +35,7 @@ from scenivid.machine import atomic, locks
 from scenivid.video.open import probe
 
 if TYPE_CHECKING:
-    from scenivid.styles.stylizer import Stylizer
+    from scenivid.styles.interface import Stylizer
 
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
 _NEAR_S = 0.1

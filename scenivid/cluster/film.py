@@ -39,7 +39,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.video.patterns import check_output
 
 if TYPE_CHECKING:
-    from scenivid.styles.stylizer import Stylizer
+    from scenivid.styles.interface import Stylizer
 
 _PATIENCE_S = 0.5
 """Seconds between two checks whether there is anything left to wait for."""

@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.engine.agreed import agree
 from scenivid.engine.chain import Chain
-from scenivid.engine.loaded import Loaded, loaded_style, painter_for, precision_of
+from scenivid.engine.loaded import Loaded, loaded_style, painter_for
 from scenivid.engine.order import Styled, on_planes, on_tensors
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
@@ -27,15 +27,14 @@ from scenivid.stages.shots import Pieces, Shots
 from scenivid.stages.stylize.carried import Carried
 from scenivid.stages.stylize.like import Untouched
 from scenivid.stages.unchanged import Count, PassOn
-from scenivid.styles.graph_style import GraphStyle
-from scenivid.styles.legacy.redraw.enlarged import enlarged_size
+from scenivid.styles.families import enlarged_size
+from scenivid.styles.interface import Stylizer, as_stylizer
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.tiling import auto_tile
 from scenivid.video.reading.pictures.images import RATE_HZ
 
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
-    from scenivid.styles.stylizer import Stylizer
     from scenivid.video.reading.reader import VideoReader
 
 
@@ -142,7 +141,7 @@ def build(request: Request) -> Chain:
         "tile": plan.tile or "none",
         "paint": f"{sizes.small[1]}x{sizes.small[0]}",
         "engine": engine,
-        "precision": precision_of(style),
+        "precision": style.precision,
         **_asked_for(settings, plan, planes_elsewhere=not (on_cpu or tensors)),
     }
     waiting = 1 if size[0] * size[1] > _LARGE else DEPTH
@@ -158,25 +157,24 @@ def build(request: Request) -> Chain:
     return Chain(row, 1, *common, shots=shots, stored=request.stored is not None, scout=scout)
 
 
-def _style(
-    request: Request, made: Painting | Carried | None
-) -> tuple[Stylizer | GraphStyle | Untouched | None, StylizeSettings]:
+def _style(request: Request, made: Painting | Carried | None) -> tuple[Stylizer | None, StylizeSettings]:
     """What paints, None for nothing, and the settings as they are then.
 
     Args:
         made: paintings that there are already.
     """
     settings = request.settings
+    untouched = Untouched(stateless=settings.carried is not None)
     if isinstance(made, Carried):  # its strokes lie still on what they show: a mean would only blur them
-        return Untouched(), replace(settings, consistency=0.0, key_frames=1)
+        return untouched, replace(settings, consistency=0.0, key_frames=1)
     if made is not None:
-        return Untouched(), replace(settings, key_frames=made.key_frames)
-    style: Stylizer | GraphStyle | Untouched | None = request.stylizer
+        return untouched, replace(settings, key_frames=made.key_frames)
+    style = None if request.stylizer is None else as_stylizer(request.stylizer)
     if style is None and settings.model != "none" and settings.strength > 0:
         graph = str(request.device) == "cpu" and not request.tensors
         style, settings = loaded_style(settings, request.device, graph, request.loaded)
     if style is None and settings.paints:  # a palette or compositing alone is as steady as the source
-        return Untouched(), replace(settings, consistency=0.0, paint="full")
+        return untouched, replace(settings, consistency=0.0, paint="full")
     return style, settings
 
 
@@ -260,7 +258,7 @@ class _Sizes:
     def of(
         cls,
         settings: StylizeSettings,
-        style: Stylizer | GraphStyle | Untouched,
+        style: Stylizer,
         size: tuple[int, int],
         usual: int | None,
         device: torch.device | str,
@@ -295,16 +293,14 @@ def _short_side(wanted: int | str, usual: int | None) -> int | None:
     return None if wanted == "full" else usual
 
 
-def _apart(settings: StylizeSettings, style: Stylizer | GraphStyle | Untouched, on_cpu: bool) -> int:
+def _apart(settings: StylizeSettings, style: Stylizer, on_cpu: bool) -> int:
     """How far apart key frames shall lie, at most."""
     if settings.key_frames != "auto":
         return settings.key_frames
     if on_cpu:
         return FARTHEST
-    from scenivid.styles.stylizer import LiteStylizer
-
-    # A large GPU paints a lite network's frame in 2 or 3 ms: the host would take longer to draw one.
-    return 1 if isinstance(style, LiteStylizer) else FARTHEST
+    # A large GPU runs a small, stateless network in 2 or 3 ms: the host would take longer to draw one.
+    return 1 if style.stateless else FARTHEST
 
 
 def _key_frames(request: Request, apart: int, can: bool) -> int:

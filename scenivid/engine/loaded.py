@@ -3,92 +3,57 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import nullcontext
 from dataclasses import replace
-from pathlib import Path
-from threading import Lock
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TypeVar, cast
 
 from scenivid.engine.agreed import agree
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
-from scenivid.machine.cores import Threads, set_up
+from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
-from scenivid.stages.stylize.like import Untouched
-from scenivid.styles.graph_style import GraphStyle, graph_style
-from scenivid.styles.painter import Painter, TensorPainter
+from scenivid.moved import keep_names
+from scenivid.styles.interface import Stylizer
 from scenivid.styles.places import find_here
-from scenivid.styles.zoo import card_of
+from scenivid.styles.zoo import load_style
 
-if TYPE_CHECKING:
-    from scenivid.styles.stylizer import Stylizer
+keep_names(__name__)
 
 
 def loaded_style(
     settings: StylizeSettings, device: torch.device | str, graph: bool, loaded: Loaded
-) -> tuple[Stylizer | GraphStyle, StylizeSettings]:
+) -> tuple[Stylizer, StylizeSettings]:
     """The style, and the settings with its final precision.
 
     Args:
-        graph: whether OpenVINO may run it without torch.
+        graph: whether it may run without torch.
     """
-
-    def load(settings: StylizeSettings) -> Stylizer | GraphStyle:
-        style = loaded.graph(settings) if graph else None
-        if style is None and not Path(settings.model).suffix:
-            card_of(settings.model)  # a wrong name is told before torch is asked for
-        return style or loaded.style(settings, torch.device(device))
-
-    style = load(settings)
-    found = precision_of(style)
-    if settings.precision == "auto" and found != "own":
-        agreed = agree(settings.agreed, f"precision of {settings.style}", found)
+    place = None if graph and settings.engine != "torch" else device
+    style = loaded.style(settings, place)
+    if settings.precision == "auto" and style.precision != "own":
+        agreed = agree(settings.agreed, f"precision of {settings.style}", style.precision)
         settings = replace(settings, precision=agreed)
-        style = style if agreed == found else load(settings)
+        style = style if agreed == style.precision else loaded.style(settings, place)
     return style, settings
 
 
-def precision_of(style: Stylizer | GraphStyle | Untouched) -> str:
-    """A style's precision as settings name it; 'own' if they have no name for it."""
-    if isinstance(style, GraphStyle):
-        return "fp32" if style.precision == "f32" else style.precision
-    if isinstance(style, Untouched):
-        return "own"
-    names: dict[Any, str] = {torch.float32: "fp32", torch.bfloat16: "bf16", torch.float16: "fp16"}
-    return names.get(getattr(style, "dtype", None), "own")
-
-
 def painter_for(
-    style: Stylizer | GraphStyle | Untouched,
+    style: Stylizer,
     settings: StylizeSettings,
     size: tuple[int, int],
     tile: int | None,
     device: torch.device | str,
     loaded: Loaded,
-) -> tuple[Painter, Threads, str]:
+) -> tuple[Stylizer, Threads, str]:
     """The style made for a size of frames, how many threads it has, and the engine's name."""
-    engine = settings.engine
-    what = f"engine of {settings.style} at {size[1]}x{size[0]}"
-    alone = settings.like is not None  # a palette remembers things from frame to frame
-    if isinstance(style, Untouched):
-        return style, cores.divide(settings.carried is not None and not alone), "own"
-    if isinstance(style, GraphStyle):
-        agreed = agree(settings.agreed, what, "openvino") if engine == "auto" else "openvino"
-        if agreed == "openvino":
-            threads = cores.divide(not alone)
-            return loaded.painter(style, size, threads, tile), threads, "openvino"
-        style, engine = loaded.style(settings, torch.device("cpu")), agreed
-    from scenivid.styles.stylizer import stateless
-
-    threads, name = cores.divide(stateless(style) and not alone), "torch"
-    on_cpu = str(device) == "cpu"
-    if on_cpu and tile is None:
-        with set_up(threads):
-            found, name = loaded.in_engine(style, engine, size, threads)
-            if engine == "auto" and name != "own" and (agreed := agree(settings.agreed, what, name)) != name:
-                found, name = loaded.in_engine(style, agreed, size, threads)
-            style = found
-    return TensorPainter(style, tile, device, nullcontext() if on_cpu else Lock()), threads, name
+    threads = cores.divide(style.stateless and settings.like is None)  # a palette has a state
+    painter = loaded.painter(style, size, threads, tile, device, settings.engine)
+    if settings.engine == "auto" and painter.engine != "own" and str(device) == "cpu":
+        agreed = agree(settings.agreed, f"engine of {settings.style} at {size[1]}x{size[0]}", painter.engine)
+        if agreed != painter.engine:
+            if style.engine == "openvino" and loaded.holds(style):  # else it is the caller's own
+                style = loaded.style(settings, device)
+            painter = loaded.painter(style, size, threads, tile, device, agreed)
+    return painter, threads, painter.engine
 
 
 T = TypeVar("T")
@@ -102,35 +67,27 @@ class Loaded:
         self._most = most
         self._kept: dict[tuple[object, ...], object] = {}
 
-    def graph(self, settings: StylizeSettings) -> GraphStyle | None:
-        """The style for OpenVINO without torch; None if it can't run so, or the settings want another engine.
-
-        Raises:
-            CheckpointError: the file is damaged or none of ours.
-        """
-        path = find_here(settings.model)
-        if settings.style_image is not None:
-            return None  # `style` says what is wrong with it
-        if path is None or path.suffix != ".safetensors" or settings.engine == "torch":
-            return None
-        key = ("graph", path, path.stat().st_mtime_ns, settings.precision, settings.strength)
-        return self._once(key, lambda: graph_style(path, settings.precision, settings.strength))
-
     def painter(
-        self, style: GraphStyle, size: tuple[int, int], threads: Threads, tile: int | None
-    ) -> Painter:
-        """`GraphStyle.painter`, with the compiled network cached."""
-        key = (id(style), size, threads, tile)
-        return self._once(key, lambda: (style, style.painter(size, threads, tile)))[1]
+        self,
+        style: Stylizer,
+        size: tuple[int, int],
+        threads: Threads,
+        tile: int | None,
+        device: torch.device | str = "cpu",
+        engine: str = "auto",
+    ) -> Stylizer:
+        """`Stylizer.for_size`, with compiled networks cached."""
+        if style.engine == "own":
+            return style.for_size(size, threads, tile, device, engine)
+        key = (id(style), size, threads, tile, str(device), engine)
+        return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
 
-    def style(self, settings: StylizeSettings, device: torch.device) -> Stylizer:
+    def style(self, settings: StylizeSettings, device: torch.device | str | None) -> Stylizer:
         """`load_style` for these settings, cached.
 
         Raises:
             CheckpointError, ConfigError, DependencyError: as `load_style`.
         """
-        from scenivid.styles.zoo import load_style
-
         key = (settings.model, str(device), settings.precision, settings.strength, settings.onnx)
         files = (find_here(settings.model), settings.style_image, settings.style_predictor)
         return self._once(
@@ -146,14 +103,9 @@ class Loaded:
             ),
         )
 
-    def in_engine(
-        self, style: Stylizer, wanted: str, size: tuple[int, int], threads: Threads
-    ) -> tuple[Stylizer, str]:
-        """`in_engine` of `styles.converted`, cached."""
-        from scenivid.styles.converted import in_engine
-
-        key = (id(style), wanted, size, threads)
-        return self._once(key, lambda: (style, *in_engine(style, wanted, size, threads)))[1:]
+    def holds(self, style: Stylizer) -> bool:
+        """Whether `style` has loaded it."""
+        return any(kept is style for kept in self._kept.values())
 
     def _once(self, key: tuple[object, ...], make: Callable[[], T]) -> T:
         if key not in self._kept:

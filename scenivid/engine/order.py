@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,9 +18,9 @@ from scenivid.stages.plan import Plan
 from scenivid.stages.stylize.carried import Carried
 from scenivid.stages.stylize.fetch import Carry, Fetch
 from scenivid.stages.stylize.guard import Guard
-from scenivid.stages.stylize.like import LikePainter, LikeStylizer, Untouched, palette_in
+from scenivid.stages.stylize.like import LikeStylizer, palette_in
 from scenivid.stages.stylize.stage import Stylize
-from scenivid.styles.painter import EnlargedPainter, Painter, TensorPainter
+from scenivid.styles.interface import EnlargedPainter, Stylizer
 
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 class Styled:
     """Where paintings come from."""
 
-    painter: Painter
+    painter: Stylizer
     larger: tuple[int, int] | None = None
     """Height and width to which frames are enlarged before they are painted, if they are."""
     like: Path | None = None
@@ -39,6 +39,11 @@ class Styled:
     """Paintings that there are already: `painter` then leaves them as they are."""
     composite: Stage | None = None
     """The compositing stage, if the run has one."""
+
+    def stylizer(self) -> Stylizer:
+        """`painter` with the enlargement and the palette."""
+        style = self.painter if self.larger is None else EnlargedPainter(self.painter, self.larger)
+        return style if self.like is None else LikeStylizer(style, palette_in(self.like))
 
 
 def on_planes(
@@ -49,17 +54,13 @@ def on_planes(
     notes: list[str],
 ) -> list[Stage]:
     """The stages for planes: only networks run on `device`, the rest on the host."""
-    painter, made = styled.painter, styled.made
-    if styled.larger is not None:
-        painter = EnlargedPainter(painter, styled.larger)
-    if styled.like is not None:
-        painter = LikePainter(painter, palette_in(styled.like))
+    made = styled.made
     row: list[Stage] = [Analyse(plan, estimator, device)]
     if isinstance(made, Carried):
         row.append(Carry(plan, made))
     elif made is not None:
         row.append(Fetch(plan, made))
-    row.append(Stylize(plan, painter, notes))
+    row.append(Stylize(plan, styled.stylizer(), notes))
     if plan.guard:
         row.append(Guard())
     if plan.consistency > 0:
@@ -83,19 +84,13 @@ def on_tensors(
 ) -> list[Stage]:
     """The stages for whole tensors, all of them on `device`, as CUDA wants them."""
     from scenivid.stages import tensors
-    from scenivid.styles.stylizer import LiteStylizer
 
-    painter, made = styled.painter, styled.made
-    style = painter.stylizer if isinstance(painter, TensorPainter) else Untouched()
-    if styled.larger is not None and isinstance(style, LiteStylizer):
-        style = replace(style, larger=styled.larger)
-    if styled.like is not None:
-        style = LikeStylizer(style, palette_in(styled.like))
+    made = styled.made
     row: list[Stage] = [tensors.Analyse(plan, estimator, torch.device(device))]
     if made is not None:
         assert not isinstance(made, Carried), "carried strokes are for planes, see `build.by_planes`"
         row.append(tensors.Fetch(plan, made))
-    row.append(tensors.Stylize(plan, style, notes))
+    row.append(tensors.Stylize(plan, styled.stylizer(), notes))
     if plan.guard:
         row.append(tensors.Watch())
     if plan.consistency > 0:

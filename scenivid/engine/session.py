@@ -41,7 +41,7 @@ from scenivid.video.writing.writer import WriterSettings, open_writer
 if TYPE_CHECKING:
     import torch
 
-    from scenivid.styles.stylizer import Stylizer
+    from scenivid.styles.interface import Stylizer
 
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]

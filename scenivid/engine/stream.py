@@ -27,7 +27,7 @@ from scenivid.video.reading.pictures.images import RATE_HZ
 
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
-    from scenivid.styles.stylizer import Stylizer
+    from scenivid.styles.interface import Stylizer
     from scenivid.video.reading.reader import VideoReader
 
 _DEPTHS: dict[np.dtype[Any], Depth] = {np.dtype(kind): kind for kind in (np.uint8, np.uint16)}

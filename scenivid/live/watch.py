@@ -24,7 +24,7 @@ from scenivid.pixels import Pixels
 from scenivid.styles.card import PAINTED_AT
 
 if TYPE_CHECKING:
-    from scenivid.styles.stylizer import Stylizer
+    from scenivid.styles.interface import Stylizer
 
 _SECONDS = 3.0
 """Seconds over which the frame rate is averaged."""

@@ -25,7 +25,7 @@ from scenivid.stages.plan import Plan, failed, finished
 from scenivid.stages.stylize.fetch import Paintings
 from scenivid.stages.stylize.guard import Watched, mask_at, watch
 from scenivid.stages.stylize.regions import looked_at
-from scenivid.styles.stylizer import StyleState, Stylizer
+from scenivid.styles.interface import StyleState, Stylizer
 
 
 class Analyse:

@@ -6,6 +6,7 @@ import json
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,13 +19,8 @@ from torch.overrides import TorchFunctionMode
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.atomic import whole
 from scenivid.styles.card import KEY, UNKNOWN_LICENCE, VERSION, ModelCard, check_kind, is_pickle, read_card
-from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
-from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.styles.legacy.redraw.network import Redraw, RedrawParams
-from scenivid.styles.pyramid.network import Pyramid, PyramidParams
+from scenivid.styles.families import families, family_of
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
-from scenivid.styles.translator.network import Translator, TranslatorParams
 
 _WIDEST, _DEEPEST, _LONGEST_LIST = 4096, 256, 64
 """Largest numbers of channels and layers, and longest list, in a card's parameters."""
@@ -54,22 +50,16 @@ Build = Callable[[Mapping[str, Any]], nn.Module]
 
 
 def architectures() -> dict[str, Build]:
-    """Networks that a card can name."""
-    return {
-        "pyramid": lambda params: Pyramid(PyramidParams(**params)),
-        "abstraction": lambda params: Abstraction(AbstractionParams(**params)),
-        "lite": _lite,
-        "redraw": lambda params: Redraw(RedrawParams(**params)),
-        "translator": lambda params: Translator(TranslatorParams(**params)),
-        "patch_discriminator": lambda params: PatchDiscriminator(PatchParams(**params)),
-    }
+    """Networks that a card can name: those of the model families, and the translator's discriminator."""
+    known: dict[str, Build] = {name: partial(_network, name) for name in families()}
+    return known | {"patch_discriminator": lambda params: PatchDiscriminator(PatchParams(**params))}
 
 
-def _lite(params: Mapping[str, Any]) -> nn.Module:
-    """Lite in its present shape, or in the one it had before line fields, whose cards give four widths."""
-    if len(params.get("widths", ())) == 4:
-        return OldLite(OldLiteParams(**params))
-    return Lite(LiteParams(**params))
+def _network(architecture: str, params: Mapping[str, Any]) -> nn.Module:
+    build = family_of(architecture).network
+    if build is None:
+        raise CheckpointError(f"{architecture!r} models have no PyTorch module")
+    return build(params)
 
 
 def save_checkpoint(

@@ -1,136 +1,81 @@
-"""Stylizers: networks ready for video, whatever they want inside. [0, 1] in, [0, 1] out, tiles or not."""
+"""PyTorch modules as stylizers: [0, 1] in, [0, 1] out, whole or in tiles."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Protocol, TypeAlias
+from importlib.util import find_spec
+from typing import Any
 
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import ConfigError
 from scenivid.ink import DEFAULT_INK, inked
+from scenivid.machine.cores import Threads, set_up
 from scenivid.machine.devices import choose_dtype
-from scenivid.pixels import from_signed, pad, to_signed, unpad
-from scenivid.styles.card import GENTLEST, PAINTED_AT
-from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.legacy.abstraction.network import Abstraction
-from scenivid.styles.legacy.lite.first_release import OldLite
-from scenivid.styles.legacy.lite.network import Lite
-from scenivid.styles.legacy.redraw.network import Redraw
-from scenivid.styles.pyramid.network import Pyramid
-from scenivid.styles.tiling import check_tile, run_tiled
-from scenivid.styles.translator.layerwise import translate_tiled, translate_whole
-from scenivid.styles.translator.network import Translator
-from scenivid.styles.translator.norms import Moments, smooth
+from scenivid.moved import keep_names
+from scenivid.pixels import pad, unpad
+from scenivid.styles.card import GENTLEST, PAINTED_AT, ModelCard
+from scenivid.styles.converted import Converted
+from scenivid.styles.families import family_of
+from scenivid.styles.interface import StyleState as StyleState
+from scenivid.styles.interface import Stylizer as Stylizer
+from scenivid.styles.interface import TensorPainter, precision_name
+from scenivid.styles.tiling import run_tiled
 
-StyleState: TypeAlias = object
-"""A stylizer's state between two calls; opaque to everyone else."""
+keep_names(__name__)
 
 
-class Stylizer(Protocol):
-    """A style, on its device and in its precision."""
-
-    @property
-    def card(self) -> ModelCard:
-        """The network's model card."""
-
-    @property
-    def multiple(self) -> int:
-        """The network's own constraint on H and W; `translate` pads, so callers needn't."""
-
-    @property
-    def radius(self) -> int | None:
-        """Radius, in pixels, of what an output pixel depends on; None for the whole frame."""
-
-    @property
-    def bytes_per_pixel(self) -> float:
-        """Peak working memory for each pixel of one frame, for `tiling.auto_tile`."""
-
-    @property
-    def strength(self) -> float:
-        """Strength at which it paints, 0 < s ≤ 1: below 1 only if it has a dial that was turned down.
-
-        The caller reaches lower strengths by blending with the source, see `blend_for`."""
-
-    @property
-    def paint_size(self) -> int | None:
-        """Shorter side, in pixels, at which it paints best; None for any."""
-
-    @property
-    def ink(self) -> float | None:
-        """Default darkness of its lines, 0..1; None if it gives no line field."""
-
-    def translate(
-        self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
-    ) -> tuple[Tensor, StyleState | None]:
-        """Stylise consecutive frames.
-
-        Args:
-            image: [N, 3, H, W], float in [0, 1], on the stylizer's device; any H and W.
-            cuts: For each frame: does a new shot begin here?
-            state: What the call for the frames before returned; None at the start.
-            tile: Side of a tile in pixels, at least 64; None for the whole frame at once.
-
-        Returns:
-            float32, [N, 3, H, W] in [0, 1], or [N, 4, H, W] with a line field behind flat colours, for
-            `scenivid.ink.compose`; and the state for the next call, None if there is none.
-        """
-
-
-@dataclass(frozen=True, eq=False)
-class LiteStylizer:
-    """An Abstraction, Lite, Pyramid or Redraw network: no state, exact tiles."""
+@dataclass(eq=False)
+class LiteStylizer(Stylizer):
+    """A convolutional network without state, whose tiles join exactly."""
 
     card: ModelCard
-    network: Abstraction | Lite | OldLite | Pyramid | Redraw
+    network: Any
+    """A module with the attributes `multiple` and `radius`. If `params.line` is true, it gives a line field;
+    if `params.dial` is, `at(strength)` returns a weaker copy."""
     dtype: torch.dtype
     strength: float = 1.0
-    """Strength at which the network paints: below 1 only if it has a dial that was turned down."""
     run: Callable[[Tensor], Tensor] | None = None
     """The network in another engine: whole frames of one size, [1, 3, H, W], on the CPU."""
-    larger: tuple[int, int] | None = None
-    """Height and width to which smaller frames are enlarged first, see `styles.legacy.redraw.enlarged`."""
 
-    @property
-    def multiple(self) -> int:
-        return self.network.multiple
+    engine, stateless = "torch", True
 
-    @property
-    def radius(self) -> int:
-        return self.network.radius
+    def __post_init__(self) -> None:
+        self.multiple, self.radius = self.network.multiple, self.network.radius
+        self.paint_size, self.precision = self.card.paint or PAINTED_AT, precision_name(self.dtype)
+        self.bytes_per_pixel = 200.0 * self.dtype.itemsize  # measured: 320 in bf16, 670 in fp32
+        if _has(self.network, "line"):
+            self.ink = DEFAULT_INK if self.card.ink is None else self.card.ink
 
-    @property
-    def paint_size(self) -> int:
-        return self.card.paint or PAINTED_AT
-
-    @property
-    def ink(self) -> float | None:
-        if isinstance(self.network, OldLite) or not self.network.params.line:
-            return None
-        return DEFAULT_INK if self.card.ink is None else self.card.ink
-
-    @property
-    def bytes_per_pixel(self) -> float:
-        return 200.0 * self.dtype.itemsize  # measured: 320 in bf16, 670 in fp32, for the default size
+    def for_size(
+        self,
+        size: tuple[int, int],
+        threads: Threads,
+        tile: int | None = None,
+        device: torch.device | str = "cpu",
+        engine: str = "auto",
+    ) -> Stylizer:
+        """Whole frames on the CPU go through OpenVINO's conversion of the module, where that is installed."""
+        in_torch = engine == "torch" or (engine != "openvino" and find_spec("openvino") is None)
+        if in_torch or tile is not None or str(device) != "cpu":
+            return TensorPainter(self, tile, device)
+        rows, columns = (-(-side // self.multiple) * self.multiple for side in size)
+        with set_up(threads):
+            run = Converted(self.network, (rows, columns), threads, self.dtype)
+        return TensorPainter(replace(self, run=run), None, engine="openvino")
 
     @torch.inference_mode()
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
-        if self.larger is not None:
-            large = F.interpolate(image, self.larger, mode="bilinear", align_corners=False)
-            painted, state = replace(self, larger=None).translate(large, cuts, state, tile)
-            size = image.shape[-2:]
-            return F.interpolate(painted.float(), size, mode="bilinear", align_corners=False), state
         padded, padding = pad(image, self.multiple)
         if self.run is not None and tile is None:
             return unpad(torch.cat([self.run(frame) for frame in torch.split(padded, 1)]), padding), None
         padded = padded.contiguous(memory_format=torch.channels_last)
         if tile is not None:
-            styled = run_tiled(self._run, padded, tile, self.radius, self.multiple)
+            styled = run_tiled(self._run, padded, tile, self.network.radius, self.multiple)
         else:
             styled = self._run(padded)
         return unpad(styled, padding), None
@@ -144,84 +89,6 @@ class LiteStylizer:
         return result
 
 
-@dataclass(frozen=True, eq=False)
-class _Smoothed:
-    """The translator's state."""
-
-    moments: tuple[Moments, ...]
-    """Smoothed moments of every normalisation layer after the last frame, each [1, C]."""
-
-
-@dataclass(frozen=True, eq=False)
-class TranslatorStylizer:
-    """The paper's G for video: moments shared between tiles, and smoothed over time within a shot."""
-
-    card: ModelCard
-    network: Translator
-    dtype: torch.dtype
-    smoothing: float
-    """Time constant in frames; 0 normalises each frame on its own, as in training."""
-
-    @property
-    def multiple(self) -> int:
-        return self.network.multiple
-
-    @property
-    def radius(self) -> None:
-        return None
-
-    @property
-    def strength(self) -> float:
-        return 1.0
-
-    @property
-    def paint_size(self) -> int | None:
-        return self.card.paint
-
-    @property
-    def ink(self) -> None:
-        return None
-
-    @property
-    def bytes_per_pixel(self) -> float:
-        return 1200.0 * self.dtype.itemsize
-
-    @torch.inference_mode()
-    def translate(
-        self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
-    ) -> tuple[Tensor, StyleState | None]:
-        if tile is not None:
-            check_tile(tile)
-        padded, padding = pad(image, self.multiple if min(image.shape[-2:]) >= 8 else 8)
-        signed = to_signed(padded).to(self.dtype).contiguous(memory_format=torch.channels_last)
-        step = 1 if tile is not None or image.device.type == "cpu" else len(signed)
-        styled = []
-        for start in range(0, len(signed), step):
-            part = slice(start, start + step)
-            result, state = self._run(signed[part], cuts[part], state, tile)
-            styled.append(from_signed(result.float()))
-        return unpad(torch.cat(styled), padding), state
-
-    def _run(
-        self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
-    ) -> tuple[Tensor, _Smoothed]:
-        assert state is None or isinstance(state, _Smoothed), "a state of another stylizer"
-        before = None if state is None else state.moments
-        kept: list[Moments] = []
-
-        def adapt(number: int, measured: Moments) -> Moments:
-            previous = None if before is None else before[number]
-            used, last = smooth(measured, previous, cuts, self.smoothing)
-            kept.append(last)
-            return used
-
-        if tile is None:
-            styled = translate_whole(self.network, image, adapt)
-        else:
-            styled = translate_tiled(self.network, image, adapt, tile)
-        return styled, _Smoothed(tuple(kept))
-
-
 def composed(style: Stylizer, pictures: Tensor) -> Tensor:
     """Single pictures, [N, 3, H, W], as a style shows them, lines and all."""
     painted, _ = style.translate(pictures, [True] * len(pictures), None, None)
@@ -229,7 +96,7 @@ def composed(style: Stylizer, pictures: Tensor) -> Tensor:
 
 
 def stylizer_for(
-    network: torch.nn.Module,
+    network: Any,
     card: ModelCard,
     device: torch.device,
     precision: str,
@@ -247,27 +114,27 @@ def stylizer_for(
     """
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
-    dtype = choose_dtype(precision, device)
+    dtype, wrap = choose_dtype(precision, device), family_of(card.architecture).stylizer
+    if wrap is None and not hasattr(network, "radius"):
+        raise ConfigError(f"{card.name!r} is a {card.architecture} network, not a style")
     painted_at = 1.0
-    if isinstance(network, Abstraction | Lite | OldLite | Pyramid | Redraw) and network.params.dial:
+    if _has(network, "dial"):
         painted_at = max(strength, GENTLEST)
         network = network.at(painted_at)
     network = network.eval().requires_grad_(False).to(device, dtype)
     network = network.to(memory_format=torch.channels_last)
-    if isinstance(network, Abstraction | Lite | OldLite | Pyramid | Redraw):
+    if wrap is None:
         return LiteStylizer(card, network, dtype, painted_at)
-    if isinstance(network, Translator):
-        network.model[-2].float()  # the last convolution decides the colours: 1 % of the work, no banding
-        return TranslatorStylizer(card, network, dtype, smoothing)
-    raise ConfigError(f"{card.name!r} is a {card.architecture} network, not a style")
-
-
-def stateless(stylizer: Stylizer) -> bool:
-    """Whether frames may be painted in parallel, since no state passes from one to the next."""
-    return isinstance(stylizer, LiteStylizer)
+    stylizer = wrap(card, network, dtype, smoothing)
+    stylizer.strength = painted_at
+    return stylizer
 
 
 def blend_for(stylizer: Stylizer, strength: float) -> float:
     """Share of the stylised frame in the blend with the source that reaches `strength`, beyond what a dial
     did."""
     return min(strength / stylizer.strength, 1.0)
+
+
+def _has(network: Any, feature: str) -> bool:
+    return bool(getattr(getattr(network, "params", None), feature, False))

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard, read_card
+from scenivid.styles.families import families, family_of
 from scenivid.styles.offered import PUBLISHED, spelled
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.places import (
@@ -28,9 +29,9 @@ from scenivid.styles.style_file import StyleFile
 if TYPE_CHECKING:
     from torch import nn
 
-    from scenivid.styles.stylizer import Stylizer
+    from scenivid.styles.interface import Stylizer
 
-STYLES = ("pyramid", "abstraction", "redraw", "lite", "translator")
+STYLES = tuple(families())
 """Architectures that are styles; other embedded networks aren't."""
 SMOOTHING = 4.0
 """Default time constant of the translator's normalisation moments, in frames.
@@ -190,7 +191,7 @@ def card_of(name_or_path: str) -> ModelCard:
 
 def load_style(
     name_or_path: str,
-    device: torch.device,
+    device: torch.device | str | None = None,
     precision: str = "auto",
     *,
     strength: float = 1.0,
@@ -199,11 +200,12 @@ def load_style(
     style_image: Path | None = None,
     style_predictor: Path | None = None,
 ) -> Stylizer:
-    """A style, ready to translate.
+    """The model of a style, ready to stylize. Every run loads its model with this function.
 
     Args:
         name_or_path: One of `entries()`, a .safetensors file with a card, or any image-to-image .onnx file.
-        precision: "auto", "fp32", "bf16" or "fp16"; ONNX networks keep their own.
+        device: Where PyTorch runs the model. None is the CPU, without PyTorch where that is possible.
+        precision: As `--precision`; ONNX networks keep their own.
         strength: 0..1. Only networks with a dial use it, down to 0.25: the rest is the
             caller's to blend (`stylizer.blend_for`).
         smoothing: Time constant, in frames, of normalisation moments, for networks that have them; 0 is off.
@@ -216,22 +218,45 @@ def load_style(
         CheckpointError: The file is missing, damaged, or not a style.
         DependencyError: An ONNX file without onnxruntime.
     """
-    from scenivid.styles.onnx.opening import open_onnx
-    from scenivid.styles.onnx.style_inputs import no_style_wanted
-    from scenivid.styles.stylizer import stylizer_for
-
+    if not 0 <= strength <= 1:
+        raise ConfigError(f"strength must be in [0, 1], got {strength}")
     name_or_path = spelled(name_or_path)
     path = Path(name_or_path)
     if path.suffix.lower() == ".onnx":
+        device = torch.device(device or "cpu")
+        from scenivid.styles.onnx.opening import open_onnx
+
         return open_onnx(path, device, onnx or OnnxOptions(), style_image, style_predictor)
     if style_image is not None or style_predictor is not None:
+        from scenivid.styles.onnx.style_inputs import no_style_wanted
+
         raise no_style_wanted(name_or_path)
     if path.suffix.lower() in (".pth", ".pt", ".ckpt", ".bin"):
         raise ConfigError(f"{path} is not a style file; try `scenivid styles import {path}` first")
+    if (file := find_here(name_or_path)) is None:
+        card_of(name_or_path)  # report a wrong name rather than that PyTorch is missing
+    elif file.suffix == ".safetensors" and (style := _without_torch(file, device, precision, strength)):
+        return style
+    device = torch.device(device or "cpu")
+    from scenivid.styles.stylizer import stylizer_for
+
     network, card = _load(name_or_path)
     if not card.commercial_use:
         _log.warning("style %s is licensed for non-commercial use: %s", card.name, card.licence)
     return stylizer_for(network, card, device, precision, smoothing, strength)
+
+
+def _without_torch(path: Path, device: object, precision: str, strength: float) -> Stylizer | None:
+    try:
+        card = read_card(path)
+    except CheckpointError:
+        if path.stem in (entry.name for entry in PUBLISHED):  # `_load` downloads it again
+            return None
+        raise
+    family = family_of(card.architecture)
+    if family.without_torch is None or (device is not None and family.network is not None):
+        return None
+    return family.without_torch(path, card, precision, strength)
 
 
 def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:

@@ -12,7 +12,7 @@ from typing import Any
 from scenivid.errors import ScenividError
 from scenivid.stages.finish.planes import painting_size
 from scenivid.styles.card import PAINTED_AT
-from scenivid.styles.legacy.redraw.enlarged import enlarged_size
+from scenivid.styles.families import enlarged_size
 from scenivid.styles.zoo import card_of
 from scenivid.ui.choices import PAINTED, Choices
 from scenivid.ui.sources import Source, probed

@@ -295,8 +295,10 @@ def test_a_style_is_loaded_once_for_all_pictures(
     tmp_path: Path, style: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calls = []
-    real = loaded.graph_style
-    monkeypatch.setattr(loaded, "graph_style", lambda *words: calls.append(words) or real(*words))
+    real = loaded.load_style
+    monkeypatch.setattr(
+        loaded, "load_style", lambda *words, **more: calls.append(words) or real(*words, **more)
+    )
     for name in ("cat.png", "dog.png", "house.png"):
         picture(tmp_path / "in" / name, 64, 48)
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", replace(SETTINGS, style=style))

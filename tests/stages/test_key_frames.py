@@ -28,7 +28,7 @@ from scenivid.stages.shots import Pieces
 from scenivid.stages.stylize.carried import Station, save_carried
 from scenivid.stages.stylize.places import unmoved
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.painter import TensorPainter
+from scenivid.styles.interface import TensorPainter
 
 CUTS = (0, 9, 27)
 """Those that are found among the first of `make_film`."""

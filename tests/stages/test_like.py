@@ -22,7 +22,6 @@ from scenivid.oklab import rgb_to_oklab
 from scenivid.perception.transport import palette_distance
 from scenivid.stages.stylize.like import (
     EASE,
-    LikePainter,
     LikeStylizer,
     Untouched,
     colour_cube,
@@ -112,7 +111,7 @@ def test_a_painter_and_a_stylizer_give_the_same_pictures() -> None:
     frames, palette = pan(6, 64, 96, 3), palette_of([array(evening())])
     cuts = [index % 3 == 0 for index in range(6)]
     whole, _ = LikeStylizer(Untouched(), palette).translate(frames, cuts, None, None)
-    painter, state = LikePainter(Untouched(), palette), None
+    painter, state = LikeStylizer(Untouched(), palette), None
     for frame, cut, wanted in zip(torch.split(frames, 1), cuts, whole, strict=True):
         made, state = painter.paint(array(frame), cut, state)
         np.testing.assert_allclose(made, wanted.numpy(), atol=1e-5)

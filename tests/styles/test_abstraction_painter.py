@@ -63,6 +63,6 @@ def test_int8_paints_nearly_the_same(monkeypatch):
     error = np.square(painted["fp32"][:3] - painted["int8"][:3]).mean()
     assert 0 < error < 10**-3.5  # 35 dB
     monkeypatch.setattr(engine, "_multiplies_bf16", lambda: False)
-    for has, precision in ((True, "int8"), (False, "f32")):
+    for has, precision in ((True, "int8"), (False, "fp32")):
         monkeypatch.setattr(engine, "_has_vnni", lambda has=has: has)
         assert graph_style(path, "auto", 1.0).precision == precision

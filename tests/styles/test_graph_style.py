@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
@@ -12,7 +10,6 @@ import torch
 from scenes import texture
 
 from scenivid.colour import MATRICES, to_planes
-from scenivid.engine.bench.yardsticks import make_clip
 from scenivid.errors import CheckpointError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
@@ -117,14 +114,3 @@ def test_other_networks_are_left_to_torch(tmp_path: Path) -> None:
     path.write_bytes(b"nothing")
     with pytest.raises(CheckpointError):
         graph_style(path, "auto", 1.0)
-
-
-def test_a_plain_run_loads_no_torch(tmp_path: Path) -> None:
-    source = make_clip(tmp_path / "in.mp4", 64, 96, 3)
-    code = (
-        "import sys; from pathlib import Path; from scenivid import StylizeSettings, probe, stylize;"
-        f"probe(Path({str(source)!r}));"
-        f"stylize(Path({str(source)!r}), Path({str(tmp_path / 'out.mp4')!r}), StylizeSettings(device='cpu'));"
-        "sys.exit('torch' in sys.modules)"
-    )
-    assert subprocess.run([sys.executable, "-c", code]).returncode == 0

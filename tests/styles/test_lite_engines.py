@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
 
 import pytest
 import torch
 from scenes import texture
 
-from scenivid.errors import ConfigError, ScenividError
+from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
-from scenivid.styles import converted
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.converted import in_engine
+from scenivid.styles.converted import Converted
+from scenivid.styles.interface import as_stylizer
 from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
 from scenivid.styles.stylizer import LiteStylizer
 
@@ -30,8 +31,8 @@ def test_openvino_paints_the_same_in_the_precision_of_the_style(dtype: torch.dty
     pytest.importorskip("openvino")
     own, image = stylizer(dtype), texture(70, 100)
     wanted, _ = own.translate(image, [True], None, None)
-    other, name = in_engine(own, "auto", (70, 100), THREADS)
-    assert name == "openvino" and isinstance(other, LiteStylizer) and other.run is not None
+    other = own.for_size((70, 100), THREADS)
+    assert other.engine == "openvino" and other.stylizer.run is not None
     with ThreadPoolExecutor(2) as threads:
         pictures = [
             picture
@@ -43,10 +44,21 @@ def test_openvino_paints_the_same_in_the_precision_of_the_style(dtype: torch.dty
     assert (pictures[0] - wanted).abs().mean() < (1e-4 if dtype == torch.float32 else 1.5 / 255)
 
 
+def test_a_network_that_caches_its_constants_can_be_converted() -> None:
+    pytest.importorskip("openvino")
+    half = cache(lambda: torch.tensor([0.5]))
+
+    class Halving(torch.nn.Module):
+        def forward(self, image):
+            return image * half()
+
+    assert Converted(Halving(), (4, 4), THREADS, torch.float32)(torch.ones(1, 3, 4, 4)).mean() == 0.5
+
+
 def test_torch_paints_where_openvino_is_missing_or_unwanted(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert in_engine(stylizer(), "torch", (64, 96), THREADS)[1] == "torch"
-    monkeypatch.setattr(converted, "find_spec", lambda name: None)
-    assert in_engine(stylizer(), "auto", (64, 96), THREADS)[1] == "torch"
+    assert stylizer().for_size((64, 96), THREADS, engine="torch").engine == "torch"
+    monkeypatch.setattr("scenivid.styles.stylizer.find_spec", lambda name: None)
+    assert stylizer().for_size((64, 96), THREADS).engine == "torch"
 
 
 def test_tiles_stay_with_torch() -> None:
@@ -57,12 +69,9 @@ def test_tiles_stay_with_torch() -> None:
     LiteStylizer(own.card, own.network, torch.float32, run=never).translate(texture(64, 96), [True], None, 64)
 
 
-def test_wrong_names_and_kinds_are_clear_errors() -> None:
-    with pytest.raises(ConfigError, match="engine"):
-        in_engine(stylizer(), "tensorrt", (64, 96), THREADS)
-
+def test_an_engine_that_a_model_lacks_is_refused() -> None:
     class Other:
         card = ModelCard("other", "onnx")
 
-    with pytest.raises(ScenividError, match="lite"):
-        in_engine(Other(), "openvino", (64, 96), THREADS)  # type: ignore[arg-type]
+    with pytest.raises(ConfigError, match="other can't run with --engine openvino"):
+        as_stylizer(Other()).for_size((64, 96), THREADS, engine="openvino")

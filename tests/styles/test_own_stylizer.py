@@ -20,6 +20,7 @@ class Darker:
     card = scenivid.ModelCard(name="darker", architecture="own")
     multiple, radius, bytes_per_pixel = 1, 0, 12.0
     paint_size = ink = None
+    paint = engine = precision = stateless = object()  # names that `Stylizer` did not have at first
 
     def __init__(self, strength: float = 1.0) -> None:
         self.strength = strength

@@ -198,7 +198,7 @@ def test_sizes_without_sense_are_refused(wrong):
 def test_int8_is_not_chosen_automatically(embedded, monkeypatch):
     monkeypatch.setattr("scenivid.styles.graph_style._multiplies_bf16", lambda: False)
     monkeypatch.setattr("scenivid.styles.graph_style._has_vnni", lambda: True)
-    assert [graph_style(embedded, asked, 1.0).precision for asked in ("auto", "int8")] == ["f32", "int8"]
+    assert [graph_style(embedded, asked, 1.0).precision for asked in ("auto", "int8")] == ["fp32", "int8"]
 
 
 @pytest.mark.parametrize(("feature", "found"), [("AVX512VNNI", True), ("AVX_VNNI", True), ("AVX2", False)])

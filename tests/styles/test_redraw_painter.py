@@ -13,11 +13,11 @@ from scenivid.machine.cores import Threads
 from scenivid.styles import graph_style as engine
 from scenivid.styles.card import read_card
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
+from scenivid.styles.families import enlarged_size
 from scenivid.styles.graph_style import graph_style
-from scenivid.styles.legacy.redraw.enlarged import enlarged_size
+from scenivid.styles.interface import EnlargedPainter
 from scenivid.styles.legacy.redraw.look import LOOKS
 from scenivid.styles.legacy.redraw.network import Redraw, RedrawParams
-from scenivid.styles.painter import EnlargedPainter
 from scenivid.styles.places import earlier_dir
 from scenivid.styles.zoo import load_style
 
@@ -59,7 +59,7 @@ def test_small_frames_are_painted_larger_by_both_engines(style):
     graph = graph_style(style, "fp32", 1.0)
     painter = EnlargedPainter(graph.painter((64, 88), Threads(1, 1, 1)), (64, 88))
     painted, _ = painter.paint(frame, False, None)
-    stylizer = replace(load_style(str(style), torch.device("cpu"), "fp32"), larger=(64, 88))
+    stylizer = EnlargedPainter(load_style(str(style), torch.device("cpu"), "fp32"), (64, 88))
     expected, _ = stylizer.translate(torch.from_numpy(frame)[None], [False], None, None)
     assert painted.shape == (4, 48, 66)
     assert np.abs(painted - expected[0].numpy()).max() < 5e-3
@@ -84,7 +84,7 @@ def test_int8_paints_nearly_the_same(tmp_path, monkeypatch):
     error = np.square(painted["fp32"][:3] - painted["int8"][:3]).mean()
     assert 0 < error < 10**-4  # 40 dB
     monkeypatch.setattr(engine, "_multiplies_bf16", lambda: False)
-    for has, precision in ((True, "int8"), (False, "f32")):
+    for has, precision in ((True, "int8"), (False, "fp32")):
         monkeypatch.setattr(engine, "_has_vnni", lambda has=has: has)
         assert graph_style(tmp_path / "whole.safetensors", "auto", 1.0).precision == precision
 

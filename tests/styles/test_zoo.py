@@ -20,8 +20,9 @@ from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.places import find_here
 from scenivid.styles.published import fetch, import_checkpoint, models_dir
-from scenivid.styles.stylizer import LiteStylizer, TranslatorStylizer
+from scenivid.styles.stylizer import LiteStylizer
 from scenivid.styles.translator.network import Translator
+from scenivid.styles.translator.stylizer import TranslatorStylizer
 from scenivid.weights.catalogue import SHINKAI
 
 CPU = torch.device("cpu")

@@ -45,7 +45,7 @@ _CLASSES = {
     "Shot": "stages.composite.sky.layer",
     "Tracking": "stages.composite.sky.tracking",
     "_Shot": "stages.stylize.like",
-    "_Smoothed": "styles.stylizer",
+    "_Smoothed": "styles.translator.stylizer",
 }
 """The dataclasses in states, by the names under which they are stored, and their modules."""
 _Kept = dict[str, Any]

@@ -18,6 +18,7 @@ import numpy as np
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 from scenivid.machine.resampling import resize_area
+from scenivid.moved import keep_names
 from scenivid.oklab import rgb_to_oklab
 from scenivid.pixels import Picture
 from scenivid.stages.analyse.bars import bars_of, light_of
@@ -33,13 +34,13 @@ from scenivid.stages.stylize.palette import (
     reduced,
 )
 from scenivid.styles.card import ModelCard
-from scenivid.styles.painter import Painter
+from scenivid.styles.interface import StyleState, Stylizer, Wrapper
 from scenivid.video.reading.pictures.images import read_image
 
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from scenivid.styles.stylizer import StyleState, Stylizer
+keep_names(__name__)
 
 EASE = 16
 """Time constant, in frames, of a map that changes within a shot."""
@@ -91,60 +92,19 @@ class _Shot:
         return float(np.abs(now.curve - goal.curve).max() + np.abs(now.shift - goal.shift).max())
 
 
-class LikePainter:
-    """A painter whose pictures take the palette and tone of another picture."""
-
-    def __init__(self, painter: Painter, palette: Palette) -> None:
-        self._painter, self._palette = painter, palette
-
-    @property
-    def name(self) -> str:
-        """The painter's."""
-        return self._painter.name
-
-    def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
-        """See `Painter`."""
-        assert state is None or isinstance(state, _Shot), "a state of another style"
-        painted, inner = self._painter.paint(rgb, cut, None if state is None else state.inner)
-        shot = _looked_at(painted[:3], cut, state or _beginning(), self._palette)
-        coloured = through_cube(painted[:3], shot.cube)
-        return np.concatenate([coloured, painted[3:]]), replace(shot, inner=inner)
-
-
-@dataclass(frozen=True, eq=False)
-class LikeStylizer:
+class LikeStylizer(Wrapper):
     """A stylizer whose pictures take the palette and tone of another picture."""
 
-    style: Stylizer
-    palette: Palette
+    def __init__(self, style: Stylizer, palette: Palette) -> None:
+        super().__init__(style)
+        self.palette, self.stateless = palette, False
 
-    @property
-    def card(self) -> ModelCard:
-        return self.style.card
-
-    @property
-    def multiple(self) -> int:
-        return self.style.multiple
-
-    @property
-    def radius(self) -> int | None:
-        return self.style.radius
-
-    @property
-    def bytes_per_pixel(self) -> float:
-        return self.style.bytes_per_pixel
-
-    @property
-    def strength(self) -> float:
-        return self.style.strength
-
-    @property
-    def paint_size(self) -> int | None:
-        return self.style.paint_size
-
-    @property
-    def ink(self) -> float | None:
-        return self.style.ink
+    def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
+        assert state is None or isinstance(state, _Shot), "a state of another style"
+        painted, inner = self.stylizer.paint(rgb, cut, None if state is None else state.inner)
+        shot = _looked_at(painted[:3], cut, state or _beginning(), self.palette)
+        coloured = through_cube(painted[:3], shot.cube)
+        return np.concatenate([coloured, painted[3:]]), replace(shot, inner=inner)
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
@@ -152,7 +112,7 @@ class LikeStylizer:
         assert state is None or isinstance(state, _Shot), "a state of another stylizer"
         with torch.inference_mode():
             inner = None if state is None else state.inner
-            painted, inner = self.style.translate(image, cuts, inner, tile)
+            painted, inner = self.stylizer.translate(image, cuts, inner, tile)
             shot, frames = state or _beginning(), []
             for frame, cut in zip(torch.split(painted.float(), 1), cuts, strict=True):
                 small = _reduced(frame[:, :3], _LOOK_SIDE)[0].cpu().numpy()
@@ -164,13 +124,17 @@ class LikeStylizer:
             return torch.cat(frames), replace(shot, inner=inner)
 
 
-class Untouched:
-    """The style that changes nothing, for palettes alone: a stylizer and a painter."""
+class Untouched(Stylizer):
+    """The style that changes nothing, for runs that only composite, take a palette or read paintings."""
 
-    name = "none"
     card = ModelCard(name="none", architecture="none")
-    multiple, radius, bytes_per_pixel, strength = 1, 0, 24.0, 1.0
-    paint_size = ink = None
+    radius, bytes_per_pixel = 0, 24.0
+
+    def __init__(self, stateless: bool = False) -> None:
+        self.stateless = stateless
+
+    def for_size(self, *arguments: object, **keywords: object) -> Stylizer:
+        return self
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None

@@ -3,16 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from scenivid.pixels import Picture
 from scenivid.stages.frame import Frame, matrix_of, with_state
 from scenivid.stages.plan import Plan, failed
 from scenivid.stages.planes import Planes, finite
-from scenivid.styles.painter import Painter, PlanePainter
-
-if TYPE_CHECKING:
-    from scenivid.styles.stylizer import StyleState
+from scenivid.styles.interface import StyleState, Stylizer
 
 
 class Stylize:
@@ -20,7 +16,7 @@ class Stylize:
 
     name = "stylize"
 
-    def __init__(self, plan: Plan, painter: Painter, notes: list[str]) -> None:
+    def __init__(self, plan: Plan, painter: Stylizer, notes: list[str]) -> None:
         self._plan, self._painter, self._notes = plan, painter, notes
         self._state: StyleState | None = None
         self.workers = plan.workers
@@ -35,7 +31,7 @@ class Stylize:
             return with_state(replace(frame, styled=styled, rgb=None), self)
         painted, state = self._painter.paint(content, frame.cut, self._state)
         if not finite(painted):
-            self._notes.append(failed(frame.source, 0, frame.number, self._painter.name, self._plan))
+            self._notes.append(failed(frame.source, 0, frame.number, self._painter.card.name, self._plan))
             self._state = None if frame.cut else self._state
             return with_state(replace(frame, kept=True, rgb=None), self)
         if self.workers == 1:
@@ -45,7 +41,7 @@ class Stylize:
 
     def _planes(self, rgb: Picture) -> Planes | None:
         """The painting as planes, where nobody wants the picture and the painter can do without."""
-        if self._plan.stored is None or self._plan.guard or not isinstance(self._painter, PlanePainter):
+        if self._plan.stored is None or self._plan.guard:
             return None
         found = self._painter.paint_planes(rgb, matrix_of(self._plan))
         return None if found is None else Planes(*found)

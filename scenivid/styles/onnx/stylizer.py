@@ -17,20 +17,20 @@ from torch import Tensor
 
 from scenivid.ink import DEFAULT_INK
 from scenivid.pixels import pad, unpad
-from scenivid.styles.checkpoint import ModelCard
+from scenivid.styles.card import ModelCard
+from scenivid.styles.interface import StyleState, Stylizer
 from scenivid.styles.onnx.arrays import aligned, decode, encode, extend, resize, sides_of
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.onnx.session import check_growth, run_session
-from scenivid.styles.stylizer import StyleState
 from scenivid.styles.tiling import check_tile, run_blended
 
 _OVERLAP = 64
 """Pixels over which neighbouring tiles are cross-faded: more hides seams better, and computes more twice."""
 
 
-@dataclass(frozen=True, eq=False)
-class OnnxStylizer:
-    """An ONNX network behind the `Stylizer` protocol; no state."""
+@dataclass(eq=False)
+class OnnxStylizer(Stylizer):
+    """An ONNX network; it has no state."""
 
     card: ModelCard
     session: Any
@@ -46,27 +46,10 @@ class OnnxStylizer:
     """Whether a fourth channel of its output is a line field."""
     bytes_per_pixel: float = 2500.0
 
-    @property
-    def multiple(self) -> int:
-        return self.options.multiple
-
-    @property
-    def radius(self) -> None:
-        return None
-
-    @property
-    def strength(self) -> float:
-        return 1.0
-
-    @property
-    def paint_size(self) -> int | None:
-        return self.card.paint
-
-    @property
-    def ink(self) -> float | None:
-        if not self.lines:
-            return None
-        return DEFAULT_INK if self.card.ink is None else self.card.ink
+    def __post_init__(self) -> None:
+        self.multiple, self.paint_size = self.options.multiple, self.card.paint
+        if self.lines:
+            self.ink = DEFAULT_INK if self.card.ink is None else self.card.ink
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None

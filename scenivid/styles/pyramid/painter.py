@@ -11,9 +11,11 @@ import numpy as np
 from scenivid.colour import Matrix, halved, to_planes
 from scenivid.oklab import exp
 from scenivid.pixels import Picture, pad_planes
+from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_table import Array, apply_to_planes, sample, table_image, tabulate
 from scenivid.styles.graph_weights import Weights
 from scenivid.styles.int8 import quantized
+from scenivid.styles.interface import Stylizer
 from scenivid.styles.pyramid.filters import scaled
 from scenivid.styles.pyramid.patches import patched
 from scenivid.styles.pyramid.shading import shaded
@@ -25,26 +27,28 @@ _AVX2 = 11
 """OpenCV's number for it, which has no name in Python."""
 
 
-class PyramidPainter:
-    """See `Painter`; safe to call from several threads."""
+class PyramidPainter(Stylizer):
+    """The network for frames of one size; safe to call from several threads."""
+
+    engine, stateless = "openvino", True
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: PyramidParams) -> None:
         """Args:
         size: height and width of the frames.
         network: `pyramid_graph`, compiled for that size.
         """
-        self.name, self._size, self._network = name, size, network
+        self.card = ModelCard(name, "pyramid")
+        self._size, self._network = size, network
         self._kept, self._shading, self._patches = params.kept, params.shading, params.patches
         self._table = table_image(tabulate(params.look))
         self._plane_tables: dict[Matrix, Array] = {}
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
-        """See `Painter`; nothing is remembered."""
         return self._painted(rgb, self._table), None
 
     def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture]:
-        """See `PlanePainter`. They are linear in RGB, so the table can hold them in its place."""
+        """Planes are linear in RGB, so the table can hold them in its place."""
         if matrix not in self._plane_tables:
             *colours, spare = cv2.split(self._table)
             luma, chroma = to_planes(np.stack(colours), matrix, whole=True)

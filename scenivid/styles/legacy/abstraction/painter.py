@@ -10,9 +10,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.pixels import Picture, pad_planes
+from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_table import apply_to_planes, table_image
 from scenivid.styles.graph_weights import Weights
 from scenivid.styles.int8 import quantized
+from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.lite.shape import SLOPE
@@ -22,20 +24,22 @@ _PLANES = 4
 """Red, green, blue and the line field."""
 
 
-class AbstractionPainter:
-    """See `Painter`; safe to call from several threads."""
+class AbstractionPainter(Stylizer):
+    """The network for frames of one size; safe to call from several threads."""
+
+    engine, stateless = "openvino", True
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: AbstractionParams) -> None:
         """Args:
         size: height and width of the frames.
         network: `abstraction_graph`, compiled for that size.
         """
-        self.name, self._size, self._network, self._kept = name, size, network, params.kept
+        self.card = ModelCard(name, "abstraction")
+        self._size, self._network, self._kept = size, network, params.kept
         self._table = table_image(colour_table(params.look))
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
-        """See `Painter`; nothing is remembered."""
         height, width = self._size
         rgb = pad_planes(rgb, COARSE)
         drawn, *share = self._drawn(rgb)

@@ -11,6 +11,8 @@ from numpy.typing import NDArray
 
 from scenivid.colour import Matrix
 from scenivid.pixels import Picture
+from scenivid.styles.card import ModelCard
+from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.lite.extended_planes import extend, extended_size
 from scenivid.styles.legacy.lite.paint_planes import dabbed_planes, laid_on, laid_on_planes
 from scenivid.styles.legacy.lite.shape import BORDER
@@ -19,8 +21,10 @@ from scenivid.styles.tiling import Box
 _Image = NDArray[Any]
 
 
-class LitePainter:
-    """See `Painter`; safe to call from several threads."""
+class LitePainter(Stylizer):
+    """The network for frames of one size; safe to call from several threads."""
+
+    engine, stateless = "openvino", True
 
     def __init__(
         self,
@@ -38,12 +42,12 @@ class LitePainter:
         brush: radius of the flat brush under the paint; 0 for none.
         short: as `lite_graph` has it.
         """
-        self.name, self._short = name, short
+        self.card = ModelCard(name, "lite")
+        self._short = short
         self._size, self._windows, self._network, self._brush = size, windows, network, brush
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
-        """See `Painter`; nothing is remembered."""
         height, width = self._size
         even = height + height % 2, width + width % 2
         raw, base = self._painted(rgb)
@@ -54,7 +58,7 @@ class LitePainter:
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
     def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture | None] | None:
-        """See `PlanePainter`; None where a side is odd."""
+        """None where a side is odd."""
         if rgb.shape[1] % 2 or rgb.shape[2] % 2:
             return None
         raw, base = self._painted(rgb)

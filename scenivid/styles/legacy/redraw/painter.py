@@ -11,8 +11,10 @@ from numpy.typing import NDArray
 
 from scenivid.oklab import rise
 from scenivid.pixels import Picture, pad_planes
+from scenivid.styles.card import ModelCard
 from scenivid.styles.graph_weights import Weights
 from scenivid.styles.int8 import quantized
+from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.lite.shape import SLOPE
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
@@ -36,19 +38,21 @@ _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
 """The frame within the enlarged small picture, in rows and columns."""
 
 
-class RedrawPainter:
-    """See `Painter`; safe to call from several threads."""
+class RedrawPainter(Stylizer):
+    """The network for frames of one size; safe to call from several threads."""
+
+    engine, stateless = "openvino", True
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: RedrawParams) -> None:
         """Args:
         size: height and width of the frames.
         network: `redraw_graph`, compiled for that size.
         """
-        self.name, self._size, self._network, self._params = name, size, network, params
+        self.card = ModelCard(name, "redraw")
+        self._size, self._network, self._params = size, network, params
         self._local = threading.local()
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
-        """See `Painter`; nothing is remembered."""
         height, width = self._size
         rgb = pad_planes(rgb, SHRUNK)
         rows, columns = rgb.shape[1] // SHRUNK, rgb.shape[2] // SHRUNK

@@ -1,0 +1,63 @@
+"""The registry of model families.
+
+A family is a folder in `styles/` or `styles/legacy/` whose `family.py` defines `FAMILY`. The folder's name is
+the `architecture` on model cards. A family is imported only when a card names it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from importlib import import_module
+from pathlib import Path
+from pkgutil import iter_modules
+from typing import TYPE_CHECKING, Any
+
+from scenivid import styles
+from scenivid.styles.card import NEARLY, ModelCard
+
+if TYPE_CHECKING:
+    import torch
+
+    from scenivid.styles.interface import Stylizer
+
+
+@dataclass(frozen=True)
+class Family:
+    """How the weights files of one architecture become stylizers. It needs `network` or `without_torch`."""
+
+    network: Callable[[Mapping[str, Any]], torch.nn.Module] | None = None
+    """Builds the untrained PyTorch module from a card's `params`. It imports PyTorch only when called."""
+    without_torch: Callable[[Path, ModelCard, str, float], Stylizer | None] | None = None
+    """Loads a file with its card, for a precision and a strength. None leaves that file to PyTorch."""
+    stylizer: Callable[[ModelCard, Any, torch.dtype, float], Stylizer] | None = None
+    """Wraps the loaded module, given the card, the module, its dtype and `load_style`'s smoothing. The
+    default is `LiteStylizer`, which says what it expects of the module."""
+    enlarge: float = 1.0
+    """Largest factor by which small frames are enlarged towards the card's inference size."""
+
+
+def families() -> dict[str, str]:
+    """The module that defines each family, by architecture. Nothing is imported."""
+    found: dict[str, str] = {}
+    for inner in ((), ("legacy",)):
+        for folder in (str(Path(root, *inner)) for root in styles.__path__):
+            for name in (module.name for module in iter_modules([folder]) if module.ispkg):
+                if any(module.name == "family" for module in iter_modules([str(Path(folder, name))])):
+                    found.setdefault(name, ".".join((styles.__name__, *inner, name, "family")))
+    return found
+
+
+def family_of(architecture: str) -> Family:
+    """The family of that name; for an unknown name, one that can load nothing."""
+    module = families().get(architecture)
+    return Family() if module is None else import_module(module).FAMILY
+
+
+def enlarged_size(card: ModelCard, size: tuple[int, int]) -> tuple[int, int] | None:
+    """Height and width to which frames of that size are enlarged for a model; None if they aren't."""
+    times = min((card.paint or 0) / min(size), family_of(card.architecture).enlarge)
+    if times <= NEARLY:
+        return None
+    height, width = (2 * round(side * times / 2) for side in size)
+    return height, width
