@@ -141,14 +141,18 @@ def _settings(
     device: str,
     effects: dict[str, Any],
 ) -> scenivid.StylizeSettings:
+    # A widget always has a value; one that is still at its default is left to the style file.
+    dials = {"consistency": consistency, "strength": strength, "paint": paint or "auto", **effects}
+    usual = scenivid.StylizeSettings
     return scenivid.StylizeSettings(
         style=style,
-        consistency=consistency,
-        strength=strength,
         ink=None if ink < 0 else ink,
-        paint=paint or "auto",
         device=device,
-        **{name: value for name, value in effects.items() if not _is_unset(value)},
+        **{
+            name: value
+            for name, value in dials.items()
+            if not _is_unset(value) and value != getattr(usual, name)
+        },
     )
 
 

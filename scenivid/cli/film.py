@@ -65,7 +65,10 @@ def make_film(
     place = "standard output" if str(output) == "-" else report.output
     frames = f"{report.frames} frame{'s' if report.frames != 1 else ''}"
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
-    terminal.say(f"{place}: {frames} in {report.seconds:.1f} s{rate}{_next_keyframe(report)}", "done")
+    size = f" at {resized}" if (resized := report.settings.get("output_size")) else ""
+    draft = "; a draft is at most 540p unless you pass --size" if size and settings.size is None else ""
+    more = draft + _next_keyframe(report)
+    terminal.say(f"{place}: {frames}{size} in {report.seconds:.1f} s{rate}{more}", "done")
     if as_json:
         click.echo(json.dumps(report.as_json()))
 

@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
-from scenivid.cli.parameters import Count, Name, Number, Rate, Seconds
+from scenivid.cli.parameters import Count, FrameSize, Name, Number, Rate, Seconds
 from scenivid.engine.look import LOOK_OPTIONS
 from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
 from scenivid.machine.names import as_stored
@@ -68,7 +68,14 @@ def _type(option: Option) -> click.ParamType[Any] | None:
         return Count(*option.words) if option.words else click.IntRange(int(option.least))
     if option.words:
         return click.Choice(option.words)
-    return {"file": Name(folder=False), "path": Name(), "time": Seconds(), "rate": Rate()}.get(option.kind)
+    types = {
+        "file": Name(folder=False),
+        "path": Name(),
+        "time": Seconds(),
+        "rate": Rate(),
+        "size": FrameSize(),
+    }
+    return types.get(option.kind)
 
 
 def _shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:

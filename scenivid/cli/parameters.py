@@ -9,7 +9,9 @@ from typing import Any
 
 import click
 
+from scenivid.errors import ConfigError
 from scenivid.machine.names import from_home
+from scenivid.video.size import Size
 
 
 class Name(click.Path):
@@ -64,6 +66,20 @@ class Rate(click.ParamType):  # type: ignore[type-arg]
         if not 0 < rate <= 1000:
             self.fail(f"{value!r} is not a frame rate: give 25, 23.976 or 30000/1001")
         return rate
+
+
+class FrameSize(click.ParamType):  # type: ignore[type-arg]
+    """An output size: 720p, 1280x720, 50% or source."""
+
+    name = "size"
+
+    def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> str:
+        """The text; a usage error unless it is a size."""
+        try:
+            Size.parse(value)
+        except ConfigError as exc:
+            self.fail(str(exc))
+        return str(value)
 
 
 class Count(click.ParamType):  # type: ignore[type-arg]

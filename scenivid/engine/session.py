@@ -21,6 +21,7 @@ from scenivid.engine.build import Request, build, by_planes
 from scenivid.engine.chain import Chain, Finished
 from scenivid.engine.layer_output import layer_output
 from scenivid.engine.loaded import Loaded
+from scenivid.engine.output_size import output_shape
 from scenivid.engine.painted_film.painting import opened
 from scenivid.engine.segments.work import Boundary, Work, piece_lengths
 from scenivid.engine.settings import StylizeSettings
@@ -86,6 +87,7 @@ class Session:
         self._reading = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._notes: list[str] = []
         self._last = (Fraction(0), 0)
+        self._size: tuple[int, int] | None = None
         self._device = device = _device(settings)
         with ExitStack() as undo:
             self._reader: VideoReader = self._open(work.at.last if work.at and work.at.seeks else None)
@@ -108,7 +110,12 @@ class Session:
                 strip_location=settings.strip_location,
             )
             trimmed = settings.start is not None or settings.duration is not None
-            one = info.frames == 1 or (trimmed and output.suffix.lower() in SUFFIXES and reader.frames == 1)
+            to_image = output.suffix.lower() in SUFFIXES
+            one = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
+            shape = output_shape(settings, info.shape, one and (to_image or not output.suffix))
+            if (shape.width, shape.height) != (info.width, info.height):
+                reader.size = self._size = shape.height, shape.width
+            info = replace(info, width=shape.width, height=shape.height, sample_aspect=shape.sample_aspect)
             self.writer = undo.enter_context(
                 open_writer(
                     output,
@@ -121,7 +128,9 @@ class Session:
             )
             painting = undo.enter_context(opened(settings, reader, output))
             self._notes += painting.notes if painting is not None else []
-            storable = reader.stores and not self._grade.changes and not layer_alone
+            storable = reader.stores and not (
+                self._grade.changes or layer_alone or shape.width % 2 or shape.height % 2
+            )
             request = Request(
                 still(settings) if one else settings,
                 (info.height, info.width),
@@ -142,6 +151,8 @@ class Session:
                 "decoder": reader.decoder,
                 "encoder": self.writer.encoder,
             }
+            if self._size is not None:
+                self.settled["output_size"] = f"{shape.width}x{shape.height}"
             self.expected = expected_frames(info, settings.start, settings.duration)
             work.settle(self.settled)
             self._chain.restore(work.states())
@@ -251,6 +262,7 @@ class Session:
             clips.close()  # a decoder that begins there gives something else: begin at the beginning
             self._reader.close()
             self._reader = self._open(None)
+            self._reader.size = self._size
             clips = self._read()
             head = next(clips, None)
         with closing(clips):

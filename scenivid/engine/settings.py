@@ -22,9 +22,10 @@ from scenivid.styles.offered import spelled
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.style_file import StyleFile
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ReadSettings
+from scenivid.video.size import Size
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
-Kind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate"]
+Kind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate", "size"]
 T = TypeVar("T")
 _NUMBERS = ("number", "whole", "time")
 _UNREAD = Look("", StyleFile("none"))
@@ -51,6 +52,8 @@ class Option:
         Raises:
             ConfigError: it isn't.
         """
+        if self.kind == "size":
+            Size.parse(value)
         words = ", ".join(self.words)
         if value in self.words or not (words or self.kind in _NUMBERS):
             return
@@ -128,8 +131,8 @@ class StylizeSettings:
         help="Inference backend on the CPU; auto prefers OpenVINO.")
     paint: int | Literal["auto", "full"] = option("auto", "Time and size", "whole", 64,
         words=("auto", "full"),
-        help="Inference resolution, as the shorter side in pixels, or full. The output keeps the size of"
-             " the source; auto is 720 for the built-in styles.")
+        help="Inference resolution, as the shorter side in pixels, or full. It does not change the output"
+             " size; auto is 720 for the built-in styles.")
     codec: str | None = option(None, "Output", words=tuple(CODECS),
         help="Video codec. [default: h264, or vp9 for .webm]")
     crf: float | None = option(None, "Output", "number", 0, 63,
@@ -205,6 +208,9 @@ class StylizeSettings:
         help="Matte as an image, image sequence or video; white is stylized and black stays as filmed.")
     quality: str = option("standard", "Time and size", words=("draft", "standard", "best"),
         help="draft is fastest and at most 540p; standard reuses what has not changed; best reuses nothing.")
+    size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
+        help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
+             " [default: source; at most 540p for video with --quality draft]")
     look: InitVar[Look] = _UNREAD
     """The style as read from its file. Never pass it; `dataclasses.replace` carries it over."""
     # fmt: on

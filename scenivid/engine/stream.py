@@ -15,15 +15,18 @@ import numpy as np
 import numpy.typing as npt
 
 from scenivid.engine.build import Request, build, device_of
+from scenivid.engine.output_size import output_shape
 from scenivid.engine.painted_film.painting import opened
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import InputError
+from scenivid.errors import ConfigError, InputError
 from scenivid.machine.cores import Threads, available, set_up
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleaved
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.video.grade import Grade
 from scenivid.video.open import open_video
 from scenivid.video.reading.pictures.images import RATE_HZ
+from scenivid.video.reading.resize import Resizer
+from scenivid.video.size import Shape
 
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
@@ -69,7 +72,7 @@ def frames(
     """
     settings = settings or StylizeSettings()
     if not isinstance(source, Path | str):
-        yield from _stylized(_clips(source, settings.fps or RATE_HZ), settings, stylizer)
+        yield from _stylized(_resized(_clips(source, settings.fps or RATE_HZ), settings), settings, stylizer)
         return
     path = Path(source)
     with (
@@ -77,12 +80,14 @@ def frames(
         opened(settings, reader) as painting,
     ):
         grade = Grade(reader.info, lut=settings.lut)
+        shape = output_shape(settings, reader.info.shape, reader.info.frames == 1)
+        reader.size = shape.height, shape.width
         yield from _stylized(map(grade.before, reader.clips(1)), settings, stylizer, painting, reader)
 
 
 def frames_of(clips: Iterator[Clip], settings: StylizeSettings) -> Generator[StyledFrame, None, None]:
     """`frames` for clips of one frame each, whose times select the frames of a mask."""
-    return _stylized(clips, settings, None)
+    return _stylized(_resized(clips, settings), settings, None)
 
 
 class FrameStylizer:
@@ -114,6 +119,8 @@ class FrameStylizer:
             CheckpointError: the style or the flow weights can't be loaded.
             ConfigError: settings that don't go together.
         """
+        if settings.size is not None and output_shape(settings, Shape(width, height))[:2] != (width, height):
+            raise ConfigError("frames that are stylized one by one keep their size: scale them first")
         self.notes: list[str] = []
         """What stages have to tell."""
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)
@@ -210,6 +217,17 @@ def _stylized(
         with set_up(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
             for part in results:
                 yield from _pictures(part.result)
+
+
+def _resized(clips: Iterator[Clip], settings: StylizeSettings) -> Generator[Clip, None, None]:
+    """Clips from no file, at the output size."""
+    resize = None
+    with closing(_closable(clips)) as source:
+        for clip in source:
+            if resize is None:
+                shape = output_shape(settings, Shape(clip.array.shape[3], clip.array.shape[2]))
+                resize = Resizer((shape.height, shape.width))
+            yield resize(clip)
 
 
 def _closable(clips: Iterator[Clip]) -> Generator[Clip, None, None]:

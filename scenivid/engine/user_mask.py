@@ -56,8 +56,8 @@ class UserMask:
         timed = not info.names and not (source is not None and source.info.names)
         self._by_time = timed and (source is None or abs(info.rate_hz / self._rate_hz - 1) > _RATE)
         self._mask_rate_hz = info.rate_hz
-        height, width = size
-        stored, shown = width / height, width / height * float(source.info.sample_aspect if source else 1)
+        width, height, pixel = source.info.shape if source else (size[1], size[0], 1)
+        stored, shown = width / height, width / height * float(pixel)
         if min(abs(info.width / info.height / aspect - 1) for aspect in (stored, shown)) > _ASPECT:
             raise InputError(
                 f"the mask {path} has {info.width}x{info.height} pixels and the input {width}x{height}; "

@@ -7,6 +7,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from scenivid.video.side_data import SideData
+from scenivid.video.size import Shape
 
 
 @dataclass(frozen=True)
@@ -89,6 +90,11 @@ class VideoInfo:
     """Whether stills come in the colours of their own profiles, which the result must then have."""
     side_data: SideData = SideData()
     """What else the stream says of its pictures: brightness of HDR10, 360°, 3D."""
+
+    @property
+    def shape(self) -> Shape:
+        """Width, height and pixel aspect ratio."""
+        return Shape(self.width, self.height, self.sample_aspect)
 
     @property
     def square_size(self) -> tuple[int, int]:

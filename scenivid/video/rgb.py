@@ -50,11 +50,11 @@ class RgbConverter:
         planes = self.planes(frame)
         return planes if len(planes) == 3 else [over_black(plane, planes[3]) for plane in planes[:3]]
 
-    def planes(self, frame: VideoFrame) -> list[Plane]:
+    def planes(self, frame: VideoFrame, size: tuple[int, ...] | None = None) -> list[Plane]:
         """The planes of `frame`, each [H, W], uint8, or uint16 where it has more than 8 bits.
 
         They are R, G, B and, where the format has one, the opacity. Colour is not multiplied by it, but black
-        where it is 0.
+        where it is 0. They are scaled to `size`, a height and a width, if it is given.
         """
         layout = frame.format
         depth = bits(layout)
@@ -66,8 +66,11 @@ class RgbConverter:
         if _is_422(layout):
             frame = self._sited(frame)
         name = ("gbrap" if alpha else "gbrp") + ("16le" if depth > 8 else "")
+        height, width = size or (None, None)
         try:
-            picture = self._scaler.reformat(frame, format=name, interpolation=_EXACT, dst_color_range=FULL)
+            picture = self._scaler.reformat(
+                frame, width, height, name, interpolation=_EXACT, dst_color_range=FULL
+            )
         except (FFmpegError, ValueError) as exc:
             raise InputError(f"the pixel format {layout.name} can't be converted to RGB ({exc})") from exc
         dtype = np.uint16 if depth > 8 else np.uint8

@@ -78,6 +78,8 @@ def command(
 
     settings = settings_from(options)
     passed_over: list[PassedOver] = []
+    if settings.quality == "draft" and settings.size is None:
+        terminal.say("a draft video is at most 540p unless you pass --size")
     jobs = find_jobs(source, output, settings, kind, passed_over)
     share = None if shard is None else Shard.parse(shard)
     if share is not None and settings.overwrite:

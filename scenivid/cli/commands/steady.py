@@ -39,8 +39,8 @@ _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **FILMS}
 )
 @click.option("--unchecked", is_flag=True, help="Skip the check that both videos show the same scene.")
 @some_options(
-    "consistency flow flow-weights device hdr lut codec crf preset pixel-format encoder decoder deinterlace"
-    " fps max-pixels on-error strict overwrite strip-location resume serial json"
+    "consistency flow flow-weights device hdr lut size codec crf preset pixel-format encoder decoder"
+    " deinterlace fps max-pixels on-error strict overwrite strip-location resume serial json"
 )
 @crew_options
 @progress_options

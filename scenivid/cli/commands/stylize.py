@@ -23,8 +23,8 @@ EXAMPLES = (
     "scenivid stylize examples/clip.mp4 cel.mp4 --style cel --start 0.5",
     "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
 )
-_COMMON = """style strength ink sky glow faces only consistency painted start duration codec crf key-frames
-    resume overwrite"""
+_COMMON = """style strength ink sky glow faces only consistency painted start duration size codec crf
+    key-frames resume overwrite"""
 
 
 @click.command(

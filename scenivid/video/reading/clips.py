@@ -21,7 +21,11 @@ from scenivid.video.rgb import Plane, RgbConverter, over_black
 
 
 def clips_of(
-    frames: Iterator[VideoFrame], info: VideoInfo, batch: int, findings: Findings
+    frames: Iterator[VideoFrame],
+    info: VideoInfo,
+    batch: int,
+    findings: Findings,
+    size: tuple[int, int] | None = None,
 ) -> Generator[Clip, None, None]:
     """`batch` frames at a time.
 
@@ -30,11 +34,14 @@ def clips_of(
         info: size, depth and colour that every frame gets, whatever its own.
         batch: frames a clip.
         findings: told of a change of size.
+        size: height and width that the clips will be scaled to. Opaque frames get it while they are
+            converted to RGB, which is much faster than converting a large frame first.
 
     Raises:
         InputError: a frame is larger than the settings allow, or its colours can't be converted.
     """
-    convert = RgbConverter(info.color)
+    convert, whole = RgbConverter(info.color), (info.height, info.width)
+    size = whole if size is None or info.alpha else size
     pixels: npt.NDArray[Any] = np.empty(0, np.uint16 if info.bit_depth > 8 else np.uint8)
     turn: tuple[int, bool] | None = None
     pts: list[Fraction] = []
@@ -43,9 +50,15 @@ def clips_of(
         if turn is None:  # asked once: a frame asked for side data lives until the garbage collector comes
             turn = orientation(frame, info.path, info.codec)
         if not pts:
-            pixels = np.empty((batch, 3 + info.alpha, info.height, info.width), pixels.dtype)
-        planes = _as_many(_upright(convert.planes(frame), turn), pixels)
-        place = _place(planes[0], frame, info, findings)
+            pixels = np.empty((batch, 3 + info.alpha, *size), pixels.dtype)
+        order = -1 if turn[0] % 180 else 1
+        direct = size != whole and (frame.height, frame.width)[::order] == whole
+        planes = _as_many(_upright(convert.planes(frame, size[::order] if direct else None), turn), pixels)
+        place = _Place(0, 0, *size)
+        if not direct:
+            found = zip(_place(planes[0], frame, info, findings), 2 * size, 2 * whole, strict=True)
+            top, left, *sides = (value * new // old for value, new, old in found)
+            place = _Place(top, left, *(max(1, side) for side in sides))
         for target, plane in zip(pixels[len(pts)], planes, strict=True):
             _fit(plane, target, place, 0)
         assert frame.pts is not None

@@ -62,13 +62,14 @@ def reader_of(
     """The reader of decoded frames; for the other arguments see `VideoReader`."""
 
     def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
-        return clips_of(frames(findings), info, batch, findings)
+        return clips_of(frames(findings), info, batch, findings, reader.size)
 
     def produce_stored(batch: int, findings: Findings) -> Generator[StoredClip, None, None]:
         return stored_clips_of(frames(findings), info, batch, findings)
 
     stored = produce_stored if storable(info) else None
-    return VideoReader(info, decoder, count, produce, known, strict, stored, seeks)
+    reader = VideoReader(info, decoder, count, produce, known, strict, stored, seeks)
+    return reader
 
 
 def pyav_clips(

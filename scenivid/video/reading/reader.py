@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import numpy as np
 import numpy.typing as npt
@@ -15,11 +15,11 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.findings import Findings
 from scenivid.video.reading.pictures.profiles import clip_to_srgb
+from scenivid.video.reading.resize import AnyClip, Resizer
 from scenivid.video.tonemap import as_sdr
 
 _CLIPS_AHEAD = 2
 """Clips decoded in advance: enough to overlap with other work, few enough to bound memory."""
-T = TypeVar("T")
 
 
 class VideoReader:
@@ -68,6 +68,8 @@ class VideoReader:
         """ICC, of the colours that are read: clips get them as sRGB."""
         self.seconds: npt.NDArray[np.float64] | None = None
         """Start of every frame of the source, in seconds after the first; None if only reading can tell."""
+        self.size: tuple[int, int] | None = None
+        """Height and width to which frames are scaled, if it is set before reading."""
         self._findings = self._known
         self._ahead: ReadAhead[Any] | None = None
 
@@ -126,9 +128,10 @@ class VideoReader:
             for clip in clips:
                 yield clip_to_srgb(clip, self.profile)
 
-    def _read_ahead(self, clips: Generator[T, None, None], findings: Findings) -> Iterator[T]:
-        def whole() -> Generator[T, None, None]:
-            yield from clips
+    def _read_ahead(self, clips: Generator[AnyClip, None, None], findings: Findings) -> Iterator[AnyClip]:
+        def whole() -> Generator[AnyClip, None, None]:
+            with closing(clips):
+                yield from clips if self.size is None else map(Resizer(self.size), clips)
             if self.ended is not None:
                 self.ended(findings)
 

@@ -1,0 +1,37 @@
+"""The size of a run's output."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import ConfigError
+from scenivid.video.size import Shape, Size
+
+DRAFT_SIDE = 540
+"""Shorter side, in pixels, to which `--quality draft` reduces a video unless `--size` is given."""
+
+
+def output_shape(settings: StylizeSettings, source: Shape, image: bool = False) -> Shape:
+    """The size at which frames are processed and written.
+
+    Args:
+        image: the output is a single image, which may have odd sides and is never reduced for a draft.
+
+    Raises:
+        ConfigError: it would have more than `settings.max_pixels`.
+    """
+    short = min(source.width, source.height)
+    if settings.size is not None:
+        size = Size.parse(settings.size)
+    elif settings.quality == "draft" and short > DRAFT_SIDE and not image:
+        size = Size(scale=Fraction(DRAFT_SIDE, short))
+    else:
+        return source
+    shape = size.applied(source, even=not image)
+    if shape.width * shape.height > settings.max_pixels:
+        raise ConfigError(
+            f"--size {settings.size} gives {shape.width}x{shape.height}, more than {settings.max_pixels}"
+            " pixels: choose a smaller size, or raise --max-pixels"
+        )
+    return shape

@@ -1,0 +1,70 @@
+"""Scales decoded clips to the output size, before anything else works on them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TypeVar
+
+import cv2
+import numpy as np
+from av.video.frame import VideoFrame
+from av.video.reformatter import Interpolation, VideoReformatter
+
+from scenivid.pixels import Clip, Pixels, StoredClip
+
+AnyClip = TypeVar("AnyClip", Clip, StoredClip)
+
+
+class Resizer:
+    """Bicubic scaling with a low-pass filter, by swscale: OpenCV's aliases, and its area filter is slow."""
+
+    def __init__(self, size: tuple[int, int]) -> None:
+        """`size`: height and width; even for a `StoredClip`."""
+        self._size = size
+        self._scalers = VideoReformatter(), VideoReformatter()  # each keeps the filter of one size
+
+    def __call__(self, clip: AnyClip) -> AnyClip:
+        """The clip at the new size; itself if it has that already."""
+        size = self._size
+        if isinstance(clip, StoredClip):
+            chroma = _scaled(clip.chroma, (size[0] // 2, size[1] // 2), self._scalers[1])
+            return replace(clip, luma=_scaled(clip.luma, size, self._scalers[0]), chroma=chroma)
+        if clip.array.shape[2:] == size:
+            return clip
+        if clip.opacity is None:
+            return Clip(_scaled(clip.array, size, self._scalers[0]), clip.pts, clip.durations)
+        pixels, opacity = _with_alpha(clip.array, clip.opacity, size)
+        return Clip(pixels, clip.pts, clip.durations, opacity)
+
+
+def _scaled(planes: Pixels, size: tuple[int, int], scaler: VideoReformatter) -> Pixels:
+    """Scale the last two axes."""
+    height, width = size
+    result = np.empty((*planes.shape[:-2], *size), planes.dtype)
+    name = "gray" if planes.dtype == np.uint8 else "gray16le"
+    for index in np.ndindex(planes.shape[:-2]):
+        plane = np.ascontiguousarray(planes[index])
+        if plane.shape == (2 * height, 2 * width):  # an exact half takes OpenCV a tenth of the time
+            cv2.resize(plane, (width, height), result[index], interpolation=cv2.INTER_AREA)
+            continue
+        # PyAV can't see that one pixel a row lies in order
+        wrap = VideoFrame.from_ndarray if 1 in plane.shape else VideoFrame.from_numpy_buffer
+        frame = scaler.reformat(
+            wrap(plane, name), width, height, interpolation=Interpolation.BICUBIC, threads=1
+        )
+        result[index] = frame.to_ndarray()
+    return result
+
+
+def _with_alpha(pixels: Pixels, opacity: Pixels, size: tuple[int, int]) -> tuple[Pixels, Pixels]:
+    """Scale premultiplied colours, so that the black of transparent pixels doesn't darken edges."""
+    how = cv2.INTER_AREA if size[0] * size[1] < pixels[0, 0].size else cv2.INTER_CUBIC
+    white = np.iinfo(pixels.dtype).max
+    result = np.empty((len(pixels), 4, *size), pixels.dtype)
+    for colour, (alpha,), out in zip(pixels, opacity.astype(np.float32), result, strict=True):
+        weight = cv2.resize(alpha, size[::-1], interpolation=how)
+        out[3] = np.rint(weight.clip(0, white))
+        for plane, target in zip(colour, out, strict=False):
+            total = cv2.resize(plane * alpha, size[::-1], interpolation=how)
+            target[:] = np.rint((total / weight.clip(0.5)).clip(0, white)) * (out[3] > 0)
+    return result[:, :3], result[:, 3:]
