@@ -1,6 +1,6 @@
 """Paint the pairs of a recipe of `scenivid train lite`, all of them; a run that waits for them takes them in.
 
-python train/paint_pairs.py --recipe train/recipes/cel.toml --out runs/cel
+python train/paint_pairs.py --recipe train/recipes/lite-cel.toml --out runs/cel
 """
 
 from __future__ import annotations

@@ -28,7 +28,7 @@ def test_everything_is_painted_where_the_run_looks(tmp_path: Path, monkeypatch: 
         "pairs.short_side=[80,100]",
         "crop=64",
     ]
-    recipe = ROOT / "train/recipes/cel.toml"
+    recipe = ROOT / "train/recipes/lite-cel.toml"
     words = ["paint_pairs.py", "--recipe", str(recipe), "--out", str(tmp_path / "run")]
     for setting in settings:
         words += ["--set", setting]

@@ -23,6 +23,7 @@ PROGRAMS = {
     "finetune": "Move it to the anime domain under semantic constraints.",
     "pairs": "Sample pseudo pairs from both and select the good ones.",
     "translator": "Train the translator on pairs and unpaired images.",
+    "style": "Train a fast style from any teacher.",
     "lite": "Train a fast style on painted pairs.",
     "flow": "Train raft-small on synthetic motion.",
 }

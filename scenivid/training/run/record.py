@@ -87,7 +87,8 @@ def _keys(cls: Any, wanted: Callable[[dataclasses.Field[Any], Any], bool], where
     hints, keys = typing.get_type_hints(cls), set()
     for field in dataclasses.fields(cls):
         if dataclasses.is_dataclass(hint := hints[field.name]):
-            keys |= _keys(hint, wanted, f"{where}{field.name}.")
+            inner = (lambda *_: True) if wanted(field, hint) else wanted  # a table is picked as a whole
+            keys |= _keys(hint, inner, f"{where}{field.name}.")
         elif wanted(field, hint):
             keys.add(where + field.name)
     return keys

@@ -1,25 +1,27 @@
-"""A Pyramid network's weights as they are learnt: a matrix for each convolution, all of like scale.
+"""The pyramid network reparametrised for training: one matrix per convolution, all of similar scale.
 
-The optimiser whitens the rows and columns of a matrix, so kernel and bias lie in one.
+The optimiser whitens the rows and columns of a matrix, so kernel and bias share one.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import astuple
 
 import torch
 from torch import Tensor, nn
 from torch.func import functional_call
 
-from flattening.looks import Emphasis
+from scenivid.styles.int8 import Spans
 from scenivid.styles.pyramid.network import Drawing, PyramidParams
+from scenivid.training.style.recipe import Emphasis
 
 _MIXING = (1.0, 0.05, 0.05, 0.05)
 _HEADS = {
     "head1": (_MIXING, (0.7, 0, 0, 0)),
     "head0": ((*_MIXING, 2.5, 2.5, 5, 3, 4, 3), (0.3, 0, 0, 0, 0, 0, 0, -3, -2, 0)),
 }
-"""Unit and first value of each thing that a head says, in the order in which `Drawing` reads them."""
+"""Scale and initial value of each output channel of a head, in the order in which `Drawing` reads them."""
 _STEM_GAIN = 14.0
 """Neighbouring pixels differ by a small part of their range."""
 _FIRST_GAIN = {"stem": 1.0, "down": 1.0, "head": 0.08}
@@ -35,6 +37,8 @@ class Student(nn.Module):
         super().__init__()
         self.drawing = Drawing(params).requires_grad_(False)
         self.matrices = nn.ParameterDict()
+        for name, scales in _HEADS.items():
+            self.register_buffer(name, torch.tensor(scales), persistent=False)
         for name, shape in params.layers().items():
             kernel = torch.randn(shape).flatten(2)
             kernel *= _FIRST_GAIN.get(name[:-1], 0.5) / kernel[0].numel() ** 0.5
@@ -49,7 +53,7 @@ class Student(nn.Module):
         for name, shape in self.drawing.params.layers().items():
             kernel, bias = self.matrices[name][:, :-1], self.matrices[name][:, -1]
             if name in _HEADS:
-                unit, first = torch.tensor(_HEADS[name])
+                unit, first = self.get_buffer(name)
                 kernel, bias = unit[:, None] * kernel, unit * bias + first
             elif name.startswith("stem"):
                 kernel = _STEM_GAIN * kernel
@@ -60,16 +64,17 @@ class Student(nn.Module):
         return found
 
     @torch.no_grad()
-    def emphasised(self, emphasis: Emphasis) -> dict[str, Tensor]:
-        """`weights`, as a style holds them."""
-        found, (gains, added) = self.weights(), _emphasis(emphasis)
+    def exported(self, emphasis: Emphasis) -> dict[str, Tensor]:
+        """`weights` as a style file stores them, on the CPU."""
+        found = {name: weight.cpu() for name, weight in self.weights().items()}
+        gains, added = _emphasis(emphasis)
         found["convolutions.head0.weight"] *= gains[:, None, None, None]
         found["convolutions.head0.bias"] = gains * found["convolutions.head0.bias"] + added
         return found
 
     @torch.no_grad()
-    def begin_with(self, weights: dict[str, Tensor], emphasis: Emphasis) -> None:
-        """Take the weights of a style: the inverse of `emphasised`."""
+    def load_exported(self, weights: Mapping[str, Tensor], emphasis: Emphasis) -> None:
+        """Take the weights of a style: the inverse of `exported`."""
         for name, matrix in self.matrices.items():
             kernel, bias = (weights[f"convolutions.{name}.{kind}"].float() for kind in ("weight", "bias"))
             kernel = kernel.flatten(1)
@@ -83,12 +88,26 @@ class Student(nn.Module):
                 kernel = kernel / _STEM_GAIN
             matrix.copy_(torch.cat([kernel, bias[:, None]], 1))
 
+    @torch.no_grad()
+    def calibration_ranges(self, photos: Tensor) -> Spans:
+        """The range of each residual convolution's input on these images; see `PyramidParams.spans`."""
+        ranges = {self.drawing.convolutions[name]: (0.0, 0.0) for name in self.drawing.params.blocks()}
+
+        def record(layer: nn.Module, inputs: tuple[Tensor, ...]) -> None:
+            ranges[layer] = round(inputs[0].min().item(), 2), round(inputs[0].max().item(), 2)
+
+        hooks = [layer.register_forward_pre_hook(record) for layer in ranges]
+        self(photos)
+        for hook in hooks:
+            hook.remove()
+        return tuple(ranges.values())
+
     def forward(self, photo: Tensor) -> Tensor:
         result: Tensor = functional_call(self.drawing, self.weights(), (photo,))
         return result
 
 
 def _emphasis(emphasis: Emphasis) -> Tensor:
-    """Gain and summand of each thing that the finer head says, [2, 10]."""
+    """Gain and bias of each output channel of the finer head, [2, 10]."""
     offset, side, line, detail, share = astuple(emphasis)
     return torch.tensor([[1, 1, 1, 1, offset, offset, side, share, line, line], [0] * 7 + [detail, 0, 0]])

@@ -1,15 +1,17 @@
-"""Lessons of tiles, bricks and shingles, which few photographs show: the finer, the flatter they become.
+"""Synthetic tiles, bricks and shingles: the finer they are, the flatter their targets.
 
-What is fine and regular flickers most when a camera moves. Leaves and pebbles teach where no ink goes.
+Fine periodic textures flicker most when the camera moves. Leaves and pebbles teach where no ink belongs.
 """
 
 from __future__ import annotations
 
+import math
+
 import cv2
 import numpy as np
 
-from flattening.filters import Array, blur
-from flattening.teacher import Lesson, lesson
+from scenivid.training.style.filters import Array, Pixels, blur
+from scenivid.training.style.teachers import LINE, Teacher, labelled
 
 _LENGTHS = 5, 40
 """Of a piece, in pixels."""
@@ -29,7 +31,7 @@ def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
     return np.asarray(photo, np.float32), tone + kept * (photo - tone)
 
 
-def heap(random: np.random.Generator, side: int) -> Lesson:
+def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
     """Leaves or pebbles over each other, which get no lines."""
     length, narrow = random.uniform(3, 10), random.uniform(0.3, 0.9)
     colour = random.uniform(0.3, 0.7) * np.exp(random.normal((0, 0, -0.4), 0.3) * random.random())
@@ -40,33 +42,33 @@ def heap(random: np.random.Generator, side: int) -> Lesson:
         place, axes = random.integers(2 * side, size=2).tolist(), (round(size), round(narrow * size))
         cv2.ellipse(image, place, axes, angle, 0, 360, tone.tolist(), -1)
     seen = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
-    made = lesson(np.asarray(255 * seen.clip(0, 1) + 0.5, np.uint8))
-    made.targets[..., 3] = 0
-    return made
+    pair = labelled(teacher, np.asarray(255 * seen.clip(0, 1) + 0.5, np.uint8))
+    pair[..., LINE] = 0
+    return pair
 
 
 def _surface(random: np.random.Generator, length: float, side: int) -> Array:
     """Rows of pieces with a tone each and joints between them, turned, tilted and sheared."""
     height = length * random.uniform(0.3, 1.3)
     angle, tilt = random.uniform(-0.6, 0.6), random.uniform(-0.3, 0.3)
+    cos, sin = math.cos(angle), math.sin(angle)
     y, x = np.mgrid[:side, :side].astype(np.float32) - np.float32(side / 2)
     depth = 1 + tilt * y / side
-    across = (x * np.cos(angle) + y * np.sin(angle)) / depth / length + 500
-    down = (y * np.cos(angle) - x * np.sin(angle)) / depth / height + 500
+    across = (x * cos + y * sin) / depth / length + 500
+    down = (y * cos - x * sin) / depth / height + 500
     across += random.normal(0, 0.5) * (down - 500) * height / length
-    across += random.choice((0.0, 0.5)) * (np.floor(down) % 2)
-    tones = random.normal(0, random.uniform(0.02, 0.12), (1009, 1009))
-    tone = tones[np.floor(down).astype(int) % 1009, np.floor(across).astype(int) % 1009]
+    across += 0.5 * int(random.integers(2)) * (np.floor(down) % 2)
+    tones = random.normal(0, random.uniform(0.02, 0.12), (101, 101)).astype(np.float32)
+    tone = tones[np.floor(down).astype(int) % 101, np.floor(across).astype(int) % 101]
+    along, below = across - np.floor(across), down - np.floor(down)
     joint = random.uniform(0.04, 0.14)
-    edge = np.minimum(
-        np.minimum(across % 1, 1 - across % 1) * length, np.minimum(down % 1, 1 - down % 1) * height
-    )
+    edge = np.minimum(np.minimum(along, 1 - along) * length, np.minimum(below, 1 - below) * height)
     between = np.clip(joint * length - edge, 0, 1)
-    light = 1 + tone + random.uniform(-0.3, 0.3) * (down % 1 - 0.5)
-    light -= random.uniform(0, 0.5) * random.integers(2) * (2 * (across % 1) - 1) ** 2  # curved tiles
+    light = 1 + tone + random.uniform(-0.3, 0.3) * (below - 0.5)
+    light -= random.uniform(0, 0.5) * int(random.integers(2)) * (2 * (along) - 1) ** 2  # curved tiles
     colour, gap = random.uniform(0.25, 0.8) * random.uniform(0.45, 1.2, 3), random.uniform(0.3, 1.6)
     if random.random() < 0.6:  # clay, which has the colours of skin
         colour = np.sort(colour)[::-1]
-    image = colour * (light * (1 + between * (gap - 1)))[..., None]
+    image = colour.astype(np.float32) * (light * (1 + between * (gap - 1)))[..., None]
     image = cv2.GaussianBlur(image.clip(0, 1).astype(np.float32), (0, 0), random.uniform(0.8, 2.2))
     return np.asarray(255 * image, np.float32)

@@ -16,8 +16,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from flattening.filters import Array
 from scenivid.errors import CheckpointError
+from scenivid.training.style.filters import Array
 from scenivid.weights.wheel import REDRAW, fetch_wheel
 
 _FP16_MARK = 0x01306B47

@@ -1,4 +1,4 @@
-"""Filters that follow the forms of a picture: float32 RGB in [0, 1], [H, W, 3]. Lengths are pixels."""
+"""Edge-aware and flow-based filters on float32 RGB in [0, 1], [H, W, 3]. Lengths are in pixels."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 Array = NDArray[np.float32]
+Pixels = NDArray[np.uint8]
 _RINGS = (0.0, 1), (0.3, 8), (0.62, 8), (0.95, 16)
 """Where `kuwahara` samples its disc: radius, and places on that circle."""
 _SECTORS = 8
@@ -16,7 +17,7 @@ _SECTORS = 8
 
 @dataclass(frozen=True, eq=False)
 class Orientation:
-    """Which way forms run, by the smoothed structure tensor."""
+    """Local edge orientation, from the smoothed structure tensor."""
 
     tangent: Array
     """Unit vectors (x, y) along edges, [H, W, 2]; their sign means nothing."""

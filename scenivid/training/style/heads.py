@@ -1,6 +1,6 @@
-"""Lessons of heads, which few free photographs show: two in many lights and shapes, painted and drawn ones.
+"""Training pairs of heads, which few free photographs show: augmented portraits and synthetic heads.
 
-They are painted large, with eyes and mouths left whole; shrunk, they teach small faces (`examples`).
+Targets are made at a large size, with eyes and mouths kept intact; `batches` shrinks them to small faces.
 """
 
 from __future__ import annotations
@@ -11,9 +11,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from flattening.filters import Array, blur, luma, warp
-from flattening.teacher import Lesson, Pixels, lesson
 from scenivid.oklab import rise
+from scenivid.training.data.images import Entry, decode
+from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
+from scenivid.training.style.teachers import TARGET, Teacher, labelled
 
 ROOM = 2.0
 """Side of a head's square, in widths of its face."""
@@ -23,32 +24,36 @@ _SKIN = 0.92, 0.68, 0.54
 
 def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
     """Middle (x, y) and width of a face, by the name of a picture in that folder of the open data set."""
-    listed = tomllib.loads(Path(__file__).with_name("portraits.toml").read_text("utf-8"))
+    listed = tomllib.loads(Path(__file__).with_name("faces.toml").read_text("utf-8"))
     return {name: tuple(face) for name, face in listed[folder].items()}
 
 
-def portrait(random: np.random.Generator, side: int, photo: Pixels, face: tuple[int, int, int]) -> Lesson:
+def portrait(
+    teacher: Teacher, side: int, entry: Entry, face: tuple[int, int, int], random: np.random.Generator
+) -> Pixels:
     """The head of one of `known_faces`."""
     x, y, width = face
-    square = cv2.getRectSubPix(photo, (round(ROOM * width),) * 2, (x, y))
-    return _varied(random, cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC) / np.float32(255))
+    square = cv2.getRectSubPix(np.asarray(decode(entry)), (round(ROOM * width),) * 2, (x, y))
+    return _varied(
+        teacher, random, cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC) / np.float32(255)
+    )
 
 
-def drawn_head(random: np.random.Generator, side: int) -> Lesson:
+def synthetic_head(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
     """A rough head of ellipses."""
     wall = cv2.resize(random.uniform(0.1, 0.9, (3, 3, 3)).astype(np.float32), (side, side))
     drawn, share = _head(random, side, side / ROOM)
-    return _varied(random, blur(wall + share * (drawn - wall), random.uniform(0.8, 1.8)))
+    return _varied(teacher, random, blur(wall + share * (drawn - wall), random.uniform(0.8, 1.8)))
 
 
 def oval(side: int, inner: float, outer: float) -> Array:
     """1 within `inner` widths of a face from the middle of its square, 0 beyond `outer`; a little taller."""
-    y, x = (np.mgrid[:side, :side].astype(np.float32) + 0.5) * (ROOM / side) - ROOM / 2
-    return np.asarray(1 - rise(np.hypot(1.15 * x, y), inner, outer), np.float32)
+    axis = (np.arange(side, dtype=np.float32) + 0.5) * (ROOM / side) - ROOM / 2
+    return np.asarray(1 - rise(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
 
 
-def _varied(random: np.random.Generator, rgb: Array) -> Lesson:
-    """The lesson of a head that is bent, lit from elsewhere, and has another skin."""
+def _varied(teacher: Teacher, random: np.random.Generator, rgb: Array) -> Pixels:
+    """The pair of a head after a random warp and changes of lighting and skin tone."""
     side = len(rgb)
 
     def field(knots: int, channels: int, deviation: float) -> Array:
@@ -59,13 +64,12 @@ def _varied(random: np.random.Generator, rgb: Array) -> Lesson:
     rgb = (rgb * random.uniform(0.55, 1.05) * np.exp(field(4, 1, 0.18) + field(1, 3, 0.05))).clip(0, 1)
     light = np.log(luma(rgb) + 0.05)
     strong = rise(blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70), 0.05, 0.11)
-    made = lesson(np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
-    for target in made.targets:
-        target[..., :3] = _made_up(target[..., :3].astype(np.float32))
-    return made
+    pair = labelled(teacher, np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
+    pair[..., TARGET] = _darker_features(pair[..., TARGET].astype(np.float32))
+    return pair
 
 
-def _made_up(painted: Array) -> Array:
+def _darker_features(painted: Array) -> Array:
     """Darker eyes, brows and lips: the grades lift the shade, and would leave them pale."""
     side, light = len(painted), luma(painted) + 8
     skin = cv2.morphologyEx(light, cv2.MORPH_CLOSE, np.ones((side // 28 * 2 + 1,) * 2))

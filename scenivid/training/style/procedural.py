@@ -1,19 +1,16 @@
-"""What the embedded styles learn: a photograph as each look paints it, and its outlines.
+"""The teacher of the built-in styles: a flattened photograph and its outlines.
 
-Filters lay out patches of colour, small strong things come back, and a network that knows only drawings
-draws the result cleanly. That takes seconds a picture, and flickers. Light and colours are left to the grade.
+Filters flatten the image into regions, small high-contrast details are restored, and a network trained on
+animation redraws the result. That takes about a second per crop, and flickers. Colour is left to the grade.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from flattening.animation import redrawn
-from flattening.filters import (
+from scenivid.oklab import rise
+from scenivid.training.style.filters import (
     Array,
     blur,
     blur_along,
@@ -24,10 +21,9 @@ from flattening.filters import (
     shock,
     warp,
 )
-from flattening.looks import LOOKS, Brush
-from scenivid.oklab import rise
+from scenivid.training.style.realesrgan import redrawn
+from scenivid.training.style.recipe import Brush
 
-Pixels = NDArray[np.uint8]
 _GAMMA = 0.75
 """Pictures are filtered about as light as grades show them: forms in the shade count as much as others."""
 _CLARITY_LIMIT = 0.06
@@ -42,32 +38,16 @@ _CROWDED = 0.012, 0.03
 """Share of a neighbourhood that short strokes cover, from which on it is foliage or gravel."""
 
 
-@dataclass(frozen=True, eq=False)
-class Lesson:
-    """A photograph and what is to be made of it, uint8."""
-
-    photo: Pixels
-    """[H, W, 3]."""
-    targets: Pixels
-    """[looks, H, W, 4]: RGB and the line field."""
-
-
-def lesson(photo: Pixels, features: Array | None = None) -> Lesson:
-    """The lesson of a photograph; see `paint`."""
-    targets = [paint(photo / np.float32(255), look.brush, features) for look in LOOKS.values()]
-    return Lesson(photo, (np.stack(targets) * 255 + 0.5).clip(0, 255).astype(np.uint8))
-
-
-def paint(rgb: Array, brush: Brush, features: Array | None = None) -> Array:
-    """RGB and the line field, [H, W, 4], of a photograph, [H, W, 3], both in [0, 1].
+def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
+    """See `Teacher.paint`; the detail mask is empty.
 
     Args:
-        features: 1 at eyes and mouths, which no brush goes over, [H, W].
+        features: 1 at eyes and mouths, which aren't flattened, [H, W].
     """
     rgb = rgb**_GAMMA
     clear = _clarified(rgb, brush.clarity)
     patches = kuwahara(clear, brush.radius)
-    for _ in range(brush.melts):
+    for _ in range(brush.merges):
         patches = cv2.bilateralFilter(shock(patches, brush.radius / 2, 2), 17, 0.07, 6)
     patches = kuwahara(shock(patches, 0.42 * brush.radius, 0.3 * brush.radius), brush.radius)
     fine = blur_along(clear, orientation(clear, 1.5).tangent, 1)
@@ -76,9 +56,10 @@ def paint(rgb: Array, brush: Brush, features: Array | None = None) -> Array:
         share = np.maximum(share, features)
     drawn = redrawn(patches + share[..., None] * (fine - patches))
     flat = _tempered(drawn, rgb)
-    if brush.melts:
+    if brush.merges:
         flat = _of_one_colour(domain_transform(flat, flat, 24, 0.05))
-    return np.dstack([flat ** (1 / _GAMMA), _pruned(outlines(drawn, rgb), drawn, features)])
+    line = _pruned(outlines(drawn, rgb), drawn, features)
+    return np.dstack([flat ** (1 / _GAMMA), line, np.zeros_like(line)])
 
 
 def outlines(drawn: Array, photo: Array) -> Array:

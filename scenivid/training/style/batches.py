@@ -1,9 +1,10 @@
-"""Crops of lessons to learn from, with small faces, letters and wires set into them."""
+"""Augmented crops of the training pairs, with small faces, letters and wires pasted in."""
 
 from __future__ import annotations
 
 import string
-from pathlib import Path
+from collections.abc import Mapping
+from functools import cache
 from typing import Any
 
 import cv2
@@ -11,18 +12,18 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
+from torch import Tensor
 
-from flattening.filters import Array, blur, luma, warp
-from flattening.heads import ROOM, oval
-from flattening.lessons import read_lessons
-from flattening.patterns import tiles
-from flattening.teacher import Pixels
+from scenivid.styles.pyramid.shape import MULTIPLE
+from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
+from scenivid.training.style.heads import ROOM, oval
+from scenivid.training.style.patterns import tiles
+from scenivid.training.style.recipe import Recipe
+from scenivid.training.style.teachers import DETAIL, LINE, PHOTO, TARGET
 
-_PHOTO, _PAINT, _LINE, _DETAIL = slice(0, 3), slice(3, 6), 6, 7
-"""Channels of a crop; the last is 1 where the photograph's own detail has to stay."""
-_KINDS = {"photo": 0.76, "head": 0.2, "heap": 0.04}
-"""Share of the crops that each kind of lesson gives."""
-_PEOPLED = {"photo": 0.25, "head": 0.5, "heap": 0.0}
+_KINDS = {"photo": 0.76, "head": 0.2, "clutter": 0.04}
+"""Share of the crops that each kind of pair supplies."""
+_PEOPLED = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
 """Share of those into which heads are set: among skin and hair they are hardest to find."""
 _FACES = 18, 90
 """Widths of the faces that are set in, in pixels."""
@@ -31,61 +32,78 @@ _JPEG, _NOISE, _BLOTS = (50, 97), 4.0, 5.0
 blots of colour, as codecs leave them in the shade."""
 _SMALLER = 0.5, 0.8
 """Size of frames that are enlarged before they are painted, over what they are enlarged to."""
-Batch = tuple[torch.Tensor, torch.Tensor]
-"""What a camera might have seen, [N, 3, H, W], and its targets, with 5 channels: RGB, the line field, and
-where detail stays."""
+_TILES_EVERY, _TILES_MARGIN = 5, 64
+"""One step in five is on tiles alone, in a crop that is larger by this many pixels: periodic textures alias
+against the network's coarsest stride, which a small crop hardly shows."""
 
 
-class Examples:
-    """The lessons of a folder, in the look at that place of `LOOKS`."""
+class Batches:
+    """An `EndlessSet` whose items are whole batches, each a function of the seed and its index.
 
-    def __init__(self, folder: Path, look: int) -> None:
-        self._lessons = {kind: read_lessons(folder, kind, look) for kind in _KINDS}
+    An item has "photo", [N, H, W, 3], and "target", [N, H, W, 5], in [0, 1]. The last crop repeats the first,
+    with other noise and moved by "shift" pixels down and right. "tiles" says whether it shows only tiles.
+    """
 
-    def batch(self, random: np.random.Generator, count: int, side: int, shift: tuple[int, int]) -> Batch:
-        """So many crops, and the first again, with other noise, from `shift` pixels down and right."""
-        return _batch(random, [self._crop(random, side + max(shift)) for _ in range(count)], side, shift)
+    def __init__(self, pairs: Mapping[str, list[Pixels]], recipe: Recipe, processes: int = 1) -> None:
+        self._pairs, self._recipe, self._processes = pairs, recipe, processes
+        self._kinds = [kind for kind in _KINDS if kind in pairs]
+        shares = np.array([_KINDS[kind] for kind in self._kinds])
+        self._shares = shares / shares.sum()
+
+    def __getitem__(self, index: int) -> dict[str, Any]:
+        random, side = np.random.default_rng((self._recipe.run.seed, 1, index)), self._recipe.crop
+        down, right = (int(shift) for shift in random.integers(MULTIPLE, size=2))
+        on_tiles = index // self._processes % _TILES_EVERY == _TILES_EVERY - 1
+        if on_tiles:
+            side += _TILES_MARGIN
+            surface = np.dstack(tiles(random, side + max(down, right)))
+            crops = [np.pad(np.rot90(surface, int(random.integers(4))), ((0, 0), (0, 0), (0, 2)))]
+        else:
+            crops = [self._crop(random, side + max(down, right))]
+            crops += [self._crop(random, side) for _ in range(self._recipe.batch - 1)]
+        photo, target = _stacked(random, [crop[:side, :side] for crop in (*crops, crops[0][down:, right:])])
+        return {"photo": photo, "target": target, "shift": torch.tensor([down, right]), "tiles": on_tiles}
+
+    def fixed(self, count: int) -> tuple[Tensor, Tensor]:
+        """Photographs and targets that are the same at every call."""
+        random = np.random.default_rng((self._recipe.run.seed, 2))
+        return _stacked(random, [self._crop(random, self._recipe.crop) for _ in range(count)])
 
     def _any(self, random: np.random.Generator, kind: str) -> Pixels:
-        return self._lessons[kind][random.integers(len(self._lessons[kind]))]
+        return self._pairs[kind][int(random.integers(len(self._pairs[kind])))]
 
     def _crop(self, random: np.random.Generator, side: int) -> Array:
         """[side, side, 8] in 0..255."""
-        kind = str(random.choice(list(_KINDS), p=list(_KINDS.values())))
-        whole = self._any(random, kind)
-        top, left = random.integers(len(whole) - side + 1, size=2)
+        kind = self._kinds[random.choice(len(self._kinds), p=self._shares)]
+        pair = self._any(random, kind)
+        if len(pair) < side:
+            pair = np.pad(pair, ((0, side - len(pair)),) * 2 + ((0, 0),), "reflect")
+        top, left = random.integers(len(pair) - side + 1, size=2)
         turns = 0 if kind == "head" else int(random.integers(4))
-        crop = np.zeros((side, side, 8), np.float32)
-        crop[..., :_DETAIL] = np.rot90(whole[top : top + side, left : left + side], turns)
+        crop = np.rot90(pair[top : top + side, left : left + side], turns).astype(np.float32, "C")
         if random.random() < 0.3:
             _recolour(random, crop)
         if random.random() < _PEOPLED[kind]:
             width = float(np.exp(random.uniform(*np.log(_FACES))))
             for _ in range(random.integers(1, 4) if width < side / 3 else 1):
-                _set_head(random, crop, self._any(random, "head"), width)
+                _paste_head(random, crop, self._any(random, "head"), width)
         elif random.random() < 0.15:
-            _set_marks(random, crop)
+            _paste_marks(random, crop)
         if random.random() < 0.05:  # fades, to black and to white
-            ground = random.choice((0, 0, 255)) * np.float32([1] * _LINE + [0, 0])
+            ground = np.array([random.choice((0, 0, 255))] * LINE + [0, 0], np.float32)
             crop += random.uniform(0.6, 1) * (ground - crop)
         return crop[:, :: random.choice((-1, 1))]
 
 
-def tiled_batch(random: np.random.Generator, side: int, shift: tuple[int, int]) -> Batch:
-    """A new surface of tiles or bricks, and the same from `shift` pixels down and right."""
-    colours = np.dstack(tiles(random, side + max(shift)))
-    crop = np.pad(np.rot90(colours, int(random.integers(4))), ((0, 0), (0, 0), (0, 2)))
-    return _batch(random, [crop], side, shift)
+def _stacked(random: np.random.Generator, crops: list[Array]) -> tuple[Tensor, Tensor]:
+    photos = np.stack([_degraded((crop[..., PHOTO] + 0.5).astype(np.uint8), random) for crop in crops])
+    targets = np.stack([crop[..., TARGET.start :] for crop in crops])
+    return torch.from_numpy(photos).div_(255).clamp_(0, 1), torch.from_numpy(targets).div_(255)
 
 
-def _batch(random: np.random.Generator, crops: list[Array], side: int, shift: tuple[int, int]) -> Batch:
-    crops = [crop[:side, :side] for crop in (*crops, crops[0][shift[0] :, shift[1] :])]
-    seen = [_spoilt((crop[..., _PHOTO] + 0.5).astype(np.uint8), random) for crop in crops]
-    wanted = [crop[..., _PAINT.start :] for crop in crops]
-    few, many = (
-        torch.from_numpy(np.stack(images)).permute(0, 3, 1, 2).div_(255) for images in (seen, wanted)
-    )
-    return few.clamp(0, 1), many
+@cache
+def _font(size: int) -> Any:
+    return ImageFont.load_default(size)
 
 
 def _recolour(random: np.random.Generator, crop: Array) -> None:
@@ -93,19 +111,19 @@ def _recolour(random: np.random.Generator, crop: Array) -> None:
     saturation = 0 if random.random() < 0.12 else random.uniform(0.6, 1.8)
     mixing = saturation * np.eye(3) + (1 - saturation) / 3
     mixing *= random.uniform(0.55, 1.25) * np.exp(random.normal(0, 0.07, (3, 1)))
-    for part in (_PHOTO, _PAINT):
+    for part in (PHOTO, TARGET):
         crop[..., part] = cv2.transform(crop[..., part], mixing).clip(0, 255)
 
 
-def _set_head(random: np.random.Generator, crop: Array, head: Pixels, width: float) -> None:
+def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: float) -> None:
     """Set a head in, with a face of that width. The smaller it is, the nearer to the photograph it stays."""
     side = round(ROOM * width)
-    parts = head[..., _PHOTO], head[..., _PAINT], cv2.dilate(head[..., _LINE], np.ones((2, 2)))
+    parts = head[..., PHOTO], head[..., TARGET], cv2.dilate(head[..., LINE], np.ones((2, 2)))
     shrunk = (cv2.resize(part, (side, side), interpolation=cv2.INTER_AREA) for part in parts)
     small = np.dstack([*shrunk, oval(side, 0.3 + 8 / width, 0.5 + 9 / width)])
     turned = oval(side, 0, 0.85)[..., None] * np.float32(width * random.normal(0, (0.15, 0.07)))
     small = np.dstack([warp(part, turned, cv2.INTER_CUBIC) for part in np.dsplit(small, 2)])
-    colours, skin = small[..., :_LINE], small[side // 2, side // 3 : -side // 3, :_LINE].mean(0)
+    colours, skin = small[..., :LINE], small[side // 2, side // 3 : -side // 3, :LINE].mean(0)
     colours += random.uniform(0, 0.45) * oval(side, 0.3, 0.8)[..., None] * (skin - colours)  # softer features
     if random.random() < 0.5:  # long hair, which hides a part of the face
         hair = np.tile(np.float32((60, 42, 30)) * random.uniform(0.2, 3.5) * random.uniform(0.85, 1.15, 3), 2)
@@ -114,16 +132,16 @@ def _set_head(random: np.random.Generator, crop: Array, head: Pixels, width: flo
             oval(side, 0.5, 0.58), (side // 16, int(width * random.uniform(-0.2, 0.2))), (0, 1)
         )
         colours += hidden[..., None] * (hair * strands - colours)
-        small[..., _LINE] *= 1 - hidden
+        small[..., LINE] *= 1 - hidden
     colours *= np.exp(cv2.resize(random.normal(0, 0.2, (4, 4)), (side, side)))[..., None]
-    small[..., _DETAIL] *= np.interp(width, (36, 70), (1, 0))
-    photo = small[..., _PHOTO]
+    small[..., DETAIL] *= np.interp(width, (36, 70), (1, 0))
+    photo = small[..., PHOTO]
     accented = photo + 0.8 * luma(photo - blur(photo, width / 8))[..., None]
-    small[..., _PAINT] += small[..., _DETAIL, None] * (accented - small[..., _PAINT])
-    small[..., _LINE] *= (1 - small[..., _DETAIL]) * min(1, width / 60)
-    small[..., _DETAIL] *= 255
+    small[..., TARGET] += small[..., DETAIL, None] * (accented - small[..., TARGET])
+    small[..., LINE] *= (1 - small[..., DETAIL]) * min(1, width / 60)
+    small[..., DETAIL] *= 255
     _recolour(random, small)
-    around, own = (np.array(cv2.mean(image[::4, ::4, _PHOTO])[:3]) + 20 for image in (crop, small))
+    around, own = (np.array(cv2.mean(image[::4, ::4, PHOTO])[:3]) + 20 for image in (crop, small))
     colours *= np.tile(around / own, 2) ** random.uniform(0, 0.7)  # in the light of the place
     placing = cv2.getRotationMatrix2D((side / 2, side / 2), random.normal(0, 20), 1)
     placing[0] *= random.uniform(0.7, 1.1)
@@ -139,7 +157,7 @@ def _set_head(random: np.random.Generator, crop: Array, head: Pixels, width: flo
     crop += cover.clip(0, 1)[..., None] * (np.dstack(placed).clip(0, 255) - crop)
 
 
-def _set_marks(random: np.random.Generator, crop: Array) -> None:
+def _paste_marks(random: np.random.Generator, crop: Array) -> None:
     """Set letters or wires in, which stay as they are."""
     side = 2 * len(crop)
     sheet = Image.new("L", (side, side))
@@ -148,20 +166,20 @@ def _set_marks(random: np.random.Generator, crop: Array) -> None:
         if letters:
             text = "".join(random.choice(list(string.ascii_letters + string.digits + "  "), 14))
             place = random.uniform(0, 0.3) * side, (row + random.uniform(0.4, 0.7)) * side / 4
-            font = ImageFont.load_default(int(random.integers(22, 56)))
+            font = _font(int(random.integers(22, 56)))
             pen.text(place, text, 255, font, stroke_width=int(random.random() < 0.3))
         else:
             ends = np.array([(0, random.uniform(0, side)), (side, random.uniform(0, side))])
             pen.line(ends[:, :: random.choice((-1, 1))].ravel().tolist(), 255, int(random.integers(2, 5)))
     cover = blur(np.asarray(sheet.reduce(2), np.float32) / 255, random.uniform(0.2, 0.6))
-    colour = random.uniform(0, 50, 3) + (205 if crop[..., _PHOTO].mean() < random.uniform(70, 150) else 0)
-    crop[..., :_LINE] += random.uniform(0.6, 1) * cover[..., None] * (np.tile(colour, 2) - crop[..., :_LINE])
+    colour = random.uniform(0, 50, 3) + (205 if crop[..., PHOTO].mean() < random.uniform(70, 150) else 0)
+    crop[..., :LINE] += random.uniform(0.6, 1) * cover[..., None] * (np.tile(colour, 2) - crop[..., :LINE])
     near = cv2.dilate(cover, np.ones((3, 3)))
-    crop[..., _LINE] *= 1 - near
-    crop[..., _DETAIL] = 255 * near
+    crop[..., LINE] *= 1 - near
+    crop[..., DETAIL] = 255 * near
 
 
-def _spoilt(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
+def _degraded(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
     """As codecs, lenses, sensors and enlargements leave it."""
     size = photo.shape[1::-1]
     image = photo.astype(np.float32)

@@ -1,0 +1,101 @@
+"""Losses of the pyramid network. Outputs and targets are [N, 5, H, W]: RGB, line field and detail mask.
+
+The teacher's borders can't be predicted to the pixel, so pixel losses alone would ask for a blur.
+`sharpness` asks for borders as crisp and as smooth as the teacher's, wherever in a cell they lie.
+"""
+
+from __future__ import annotations
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+TILE_WEIGHTS = {"pixel": 0.5, "gradient": 0.5, "chroma": 0.5, "line": 0.6, "detail": 0.5, "shift": 4 / 3}
+"""Factors on the recipe's weights in steps on tiles and bricks, which should be stable rather than crisp."""
+_DETAIL = 3.0
+"""Extra weight of faces, letters and wires."""
+_CELL, _MARGIN = 12, 8
+"""Pixels: the side of a cell, and the border of a crop in which a shifted crop sees other content."""
+_GAIN, _NOISE = 40.0, 0.002
+"""The discriminator's gain on gradients, and the noise that hides the targets' 8-bit quantisation."""
+
+
+class Reconstruction(nn.Module):
+    """The losses that compare an output with its target, by name. A module, so that it can be compiled."""
+
+    def forward(self, output: Tensor, target: Tensor, tiles: bool) -> dict[str, Tensor]:
+        colours, line, share = torch.split(output, [3, 1, 1], 1)
+        painted, inked, detail = torch.split(target.contiguous(), [3, 1, 1], 1)
+        weight = 1 + _DETAIL * detail
+        ours, theirs = gradients(colours), gradients(painted)
+        chroma = F.avg_pool2d(colours - painted, 2).diff(dim=1)  # colour grades amplify chroma noise
+        losses = {
+            "pixel": ((colours - painted).abs() * weight).mean(),
+            "gradient": 2 * ((ours - theirs).abs() * weight[..., 1:, 1:]).mean(),
+            "chroma": chroma.diff(dim=2).abs().mean() + chroma.diff(dim=3).abs().mean(),
+            "line": F.binary_cross_entropy(0.998 * line + 0.001, inked, 1 + inked),
+            "detail": F.binary_cross_entropy(0.998 * share + 0.001, 0.9 * detail, weight),
+        }
+        if tiles:
+            return losses
+        return losses | {
+            "sharpness": F.l1_loss(_edge_statistics(ours), _edge_statistics(theirs)),
+            # A line is drawn or left out, where cross-entropy alone would make it faint.
+            "dice": 1 - 2 * torch.minimum(line, inked).mean() / (line.mean() + inked.mean() + 0.005),
+            "stray": (line * (1 - _near(inked))).mean(),
+        }
+
+
+class Discriminator(nn.Module):
+    """A least-squares PatchGAN (Mao et al. 2017) on luma gradients and lines: it judges shapes only."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        layers: list[nn.Module] = []
+        for into, out in ((3, 16), (16, 32), (32, 48)):
+            layers += [nn.Conv2d(into, out, 4, 2), nn.LeakyReLU(0.2)]
+        self.layers = nn.Sequential(*layers, nn.Conv2d(48, 1, 1))
+
+    def forward(self, images: Tensor, label: float) -> Tensor:
+        """The mean squared distance of its scores from `label`: 1 for real, 0 for fake."""
+        light = images[:, :3].mean(1, keepdim=True)
+        edges = F.softsign(_GAIN * gradients(light + _NOISE * torch.randn_like(light)))
+        features = torch.cat([edges, images[:, 3:4, 1:, 1:].square()], 1)
+        scores: Tensor = self.layers(features.contiguous(memory_format=torch.channels_last))
+        return (scores - label).square().mean()
+
+
+def shift_loss(first: Tensor, second: Tensor, down: int, right: int) -> Tensor:
+    """Shift equivariance (Zhang 2019): the RMS difference where the outputs of two crops overlap."""
+    rows, columns = first.shape[1] - down, first.shape[2] - right
+    error = first[:, down:, right:] - second[:, :rows, :columns]
+    error = error[:, _MARGIN:-_MARGIN, _MARGIN:-_MARGIN].square()
+    return (error[:3].mean() + 0.25 * error[3].mean() + 1e-7).sqrt()
+
+
+def gradients(rgb: Tensor) -> Tensor:
+    """Horizontal and vertical differences of brightness, [N, 2, H - 1, W - 1]."""
+    light = rgb.mean(1)
+    return torch.stack([light.diff(dim=2)[:, 1:], light.diff(dim=1)[..., 1:]], 1)
+
+
+def _near(inked: Tensor) -> Tensor:
+    """1 within about ten pixels of a line."""
+    cells = F.max_pool2d(F.max_pool2d(inked, 4, ceil_mode=True), 5, 1, 2)
+    return F.interpolate((3 * cells).clamp(max=1), inked.shape[-2:])
+
+
+def _edge_statistics(gradient: Tensor) -> Tensor:
+    """For each cell: how steep its edges are, how much of it isn't flat, and how ragged its borders are
+    (the smaller eigenvalue of the structure tensor). As roots, so that faint borders count."""
+    x, y = torch.split(gradient, 1, 1)
+    energy = x * x + y * y + 2e-6
+    x, y = (x[..., 1:, 1:] + x[..., :-1, 1:]) / 2, (y[..., 1:, 1:] + y[..., 1:, :-1]) / 2  # co-sited
+    xx, xy, yy = (F.avg_pool2d(product, _CELL // 2) for product in (x * x, x * y, y * y))
+    ragged = (xx * yy - xy * xy).clamp_min(0) / (xx + yy + 1e-6) + 1e-6
+    parts = (
+        F.avg_pool2d(energy, _CELL) ** 0.25,
+        F.avg_pool2d(energy.sqrt().sqrt(), _CELL),
+        1.5 * F.avg_pool2d(ragged**0.25, 2),
+    )
+    return torch.cat([part.flatten(1) for part in parts], 1)

@@ -1,0 +1,113 @@
+"""One training step of the pyramid network."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping
+from dataclasses import asdict
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from scenivid.errors import DependencyError
+from scenivid.ink import compose
+from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.training.data.samples import Stream
+from scenivid.training.run.log import grid
+from scenivid.training.run.program import Stateful, constant_then_linear, set_learning_rate, update_ema
+from scenivid.training.run.speed import adam, compiled, laid_out
+from scenivid.training.run.world import World
+from scenivid.training.style.batches import Batches
+from scenivid.training.style.losses import TILE_WEIGHTS, Discriminator, Reconstruction, shift_loss
+from scenivid.training.style.recipe import Recipe
+from scenivid.training.style.student import Student
+
+_CLIP = 0.5
+"""Largest norm of the gradient."""
+
+
+class StyleProgram:
+    """The student, its moving average and the discriminator; see `run.program.Program`.
+
+    Args:
+        start: weights of a pyramid style to begin with.
+    """
+
+    def __init__(
+        self, recipe: Recipe, batches: Batches, world: World, start: Mapping[str, Tensor] | None = None
+    ) -> None:
+        self.recipe, self.batches, self.world = recipe, batches, world
+        torch.manual_seed(recipe.run.seed)
+        self.net = Student(PyramidParams(widths=recipe.widths))
+        if start is not None:
+            self.net.load_exported(start, recipe.emphasis)
+        self.net.to(world.device)
+        self.ema = copy.deepcopy(self.net).requires_grad_(False)
+        self.optimizer = soap(self.net)
+        self.discriminator = laid_out(Discriminator(), world.device)
+        self.d_optimizer = adam(self.discriminator.parameters(), 1e-3, (0.5, 0.99), world.device)
+        self.reconstruction = Reconstruction()
+        compiled(self.reconstruction, recipe.compile)
+        self.stream = Stream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
+
+    def state(self) -> Mapping[str, Stateful]:
+        """Networks and optimisers."""
+        names = "net", "ema", "optimizer", "discriminator", "d_optimizer"
+        return {name: getattr(self, name) for name in names}
+
+    def step(self, index: int) -> Mapping[str, Tensor | float]:
+        """One optimiser step; reports the unweighted losses, except on tiles."""
+        recipe, batch = self.recipe, self.stream.batch(index)["batch"]
+        schedule = constant_then_linear(index, recipe.run.steps, 1 - recipe.decay)
+        rate = recipe.learning_rate * min(schedule, (index + 1) / max(recipe.warmup, 1))
+        set_learning_rate(self.optimizer, rate)
+        photo, target = (self._on_device(batch[key][0]) for key in ("photo", "target"))
+        tiles = bool(batch["tiles"])
+        output = self.net(photo)
+        # Tiles have another size, and are too rare to be worth a second compilation.
+        losses = (self.reconstruction.forward if tiles else self.reconstruction)(output, target, tiles)
+        losses["shift"] = shift_loss(output[0], output[-1], *batch["shift"][0].tolist())
+        if not tiles and recipe.weights.adversarial and index >= recipe.adversarial_from:
+            self._update_discriminator(target[:2], output[:2].detach())
+            losses["adversarial"] = self.discriminator(output[1:], 1.0)
+        weights = asdict(recipe.weights)
+        scales = TILE_WEIGHTS if tiles else dict.fromkeys(weights, 1.0)
+        total = torch.stack([weights[name] * scales[name] * loss for name, loss in losses.items()]).sum()
+        parameters = list(self.net.matrices.values())
+        self.optimizer.zero_grad(set_to_none=True)
+        torch.autograd.backward(total, inputs=parameters)
+        self.world.average_gradients(parameters)
+        torch.nn.utils.clip_grad_norm_(parameters, _CLIP)
+        self.optimizer.step()
+        update_ema(self.ema.matrices, self.net.matrices, min(recipe.ema, (1 + index) / (10 + index)))
+        return {} if tiles else self.world.joint({name: loss.detach() for name, loss in losses.items()})
+
+    @torch.no_grad()
+    def samples(self) -> Tensor:
+        """Rows of input, target and output, inked."""
+        photo, target = map(self._on_device, self.batches.fixed(8))
+        images = target, self.ema(photo)
+        return grid([photo, *(compose(one[:, :3], one[:, 3:4], self.recipe.ink) for one in images)])
+
+    def _on_device(self, images: Tensor) -> Tensor:
+        return images.to(self.world.device, non_blocking=True).permute(0, 3, 1, 2)
+
+    def _update_discriminator(self, real: Tensor, fake: Tensor) -> None:
+        self.d_optimizer.zero_grad(set_to_none=True)
+        (self.discriminator(real, 1.0) + self.discriminator(fake, 0.0)).backward()
+        self.world.average_gradients(list(self.discriminator.parameters()))
+        self.d_optimizer.step()
+
+
+def soap(student: Student) -> Any:
+    """The SOAP optimiser (Vyas et al. 2024): Adam in the eigenbasis of each matrix's gradient covariance.
+
+    Raises:
+        DependencyError: pytorch-optimizer isn't installed.
+    """
+    try:
+        from pytorch_optimizer import SOAP
+    except ImportError as exc:
+        raise DependencyError("training a style needs: pip install 'scenivid[torch]'") from exc
+    return SOAP(student.matrices.values(), betas=(0.95, 0.99), weight_decay=0.01, precondition_frequency=40)

@@ -1,0 +1,144 @@
+"""Settings of `scenivid train style`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from scenivid.errors import ConfigError
+from scenivid.styles.pyramid.palette import Palette
+from scenivid.styles.pyramid.shape import MULTIPLE, PyramidParams
+from scenivid.training.recipe import RunSettings, harmless
+
+PROCEDURAL = "procedural"
+"""The teacher of the built-in styles, see `procedural`."""
+SMALLEST_CROP = 3 * MULTIPLE
+"""Pixels. The shift loss needs an overlap that is left after a shift of up to `MULTIPLE` and its margins."""
+
+
+@dataclass(frozen=True)
+class Brush:
+    """How the procedural teacher flattens an image."""
+
+    radius: float = 6.0
+    """Radius of the Kuwahara filter, in pixels."""
+    clarity: float = 1.0
+    """Local contrast that is added, as a share of the image's own."""
+    merges: int = 0
+    """Passes that merge neighbouring regions of similar colour."""
+
+    def __post_init__(self) -> None:
+        if not (1 <= self.radius <= 32 and 0 <= self.clarity <= 4 and 0 <= self.merges <= 8):
+            raise ConfigError("brush: radius must be 1 to 32, clarity 0 to 4, and merges 0 to 8")
+
+
+@dataclass(frozen=True)
+class Emphasis:
+    """Gains on the last layer, applied on export. Regression makes the network hedge where it can't predict
+    the teacher; these gains undo some of that, at the price of flicker."""
+
+    flatness: float = 1.0
+    crispness: float = 1.0
+    """Of the borders between regions."""
+    line: float = 1.0
+    """Above 1, lines get thinner and faint ones disappear."""
+    detail_bias: float = 0.0
+    """Added to the logit of the detail mask, so that what may be a small face is preserved."""
+    detail_gain: float = 1.0
+    """Multiplies that logit first, so that what hardly resembles a face, such as gravel, is flattened."""
+
+    def __post_init__(self) -> None:
+        if min(self.flatness, self.crispness, self.line, self.detail_gain) <= 0:
+            raise ConfigError("emphasis: flatness, crispness, line and detail_gain must be above 0")
+
+
+@dataclass(frozen=True)
+class Weights:
+    """Weight of each loss; see `losses`."""
+
+    pixel: float = 1.0
+    gradient: float = 0.7
+    chroma: float = 1.0
+    sharpness: float = 2.0
+    line: float = 0.05
+    dice: float = 0.025
+    stray: float = 0.5
+    detail: float = 0.06
+    shift: float = 0.9
+    adversarial: float = 0.04
+
+
+@dataclass(frozen=True)
+class Recipe:
+    """Settings of one style."""
+
+    program: Literal["style"] = "style"
+    run: RunSettings = RunSettings(steps=20_000, log_every=100, sample_every=2000, checkpoint_minutes=2.0)
+    photos: Path = Path("data/open/photos")
+    portraits: Path | None = None
+    """The painted portraits of the open data set, which add faces to the training data."""
+    brush: Brush = Brush()
+    start: str | None = None
+    """A pyramid style to fine-tune, by name or file; none = from scratch."""
+    widths: tuple[int, ...] = PyramidParams.widths
+    """Channels of each level of the network."""
+    size: int = 304
+    """Side of a training pair, in pixels."""
+    images: int = 2000
+    """Most photographs that are used; a pair takes 0.65 MB of memory at the default size."""
+    heads: int = 24
+    """Synthetic heads, and variations of each photographed one."""
+    clutter: int = 32
+    """Synthetic images of leaves and pebbles."""
+    cache: Path | None = harmless(None)
+    """Folder in which the training pairs are kept; none = OUT/pairs."""
+    crop: int = 112
+    batch: int = 4
+    """Crops per step and process, besides a shifted copy of the first."""
+    weights: Weights = Weights()
+    adversarial_from: int = 0
+    """First step of the adversarial loss."""
+    learning_rate: float = 2e-3
+    warmup: int = 50
+    decay: float = 0.3
+    """The last share of the steps, in which the learning rate falls linearly to 0."""
+    ema: float = 0.997
+    compile: bool = harmless(False)
+    """Use torch.compile: slow to start, then faster. On a CPU it needs a C++ compiler."""
+    workers: int = harmless(0)
+    """Processes that cut and augment crops."""
+
+    paint: int = harmless(720)
+    """Inference size: the shorter side, in pixels."""
+    emphasis: Emphasis = harmless(Emphasis())
+    grade: Palette = harmless(Palette())
+    ink: float = harmless(0.5)
+    """Default darkness of the lines, 0..1."""
+    shading: float = harmless(0.0)
+    patches: float = harmless(0.0)
+    """See `PyramidParams`."""
+    name: str = harmless("style")
+    """Name of the style and of its file."""
+    description: str = harmless("")
+    licence: str = harmless("")
+    """Licence of the style; empty = unknown, and the model card says so."""
+    commercial_use: bool = harmless(False)
+    """Whether the licences of all images allow it."""
+    data: tuple[str, ...] = harmless(())
+    """Sources of the images with their licences, for the model card."""
+
+    def __post_init__(self) -> None:
+        PyramidParams(shading=self.shading, patches=self.patches, widths=self.widths)
+        if self.crop % MULTIPLE or not SMALLEST_CROP <= self.crop <= self.size - MULTIPLE:
+            raise ConfigError(
+                f"crop must be a multiple of {MULTIPLE} between {SMALLEST_CROP} and size - {MULTIPLE}"
+            )
+        if self.size % 2 or self.size > 2048:
+            raise ConfigError("size must be even and at most 2048")
+        if self.heads < 1 or self.clutter < 0:
+            raise ConfigError("heads must be at least 1, and clutter at least 0")
+        if not (0 <= self.ink <= 1 and 0 < self.decay <= 1 and self.paint >= 64):
+            raise ConfigError("ink must be 0 to 1, decay above 0 and at most 1, and paint at least 64")
+        if not self.name or Path(self.name).name != self.name:
+            raise ConfigError(f"name must be a plain file name, got {self.name!r}")

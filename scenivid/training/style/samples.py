@@ -1,0 +1,127 @@
+"""Training pairs, generated up front and cached on disk: photographs, heads and clutter."""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+import time
+import zipfile
+from collections.abc import Callable, Iterable, Mapping
+from functools import partial
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.machine.atomic import whole
+from scenivid.training.data.images import Entry, decode, scan
+from scenivid.training.run.world import World
+from scenivid.training.style.filters import Pixels
+from scenivid.training.style.heads import known_faces, portrait, synthetic_head
+from scenivid.training.style.patterns import clutter
+from scenivid.training.style.recipe import Recipe
+from scenivid.training.style.teachers import Teacher, labelled
+
+_log = logging.getLogger(__name__)
+
+Job = Callable[[np.random.Generator], Pixels]
+"""Makes one pair; see `teachers.labelled`."""
+_SHORT_SIDES = 320 / 720, 760 / 720
+"""Range of the shorter side to which photographs are resized, relative to the inference size."""
+_REPORT_S = 30.0
+"""Seconds between two progress messages."""
+
+
+def jobs_of(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[Job]], str]:
+    """The jobs by kind, and a digest of everything that their results depend on.
+
+    Raises:
+        DataError: a folder has no usable images.
+    """
+    entries = scan(recipe.photos, smallest=recipe.size // 2 + 1)
+    entries = entries[:: -(-len(entries) // recipe.images)]
+    portraits = scan(recipe.portraits) if recipe.portraits else ()
+    heads: list[Job] = [partial(synthetic_head, teacher, 192)] * recipe.heads
+    heads += _portraits(teacher, entries, "photos", np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2)
+    heads += _portraits(teacher, portraits, "portraits", [208])
+    jobs: dict[str, list[Job]] = {
+        "head": heads,
+        "clutter": [partial(clutter, teacher, 160)] * recipe.clutter,
+        "photo": [partial(_photograph, teacher, entry, recipe) for entry in entries],
+    }
+    files = [(entry.name, entry.size or entry.path.stat().st_size) for entry in (*entries, *portraits)]
+    key = teacher.key, files, recipe.size, recipe.paint, recipe.heads, recipe.run.seed
+    return jobs, hashlib.sha256(repr(key).encode()).hexdigest()[:12]
+
+
+def generate(
+    jobs: Mapping[str, list[Job]], folder: Path, seed: int, world: World, until: float = float("inf")
+) -> dict[str, list[Pixels]]:
+    """All pairs by kind. Those that are missing from `folder`, or damaged, are generated and written there.
+
+    Args:
+        world: the processes of a machine share the work.
+        until: `time.monotonic()` after which only the first pair of each kind is generated.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    # Kinds are interleaved, so that a set that is cut short keeps their proportions.
+    order = sorted((n / len(listed), kind, n) for kind, listed in jobs.items() for n in range(len(listed)))
+    paths = {(kind, number): folder / f"{kind}-{number:05d}.npz" for _, kind, number in order}
+    reported = time.monotonic()
+    for index, ((kind, number), path) in enumerate(paths.items()):
+        now = time.monotonic()
+        if index % world.local_size != world.local_rank or (number and now > until) or _is_intact(path):
+            continue
+        if now - reported > _REPORT_S:
+            _log.info("generating training pair %d of %d", index + 1, len(paths))
+            reported = now
+        pair = jobs[kind][number](np.random.default_rng((seed, number)))
+        with whole(path) as part, part.open("wb") as file:
+            np.savez(file, pair=pair)
+    world.wait()
+    pairs: dict[str, list[Pixels]] = {}
+    for (kind, _), path in paths.items():
+        if path.exists():
+            with np.load(path) as stored:
+                pairs.setdefault(kind, []).append(stored["pair"])
+    return pairs
+
+
+def _is_intact(path: Path) -> bool:
+    if not path.exists():
+        return False
+    try:
+        with zipfile.ZipFile(path) as archive:
+            if archive.testzip() is None:
+                return True
+    except zipfile.BadZipFile:
+        pass
+    _log.warning("%s is damaged and is generated again", path)
+    return False
+
+
+def _portraits(teacher: Teacher, entries: Iterable[Entry], folder: str, sides: Iterable[int]) -> list[Job]:
+    """A job of each size for each image whose face position is known."""
+    faces = known_faces(folder)
+    known = [(entry, faces[entry.path.name]) for entry in entries if entry.path.name in faces]
+    return [partial(portrait, teacher, int(side), entry, face) for entry, face in known for side in sides]
+
+
+def _photograph(teacher: Teacher, entry: Entry, recipe: Recipe, random: np.random.Generator) -> Pixels:
+    return labelled(teacher, _busy_square(np.asarray(decode(entry)), recipe.size, recipe.paint, random))
+
+
+def _busy_square(photo: Pixels, side: int, paint: int, random: np.random.Generator) -> Pixels:
+    """One of a few random squares at a random scale, preferring those with detail."""
+    short = min(photo.shape[:2])
+    scale = max(min(paint * random.uniform(*_SHORT_SIDES), 2 * short), side + 2) / short
+    method = cv2.INTER_AREA if scale < 1 else cv2.INTER_LANCZOS4
+    photo = np.asarray(cv2.resize(photo, None, fx=scale, fy=scale, interpolation=method), np.uint8)
+    squares = []
+    for _ in range(3):
+        top, left = (int(random.integers(length - side + 1)) for length in photo.shape[:2])
+        square = np.ascontiguousarray(photo[top : top + side, left : left + side])
+        small = cv2.resize(square, None, fx=0.25, fy=0.25, interpolation=cv2.INTER_AREA)
+        detail = float(np.abs(cv2.Laplacian(small, cv2.CV_32F)).mean())
+        squares.append((min(detail, 14.0) + random.uniform(0, 6), square))
+    return max(squares, key=lambda scored: scored[0])[1]

@@ -1,1 +1,0 @@
-"""Teaching the network that all embedded styles paint with: what it learns from, and how."""
