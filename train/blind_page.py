@@ -22,7 +22,6 @@ from string import Template
 import av
 import torch
 from measure.pictures import load_photos, read_frames, translate
-from measure.sheets import chosen
 from PIL import Image
 from torch import Tensor
 
@@ -40,8 +39,7 @@ def pictures(photos: Path, clips: list[Path], count: int, side: int) -> list[tup
         frames = to_float(read_frames(path, 60, round(side * 16 / 9)))
         for index in torch.linspace(0, len(frames) - 1, FRAMES_PER_CLIP).long().tolist():
             found.append((f"{path.stem}, frame {index}", frames[index : index + 1]))
-    held = load_photos(photos, side)
-    return (found + [held[index] for index in chosen(held, count)])[:count]
+    return (found + load_photos(photos, side, count=count))[:count]
 
 
 def jpeg(image: Tensor, width: int, quality: int) -> str:

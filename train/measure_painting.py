@@ -30,12 +30,11 @@ from typing import Any
 import numpy as np
 import torch
 from measure.faces import Detector, Pixels, crowd, drift, open_detector, portraits
-from measure.figures import strongest_edges
 from measure.moved import PAN, TEXTURES, VIEW, as_image, change, pulse, views
 from measure.pictures import Apply, load_photos, stylised
 from torch import Tensor
 
-from scenivid.pixels import to_float, to_pixels
+from scenivid.pixels import luma, to_float, to_pixels
 
 FACES = 24, 32, 48, 64
 """Widths of the shrunk portraits' faces, in pixels."""
@@ -55,6 +54,14 @@ def large_photos(folder: Path, count: int) -> list[Any]:
     """Photographs of about twice the size of a view, [H, W, 3] float32 in [0, 1]."""
     height, width = (2 * side for side in VIEW)
     return [as_image(photo[..., :height, :width]) for _, photo in load_photos(folder, height, LARGE, count)]
+
+
+def strongest_edges(image: Tensor) -> float:
+    """Mean of the strongest 5 % of gradients of luma."""
+    light = luma(image)
+    across, down = light.diff(dim=-1)[..., 1:, :], light.diff(dim=-2)[..., :, 1:]
+    slopes = torch.hypot(across, down).flatten()
+    return float(slopes.topk(max(1, len(slopes) // 20)).values.mean())
 
 
 def quiet_and_crisp(paint: Apply, textures: dict[str, list[Tensor]], photos: list[list[Tensor]]) -> Column:

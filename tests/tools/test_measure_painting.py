@@ -50,13 +50,6 @@ def test_a_face_is_kept_if_it_is_found_at_its_place() -> None:
     assert drift([here], []) == []
 
 
-def test_a_judge_who_always_says_a_prefers_neither() -> None:
-    hidden = load_script("train/blind_pairs.py").sides(list("abcdefghij"), ["new", "old"], 7)
-    assert sorted((pair["A"], pair["B"]) for pair in hidden.values()) == 5 * [("new", "old")] + 5 * [
-        ("old", "new")
-    ]
-
-
 def test_portraits_become_a_crowd_with_faces_of_one_size() -> None:
     photo = np.zeros((300, 400, 3), np.uint8)
     photo[110:190, 160:240] = 255

@@ -1,1 +1,1 @@
-"""How a style is measured: what `evaluate_*`, `compare_*` and others here share."""
+"""How a style is measured: what `measure_painting.py` and others here share."""

@@ -1,4 +1,4 @@
-"""Pictures to measure: photographs, frames of clips, and what a style or the painter makes of them."""
+"""Pictures to measure: photographs, frames of clips, and what a style makes of them."""
 
 from __future__ import annotations
 
@@ -9,24 +9,17 @@ from pathlib import Path
 
 import numpy as np
 import torch
-from flattening.looks import LOOKS
-from flattening.teacher import paint
 from PIL import Image
 from torch import Tensor
 
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
-from scenivid.errors import ConfigError
 from scenivid.evaluation.lockstep import Window, open_together
-from scenivid.ink import inked
 from scenivid.pixels import Clip, to_float, to_pixels
-from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.stylizer import composed
 from scenivid.styles.zoo import load_style
 from scenivid.training.data.images import Entry, decode, scan
-from scenivid.training.painter.looks import look_named
-from scenivid.training.painter.painter import paint_composed
 
 CPU = torch.device("cpu")
 Apply = Callable[[Tensor], Tensor]
@@ -71,49 +64,7 @@ def _short_side(entry: Entry) -> int:
         return min(image.size)
 
 
-def teacher(card: ModelCard) -> Apply:
-    """What a style learnt from: `flattening.teacher`, or the brushes of `train lite`.
-
-    Raises:
-        ConfigError: an earlier edition, whose teacher is gone.
-    """
-    if card.architecture == "lite":
-        brushes = look_named(card.name)
-        return lambda photo: paint_composed(photo, brushes)
-    if card.architecture != "pyramid":
-        raise ConfigError(f"{card.architecture} networks have no teacher here: take measure_painting.py")
-    look = LOOKS[card.name]
-
-    def graded(photo: Tensor) -> Tensor:
-        wanted = paint(photo[0].permute(1, 2, 0).contiguous().numpy(), look.brush).transpose(2, 0, 1).copy()
-        wanted[:3] = look.grade(wanted[:3])
-        return inked(torch.from_numpy(wanted)[None], card.ink)
-
-    return graded
-
-
-def paint_all(photos: list[tuple[str, Tensor]], paint: Apply, keep: Path | None) -> list[Tensor]:
-    """The teacher's version of each photograph, read from `keep` where it is there already."""
-    painted = []
-    for name, photo in photos:
-        path = keep / f"{name.replace('/', '-')}.png" if keep else None
-        if path is not None and path.exists():
-            pixels = torch.from_numpy(np.array(Image.open(path).convert("RGB")))
-            painted.append(to_float(pixels.permute(2, 0, 1)[None]))
-            continue
-        painted.append(paint(photo))
-        if path is not None:
-            path.parent.mkdir(parents=True, exist_ok=True)
-            save(painted[-1], path)
-    return painted
-
-
 def read_frames(path: Path, count: int, long_side: int | None = None) -> Tensor:
     """The first `count` frames, at most `long_side` pixels on their longer side, uint8 [T, 3, H, W]."""
     with open_together([path], Window(max_frames=count, long_side=long_side)) as moments:
         return torch.cat([to_pixels(torch.from_numpy(moment.frames)) for moment in moments])
-
-
-def save(image: Tensor, path: Path) -> None:
-    """[1, 3, H, W] in [0, 1] to a PNG."""
-    Image.fromarray(to_pixels(image)[0].permute(1, 2, 0).numpy()).save(path)

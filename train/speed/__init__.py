@@ -1,1 +1,1 @@
-"""What training costs: a step, what shared passes save, and a whole machine with a GPU."""
+"""What a machine with a GPU can do."""

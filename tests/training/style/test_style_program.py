@@ -63,7 +63,9 @@ def test_a_dry_run_gives_the_size_and_writes_nothing(recipe, tmp_path, caplog):
     assert "82,782 parameters" in caplog.text and not (tmp_path / "run").exists()
 
 
-@pytest.mark.parametrize("setting", ["crop=100", "crop=304", "name=a/b", "ink=2", "brush.radius=0", "heads=0"])
+@pytest.mark.parametrize(
+    "setting", ["crop=100", "crop=304", "name=a/b", "ink=2", "brush.radius=0", "heads=0"]
+)
 def test_impossible_settings_are_refused(setting):
     with pytest.raises(ConfigError):
         load_recipe(Recipe, None, [setting])
