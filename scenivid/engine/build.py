@@ -192,7 +192,9 @@ def _composite(request: Request, layer: Carried | None) -> Stage | None:
         mask = UserMask(effects.mask, request.size, request.reader, settings.fps or RATE_HZ)
         mask.check(settings.start)
     overlay = None if layer is None else Overlay(layer, settings.strength, request.layer_alone)
-    return Composite(effects, settings.strength, request.notes, mask, overlay)
+    return Composite(
+        effects, settings.strength, request.notes, mask, overlay, settings.ink, settings.consistency
+    )
 
 
 def _unchanged(request: Request, shots: Shots) -> Chain:

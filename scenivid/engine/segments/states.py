@@ -44,6 +44,8 @@ _CLASSES = {
     "Presence": "stages.composite.sky.presence",
     "Shot": "stages.composite.sky.layer",
     "Tracking": "stages.composite.sky.tracking",
+    "Anchor": "stages.composite.textures.anchors",
+    "Carry": "stages.composite.textures.layer",
     "_Shot": "stages.stylize.like",
     "_Smoothed": "styles.translator.stylizer",
 }

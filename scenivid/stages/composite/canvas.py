@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 
 import cv2
 import numpy as np
@@ -69,9 +70,11 @@ class Canvas:
     @property
     def from_rgb(self) -> Plane:
         """The matrix that maps RGB to this canvas's Y, Cb and Cr, [3, 3]."""
-        luma = np.array([self.matrix.red, self.matrix.green, self.matrix.blue])
-        blue, red = (np.eye(3)[2] - luma) / (2 - 2 * luma[2]), (np.eye(3)[0] - luma) / (2 - 2 * luma[0])
-        return np.array([luma, blue, red], np.float32)
+        return _matrices(self.matrix)[0]
+
+    def planes_of(self, code: str) -> list[float]:
+        """Y, Cb and Cr of a colour that is written as '#rrggbb'."""
+        return [float(part) for part in self.from_rgb @ (np.array(list(bytes.fromhex(code[1:]))) / 255)]
 
     def copy(self) -> Canvas:
         """A canvas with arrays of its own."""
@@ -92,7 +95,7 @@ class Canvas:
             inner = slice(top - y0, bottom - y0), slice(left - x0, right - x0)
             chroma = [resized(plane, (y1 - y0, x1 - x0))[inner] for plane in chroma]
         planes = cv.merge([resized(plane, size or luma.shape) for plane in (luma, *chroma)])
-        rgb: Plane = cv.transform(planes, np.linalg.inv(self.from_rgb))
+        rgb: Plane = cv.transform(planes, _matrices(self.matrix)[1])
         return np.clip(rgb, 0, 1, out=rgb)
 
     def over(self, box: Box, rgb: Plane, alpha: Plane) -> None:
@@ -135,3 +138,12 @@ class Canvas:
         left, top, right, bottom = box
         step = self.step
         return left - left % step, top - top % step, right + -right % step, bottom + -bottom % step
+
+
+@cache
+def _matrices(matrix: colour.Matrix) -> tuple[Plane, Plane]:
+    """From RGB to Y, Cb and Cr, and back."""
+    luma = np.array([matrix.red, matrix.green, matrix.blue])
+    blue, red = (np.eye(3)[2] - luma) / (2 - 2 * luma[2]), (np.eye(3)[0] - luma) / (2 - 2 * luma[0])
+    forward = np.array([luma, blue, red], np.float32)
+    return forward, np.linalg.inv(forward)

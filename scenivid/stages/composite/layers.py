@@ -31,6 +31,15 @@ def drawing_layers(effects: Effects) -> list[Layer]:
     return layers
 
 
+def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Layer]:
+    """The layers that redraw the frame in another medium, after all else is drawn."""
+    if not effects.textures:
+        return []
+    from scenivid.stages.composite.textures.layer import Medium
+
+    return [Medium(effects.textures, ink, consistency)]
+
+
 def masking_layers(effects: Effects) -> list[Layer]:
     """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
     layers: list[Layer] = []

@@ -9,18 +9,15 @@ from typing import Any, Protocol
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.colour import halved
 from scenivid.flow.consistency import working_size
-from scenivid.flow.dis import Dis
+from scenivid.flow.dis import Dis, Grey
 from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.plane_tools import FETCH, cv, resized
 from scenivid.stages.planes import Plane
 
-Grey = NDArray[np.uint8]
-"""8-bit luma, [h, w]."""
 ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""
 _FLOW_SIDE = 320

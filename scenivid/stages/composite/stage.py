@@ -7,14 +7,15 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from scenivid.flow.dis import Dis, Effort
+from scenivid.flow.dis import Dis, Effort, Grey
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.bars import Barred
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
-from scenivid.stages.composite.layers import drawing_layers, masking_layers
-from scenivid.stages.composite.scene import Grey, Layer, Scene
+from scenivid.stages.composite.layers import drawing_layers, masking_layers, texture_layers
+from scenivid.stages.composite.scene import Layer, Scene
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.formats import as_wanted
 from scenivid.stages.frame import Frame
 from scenivid.stages.pipeline import Closing
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from scenivid.stages.composite.overlay import Overlay
 
 _FULL_FROM = 0.5
-"""`--strength` from which layers are opaque; below it they fade out, so that 0 gives the source."""
+"""`--strength` from which skies, faces and glow are opaque. Textures fade over the whole range."""
 
 
 class Composite:
@@ -39,21 +40,28 @@ class Composite:
         notes: list[str],
         mask: Layer | None = None,
         overlay: Overlay | None = None,
+        ink: float | None = None,
+        consistency: float = DEFAULT_CONSISTENCY,
     ) -> None:
         """Load what the layers need.
 
         Args:
             mask: a last layer that applies `effects.mask`.
             overlay: transparent keyframes, which lie on top of all that is drawn.
+            ink, consistency: the options of those names, which textures follow too.
 
         Raises:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
         self._drawing, self._masking = drawing_layers(effects), masking_layers(effects)
+        self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:
             self._masking.append(mask)
-        self._opacity = min(1.0, strength / _FULL_FROM)
+        self._strength = strength
+        # Glow, the overlay and the user's mask need no motion, and glow doesn't need the source either.
+        self._tracks = bool(replace(effects, glow=0.0, mask=None))
+        self._reads_source = self._tracks or mask is not None or overlay is not None
         self._notes, self._overlay = notes, overlay
         self._flow = Dis(Effort.ROUGH)
         self._previous: Grey | None = None
@@ -70,11 +78,11 @@ class Composite:
         return replace(part, edges=part.edges.with_state(self.name, self.state))
 
     def state(self) -> object:
-        return self._previous, [layer.state() for layer in (*self._drawing, *self._masking)]
+        return self._previous, [layer.state() for layer in (*self._drawing, *self._textures, *self._masking)]
 
     def restore(self, state: tuple[Grey | None, list[Any]]) -> None:
         self._previous = state[0]
-        for layer, saved in zip((*self._drawing, *self._masking), state[1], strict=True):
+        for layer, saved in zip((*self._drawing, *self._textures, *self._masking), state[1], strict=True):
             layer.restore(saved)
 
     def close(self) -> None:
@@ -88,13 +96,15 @@ class Composite:
         assert result is not None
         if batch.ready is not None:
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
-        pixels = np.empty_like(result.array)
+        pixels, opacities = np.empty_like(result.array), []
         for index, (cut, barred) in enumerate(zip(batch.cuts, batch.barred, strict=True)):
             source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
             done = self._frame(source, styled, cut, batch.number + index, barred)
             assert isinstance(done, Clip)
             pixels[index] = done.array[0]
-        return Clip(pixels, result.pts, result.durations, result.opacity)
+            if done.opacity is not None:
+                opacities.append(done.opacity)
+        return Clip(pixels, result.pts, result.durations, np.concatenate(opacities) if opacities else None)
 
     def _frame(
         self,
@@ -107,9 +117,10 @@ class Composite:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
             source = as_wanted(source, None, styled.layout)
         previous = None if cut else self._previous
+        result = Canvas.of(styled)
         scene = Scene(
-            Canvas.of(source),
-            Canvas.of(styled),
+            Canvas.of(source) if self._reads_source else result,
+            result,
             cut=previous is None,
             time_s=source.pts[0],
             number=number,
@@ -118,16 +129,21 @@ class Composite:
             previous=previous,
             flow=self._flow,
         )
-        plain = scene.result.copy() if self._opacity < 1 else None
-        for layer in self._drawing:
-            layer(scene)
-        if plain is not None:
-            scene.result.mix(plain, 1 - self._opacity)
+        _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
+        _draw(scene, self._textures, self._strength)
         if self._overlay is not None:
             if self._overlay.alone:
                 scene = replace(scene, result=replace(scene.result, alpha=np.empty_like(scene.result.luma)))
             self._overlay(scene)
         for layer in self._masking:
             layer(scene)
-        self._previous = scene.grey
+        self._previous = scene.grey if self._tracks else None
         return scene.result.as_clip(styled)
+
+
+def _draw(scene: Scene, layers: list[Layer], opacity: float) -> None:
+    plain = scene.result.copy() if layers and opacity < 1 else None
+    for layer in layers:
+        layer(scene)
+    if plain is not None:
+        scene.result.mix(plain, 1.0 - opacity)

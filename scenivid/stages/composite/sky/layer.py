@@ -8,9 +8,10 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.flow.consistency import working_size
+from scenivid.flow.dis import Grey
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import luma_of, smoothstep
-from scenivid.stages.composite.scene import Grey, Scene
+from scenivid.stages.composite.scene import Scene
 from scenivid.stages.composite.sky.ground import relight, skylight
 from scenivid.stages.composite.sky.image import ImageSky
 from scenivid.stages.composite.sky.layout import Layout, compose

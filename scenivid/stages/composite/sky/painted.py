@@ -14,7 +14,7 @@ from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import smoothstep
 from scenivid.stages.composite.sky.clouds import Cloud, paint_cloud
 from scenivid.stages.composite.sky.layout import Layout, clouds_in
-from scenivid.stages.composite.sky.palettes import Palette, along, palette_at
+from scenivid.stages.composite.sky.palettes import MOON_HEIGHT, Palette, along, palette_at
 from scenivid.stages.composite.sky.view import View
 from scenivid.stages.plane_tools import cv, enlarged
 from scenivid.stages.planes import Plane
@@ -25,8 +25,6 @@ Window = tuple[int, int, int, int]
 _TILE = 32
 _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
-_MOON = 0.72
-"""Height of the moon in heights of the visible sky; the night palette has its glow there."""
 
 
 @dataclass(frozen=True)
@@ -49,6 +47,8 @@ class _Plate:
     window: Window
     planes: list[Plane]
     """Y at full size; Cb and Cr at the frame's chroma resolution."""
+    zenith: Plane
+    """Y, Cb and Cr of the sky overhead."""
 
     def covers(self, window: Window) -> bool:
         left, top, right, bottom = self.window
@@ -76,13 +76,13 @@ class PaintedSky:
         if plate is None or plate.look != look or not plate.covers(window):
             more = 0 if plate is None or plate.look != look else round(_MARGIN * look.density / _TILE) * _TILE
             wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
-            plate = self._plate = _Plate(look, wider, self._painted(look, wider, like))
+            zenith = cv.transform(palette_at(hours).air[-1:, None], like.from_rgb)[0, 0]
+            plate = self._plate = _Plate(look, wider, self._painted(look, wider, like), zenith)
 
         # Coordinates are relative to the view's own window, so that rounding doesn't depend on the cache.
         x, y = left - plate.window[0], top - plate.window[1]
-        zenith = cv.transform(palette_at(hours).air[-1:, None], like.from_rgb)[0, 0]
         planes: list[Plane] = []
-        for plane, step, overhead in zip(plate.planes, (1, like.step, like.step), zenith, strict=True):
+        for plane, step, overhead in zip(plate.planes, (1, like.step, like.step), plate.zenith, strict=True):
             if not planes or planes[-1].shape[1] * step != view.size[1]:
                 across = view.spread((view.across * look.density - left) / step - 0.5, step)
                 down = view.spread((view.down * look.density - top) / step - 0.5, step)
@@ -193,7 +193,7 @@ def _stars(layout: Layout, window: Window, density: float, turn: int) -> Texture
             _moon(
                 image,
                 (column + _sun_place(layout)) * density - left,
-                -_MOON * layout.height * density - top,
+                -MOON_HEIGHT * layout.height * density - top,
                 0.019 * density,
             )
     return np.asarray(cv.convertScaleAbs(cv.GaussianBlur(image, (0, 0), 0.5), alpha=1.3), np.uint8)

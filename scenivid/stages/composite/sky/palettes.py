@@ -8,6 +8,8 @@ import numpy as np
 
 from scenivid.stages.planes import Plane
 
+MOON_HEIGHT = 0.72
+"""Height of the moon and its glow, in heights of the visible sky."""
 HOURS = ("day", "dusk", "night")
 
 
@@ -66,7 +68,7 @@ _PALETTES = (
         air=_ramp("5a92c4 3064b0 1c4296 142e7a 0e205e 0a1648 081036"),
         cloud=_ramp("121f54 182e6c 284888 466eb0 86a8dc"),
         sun=_values(0.1, 0.17, 0.24),
-        sun_height=_values(0.72),
+        sun_height=_values(MOON_HEIGHT),
         stars=_values(1),
         light=_values(0.33, 0.44, 0.66),
         shade=_values(0.18, 0.27, 0.52),

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.flow.dis import Grey
 from scenivid.stages.composite.filters import blurred, smoothstep
-from scenivid.stages.composite.scene import Grey
 from scenivid.stages.composite.sky.pose import FLAT, Points, Pose, image_points
 from scenivid.stages.plane_tools import cv
 from scenivid.stages.planes import Plane

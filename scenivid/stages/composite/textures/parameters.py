@@ -44,7 +44,7 @@ class Texture:
 class Posterize(Texture):
     """A limited palette of flat paints."""
 
-    tones: float = _number(6, 3, 16)
+    tones: float = _number(7, 3, 16)
     """Number of brightness steps from black to white."""
 
 
@@ -72,7 +72,7 @@ class Screentone(Texture):
 
 @dataclass(frozen=True)
 class Pen(Texture):
-    """Outlines that are redrawn in opaque ink."""
+    """Outlines that are redrawn with a pen. `--ink` sets their opacity."""
 
     weight: float = _number(1, 0.5, 3)
     """Width of the lines, relative to the default."""
@@ -95,8 +95,8 @@ class Film(Texture):
 
     halation: float = _number(0.6)
     """Strength of the red glow around highlights."""
-    grain: float = _number(0.4)
-    fade: float = _number(0.5)
+    grain: float = _number(0.3)
+    fade: float = _number(0.6)
     """How far blacks are lifted and whites are dulled, as in an aged print."""
 
 

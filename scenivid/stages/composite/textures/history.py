@@ -1,0 +1,96 @@
+"""Temporal filtering for textures.
+
+Thresholds turn the faint changes that remain in a deflickered frame into lines and tones that pop in and out.
+Each texture therefore blends its own fields with their history, warped along the optical flow.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from scenivid.flow.dis import Dis, Grey
+from scenivid.stages.analyse.camera import camera_of
+from scenivid.stages.composite.filters import blurred, smoothstep
+from scenivid.stages.plane_tools import Maps, blend, cv, enlarged, resized
+from scenivid.stages.planes import Plane
+
+_STILL_PX = 0.02, 0.06
+"""Flow, in its own pixels, up to which it counts as noise, and from which it counts in full."""
+_MISMATCH = 0.09, 0.035
+"""Differences in luma from the frame, in details and in broad areas, at which the history is dropped."""
+
+
+@dataclass(frozen=True, eq=False)
+class Motion:
+    """Backward motion, from a frame to the previous one, in pixels of the flow field."""
+
+    flow: Plane
+    """(u, v), [h, w, 2]."""
+    pan: tuple[float, float]
+    """The mean of the camera's share in it."""
+
+    @classmethod
+    def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> Motion:
+        """Estimate the flow. Plain areas, where it would be a guess, move with the camera."""
+        flow, (height, width) = estimator.between(grey, previous), grey.shape
+        slopes = cv.add(*(np.abs(cv.Sobel(grey, cv2.CV_32F, *axis)) for axis in ((1, 0), (0, 1))))
+        detail = smoothstep(cv.blur(slopes, (9, 9)), 3, 12)
+        view = camera_of(np.moveaxis(flow, 2, 0), 0.1 + detail).view if min(grey.shape) > 8 else np.eye(3)
+        places = np.dstack(np.meshgrid(*((np.arange(0, side, 4) + 0.5) / side for side in (width, height))))
+        camera = ((cv.perspectiveTransform(places, view) - places) * (width, height)).astype(np.float32)
+        camera *= _significance(np.sqrt(np.square(camera).sum(2).mean()))
+        x, y = camera.mean((0, 1)).tolist()
+        camera = enlarged(camera, grey.shape)
+        u, v = cv.split(flow - camera)
+        share = detail * _significance(np.sqrt(u * u + v * v))
+        return cls(camera + cv.merge([u * share, v * share]), (x, y))
+
+
+class History:
+    """Blends named planes of one frame with those of the previous frame, and collects them for the next."""
+
+    def __init__(self, luma: Plane, past: Mapping[str, Plane], motion: Motion | None, weight: float) -> None:
+        """Args:
+        luma: the frame, by which the flow is judged.
+        past: `kept` of the previous frame.
+        motion: None at a cut.
+        weight: of the history where the flow explains the frame, 0..1.
+        """
+        self.kept: dict[str, Plane] = {"luma": luma}
+        self._past, self._motion = past, motion if weight > 0 else None
+        self._maps: dict[tuple[int, ...], Maps] = {}
+        self._weights: dict[tuple[int, ...], Plane] = {}
+        if self._motion is None:
+            return
+        # This plane is filtered like the others, so it shows all the error that their history has gathered.
+        before = self._warped(past["luma"])
+        error = cv.subtract(before, luma)
+        fine, broad = cv.blur(np.abs(error), (3, 3)), np.abs(blurred(error, 6))
+        worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
+        self._weight = weight * np.maximum(1 - worst * worst, 0)
+        self.kept["luma"] = blend(luma, before, self._weight, before)
+
+    def steadied(self, name: str, plane: Plane) -> Plane:
+        """A plane of any size, blended with its history. Neither it nor the result may be modified later."""
+        if self._motion is not None:
+            if plane.shape not in self._weights:
+                self._weights[plane.shape] = resized(self._weight, plane.shape)
+            before = self._warped(self._past[name])
+            plane = blend(plane, before, self._weights[plane.shape], before)
+        self.kept[name] = plane
+        return plane
+
+    def _warped(self, plane: Plane) -> Plane:
+        assert self._motion is not None
+        if plane.shape not in self._maps:
+            self._maps[plane.shape] = Maps((plane.shape[0], plane.shape[1]))
+            self._maps[plane.shape].point(np.stack(cv.split(self._motion.flow)))
+        return self._maps[plane.shape].fetch_cubic(plane, np.empty_like(plane))
+
+
+def _significance(speed: Plane) -> Plane:
+    return smoothstep(speed, *_STILL_PX)

@@ -1,0 +1,111 @@
+"""The compositing layer that applies a style's textures."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from scenivid.flow.dis import Dis, Effort
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.filters import smoothstep
+from scenivid.stages.composite.light import skin_likeness
+from scenivid.stages.composite.scene import Scene
+from scenivid.stages.composite.textures.anchors import Anchor
+from scenivid.stages.composite.textures.film import draw_film
+from scenivid.stages.composite.textures.ground import PIXELS, Ground
+from scenivid.stages.composite.textures.history import History, Motion
+from scenivid.stages.composite.textures.parameters import Textures
+from scenivid.stages.composite.textures.pen import draw_pen
+from scenivid.stages.composite.textures.posterize import posterized
+from scenivid.stages.composite.textures.screentone import draw_screentone
+from scenivid.stages.composite.textures.wash import draw_paper, washed
+from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.planes import Plane, half_size
+
+_WASH_PIXELS = 960 * 540
+"""Largest working size with a wash, which has no fine detail."""
+_HIGHLIGHTS = 0.62
+"""Luma to which `Ground.exposure` raises the brightest twentieth of a dark shot."""
+_MOST_EXPOSURE = 2.5
+
+
+@dataclass(frozen=True, eq=False)
+class Carry:
+    """What the layer remembers from one frame of a shot to the next."""
+
+    planes: dict[str, Plane]
+    """`History.kept`."""
+    anchor: Anchor
+    exposure: float
+    colourless: float
+
+
+class Medium:
+    """Redraws the frame in the medium that a style's textures describe."""
+
+    def __init__(self, textures: Textures, ink: float, consistency: float) -> None:
+        """`ink` and `consistency` are the options of those names, 0..1."""
+        self._textures, self._ink = textures, ink
+        self._weight = 0.92 * (1 - (1 - consistency) ** 2)
+        self._flow = Dis(Effort.BRISK)  # the scene's own flow is too rough to carry lines
+        self._carry: Carry | None = None
+
+    def __call__(self, scene: Scene, /) -> None:
+        textures, canvas, ground = self._textures, scene.result, self._ground(scene)
+        paint = ground.image
+        if textures.posterize:
+            paint = posterized(ground, textures.posterize)
+        if textures.wash:
+            paint = washed(paint, ground, textures.wash)
+        if textures.screentone:
+            draw_screentone(canvas, ground, textures.screentone)
+        elif paint is not ground.image:
+            canvas.luma[:] = cv.resize(paint.luma, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
+            for plane, out in zip(paint.chroma, canvas.chroma, strict=True):
+                out[:] = enlarged(plane, out.shape)
+        if textures.pen and self._ink > 0:
+            draw_pen(canvas, ground, textures.pen, self._ink)
+        if textures.paper:
+            draw_paper(canvas, ground, textures.paper)
+        if textures.film:
+            draw_film(canvas, ground, textures.film)
+        np.clip(canvas.luma, 0, 1, out=canvas.luma)
+        self._carry = Carry(ground.history.kept, ground.anchor, ground.exposure, ground.colourless)
+
+    def state(self) -> object:
+        return self._carry
+
+    def restore(self, state: Carry | None, /) -> None:
+        self._carry = state
+
+    def _ground(self, scene: Scene) -> Ground:
+        image = _reduced(scene.result, _WASH_PIXELS if self._textures.wash else PIXELS)
+        highlights = float(np.quantile(image.luma[::8, ::8], 0.95))
+        exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
+        colours = np.abs(image.chroma[:, ::4, ::4]).sum(0)
+        colourless = float(smoothstep(np.quantile(colours, 0.99), 0.03, 0.012))
+        past, motion, anchor = self._carry, None, Anchor()
+        if past is not None and scene.previous is not None:
+            motion = Motion.between(scene.grey, scene.previous, self._flow)
+            anchor = past.anchor.moved(motion)
+            # Both fall quickly, so that a shot that fades in from black soon looks right.
+            exposure, colourless = (
+                before + (0.02 if now > before else 0.15) * (now - before)
+                for now, before in ((exposure, past.exposure), (colourless, past.colourless))
+            )
+        history = History(image.luma, past.planes if past else {}, motion, self._weight)
+        skin = np.clip(
+            history.steadied("skin", resized(skin_likeness(scene.small), image.chroma.shape[1:])), 0, 1
+        )
+        return Ground(image, skin, exposure, colourless, anchor, history)
+
+
+def _reduced(canvas: Canvas, pixels: int) -> Canvas:
+    """A copy of at most about that many pixels, with chroma at half its size."""
+    factor = min(1.0, math.sqrt(pixels / canvas.luma.size))
+    size = [max(1, round(side * factor)) for side in canvas.size]
+    chroma = np.stack([resized(plane, half_size(*size)) for plane in canvas.chroma])
+    return Canvas(np.clip(resized(canvas.luma, tuple(size)), 0, 1), chroma, canvas.matrix)

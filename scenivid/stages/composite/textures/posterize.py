@@ -1,0 +1,70 @@
+"""Cel paint: flat tones from a limited set of brightnesses and hues."""
+
+from __future__ import annotations
+
+import math
+
+import numpy as np
+
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.filters import blurred, smoothstep, soft, stairs, to_bytes
+from scenivid.stages.composite.textures.ground import Ground
+from scenivid.stages.composite.textures.parameters import Posterize
+from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.planes import Plane
+
+_HUES = 6, math.radians(-40)
+"""The number of paints around the colour wheel, and the angle of one of them, sky blue, from the Cb axis."""
+_SHADE = 0.03
+"""Cb that is added to shadows, which cel painters take from a cooler paint."""
+
+
+def posterized(ground: Ground, posterize: Posterize) -> Canvas:
+    """The frame in flat paints, at the working size. Skin keeps its own hue and mean brightness."""
+    luma = np.maximum(ground.history.steadied("paint", _tones(ground, round(posterize.tones))), 0)
+    small = resized(luma, ground.skin.shape)
+    blue, red = _even_skin(ground, small)
+    saturation, angle = np.sqrt(blue * blue + red * red), np.arctan2(red, blue)
+    angle -= 0.9 * np.sin(_HUES[0] * (angle - _HUES[1])) / _HUES[0]
+    saturation *= 1.25 * smoothstep(saturation, 0.0, 0.05)
+    shade = _SHADE * (1 - ground.colourless) * smoothstep(small, 0.6, 0.15) * smoothstep(small, 0.0, 0.15)
+    depth = small + np.float32(0.15)
+    paints = saturation * np.cos(angle) * depth + shade, saturation * np.sin(angle) * depth
+    chroma = [
+        ground.history.steadied(name, paint + ground.skin * (1.08 * own * depth - paint))
+        for name, paint, own in zip(("paint Cb", "paint Cr"), paints, (blue, red), strict=True)
+    ]
+    return Canvas(luma, np.stack(chroma), ground.image.matrix)
+
+
+def _tones(ground: Ground, count: int) -> Plane:
+    """The luma in steps, which are closer in the shadows, where the eye is more sensitive."""
+    size, skin = ground.image.size, ground.skin
+    luma = ground.stroked(ground.image.luma, 3)
+    small = cv.bilateralFilter(resized(luma, skin.shape), 5, 0.06, 3)
+    detail = luma - enlarged(small, size)
+    luma -= np.clip(detail, -0.04, 0.04)  # faint detail would fray the borders between tones
+    shading = small - ground.surface
+    gentle = smoothstep(np.abs(shading / (ground.surface + 0.01) - 0.08), 0.45, 0.2)
+    luma -= enlarged(0.7 * skin * gentle * shading, size)  # a face has one tone, and another for its shadows
+    paints = ((np.arange(count) + 0.75) / count) ** 1.4 / ground.exposure**0.5
+    paints = np.concatenate([[0], paints, [1]] if ground.exposure > 1.2 else [[0], paints])
+    steps = stairs(((paints[1:] + paints[:-1]) / 2).tolist(), paints.tolist(), 0.012)
+    error = cv.LUT(to_bytes(luma), steps) - luma
+    # Wide, even areas keep their gradient, as on a painted background: bands would wander across them.
+    slope = sum(np.abs(cv.Sobel(small, -1, *axis)) for axis in ((1, 0), (0, 1)))
+    share = 0.92 * smoothstep(blurred(np.minimum(slope, 0.08), 6 * ground.scale) * ground.scale, 0.006, 0.02)
+    error *= enlarged(share, size)
+    bias = skin * blurred(resized(error, skin.shape) * skin, 25 * ground.scale)
+    return np.asarray(luma + error - enlarged(0.8 * bias, size))
+
+
+def _even_skin(ground: Ground, luma: Plane) -> list[Plane]:
+    """`Ground.hues`, with the small variations within skin removed."""
+    weight = ground.skin * luma * luma + np.float32(1e-4)
+    total = blurred(weight, 14 * ground.scale)
+    offsets = [blurred(hue * weight, 14 * ground.scale) / total - hue for hue in ground.hues]
+    alike = ground.skin * smoothstep(np.abs(offsets[0]) + np.abs(offsets[1]), 0.11, 0.06)
+    return [
+        soft(hue + alike * offset, ground.scale) for hue, offset in zip(ground.hues, offsets, strict=True)
+    ]
