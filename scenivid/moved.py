@@ -131,6 +131,8 @@ _RENAMED = {
 }
 """Contents that have another name there."""
 NAMES = {
+    "cluster.film.left_in_parts": "engine.segments.work.left_in_parts",
+    "cluster.film.stylize_film": "dispatch.stylize_film",
     "engine.loaded.precision_of": "moved.precision_of",
     "stages.stylize.like.LikePainter": "stages.stylize.like.LikeStylizer",
     "styles.stylizer.TranslatorStylizer": "styles.translator.stylizer.TranslatorStylizer",

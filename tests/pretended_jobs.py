@@ -42,5 +42,5 @@ def pretend(monkeypatch: pytest.MonkeyPatch, fails: dict[str, BaseException] | N
         output.write_text(f"{source}")
         return Report(1, 0.1, 10.0, output, {}, {}, ())
 
-    monkeypatch.setattr("scenivid.cluster.film.stylize_with", stylize)
+    monkeypatch.setattr("scenivid.dispatch.stylize_with", stylize)
     return ran

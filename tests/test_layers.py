@@ -29,6 +29,7 @@ LEVEL = {
     "batch": 7,
     "live": 7,
     "frames": 7,
+    "dispatch": 7,
     "doctor": 7,
     "cluster": 7,
     "ui": 8,

@@ -24,7 +24,7 @@ from scenivid.batch.records import (
     write_record,
 )
 from scenivid.batch.sources import PassedOver, find_sources, outputs_for
-from scenivid.cluster.film import stylize_film
+from scenivid.dispatch import stylize_film
 from scenivid.engine import Report, StylizeSettings
 from scenivid.engine.fingerprint import Fingerprint, network_of
 from scenivid.engine.loaded import Loaded

@@ -25,7 +25,7 @@ from pathlib import Path
 
 from scenivid.batch.editions import as_begun
 from scenivid.batch.jobs import Begun, Check, Job, Result, attempt, come_back, locked
-from scenivid.cluster.film import stylize_film
+from scenivid.dispatch import stylize_film
 from scenivid.engine.loaded import Loaded
 from scenivid.errors import ConfigError, OutputError
 

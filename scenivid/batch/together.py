@@ -8,9 +8,9 @@ from functools import partial
 
 from scenivid.batch.editions import as_begun
 from scenivid.batch.jobs import Begun, Hold, Job, Result, attempt, come_back, locked
-from scenivid.cluster.film import stylize_film
 from scenivid.cluster.pool import WorkerPool
 from scenivid.cluster.tasks import Task, WorkerContext
+from scenivid.dispatch import stylize_film
 from scenivid.errors import OutputError
 
 Ended = Callable[[int, Job, bool], None]

@@ -36,7 +36,7 @@ def make_film(
         click.UsageError: words that don't go together.
     """
     from scenivid.cli.forecast import foretold
-    from scenivid.cluster.film import stylize_film
+    from scenivid.dispatch import stylize_film
     from scenivid.machine.devices import is_cpu
 
     if as_json and str(output) == "-":

@@ -13,10 +13,9 @@ from collections.abc import Iterable
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from scenivid.cluster.film_tasks import (
-    LOOK,
     Begun,
     Ended,
     Film,
@@ -29,18 +28,16 @@ from scenivid.cluster.film_tasks import (
     make,
     read_plan,
 )
-from scenivid.cluster.pool import Alone, Tell
+from scenivid.cluster.pool import Tell
 from scenivid.cluster.tasks import Task
-from scenivid.engine.loaded import Loaded
-from scenivid.engine.run import Report, as_begun, fingerprint_of, stylize_with
-from scenivid.engine.segments.work import Work, open_work, work_folder
+from scenivid.engine.run import Report, as_begun, fingerprint_of
+from scenivid.engine.segments.work import Work, open_work
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
+from scenivid.moved import keep_names
 from scenivid.video.patterns import check_output
 
-if TYPE_CHECKING:
-    from scenivid.styles.interface import Stylizer
-
+keep_names(__name__)
 _PATIENCE_S = 0.5
 """Seconds between two checks whether there is anything left to wait for."""
 
@@ -51,29 +48,6 @@ class Doers(Protocol):
     def submit(self, task: Task, tell: Tell | None = None) -> Future[Any]: ...
 
     def drop(self, futures: Iterable[Future[Any]]) -> None: ...
-
-
-def stylize_film(
-    source: Path,
-    output: Path,
-    settings: StylizeSettings,
-    progress: Progress | None = None,
-    *,
-    pool: Doers | None = None,
-    loaded: Loaded | None = None,
-    stylizer: Stylizer | None = None,
-) -> Report:
-    """`engine.stylize`: in parts if there is a pool, or if one has left parts to go on with, else in one go.
-
-    Args:
-        loaded: a cache of styles that several runs share.
-    """
-    loaded = loaded or Loaded()
-    if pool is None and settings.resume and left_in_parts(output):
-        pool = Alone(loaded)
-    if pool is None:
-        return stylize_with(loaded, source, output, settings, progress, stylizer)
-    return stylize_in_parts(source, output, settings, pool, progress)
 
 
 def stylize_in_parts(
@@ -113,12 +87,6 @@ def stylize_in_parts(
         frames_expected=part.frames + lost,
         frames_lost=lost,
     )
-
-
-def left_in_parts(output: Path) -> bool:
-    """Whether a pool has begun this output and not finished it."""
-    target = output.resolve() if output.is_symlink() else output
-    return (work_folder(target) / LOOK).is_dir()
 
 
 class _Running:

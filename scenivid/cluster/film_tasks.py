@@ -11,15 +11,13 @@ from typing import Any
 from scenivid.cluster.tasks import WorkerContext
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.run import resolved
-from scenivid.engine.segments.work import Boundary, Work, read_work
+from scenivid.engine.segments.work import LOOK, Boundary, Work, read_work
 from scenivid.engine.session import Session
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
 from scenivid.video.writing.picture.pieces import sync
 
-LOOK = "look"
-"""Folder of the look, in the work folder."""
 _PLAN = "plan.json"
 _FRAMES = "frames"
 

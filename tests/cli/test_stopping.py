@@ -22,7 +22,7 @@ HANGS = """
     from pathlib import Path
     from scenivid.machine import atomic
     from scenivid.cli import main
-    import scenivid.cluster.film
+    import scenivid.dispatch
 
     def stuck(*_, **__):
         atomic.make_file(Path({folder!r}) / "out.mp4")
@@ -30,7 +30,7 @@ HANGS = """
         while True:
             {how}
 
-    scenivid.cluster.film.stylize_film = stuck
+    scenivid.dispatch.stylize_film = stuck
     sys.argv = ["scenivid", "stylize", "a", "b"]
     main()
 """

@@ -16,14 +16,14 @@ import pytest
 from shots_clip import LENGTHS, make_film
 from small_runs import Stop, random_settings
 
-from scenivid.cluster.film import left_in_parts, stylize_in_parts
+from scenivid.cluster.film import stylize_in_parts
 from scenivid.cluster.film_tasks import look
 from scenivid.cluster.pool import Alone, Tell, WorkerPool
 from scenivid.cluster.processes import Processes
 from scenivid.cluster.tasks import Task, WorkerContext
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
-from scenivid.engine.segments.work import piece_lengths, work_folder
+from scenivid.engine.segments.work import left_in_parts, piece_lengths, work_folder
 from scenivid.errors import InputError
 from scenivid.stages.shots import Pieces
 

@@ -73,11 +73,11 @@ def run(folder: Path, *lines: str) -> tuple[str, list[str]]:
     return printed, json.loads(modules)
 
 
-def test_a_default_run_imports_no_legacy_model_and_no_torch(tmp_path):
+def test_a_default_run_imports_no_legacy_model_no_cluster_and_no_torch(tmp_path):
     make_clip(tmp_path / "in.mkv")
-    _, modules = run(tmp_path, "probe in.mkv", "stylize in.mkv out.mp4", "stylize in.mkv again.mkv --resume")
+    _, modules = run(tmp_path, "probe in.mkv", "stylize in.mkv out.mp4 --resume")
     assert "scenivid.styles.pyramid.family" in modules
-    unwanted = "torch", "scenivid.styles.legacy", "scenivid.styles.translator"
+    unwanted = "torch", "scenivid.cluster", "scenivid.styles.legacy", "scenivid.styles.translator"
     assert [name for name in modules if name.startswith(unwanted)] == []
 
 

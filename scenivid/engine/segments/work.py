@@ -35,6 +35,8 @@ worse (1 to 3 % than those of 10 s; of 2 s, 4 to 17 %)."""
 _FEWEST, _MOST = 48, 600
 """Least and most frames of a piece, whatever the frame rate."""
 _PINNED = ("device", "flow", "engine", "precision", "tile")
+LOOK = "look"
+"""Folder in the work folder where a pool scans the video for cuts."""
 _JOURNAL = "journal.json"
 _VERSION = 3
 """Version of the journal; a run that another version began can't be resumed."""
@@ -222,6 +224,12 @@ def open_work(target: Path, made: Fingerprint, resume: bool) -> Iterator[Work]:
 def work_folder(target: Path) -> Path:
     """Where the work on `target` lies."""
     return atomic.beside(target, "work")
+
+
+def left_in_parts(output: Path) -> bool:
+    """Whether a pool has begun this output and not finished it."""
+    target = output.resolve() if output.is_symlink() else output
+    return (work_folder(target) / LOOK).is_dir()
 
 
 def kept_frames(target: Path) -> int:
