@@ -12,6 +12,7 @@ from scenivid.machine import cores
 from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
 from scenivid.moved import keep_names
+from scenivid.styles.graded import with_grade
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.places import find_here
 from scenivid.styles.zoo import load_style
@@ -88,11 +89,12 @@ class Loaded:
         Raises:
             CheckpointError, ConfigError, DependencyError: as `load_style`.
         """
-        key = (settings.model, str(device), settings.precision, settings.strength, settings.onnx)
+        grade = settings.look.grade
+        key = (settings.model, grade, str(device), settings.precision, settings.strength, settings.onnx)
         files = (find_here(settings.model), settings.style_image, settings.style_predictor)
-        return self._once(
-            (*key, *files, *(path and path.is_file() and path.stat().st_mtime_ns for path in files)),
-            lambda: load_style(
+
+        def load() -> Stylizer:
+            model = load_style(
                 settings.model,
                 device,
                 settings.precision,
@@ -100,8 +102,12 @@ class Loaded:
                 onnx=settings.onnx,
                 style_image=settings.style_image,
                 style_predictor=settings.style_predictor,
-            ),
-        )
+                plain=True,  # the settings hold the style file as it was when the run began
+            )
+            return with_grade(model, grade)
+
+        times = (path and path.is_file() and path.stat().st_mtime_ns for path in files)
+        return self._once((*key, *files, *times), load)
 
     def holds(self, style: Stylizer) -> bool:
         """Whether `style` has loaded it."""

@@ -15,7 +15,7 @@ from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
 from scenivid.styles.offered import check_name
 from scenivid.styles.places import embedded_dir, models_dir, preset_of
-from scenivid.styles.style_file import OPTION_KEYS, as_toml, is_style_file
+from scenivid.styles.style_file import OPTION_KEYS, REMOVABLE, as_toml, is_style_file
 from scenivid.styles.zoo import find, model_values
 
 
@@ -129,7 +129,9 @@ def _overlaid(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, A
 
 
 def _removed(values: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: _removed(value) if key in ("grade", "textures") else False for key, value in values.items()}
+    """What takes a style file's files and textures away again."""
+    found: dict[str, Any] = {key: False for key in REMOVABLE if key in values and key != "grade"}
+    return found | ({"textures": dict.fromkeys(values["textures"], False)} if "textures" in values else {})
 
 
 def _with_files(values: Mapping[str, Any], name: Callable[[str, Path], str]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 import numpy as np
 
@@ -20,6 +20,7 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
 from scenivid.styles.colour_table import NODES, Array, tabulate
 from scenivid.styles.pyramid.palette import Palette
+from scenivid.styles.pyramid.shape import Look as Grading
 from scenivid.styles.style_file import check_keys
 from scenivid.video.cube import Table, read_cube
 
@@ -48,13 +49,6 @@ _LUMINANCE = np.array([0.2126, 0.7152, 0.0722], np.float32)
 _PIVOT = 0.46
 """The sRGB value of 18 % grey, which contrast leaves unchanged."""
 Rgb = tuple[float, ...]
-
-
-class Grading(Protocol):
-    """A function of sRGB images in [0, 1], [3, h, w], that `--strength` can weaken."""
-
-    def __call__(self, rgb: Array) -> Array: ...
-    def softened(self, strength: float) -> Grading: ...
 
 
 @dataclass(frozen=True)

@@ -34,6 +34,8 @@ KEYS = ("description", "base", *OPTION_KEYS, "lut", "grade", "textures")
 SKIES = ("keep", "auto", "day", "dusk", "night")
 """Values of `sky` that aren't file names."""
 _FILE_KEYS = ("like", "style-image", "sky", "lut")
+REMOVABLE = (*_FILE_KEYS, "only", "twos", "faces", "grade", "textures")
+"""Top-level keys that `false` removes from a base; the others are given a neutral value instead."""
 _WEIGHTS = (".safetensors", ".onnx")
 _LARGEST = 2**16
 """Bytes of a style file, at most; the built-in ones have less than 2000."""
@@ -194,15 +196,15 @@ def _inside(path: Path, key: str, value: object) -> Path:
     return file
 
 
-def _merged(base: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
+def _merged(base: Mapping[str, Any], own: Mapping[str, Any], nested: bool = False) -> dict[str, Any]:
     """Tables are merged key by key, and `false` removes what the base has."""
     merged = dict(base)
     for key, value in own.items():
-        if value is False:
+        if value is False and (nested or key in REMOVABLE):
             merged.pop(key, None)
         elif isinstance(value, dict):
             below = merged.get(key)
-            merged[key] = _merged(below if isinstance(below, dict) else {}, value)
+            merged[key] = _merged(below if isinstance(below, dict) else {}, value, True)
         else:
             merged[key] = value
     return merged

@@ -199,11 +199,13 @@ def load_style(
     onnx: OnnxOptions | None = None,
     style_image: Path | None = None,
     style_predictor: Path | None = None,
+    plain: bool = False,
 ) -> Stylizer:
     """The model of a style, ready to stylize. Every run loads its model with this function.
 
     Args:
-        name_or_path: One of `entries()`, a .safetensors file with a card, or any image-to-image .onnx file.
+        name_or_path: One of `entries()`, a style file, a .safetensors file with a card, or any
+            image-to-image .onnx file. Of a style file, the colour grade, the LUT and the ink apply.
         device: Where PyTorch runs the model. None is the CPU, without PyTorch where that is possible.
         precision: As `--precision`; ONNX networks keep their own.
         strength: 0..1. Only networks with a dial use it, down to 0.25: the rest is the
@@ -212,6 +214,7 @@ def load_style(
         onnx: What can't be detected of an ONNX network.
         style_image: The picture of the style, for ONNX networks that take one.
         style_predictor: The ONNX network that makes a vector of it, for networks that want that.
+        plain: Ignore what a style file adds to its model.
 
     Raises:
         ConfigError: No such style, or a precision that doesn't suit the device.
@@ -220,7 +223,31 @@ def load_style(
     """
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
-    name_or_path = spelled(name_or_path)
+    file = preset_of(spelled(name_or_path))
+    if file.path is not None and file.base == "none":
+        raise ConfigError(f"the style {name_or_path} has no model: its base is none")
+    image = style_image or (None if plain else file.values.get("style-image"))
+    style = _load_model(file.base, device, precision, strength, smoothing, onnx, image, style_predictor)
+    if plain or file.path is None:
+        return style
+    from scenivid.styles.colour_grade import grade_of
+    from scenivid.styles.graded import with_grade
+
+    if style.ink is not None and "ink" in file.values:
+        style.ink = card_of(name_or_path).ink
+    return with_grade(style, grade_of(file.values, model_values(file.base).get("grade", {})))
+
+
+def _load_model(
+    name_or_path: str,
+    device: torch.device | str | None,
+    precision: str,
+    strength: float,
+    smoothing: float,
+    onnx: OnnxOptions | None,
+    style_image: Path | None,
+    style_predictor: Path | None,
+) -> Stylizer:
     path = Path(name_or_path)
     if path.suffix.lower() == ".onnx":
         device = torch.device(device or "cpu")
