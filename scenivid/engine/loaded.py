@@ -89,7 +89,7 @@ class Loaded:
         Raises:
             CheckpointError, ConfigError, DependencyError: as `load_style`.
         """
-        grade = settings.look.grade
+        grade = settings.model_grade
         key = (settings.model, grade, str(device), settings.precision, settings.strength, settings.onnx)
         files = (find_here(settings.model), settings.style_image, settings.style_predictor)
 

@@ -13,7 +13,7 @@ from fractions import Fraction
 from math import inf
 from numbers import Real
 from pathlib import Path
-from typing import Any, Literal, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from scenivid.engine.look import LOOK_OPTIONS, Look, look_of
 from scenivid.errors import ConfigError
@@ -24,6 +24,9 @@ from scenivid.styles.style_file import StyleFile
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ReadSettings
 from scenivid.video.size import Size
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
+
+if TYPE_CHECKING:
+    from scenivid.styles.colour_grade import ColourGrade
 
 Kind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate", "size"]
 T = TypeVar("T")
@@ -256,9 +259,22 @@ class StylizeSettings:
         return self.look.file.base
 
     @property
+    def model_grade(self) -> ColourGrade | None:
+        """The part of the style's colour grade that its model applies."""
+        return self._grades[0]
+
+    @property
+    def _grades(self) -> tuple[ColourGrade | None, ColourGrade | None]:
+        """The grades of the model and of compositing, which is slower but also covers skies and faces."""
+        grade = self.look.grade
+        if grade is None or self.model == "none":
+            return None, grade
+        return grade.split() if self.sky not in (None, "keep") or self.faces == "anime" else (grade, None)
+
+    @property
     def paints(self) -> bool:
         """Whether these settings change the picture at all."""
-        something = self.model != "none" or any((self.look.grade, self.like, self.painted_film, self.carried))
+        something = self.model != "none" or any((self.like, self.painted_film, self.carried))
         return (something or self.effects.draws) and self.strength > 0
 
     @property
@@ -271,6 +287,7 @@ class StylizeSettings:
             only=self.only,
             mask=self.mask and Path(self.mask),
             textures=self.look.textures,
+            grade=self._grades[1],
         )
 
     @property

@@ -113,6 +113,11 @@ class ColourGrade:
         """Changes with any value, and with the LUT's colours."""
         return hashlib.sha256(repr(self).encode() + self.lut).hexdigest()[:20]
 
+    def split(self) -> tuple[ColourGrade | None, ColourGrade | None]:
+        """The curves, which replace a model's own; and the adjustments and the LUT, which follow them."""
+        curves = replace(self, adjustments=Adjustments(), lut=b"")
+        return curves or None, ColourGrade(adjustments=self.adjustments, lut=self.lut) or None
+
     def over(self, own: Grading | None) -> Grading:
         """This grade combined with a model's own; None for a model whose colours are in its weights."""
         steps: list[Grading] = []

@@ -1,8 +1,8 @@
 """Style files: what they set, what wins over them, what they refuse, and that printing one loses nothing."""
 
+import copy
 import json
 import os
-import pickle
 import shutil
 from dataclasses import replace
 from fractions import Fraction
@@ -25,6 +25,7 @@ from scenivid.styles.colour_grade import grade_of
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.presets import built_in
 from scenivid.styles.zoo import entries, load_style
+from tests.landscapes import as_bytes, landscape
 from tests.paintings import scene
 
 CORNERS = [(red, green, blue) for blue in (0, 1) for green in (0, 1) for red in (0, 1)]
@@ -145,6 +146,17 @@ def test_a_lut_is_applied_to_the_result(base, engine):
     assert np.abs(plain[0] - plain[2]).mean() > 10 and np.abs(swapped[::-1] - plain).mean() < 1  # of 255
 
 
+def test_a_grade_also_covers_a_painted_sky():
+    rgb = np.ascontiguousarray(as_bytes(landscape(64, 96)).transpose(2, 0, 1))
+    frame, loaded = Clip(rgb[None], (Fraction(0),)), Loaded()
+    grey = StylizeSettings(written('base = "night"\n[grade]\nsaturation = 0'))
+    colours = [
+        np.ptp(stylize_frame(frame, one, loaded).array[0], axis=0)
+        for one in (grey, replace(grey, style="night"))
+    ]
+    assert colours[0].max() <= 2 and colours[1].mean() > 20
+
+
 @pytest.mark.parametrize("base", ["cel", "cel-1"])
 def test_load_style_grades_tensors(base, device):
     image = torch.from_numpy(PHOTO[None] / np.float32(255)).to(device)
@@ -193,7 +205,7 @@ def test_an_edit_is_noticed_by_resuming_but_not_by_a_running_job():
     Path("swap.cube").write_text(SWAP.replace("1 1 1", "1 1 0.9"))
     assert changes(text) == ["the style's colour grade or LUT has changed"]
     Path("mine.toml").unlink()
-    in_a_worker = replace(pickle.loads(pickle.dumps(begun)), device="cpu")
+    in_a_worker = replace(copy.deepcopy(begun), device="cpu")
     assert in_a_worker.look.grade == begun.look.grade
 
 
@@ -205,8 +217,8 @@ def test_a_saved_or_installed_style_takes_its_files_along(folder, monkeypatch):
     Path("art.png").rename(folder.parent / "art.png")
     monkeypatch.chdir(folder.parent)
     shutil.rmtree(folder)
-    copy = StylizeSettings("saved/copy.toml")
-    assert meaning(copy) == wanted and copy.look.file.description == 'A "quoted" 空'
+    saved = StylizeSettings("saved/copy.toml")
+    assert meaning(saved) == wanted and saved.look.file.description == 'A "quoted" 空'
     assert meaning(StylizeSettings("sepia")) == plain
     assert meaning(StylizeSettings(written(style_text(StylizeSettings("sepia"))))) == plain
     assert {entry.name: entry.place for entry in entries()}["Sepia"] == "installed"

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from scenivid.stages.composite.textures.parameters import Textures
 from scenivid.styles.style_file import SKIES
+
+if TYPE_CHECKING:
+    from scenivid.styles.colour_grade import ColourGrade
 
 __all__ = ["SKIES", "Effects"]
 
@@ -27,11 +31,13 @@ class Effects:
     """The user's matte: white is stylized, black stays as filmed."""
     textures: Textures = Textures()
     """The medium that is imitated: screentone, watercolour, film and so on."""
+    grade: ColourGrade | None = None
+    """The part of the style's colour grade that its model doesn't apply."""
 
     @property
     def draws(self) -> bool:
         """Whether anything is added to the stylized frame."""
-        return self.sky is not None or self.glow > 0 or self.faces > 0 or bool(self.textures)
+        return self.sky is not None or self.glow > 0 or self.faces > 0 or bool(self.textures or self.grade)
 
     def __bool__(self) -> bool:
         return self != Effects()

@@ -32,12 +32,17 @@ def drawing_layers(effects: Effects) -> list[Layer]:
 
 
 def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Layer]:
-    """The layers that redraw the frame in another medium, after all else is drawn."""
-    if not effects.textures:
-        return []
-    from scenivid.stages.composite.textures.layer import Medium
+    """The layers that grade the frame and redraw it in another medium, after all else is drawn."""
+    layers: list[Layer] = []
+    if effects.grade is not None:
+        from scenivid.stages.composite.grade import Grading
 
-    return [Medium(effects.textures, ink, consistency)]
+        layers.append(Grading(effects.grade))
+    if effects.textures:
+        from scenivid.stages.composite.textures.layer import Medium
+
+        layers.append(Medium(effects.textures, ink, consistency))
+    return layers
 
 
 def masking_layers(effects: Effects) -> list[Layer]:

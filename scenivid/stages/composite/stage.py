@@ -60,7 +60,7 @@ class Composite:
             self._masking.append(mask)
         self._strength = strength
         # Glow, the overlay and the user's mask need no motion, and glow doesn't need the source either.
-        self._tracks = bool(replace(effects, glow=0.0, mask=None))
+        self._tracks = bool(replace(effects, glow=0.0, mask=None, grade=None))
         self._reads_source = self._tracks or mask is not None or overlay is not None
         self._notes, self._overlay = notes, overlay
         self._flow = Dis(Effort.ROUGH)

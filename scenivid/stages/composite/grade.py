@@ -1,0 +1,30 @@
+"""The layer that grades a whole frame, for styles whose model can't do it: skies and faces come after it."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from scenivid import colour
+from scenivid.stages.composite.scene import Scene
+from scenivid.styles.colour_grade import ColourGrade
+from scenivid.styles.colour_table import apply_to_planes, table_image, tabulate
+
+
+class Grading:
+    """Applies a colour grade as a 3D LUT."""
+
+    def __init__(self, grade: ColourGrade) -> None:
+        self._table = table_image(tabulate(grade.over(None)))
+
+    def __call__(self, scene: Scene) -> None:
+        canvas = scene.result
+        planes = np.empty((4, *canvas.size), np.float32)
+        planes[:3] = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix, clamped=True)
+        apply_to_planes(self._table, planes)
+        canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes[:3], canvas.matrix, canvas.step == 1)
+
+    def state(self) -> object:
+        return None
+
+    def restore(self, state: None) -> None:
+        """Do nothing: this layer has no state."""
