@@ -19,9 +19,9 @@ from scenivid.pixels import pad, unpad
 from scenivid.styles.card import GENTLEST, PAINTED_AT, ModelCard
 from scenivid.styles.converted import Converted
 from scenivid.styles.families import family_of
+from scenivid.styles.interface import EnlargedPainter, TensorPainter, precision_name
 from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
-from scenivid.styles.interface import TensorPainter, precision_name
 from scenivid.styles.tiling import run_tiled
 
 keep_names(__name__)
@@ -39,6 +39,8 @@ class LiteStylizer(Stylizer):
     strength: float = 1.0
     run: Callable[[Tensor], Tensor] | None = None
     """The network in another engine: whole frames of one size, [1, 3, H, W], on the CPU."""
+    larger: tuple[int, int] | None = None
+    """Height and width to which frames are enlarged first."""
 
     engine, stateless = "torch", True
 
@@ -70,6 +72,10 @@ class LiteStylizer(Stylizer):
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
+        if self.larger is not None:
+            return EnlargedPainter(replace(self, larger=None), self.larger).translate(
+                image, cuts, state, tile
+            )
         padded, padding = pad(image, self.multiple)
         if self.run is not None and tile is None:
             return unpad(torch.cat([self.run(frame) for frame in torch.split(padded, 1)]), padding), None

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from typing import Any
 
 import cv2
@@ -10,34 +9,25 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.pixels import Picture, pad_planes
-from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_table import apply_to_planes, table_image
 from scenivid.styles.graph_weights import Weights
-from scenivid.styles.int8 import quantized
-from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
-from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.legacy.sequential import SequentialPainter, convolution
 
 Array = NDArray[np.float32]
 _PLANES = 4
 """Red, green, blue and the line field."""
 
 
-class AbstractionPainter(Stylizer):
-    """The network for frames of one size; safe to call from several threads."""
+class AbstractionPainter(SequentialPainter):
+    """Runs `abstraction_graph`."""
 
-    engine, stateless = "openvino", True
+    architecture = "abstraction"
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: AbstractionParams) -> None:
-        """Args:
-        size: height and width of the frames.
-        network: `abstraction_graph`, compiled for that size.
-        """
-        self.card = ModelCard(name, "abstraction")
-        self._size, self._network, self._kept = size, network, params.kept
-        self._table = table_image(colour_table(params.look))
-        self._local = threading.local()
+        super().__init__(name, size, network, params)
+        self._kept, self._table = params.kept, table_image(colour_table(params.look))
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
         height, width = self._size
@@ -65,15 +55,6 @@ class AbstractionPainter(Stylizer):
         painted[3] = line
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
-    def _drawn(self, rgb: Picture) -> list[Array]:
-        """What `abstraction_graph` makes of a frame; overwritten by this thread's next call."""
-        if not hasattr(self._local, "request"):
-            self._local.request = self._network.create_infer_request()
-        request = self._local.request
-        np.copyto(request.input_tensors[0].data[0], rgb)
-        request.infer()
-        return [output.data[0] for output in request.output_tensors]
-
 
 def abstraction_graph(weights: Weights[AbstractionParams], size: tuple[int, int], int8: bool = False) -> Any:
     """An openvino.Model: frames, [1, 3, H, W] with sides that are multiples of 4, to what is added to them
@@ -93,20 +74,7 @@ def abstraction_graph(weights: Weights[AbstractionParams], size: tuple[int, int]
     count = iter(range(len(params.layers())))
 
     def convolved(y: Any, number: int, part: slice = slice(None), bend: bool = False) -> Any:
-        weight, bias = (weights.arrays[f"convolutions.{number}.{kind}"][part] for kind in ("weight", "bias"))
-        side = weight.shape[2]
-        kernel = op.constant(weight)
-        if int8 and number:
-            y, kernel = quantized(y, weight, params.spans[number - 1])
-        pad = [1 if side == 4 else side // 2] * 2
-        if side == 3:
-            y = op.group_convolution(
-                y, op.unsqueeze(kernel, op.constant(np.int64(1))), [1, 1], pad, pad, [1, 1]
-            )
-        else:
-            y = op.convolution(y, kernel, [2, 2] if side == 4 else [1, 1], pad, pad, [1, 1])
-        y = op.add(y, op.constant(bias.reshape(1, -1, 1, 1)))
-        return op.prelu(y, op.constant(np.array([SLOPE], np.float32))) if bend else y
+        return convolution(y, weights, number, int8, bend, part)
 
     def separable(y: Any, times: int) -> Any:
         for _ in range(times):

@@ -14,7 +14,7 @@ from torch import Tensor, cat, nn
 
 from scenivid.errors import ConfigError
 from scenivid.styles.legacy.lite.dial import Dialled
-from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.legacy.lite.network import _act, _double
 
 
 @dataclass(frozen=True)
@@ -115,11 +115,3 @@ def _blocks(width: int, dilations: Sequence[int]) -> nn.Sequential:
 def _conv3(conv: nn.Conv2d, x: Tensor) -> Tensor:
     result: Tensor = conv(F.pad(x, (1, 1, 1, 1), mode="replicate"))
     return result
-
-
-def _act(x: Tensor) -> Tensor:
-    return F.leaky_relu(x, SLOPE)
-
-
-def _double(x: Tensor) -> Tensor:
-    return F.interpolate(x, scale_factor=2, mode="bilinear", align_corners=False)

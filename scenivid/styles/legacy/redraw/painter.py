@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from typing import Any
 
 import cv2
@@ -11,11 +10,7 @@ from numpy.typing import NDArray
 
 from scenivid.oklab import rise
 from scenivid.pixels import Picture, pad_planes
-from scenivid.styles.card import ModelCard
 from scenivid.styles.graph_weights import Weights
-from scenivid.styles.int8 import quantized
-from scenivid.styles.interface import Stylizer
-from scenivid.styles.legacy.lite.shape import SLOPE
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
     AROUND,
@@ -29,6 +24,7 @@ from scenivid.styles.legacy.redraw.shape import (
     WIDE,
     RedrawParams,
 )
+from scenivid.styles.legacy.sequential import SequentialPainter, convolution
 
 Array = NDArray[np.float32]
 _RISE = np.asarray(rise(np.linspace(0, 1, 256), 0, 1), np.float32)
@@ -38,19 +34,10 @@ _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
 """The frame within the enlarged small picture, in rows and columns."""
 
 
-class RedrawPainter(Stylizer):
-    """The network for frames of one size; safe to call from several threads."""
+class RedrawPainter(SequentialPainter):
+    """Runs `redraw_graph`."""
 
-    engine, stateless = "openvino", True
-
-    def __init__(self, name: str, size: tuple[int, int], network: Any, params: RedrawParams) -> None:
-        """Args:
-        size: height and width of the frames.
-        network: `redraw_graph`, compiled for that size.
-        """
-        self.card = ModelCard(name, "redraw")
-        self._size, self._network, self._params = size, network, params
-        self._local = threading.local()
+    architecture = "redraw"
 
     def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
         height, width = self._size
@@ -59,7 +46,7 @@ class RedrawPainter(Stylizer):
         seen = [cv2.resize(plane, (columns, rows), interpolation=cv2.INTER_AREA) for plane in rgb]
         wide = np.stack([cv2.copyMakeBorder(plane, *(EDGE,) * 4, cv2.BORDER_REPLICATE) for plane in seen])
         small = paint_small(wide, self._params.look)
-        drawn = self._drawn(small)[EDGE:-EDGE, EDGE:-EDGE]
+        drawn = self._drawn(small)[0][EDGE:-EDGE, EDGE:-EDGE]
         painted = np.empty((4, rows * SHRUNK, columns * SHRUNK), np.float32)
         flat = painted[:3]
         # Four pixels side by side move as one number of 16 bytes, in a third of the time.
@@ -75,16 +62,6 @@ class RedrawPainter(Stylizer):
         np.clip(flat, 0, 1, out=flat)
         painted[3] = _lines(_luma(flat))
         return np.ascontiguousarray(painted[:, :height, :width]), None
-
-    def _drawn(self, small: Array) -> Array:
-        """What the network makes of a small picture, [h, w, 48]; overwritten by this thread's next call."""
-        if not hasattr(self._local, "request"):
-            self._local.request = self._network.create_infer_request()
-        request = self._local.request
-        np.copyto(request.input_tensors[0].data[0], small)
-        request.infer()
-        drawn: Array = request.output_tensors[0].data[0]
-        return drawn
 
 
 def _lines(luma: Array) -> Array:
@@ -124,19 +101,7 @@ def redraw_graph(weights: Weights[RedrawParams], size: tuple[int, int], int8: bo
     small = y = op.parameter([1, 3, rows, columns], np.float32, name="small")
     last = len(weights.arrays) // 2 - 1
     for number in range(last + 1):
-        weight, bias = (weights.arrays[f"convolutions.{number}.{kind}"] for kind in ("weight", "bias"))
-        kernel = op.constant(weight)
-        if int8 and number:
-            y, kernel = quantized(y, weight, weights.params.spans[number - 1])
-        alone, pad = weight.shape[1] == 1, [weight.shape[2] // 2] * 2
-        if alone:
-            y = op.group_convolution(
-                y, op.unsqueeze(kernel, op.constant(np.int64(1))), [1, 1], pad, pad, [1, 1]
-            )
-        else:
-            y = op.convolution(y, kernel, [1, 1], pad, pad, [1, 1])
-        y = op.add(y, op.constant(bias.reshape(1, -1, 1, 1)))
-        if number < last and not alone:
-            y = op.prelu(y, op.constant(np.array([SLOPE], np.float32)))
+        depthwise = weights.arrays[f"convolutions.{number}.weight"].shape[1] == 1
+        y = convolution(y, weights, number, int8, bend=number < last and not depthwise)
     drawn = op.transpose(y, op.constant(np.array([0, 2, 3, 1], np.int64)))
     return openvino.Model([drawn.output(0)], [small], "redraw")
