@@ -1,16 +1,19 @@
 """What moves on the window's first page: python examples/make_window_clips.py
 
-Writes scenivid/ui/static/looks.mp4, a picture of four (examples/clip.mp4, then each look of it, as `empty.js`
-lists them). Run it again when a look has changed. It takes half a minute.
+Writes scenivid/ui/static/looks.mp4, a picture of four (examples/clip.mp4, then each look of it, as
+web/src/http/main.ts lists them), and sky-*.webp, the pictures of the skies. Run it again when a style has
+changed. It takes half a minute.
 """
 
 from __future__ import annotations
 
+from contextlib import closing
 from pathlib import Path
 
 import av
 import cv2
 import numpy as np
+from PIL import Image
 
 from scenivid import StylizeSettings, frames
 
@@ -19,6 +22,21 @@ CLIP, STATIC = ROOT / "examples" / "clip.mp4", ROOT / "scenivid" / "ui" / "stati
 LOOKS = ("none", "anime", "dusk", "night")
 TILE = 960, 540
 """Width and height of each of the four: together they are 1080p, which every browser decodes."""
+SKY_CROP, SKY_TILE = np.s_[20:470, 560:1235], (180, 120)
+"""The part of the example that shows a sky, and the width and height of its picture."""
+
+
+def write_skies() -> None:
+    """Write a picture of each sky; that of `auto` has a slanted band of each."""
+    tiles = {}
+    for sky in "day", "dusk", "night":
+        with closing(frames(CLIP, StylizeSettings(sky=sky))) as styled:
+            tiles[sky] = cv2.resize(next(styled).pixels[SKY_CROP], SKY_TILE, interpolation=cv2.INTER_AREA)
+    y, x = np.mgrid[: SKY_TILE[1], : SKY_TILE[0]]
+    band = np.clip((x + (y - SKY_TILE[1] // 2) // 4) * 3 // SKY_TILE[0], 0, 2)
+    tiles["auto"] = np.choose(band[..., None], list(tiles.values()))
+    for sky, pixels in tiles.items():
+        Image.fromarray(pixels).save(STATIC / f"sky-{sky}.webp", quality=85)
 
 
 def main() -> None:
@@ -43,3 +61,4 @@ def main() -> None:
 
 if __name__ == "__main__":
     main()
+    write_skies()

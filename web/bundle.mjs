@@ -7,7 +7,7 @@ export const here = dirname(fileURLToPath(import.meta.url));
 
 /** Options for esbuild. An entry point that imports the front end also gets a style sheet of the same name. */
 export const common = {
-  bundle: true, minify: true, format: "esm", target: "es2022", charset: "utf8", absWorkingDir: here, logLevel: "warning",
+  bundle: true, minify: true, format: "esm", target: ["chrome111", "firefox121", "safari16.4"], charset: "utf8", absWorkingDir: here, logLevel: "warning",
   legalComments: "none", metafile: true,
 };
 

@@ -6,7 +6,7 @@ import re
 import shlex
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from fractions import Fraction
 from pathlib import Path
 from types import MappingProxyType
@@ -30,10 +30,15 @@ FORMATS: Mapping[str, tuple[str, str | None]] = {
 }
 """Formats of results: suffix, and codec where it isn't the suffix's usual one."""
 PICTURES = ("png", "jpg")
-LOOK = ("style", "strength", "ink", "consistency", "paint", "sky", "glow", "faces", "face_strength", "only")
+LOOK = (
+    "style", "strength", "ink", "consistency", "paint", "sky", "glow", "faces", "face_strength", "only",
+    "twos", "like",
+)  # fmt: skip
 """What a look consists of."""
 PAINTED = "painted"
 """Name of the style that painted frames make, and of the folder that holds them."""
+_ALWAYS_SET = ("strength", "consistency", "paint")
+"""The options of a style that can't be None."""
 _MOST_PAINTED = 50
 """Painted frames that a film can have here."""
 Files = Mapping[str, Path]
@@ -68,6 +73,11 @@ class Choices:
     only: str | None = None
     mask: str | None = None
     """An upload."""
+    twos: bool | None = None
+    like: str | None = None
+    """An upload."""
+    quality: str | None = None
+    size: str | None = None
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -75,8 +85,11 @@ class Choices:
             object.__setattr__(self, "style", PAINTED)
         if not (self.sky is None or self.sky in SKIES or _is_upload(self.sky)):
             raise ConfigError(f"sky must be one of {', '.join(SKIES)}, or an upload, got {self.sky!r}")
-        if not (self.mask is None or _is_upload(self.mask)):
-            raise ConfigError(f"mask must be an upload, got {self.mask!r}")
+        for name in "mask", "like":
+            if not ((value := getattr(self, name)) is None or _is_upload(value)):
+                raise ConfigError(f"{name} must be an upload, got {value!r}")
+        if not (self.twos is None or isinstance(self.twos, bool)):
+            raise ConfigError(f"twos must be true or false, got {self.twos!r}")
         check(self)
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
@@ -85,7 +98,7 @@ class Choices:
 
     @classmethod
     def of(cls, values: Mapping[str, Any]) -> Choices:
-        """Choices from the plain values of a request.
+        """Choices from the plain values of a request; those that are missing are the style's.
 
         Raises:
             ConfigError: one is unknown or out of range, or there is no such style here.
@@ -97,12 +110,13 @@ class Choices:
         choices = cls(**values)
         if choices.painted is None and choices.style not in styles():
             raise ConfigError(f"no style {choices.style!r}; available: {', '.join(styles())}")
-        return choices
+        own = StylizeSettings(choices.style).look.options if choices.painted is None else {}
+        return replace(choices, **{name: own[name] for name in _ALWAYS_SET if name in own.keys() - values})
 
     @property
     def uploads(self) -> dict[str, str]:
         """The options whose value is an upload, and those uploads."""
-        return {name: value for name in ("sky", "mask") if _is_upload(value := getattr(self, name))}
+        return {name: value for name in ("sky", "mask", "like") if _is_upload(value := getattr(self, name))}
 
     def kind(self, still: bool) -> str:
         """The format of the result.
@@ -134,7 +148,11 @@ class Choices:
         for field in fields(self)[1:]:
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
             if field.name in OPTIONS and value is not None and (field.name in LOOK or value != field.default):
-                found += [f"--{field.name.replace('_', '-')}", written(value)]
+                flag = field.name.replace("_", "-")
+                if isinstance(value, bool):
+                    found.append(f"--{flag}" if value else f"--no-{flag}")
+                else:
+                    found += [f"--{flag}", written(value)]
         codec = FORMATS[self.kind(still)][1]
         return found + (["--codec", codec] if codec else [])
 
@@ -146,8 +164,10 @@ class Choices:
         return " ".join(map(_quoted, words)) if sys.platform == "win32" else shlex.join(words)
 
     def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
-        """The choices as settings of the engine, without the part and the format."""
-        values: dict[str, Any] = {name: value for name in LOOK if (value := getattr(self, name)) is not None}
+        """The choices as settings of the engine, without the range, the size and the format."""
+        values: dict[str, Any] = {
+            name: value for name in (*LOOK, "quality") if (value := getattr(self, name)) is not None
+        }
         values |= {name: files[name] for name in self.uploads}
         return StylizeSettings(device=device, **values)
 

@@ -3,6 +3,7 @@
 <home>/users/<user>/looks/<id>.toml     options of `scenivid stylize`, as in config.toml
                           <id>.jpg      the picture
                           <id>.sky      the upload that is its sky, if any; the TOML has that file's name
+                          <id>.like     the same for its reference image
 """
 
 from __future__ import annotations
@@ -12,18 +13,23 @@ import json
 import tomllib
 from dataclasses import dataclass, field, fields
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
+from scenivid.engine.style_files import save_style
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import atomic
+from scenivid.ui.archive import zipped
 from scenivid.ui.choices import LOOK, NO_FILES, Choices, Files
-from scenivid.ui.place import Place, is_id, new_id
+from scenivid.ui.place import Place, clean_name, is_id, new_id
 from scenivid.ui.sources import Sources
 
 _MOST = 100
 """Looks that a user can keep."""
 _LONGEST = 60
 """Characters of a preset's name; the rest is cut off."""
+_FILE_OPTIONS = ("sky", "like")
+"""The options of a preset that can be uploads."""
 
 
 @dataclass(frozen=True)
@@ -41,7 +47,7 @@ class Look:
         return {
             "id": self.id, "name": self.name, "look": _dials(self.choices),
             "command": batch(self.choices, self.files),
-            "picture": f"{address}/picture", "file": f"{address}/file",
+            "picture": f"{address}/picture", "file": f"{address}/file", "style_file": f"{address}/style",
         }  # fmt: skip
 
 
@@ -68,8 +74,8 @@ def keep(place: Place, user: str, name: str, choices: Choices, picture: bytes) -
     look = Look(new_id(), name, choices, _files(place, user, choices))
     file = place.looks(user) / f"{look.id}.toml"
     file.with_suffix(".jpg").write_bytes(picture)
-    if "sky" in look.files:
-        file.with_suffix(".sky").write_text(choices.uploads["sky"], encoding="utf-8")
+    for option in look.files:
+        file.with_suffix(f".{option}").write_text(choices.uploads[option], encoding="utf-8")
     values = _dials(choices) | {option: path.name for option, path in look.files.items()}
     lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in values.items()]
     with atomic.whole(file) as part:
@@ -99,6 +105,24 @@ def file_of(place: Place, user: str, number: str, suffix: str) -> Path:
     return file
 
 
+def style_download(place: Place, user: str, number: str) -> tuple[str, bytes]:
+    """The name and content of a preset as a style file, or as a ZIP archive if it needs other files.
+
+    Raises:
+        InputError: no such preset.
+        ConfigError: its style is no longer installed.
+    """
+    look = _read(place, user, file_of(place, user, number, ".toml"))
+    name = Path(clean_name(f"{look.name.replace('/', '-')}.toml"))
+    with TemporaryDirectory() as folder:
+        save_style(folder / name, look.choices.settings(files=look.files), look.name)
+        paths = sorted(path for path in Path(folder).rglob("*") if path.is_file())
+        if len(paths) == 1:
+            return paths[0].name, paths[0].read_bytes()
+        members = [(path.relative_to(folder).as_posix(), path) for path in paths]
+        return f"{name.stem}.zip", b"".join(zipped(members))
+
+
 def forget(place: Place, user: str, number: str) -> None:
     """Remove a look.
 
@@ -106,20 +130,22 @@ def forget(place: Place, user: str, number: str) -> None:
         InputError: no such look.
     """
     file_of(place, user, number, ".toml").unlink()
-    for suffix in ".jpg", ".sky":
+    for suffix in ".jpg", *(f".{option}" for option in _FILE_OPTIONS):
         (place.looks(user) / f"{number}{suffix}").unlink(missing_ok=True)
 
 
 def _files(place: Place, user: str, choices: Choices) -> Files:
-    return {"sky": Sources(place).uploaded(user, sky)} if (sky := choices.uploads.get("sky")) else {}
+    uploads = choices.uploads
+    return {name: Sources(place).uploaded(user, uploads[name]) for name in _FILE_OPTIONS if name in uploads}
 
 
 def _read(place: Place, user: str, file: Path) -> Look:
     text = file.read_text(encoding="utf-8")
     known = {field.name for field in fields(Choices)}
     values = {key: value for key, value in tomllib.loads(text).items() if key in known}
-    if file.with_suffix(".sky").is_file():
-        values["sky"] = file.with_suffix(".sky").read_text(encoding="utf-8")
+    for option in _FILE_OPTIONS:
+        if file.with_suffix(f".{option}").is_file():
+            values[option] = file.with_suffix(f".{option}").read_text(encoding="utf-8")
     choices = Choices(**values)
     return Look(file.stem, text.partition("\n")[0].removeprefix("# "), choices, _files(place, user, choices))
 

@@ -21,7 +21,7 @@ PORT = 7860
 _STATIC = Path(__file__).with_name("static")
 _MIME_TYPES = {
     ".js": "text/javascript", ".css": "text/css", ".html": "text/html", ".json": "application/json",
-    ".png": "image/png", ".mp4": "video/mp4",
+    ".png": "image/png", ".webp": "image/webp", ".mp4": "video/mp4",
 }  # fmt: skip
 """Types of the static files. Python takes them from the Windows registry, where .js is often text/plain, and
 browsers don't run a module of that type: https://github.com/encode/starlette/issues/829"""

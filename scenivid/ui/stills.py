@@ -34,6 +34,7 @@ from scenivid.ui.work.learnt import settings_of
 from scenivid.video.glance import glance
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import Looked, look_into, open_again, open_video
+from scenivid.video.reading.reader import VideoReader
 from scenivid.video.tonemap import as_sdr
 
 LONG_SIDE = 1280
@@ -148,7 +149,7 @@ class Stills:
             InputError: the source can't be read there.
             CheckpointError, ConfigError: the style can't be loaded or doesn't suit.
         """
-        look = replace(choices, consistency=0.0, start=None, duration=None, format=None)
+        look = replace(choices, consistency=0.0, start=None, duration=None, format=None, size=None)
         state = source.path.stat()
         long_side = _WHOLE_LONG_SIDE if whole else _painted_at(source, choices.paint)
         frame_key = (source.path, state.st_mtime_ns, state.st_size, round(at, 3), long_side)
@@ -168,6 +169,19 @@ class Stills:
         key = user, frame_key, look, thumbnail or small, settings.carried
         with self._alone(thumbnail), _without_folders(files):
             return _remember(self._made, key, make, _PICTURES)
+
+    def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
+        """A camera frame, stylized; both are JPEG. The future raises as `still` does, or a `ConfigError`."""
+
+        def stylized() -> bytes:
+            if choices.painted or choices.mask:
+                raise ConfigError("a mask and painted keyframes belong to a video, not to the camera")
+            clip, settings = _decoded(image), choices.settings(self._device, files)
+            require(settings.effects)
+            with self._alone(thumbnail=True), _without_folders(files):
+                return self._paint(clip, settings).after
+
+        return self._threads[False].submit(stylized)
 
     def frame_s(self, source: Source, choices: Choices) -> tuple[float, tuple[int, int]]:
         """Seconds that a frame takes once its style is loaded, and its height and width.
@@ -292,6 +306,25 @@ def _looked(path: Path, changed_ns: int, size: int) -> Looked | None:
     return look_into(path)
 
 
+def open_at(source: Source, start: Fraction | None) -> VideoReader:
+    """A reader that begins at `start`, without reading its index again."""
+    state = source.path.stat()
+    known = _looked(source.path, state.st_mtime_ns, state.st_size)
+    return open_again(known, start) if known else open_video(source.path, start=start)
+
+
+def _decoded(image: bytes) -> Clip:
+    """A JPEG that is at most as large as a preview."""
+    try:
+        with Image.open(io.BytesIO(image), formats=["JPEG"]) as opened:
+            if max(opened.size) > LONG_SIDE:
+                raise ConfigError(f"a camera frame may be at most {LONG_SIDE} pixels wide and high")
+            pixels = np.asarray(opened.convert("RGB"))
+    except (OSError, Image.DecompressionBombError) as exc:
+        raise ConfigError("the body must be a JPEG image") from exc
+    return Clip(np.ascontiguousarray(np.moveaxis(pixels, 2, 0))[None], (Fraction(0),))
+
+
 def _frame(source: Source, at: float, long_side: int) -> Clip:
     """One frame, 8 bits, no larger than that; its time counts from the first frame, as a mask's does."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
@@ -305,11 +338,9 @@ def _frame(source: Source, at: float, long_side: int) -> Clip:
 
 def _read(source: Source, begin: Fraction, last: float) -> tuple[Clip, VideoInfo]:
     """The frame as a run reads it."""
-    state = source.path.stat()
-    known = _looked(source.path, state.st_mtime_ns, state.st_size)
     for start in (begin, exact(max(0.0, last - 1.0)), None):  # what the header says of the end may be wrong
         try:
-            with open_again(known, start) if known else open_video(source.path, start=start) as reader:
+            with open_at(source, start) as reader:
                 return next(iter(reader.clips(1))), reader.info
         except InputError:
             if start is None:

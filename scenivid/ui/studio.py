@@ -5,17 +5,19 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
+import logging
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.ink import DEFAULT_INK
 from scenivid.machine import locks
 from scenivid.styles.places import preset_of
 from scenivid.styles.zoo import entries
-from scenivid.ui.choices import Choices, Files, as_text
+from scenivid.ui.choices import LOOK, Choices, Files, as_text
 from scenivid.ui.disk import Housekeeping, make_free, usage
 from scenivid.ui.mending import mending
 from scenivid.ui.place import UPLOAD, Place, nameable
@@ -31,6 +33,7 @@ from scenivid.ui.work.views import VIEWS, given
 
 MOVING_S = 5.0
 """Seconds of a moving preview."""
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,7 +54,7 @@ class Studio:
         if source.still:
             raise ConfigError(f"{source.title} is an image: only videos have a video preview")
         choices.kind(source.still)
-        plain = asdict(choices) | {"start": None, "duration": None, "format": None}
+        plain = asdict(choices) | {"start": None, "duration": None, "format": None, "size": None}
         state = source.path.stat()
         values = {
             "source": str(source.path), "at": at, "seconds": MOVING_S, "choices": plain,
@@ -74,15 +77,16 @@ class Studio:
         return tuple(one.path for one in found)
 
     def files(self, user: str, choices: Choices) -> Files:
-        """The sky and the mask that are named.
+        """The sky, the mask and the reference image that are named.
 
         Raises:
             InputError: one isn't here.
-            ConfigError: the sky is a video.
+            ConfigError: the sky or the reference image is a video.
         """
         found = {option: self.sources.find(user, name) for option, name in choices.uploads.items()}
-        if "sky" in found and not found["sky"].still:
-            raise ConfigError(f"{found['sky'].title} is not an image: choose a PNG or JPEG for the sky")
+        for option, use in ("sky", "the sky"), ("like", "the colours"):
+            if option in found and not found[option].still:
+                raise ConfigError(f"{found[option].title} is not an image: choose a PNG or JPEG for {use}")
         return {option: source.path for option, source in found.items()}
 
     def learning(
@@ -223,6 +227,12 @@ def style_cards() -> list[dict[str, Any]]:
     for entry in entries():
         if entry.path is not None:
             card, preset = entry.card, preset_of(entry.name)
+            try:
+                own = StylizeSettings(entry.name).look.options
+            except ConfigError as exc:
+                _log.warning("%s", exc)
+                continue
+            sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
             found.append(
                 {
                     "name": entry.name,
@@ -231,7 +241,12 @@ def style_cards() -> list[dict[str, Any]]:
                     "lines": DEFAULT_INK if card.ink is None else card.ink,
                     "licence": card.licence,
                     "commercial_use": card.commercial_use,
-                    "effects": {"sky": preset.sky, "glow": preset.glow, "faces": preset.faces},
+                    "effects": {"sky": sky, "glow": preset.glow, "faces": preset.faces},
+                    "defaults": {
+                        name: value
+                        for name, value in own.items()
+                        if name in LOOK and not isinstance(value, Path)
+                    },
                 }
             )
     return found

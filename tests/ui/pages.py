@@ -43,14 +43,14 @@ def launched() -> Iterator[sync_api.Browser]:
 
 def bring(page: sync_api.Page, *clips: Path) -> None:
     """Choose clips, and wait until the first one is seen before and after."""
-    page.locator("#sv-file").set_input_files(clips)
-    page.locator(".sv-compare").wait_for()
+    page.locator("#file").set_input_files(clips)
+    page.locator(".wipe").wait_for()
 
 
 def paint(page: sync_api.Page) -> None:
     """Press the one button, and wait until all is done."""
-    page.locator("#sv-go").click()
-    page.locator(".sv-now[data-state=done]").wait_for()
+    page.locator("#start").click()
+    page.locator(".actions[data-state=done]").wait_for()
 
 
 def saved(page: sync_api.Page, link: sync_api.Locator, folder: Path) -> Path:

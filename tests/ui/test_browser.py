@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from pathlib import Path
 
@@ -30,13 +29,12 @@ def test_source_and_result_play_in_step(page: sync_api.Page, clip: Path) -> None
     late: list[sync_api.Route] = []
     page.route("**/views/source", late.append)
     paint(page)
-    until(page, "document.querySelectorAll('video.sv-after, video.sv-before').length === 2")
-    until(page, "document.querySelector('video.sv-after').readyState >= 3")
-    assert page.locator("video.sv-after").evaluate("video => video.currentTime") < 0.2
+    until(page, "document.querySelector('.videos video')?.readyState >= 3")
+    assert page.locator(".videos video").first.evaluate("video => video.currentTime") < 0.2
     first(page, late).continue_()
     page.unroute("**/views/source")
     apart = page.evaluate("""async () => {
-        const [one, other] = document.querySelectorAll("video.sv-after, video.sv-before");
+        const [one, other] = document.querySelectorAll(".videos video");
         let [rounds, last, far, all] = [0, 0, 0, 0];
         while (rounds < 2) {  // it goes on at its end by itself
             await new Promise(requestAnimationFrame);
@@ -50,8 +48,8 @@ def test_source_and_result_play_in_step(page: sync_api.Page, clip: Path) -> None
     assert apart < 0.02
     page.get_by_role("button", name="Pause").click()
     page.get_by_label("Next frame").click()
-    until(page, "[...document.querySelectorAll('.sv-compare video')].every(v => v.paused && !v.seeking)")
-    times = page.locator(".sv-compare video").evaluate_all("all => all.map(video => video.currentTime)")
+    until(page, "[...document.querySelectorAll('.videos video')].every(v => v.paused && !v.seeking)")
+    times = page.locator(".videos video").evaluate_all("all => all.map(video => video.currentTime)")
     assert abs(times[0] - times[1]) < 0.04  # a frame
     shot(page, "result")
 
@@ -64,7 +62,8 @@ def test_a_film_that_is_done_before_the_page_sees_it_run_is_shown(page: sync_api
     bring(page, clip)
     page.route("**/api/jobs", lambda way: when_done(way) if way.request.method == "GET" else way.continue_())
     paint(page)
-    expect(page.locator("video.sv-after")).to_be_visible()
+    expect(page.locator(".wipe[data-view=result]")).to_be_visible()
+    expect(page.get_by_role("button", name="Pause")).to_be_visible()
 
 
 def test_a_preview_moves_while_it_is_painted_and_stops_at_any_frame(page: sync_api.Page, clip: Path) -> None:
@@ -77,78 +76,78 @@ def test_a_preview_moves_while_it_is_painted_and_stops_at_any_frame(page: sync_a
     page.get_by_label("Frame", exact=True).fill("10")
     page.get_by_label("Next frame").click()
     expect(page.get_by_label("Timecode")).to_have_value("0:00:00:11")
-    before = "document.querySelector('canvas.sv-before').toDataURL()"
+    before = "document.querySelector('canvas.before').toDataURL()"
     source = page.evaluate(before)
     side.click()
     until(page, f"was => {before} !== was", arg=source)
     expect(page.get_by_role("button", name="frame by frame")).to_be_visible()
     page.get_by_label("Frame", exact=True).fill("30")  # which isn't painted: back to the still
-    page.locator("img.sv-after").wait_for()
+    page.locator(".wipe[data-view=still]").wait_for()
 
 
 def test_the_wipe_and_the_zoom_follow_mouse_and_keys(page: sync_api.Page, clip: Path) -> None:
     bring(page, clip)
-    at = "parseFloat(document.querySelector('.sv-compare').style.getPropertyValue('--at'))"
+    at = "parseFloat(document.querySelector('.wipe').style.getPropertyValue('--at'))"
     slider = page.get_by_role("slider", name="Before and after")
     slider.focus()
     page.keyboard.press("Home")
     assert page.evaluate(at) == 0
-    box = page.locator(".sv-compare").bounding_box()
+    box = page.locator(".wipe").bounding_box()
     assert box is not None
     page.mouse.click(box["x"] + box["width"] * 0.75, box["y"] + box["height"] / 2)
     assert 74 < page.evaluate(at) < 76
     page.get_by_role("button", name="100 %").click()
-    until(page, "document.querySelector('.sv-compare').clientWidth === 160")  # as many as it has
+    until(page, "document.querySelector('canvas.after').clientWidth === 160")  # as many as it has
     page.get_by_role("button", name="Full screen").click()
-    until(page, "document.querySelector('#sv-stage').clientWidth > 1200")
+    until(page, "document.querySelector('.stage').clientWidth > 1200")
     page.keyboard.press("Escape")
     expect(page.get_by_role("button", name="Full screen")).to_have_attribute("aria-pressed", "false")
 
 
-def test_adjust_turns_the_dials_and_they_stand_after_a_reload(page: sync_api.Page, clip: Path) -> None:
+def test_options_reach_the_command_line_and_survive_a_reload(page: sync_api.Page, clip: Path) -> None:
     bring(page, clip)
     page.get_by_role("radio", name="cel").check()
-    page.get_by_role("button", name="Adjust").click()
+    page.get_by_text("Advanced").click()
     lines = page.get_by_label("Lines", exact=True)
     (own,) = (card["lines"] for card in style_cards() if card["name"] == "cel")
     assert float(lines.input_value()) == own  # where the style itself is
     page.get_by_label("Strength", exact=True).fill("0.5")
-    page.get_by_text("Command line").click()
-    command = page.locator("#sv-command code")
+    command = page.locator(".command code")
     plain = "scenivid stylize walk.mp4 walk-cel.mp4 --style cel --strength 0.5 --consistency 0.7 --paint auto"
     expect(command).to_have_text(plain)
     lines.fill("0.4")
-    page.get_by_label("fine, slower").check()
-    expect(command).to_have_text(re.compile(r"--ink 0\.4 .*--paint full"))
+    for name in "Fine", "Animate on twos", "Draft":
+        page.get_by_label(name).check()
+    expect(command).to_have_text(re.compile(r"--ink 0\.4 .*--paint full --twos --quality draft"))
     page.reload()
-    page.get_by_role("button", name="Adjust").click()
+    page.get_by_text("Advanced").click()
     assert page.get_by_label("Strength", exact=True).input_value() == "0.5"
     expect(page.get_by_role("radio", name="cel")).to_be_checked()
     page.get_by_role("button", name="Reset", exact=True).click()
-    expect(page.locator("#sv-dials output").first).to_have_text("full")
+    expect(command).to_have_text(plain.replace("0.5", "1"))
 
 
 def test_painting_during_an_upload_takes_the_look_of_that_moment(page: sync_api.Page, clip: Path) -> None:
     held: list[sync_api.Route] = []
     page.route("**/api/uploads/*", held.append)
-    page.locator("#sv-file").set_input_files(clip)
+    page.locator("#file").set_input_files(clip)
     page.get_by_role("radio", name="cel").check()
-    page.locator("#sv-go").click()
+    page.locator("#start").click()
     page.get_by_text("Starts when the upload is complete.").wait_for()
     page.get_by_role("radio", name="gouache").check()
     first(page, held).continue_()
     page.unroute("**/api/uploads/*")
-    expect(page.locator(".sv-film")).to_contain_text("walk.mp4 cel")
+    expect(page.locator(".card")).to_contain_text("walk.mp4 cel")
 
 
 def test_the_browsers_own_copy_may_load_later_than_its_upload(page: sync_api.Page, clip: Path) -> None:
     held: list[sync_api.Route] = []
     page.route("**/api/uploads/*", held.append)
-    page.locator("#sv-file").set_input_files(clip)
-    video = page.locator(".sv-coming video").element_handle()
+    page.locator("#file").set_input_files(clip)
+    video = page.locator("video.local").element_handle()
     first(page, held).continue_()
     page.unroute("**/api/uploads/*")
-    page.locator(".sv-compare").wait_for()
+    page.locator(".wipe").wait_for()
     loaded = """video => new Promise((ended) => {
         video.onloadedmetadata = video.onerror = ({ type }) => ended(type);
         video.load();
@@ -158,19 +157,19 @@ def test_the_browsers_own_copy_may_load_later_than_its_upload(page: sync_api.Pag
 
 def test_an_upload_goes_on_after_a_lost_connection(page: sync_api.Page, clip: Path, wrong: list[str]) -> None:
     page.route("**/api/uploads/*", lambda route: route.abort())
-    page.locator("#sv-file").set_input_files(clip)
-    page.locator("#sv-clips").get_by_text("connection lost").wait_for()
+    page.locator("#file").set_input_files(clip)
+    page.locator(".files").get_by_text("connection lost").wait_for()
     page.unroute("**/api/uploads/*")
-    expect(page.locator("#sv-clips")).to_contain_text("160 × 96")
+    expect(page.locator(".files")).to_contain_text("160 × 96")
     wrong[:] = [text for text in wrong if "ERR_FAILED" not in text]
 
 
 def test_what_cant_be_painted_is_said_at_once(page: sync_api.Page, tmp_path: Path, wrong: list[str]) -> None:
     for name, text, says in (("notes.mp4", "This is text.", "not a video file"), ("none.mp4", "", "0 bytes")):
         (tmp_path / name).write_text(text)
-        page.locator("#sv-file").set_input_files(tmp_path / name)
+        page.locator("#file").set_input_files(tmp_path / name)
         expect(page.get_by_role("alert")).to_contain_text(says)
-        expect(page.locator("#sv-go")).to_be_disabled()
+        expect(page.locator("#start")).to_be_disabled()
     page.evaluate("""() => {
         const file = new File(["x"], "big.mp4");
         Object.defineProperty(file, "size", { value: 1e16 });
@@ -184,11 +183,11 @@ def test_what_cant_be_painted_is_said_at_once(page: sync_api.Page, tmp_path: Pat
 def test_a_removed_film_comes_back(page: sync_api.Page, clip: Path) -> None:
     bring(page, clip)
     paint(page)
-    film = page.locator(".sv-film")
+    film = page.locator(".card")
     film.get_by_role("button", name="Delete").click()
     expect(film).to_have_count(0)
-    page.locator("img.sv-after").wait_for()  # its files are gone: back to the still
-    expect(page.locator("#sv-go")).to_be_visible()  # it could be painted again
+    page.locator(".wipe[data-view=still]").wait_for()  # its files are gone: back to the still
+    expect(page.locator("#start")).to_be_visible()  # it could be painted again
     page.get_by_role("button", name="Undo").click()
     expect(film).to_have_attribute("data-state", "done")
 
@@ -201,7 +200,7 @@ def test_a_film_goes_on_in_the_page_after_its_server_started_again(
         page.goto(server.address)
         QuickChild.hold.set()
         bring(page, clip)
-        page.locator("#sv-go").click()
+        page.locator("#start").click()
         page.get_by_text("0:03 left").first.wait_for()
     page.get_by_text("scenivid is not responding").wait_for()
     with quick_server(tmp_path / "home", server.port):
@@ -248,7 +247,7 @@ def test_android_gets_its_note_from_a_worker(
         page.goto(quick.address)
         bring(page, clip)
         QuickChild.hold.set()
-        page.locator("#sv-go").click()
+        page.locator("#start").click()
         page.get_by_label("Notify me when finished").check()
         QuickChild.hold.clear()
         until(page, "window.noted === 'All jobs are finished.'")
@@ -259,10 +258,10 @@ def test_two_people_dont_see_each_others_films(visit: Visit, clip: Path) -> None
     one, other = visit(), visit()
     bring(one, clip)
     paint(one)
-    address = one.locator(".sv-film a").get_attribute("href")
+    address = one.locator(".card a").get_attribute("href")
     other.reload()
     other.get_by_text("Your results appear here.").wait_for()
-    assert other.locator(".sv-film").count() == 0
+    assert other.locator(".card").count() == 0
     assert other.request.get(f"{other.url.rstrip('/')}{address}").status == 404
 
 
@@ -281,18 +280,17 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
     page: sync_api.Page, quick: QuickServer, clip: Path
 ) -> None:
     assert _violations(page) == []
-    bring(page, clip)
+    bring(page, h264_clip(clip, frames=4))
     paint(page)
+    page.get_by_role("button", name="Pause").click()
     page.get_by_role("button", name="Measure flicker").click()
-    page.locator(".sv-figures summary").click()
-    for panel in ("Paint a keyframe", "Adjust"):
-        page.get_by_role("button", name=panel, exact=True).click()
-        assert _violations(page) == []
+    page.locator(".metrics summary").click()
+    for panel in "Advanced", "Paint a keyframe", "Your styles":
+        page.get_by_text(panel).click()
+    page.get_by_role("button", name="Save as style").click()
+    page.locator(".preset").wait_for()
+    assert _violations(page) == []
     page.get_by_role("button", name="Dark theme").click()
-    page.mouse.move(0, 0)
-    page.evaluate(
-        "Promise.allSettled(document.getAnimations().filter(a => a.transitionProperty).map(a => a.finished))"
-    )  # colours change slowly
     assert _violations(page) == []
     page.goto(f"{quick.address}scenivid/api.html")
     page.get_by_role("heading", name="POST /api/jobs").first.wait_for()
@@ -305,20 +303,6 @@ def _violations(page: sync_api.Page) -> list[tuple[str, str]]:
 
     found = Axe().run(page).response["violations"]
     return [(one["help"], node["html"]) for one in found for node in one["nodes"]]
-
-
-def test_every_language_has_every_word() -> None:
-    static = Path(__file__).resolve().parents[2] / "scenivid" / "ui" / "static"
-    words = {path.stem: json.loads(path.read_text(encoding="utf-8")) for path in static.glob("words/*.json")}
-    assert set(words) == {"en", "de", "ja", "es", "zh"}
-    text = "".join(path.read_text(encoding="utf-8") for path in (*static.glob("*.js"), static / "index.html"))
-    used = set(re.findall(r'(?<![\w.])t\("(\w+)"', text)) | set(re.findall(r'data-t[a-z-]*="(\w+)"', text))
-    for name, said in words.items():
-        assert used <= set(said) and set(said) - {"about"} == set(words["en"])
-        assert ("about" in said) == (name != "en")  # which says that a model has translated it
-        for key, value in words["en"].items():
-            places = [sorted(re.findall(r"\{\w+\}", one)) for one in (value, said[key])]
-            assert places[0] == places[1], (name, key)
 
 
 def test_frames_of_a_film_are_all_there(page: sync_api.Page, clip: Path, tmp_path: Path) -> None:

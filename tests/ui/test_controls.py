@@ -69,11 +69,12 @@ def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
     page.get_by_role("radio", name="night", exact=True).check()  # a style brings its own sky and glow
     expect(page.get_by_role("radio", name="Night", exact=True)).to_be_checked()
     page.get_by_role("checkbox", name="Glow").uncheck()
-    for name in "sky", "mask":
-        page.locator(f"#sv-{name}-file").set_input_files(sky)
-        expect(page.locator(f"label[for=sv-{name}-file]")).to_have_text("clouds.png")
-    page.get_by_role("button", name="Adjust").click()
-    page.get_by_role("button", name="Save as preset").click()
+    page.get_by_text("Advanced").click()
+    for name in "sky", "mask", "like":
+        page.locator(f"#{name}-file").set_input_files(sky)
+        expect(page.locator(f"label:has(#{name}-file)")).to_have_text("clouds.png")
+    page.get_by_text("Your styles").click()
+    page.get_by_role("button", name="Save as style").click()
     preset = page.get_by_role("radio", name="night 100 %")
     expect(preset).to_be_checked()
     page.get_by_role("radio", name="Original").check()
@@ -82,32 +83,35 @@ def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
     paint(page)
     settings = jobs(page)["walk.mp4"]
     assert (settings["style"], settings["glow"]) == ("night", 0)
-    assert settings["sky"].startswith("upload:") and settings["mask"].startswith("upload:")
+    assert all(settings[name].startswith("upload:") for name in ("sky", "mask", "like"))
 
 
 def test_face_models_are_downloaded_on_request_and_a_failure_breaks_nothing(page, clip):
     state = {"now": "downloading"}
     models(page, state)
     bring(page, clip)
-    expect(page.locator(".sv-look", has_text="anime").locator("img")).to_be_visible()
+    expect(page.locator(".tile", has_text="anime").locator("[data-ready]")).to_be_visible()
     assert not state["asked"]
     page.get_by_role("radio", name="anime", exact=True).check()
-    expect(page.locator("#sv-models")).to_contain_text("Downloading")
+    expect(page.locator(".messages")).to_contain_text("Downloading")
     state["now"] = "failed"
-    expect(page.locator("#sv-models")).to_contain_text("could not be downloaded")
-    expect(page.locator("#sv-wrong")).to_be_hidden()
+    expect(page.get_by_role("alert")).to_contain_text("could not be downloaded")  # and no other error
     shot(page, "models")
     page.get_by_role("button", name="Continue without them").click()
     expect(page.get_by_role("checkbox", name="Anime faces")).not_to_be_checked()
-    expect(page.locator("#sv-models")).to_be_hidden()
+    expect(page.get_by_role("alert")).to_be_hidden()
 
 
 def test_a_trim_belongs_to_its_clip(page, clip, tmp_path):
     bring(page, clip, h264_clip(tmp_path / "other.mp4", frames=12))
-    page.get_by_role("button", name="Adjust").click()
-    page.get_by_label("Frame", exact=True).fill("5")
-    page.get_by_role("button", name="End here").click()
-    expect(page.locator("#sv-clips li").first).to_contain_text("0:00:00:00 to 0:00:00:06")
+    strip = page.locator(".filmstrip").bounding_box()
+    page.mouse.move(strip["x"] + strip["width"] + 8, strip["y"] + 20)  # the handle at the end
+    page.mouse.down()
+    page.mouse.move(strip["x"] + strip["width"] / 2 + 8, strip["y"] + 20, steps=2)
+    page.mouse.up()
+    expect(page.locator(".files li").first).to_contain_text("0:00:00:00 to 0:00:00:06")
+    page.get_by_role("button", name="other.mp4 160").click()
+    expect(page.get_by_label("Trim end")).to_have_value("12")
     paint(page)
     assert {name: job["duration"] for name, job in jobs(page).items()} == {
         "walk.mp4": 0.25,
@@ -119,18 +123,18 @@ def test_on_a_phone_bad_files_are_listed_and_nothing_is_covered(page, clip, tmp_
     page.set_viewport_size(PHONE)
     (tmp_path / "notes.mp4").write_text("This is text.")
     bring(page, tmp_path / "notes.mp4", clip)
-    bad = page.locator("#sv-clips li", has_text="notes.mp4")
+    bad = page.locator(".files li", has_text="notes.mp4")
     expect(bad).to_contain_text("Can't be used: not a video file")
     expect(bad.get_by_role("checkbox")).not_to_be_checked()
-    expect(page.locator("#sv-go")).to_have_text("Stylize video")
-    files, logo = page.locator("#sv-clips").bounding_box(), page.locator("h1").bounding_box()
+    expect(page.locator("#start")).to_have_text("Stylize video")
+    files, logo = page.locator(".files").bounding_box(), page.locator("h1").bounding_box()
     assert files["width"] > 300 and files["y"] >= logo["y"] + logo["height"]
     shot(page, "phone-files")
     paint(page)
-    page.get_by_role("button", name="Adjust").click()
+    page.get_by_text("Advanced").click()
     page.route("**/comparisons", lambda route: route.fulfill(status=507, json={"error": "the disk is full"}))
     page.get_by_role("button", name="Before/after").click()
-    for query in "#sv-wrong", "#sv-at", "#sv-strength", "#sv-stage":
+    for query in "[role=alert]", ".track", ".stage", ".actions":
         expect(page.locator(query)).to_be_in_viewport(ratio=0.99)
         page.locator(query).click(trial=True)  # fails if something lies on top of it
     shot(page, "phone-error")
@@ -142,41 +146,41 @@ def test_errors_are_in_the_users_language(quick, browser, tmp_path):
     with browser.new_context(locale="de") as context:
         page = context.new_page()
         page.goto(quick.address)
-        page.locator("body:not([hidden]) #sv-file").set_input_files(tmp_path / "sky.mp4")
+        page.locator("#file").set_input_files(tmp_path / "sky.mp4")
         expect(page.get_by_role("alert")).to_contain_text("Die Datei ist kein Video")
 
 
 def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_path):
     bring(page, counting)
     paint(page)
-    page.locator("canvas.sv-pair").first.wait_for()
+    page.locator(".wipe[data-view=result]").wait_for()
     pairs = page.evaluate(f"""async () => {{
-        const [seen, source] = [new Map(), document.querySelector("video.sv-before")];
+        const [seen, source] = [new Map(), document.querySelector(".videos :last-child")];
         while (seen.size < 12) {{
             if (seen.size === 4 && !seen.pushed) seen.pushed = source.currentTime += 0.07;
             await new Promise(requestAnimationFrame);
-            const pair = ({NUMBERS})("canvas.sv-pair");
+            const pair = ({NUMBERS})(".wipe canvas");
             seen.set(String(pair), pair);
         }}
         return [...seen.values()];
     }}""")
     assert all(result == source for result, source in pairs)
-    page.get_by_role("button", name="Paint a keyframe").click()
+    page.get_by_text("Paint a keyframe").click()
     for _ in range(3):
         page.evaluate("""() => {
-            document.querySelector("video.sv-before").currentTime += 0.07;
-            document.querySelector("#sv-play").click();
+            document.querySelector(".videos :last-child").currentTime += 0.07;
+            document.querySelector(".play").click();
         }""")
-        until(page, "[...document.querySelectorAll('.sv-compare video')].every(v => !v.seeking)")
+        until(page, "[...document.querySelectorAll('.videos video')].every(v => !v.seeking)")
         frame = int(page.get_by_label("Frame", exact=True).input_value())
-        until(page, f"String(({NUMBERS})('.sv-compare video')) === '{frame},{frame}'")
+        until(page, f"String(({NUMBERS})('.wipe canvas')) === '{frame},{frame}'")
         page.get_by_role("button", name="Play").click()
     page.get_by_label("Frame", exact=True).fill("17")
     with Image.open(saved(page, page.get_by_role("link", name="Save this frame"), tmp_path)) as image:
         assert round(np.mean(image) / STEP) == 17
     page.get_by_role("radio", name="cel").check()  # the preview stays at that frame
-    page.locator("img.sv-after").wait_for()
-    assert page.evaluate(NUMBERS, ".sv-compare img") == [17, 17]
+    page.locator(".wipe[data-view=still]").wait_for()
+    assert page.evaluate(NUMBERS, ".wipe canvas") == [17, 17]
 
 
 def test_the_timeline_marks_keyframes_and_where_the_next_is_needed(page, clip, tmp_path):
@@ -190,13 +194,13 @@ def test_the_timeline_marks_keyframes_and_where_the_next_is_needed(page, clip, t
     Image.new("RGB", (160, 96), "teal").save(tmp_path / "key.png")
     page.route("**/api/stills", lambda route: route.fulfill(path=tmp_path / "key.png"))
     bring(page, clip)
-    page.get_by_role("button", name="Paint a keyframe").click()
-    page.locator("#sv-own-file").set_input_files(tmp_path / "key.png")
+    page.get_by_text("Paint a keyframe").click()
+    page.locator("#keyframe-file").set_input_files(tmp_path / "key.png")
     for name, frame in ("Keyframe at 0:00:00:02", "2"), ("Paint the next keyframe at 0:00:00:09", "9"):
-        page.locator("#sv-marks").get_by_role("button", name=name).click()
+        page.locator(".timeline").get_by_role("button", name=name).click()
         expect(page.get_by_label("Frame", exact=True)).to_have_value(frame)
     assert page.get_by_role("link", name="Save this frame").get_attribute("href").endswith("at=0.375")
-    expect(page.locator(".sv-look", has_text="your keyframes")).to_be_in_viewport(ratio=0.9)
+    expect(page.locator(".tile", has_text="your keyframes")).to_be_in_viewport(ratio=0.9)
     shot(page, "marks")
 
 

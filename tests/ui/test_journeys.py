@@ -11,6 +11,8 @@ import pytest
 from pages import bring, needs_browser, paint, saved, shot, sync_api
 from servers import h264_clip
 
+from scenivid import StylizeSettings
+
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
 
@@ -26,13 +28,13 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
     page.set_viewport_size({"width": 390, "height": 844})
     clip = h264_clip(tmp_path / "phone.mp4", frames=24, size=(160, 96))
     page.evaluate(DROP, [clip.name, base64.b64encode(clip.read_bytes()).decode()])
-    page.locator(".sv-compare").wait_for()
-    page.get_by_role("button", name="Adjust").click()
-    for part in (page.locator(".sv-compare"), page.get_by_label("Strength", exact=True)):
+    page.locator(".wipe").wait_for()
+    page.get_by_text("Advanced").click()
+    page.get_by_label("Lines").fill("0.6")
+    for part in page.locator(".wipe"), page.locator(".timeline"):
         expect(part).to_be_in_viewport()  # the picture stays in sight while one chooses
-    expect(page.locator("#sv-go")).to_be_in_viewport()
+    expect(page.locator("#start")).to_be_in_viewport()
     assert page.evaluate("document.scrollingElement.scrollWidth") <= 390
-    page.get_by_role("button", name="Done").click()
     paint(page)
     for name, size in (("Before/after", (160, 96)), ("Vertical", (160, 200))):
         path = saved(page, page.get_by_role("button", name=name), tmp_path)
@@ -44,8 +46,8 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
 
 def test_somebody_without_a_film_tries_ours(page: sync_api.Page) -> None:
     page.get_by_role("button", name="Try the example video").click()
-    page.locator(".sv-compare").wait_for()
-    expect(page.locator("#sv-clips")).to_contain_text("1280 × 720")
+    page.locator(".wipe").wait_for()
+    expect(page.locator(".files")).to_contain_text("1280 × 720")
 
 
 def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(
@@ -53,27 +55,26 @@ def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(
 ) -> None:
     bring(page, h264_clip(tmp_path / "walk.mp4", frames=12))
     page.get_by_role("radio", name="cel").check()
-    page.get_by_role("button", name="Adjust").click()
-    page.get_by_role("button", name="Save as preset").click()
+    page.get_by_text("Your styles").click()
+    page.get_by_role("button", name="Save as style").click()
     kept = page.get_by_role("radio", name="cel 100 %")
     expect(kept).to_be_checked()
     page.get_by_role("radio", name="gouache").check()
     page.get_by_role("button", name="Compare: cel 100 %").click()
-    expect(page.locator(".sv-compare figcaption")).to_have_text("cel 100 %gouache 100 %")
+    expect(page.locator(".wipe figcaption")).to_have_text("cel 100 %gouache 100 %")
     kept.check()
-    assert (
-        saved(page, page.get_by_role("link", name="Download: cel 100 %"), tmp_path).name == "cel 100 %.toml"
-    )
+    file = saved(page, page.get_by_role("link", name="Download: cel 100 %"), tmp_path)
+    assert file.name == "cel 100 %.toml" and StylizeSettings(str(file)).model == "cel"
     for frame, name in (("3", "Start here"), ("6", "End here")):
         page.get_by_label("Frame", exact=True).fill(frame)
         page.get_by_role("button", name=name).click()
-    page.get_by_text("0:00:00:03 to 0:00:00:07", exact=True).wait_for()
+    page.get_by_text("0:00:00:03 to 0:00:00:07").wait_for()
     paint(page)
     page.get_by_role("radio", name="gouache").check()
-    expect(page.locator("#sv-go")).to_be_visible()  # which isn't painted yet
+    expect(page.locator("#start")).to_be_visible()  # which isn't painted yet
     page.get_by_role("button", name="Open: walk.mp4").click()
     expect(kept).to_be_checked()  # as it was painted
-    expect(page.locator(".sv-now")).to_have_attribute("data-state", "done")
+    expect(page.locator(".actions")).to_have_attribute("data-state", "done")
 
 
 def test_a_studio_does_three_clips_with_one_look_at_one_press(page: sync_api.Page, tmp_path: Path) -> None:
@@ -81,10 +82,10 @@ def test_a_studio_does_three_clips_with_one_look_at_one_press(page: sync_api.Pag
     bring(page, *clips)
     page.get_by_role("radio", name="cel").check()
     page.get_by_label("Stylize 3.mp4").uncheck()
-    expect(page.locator("#sv-go")).to_have_text("Stylize 3 files")
+    expect(page.locator("#start")).to_have_text("Stylize 3 files")
     paint(page)
     shot(page, "studio")
-    archive = saved(page, page.locator("#sv-act").get_by_role("link", name="Save all 3"), tmp_path)
+    archive = saved(page, page.locator(".actions").get_by_role("link", name="Save all 3"), tmp_path)
     with zipfile.ZipFile(archive) as files:
         assert sorted(files.namelist()) == [f"{number}-cel.mp4" for number in range(3)]
 
@@ -101,13 +102,13 @@ def test_the_keyboard_alone_leads_from_a_file_to_its_download(page: sync_api.Pag
         go_to("Choose a video or image")
         page.keyboard.press("Enter")
     asked.value.set_files(h264_clip(tmp_path / "walk.mp4", frames=3))
-    page.locator(".sv-compare").wait_for()
+    page.locator(".wipe").wait_for()
     go_to("aozora")
     page.keyboard.press("ArrowRight")
     expect(page.get_by_role("radio", name="cel")).to_be_checked()
     go_to("Stylize video")
     page.keyboard.press("Enter")
-    page.locator(".sv-now[data-state=done]").wait_for()
+    page.locator(".actions[data-state=done]").wait_for()
     expect(page.get_by_role("link", name="Save video")).to_be_focused()
     with page.expect_download() as begun:
         page.keyboard.press("Enter")

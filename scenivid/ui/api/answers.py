@@ -22,17 +22,27 @@ def user_of(request: Request) -> str:
 
 async def json_of(request: Request) -> dict[str, Any]:
     """A small JSON object."""
+    return json_object(await body_of(request, _MOST_JSON))
+
+
+async def body_of(request: Request, most: int) -> bytes:
+    """A body of at most so many bytes."""
     body = bytearray()
     async for chunk in request.stream():
         body += chunk
-        if len(body) > _MOST_JSON:
+        if len(body) > most:
             raise ConfigError("the request body is too large")
+    return bytes(body)
+
+
+def json_object(text: str | bytes, name: str = "the body") -> dict[str, Any]:
+    """The JSON object in a text; `name` is what errors call it."""
     try:
-        values = json.loads(body)
+        values = json.loads(text)
     except ValueError as exc:
-        raise ConfigError(f"the body is not valid JSON: {exc}") from exc
+        raise ConfigError(f"{name} is not valid JSON: {exc}") from exc
     if not isinstance(values, dict):
-        raise ConfigError("the body must be a JSON object")
+        raise ConfigError(f"{name} must be a JSON object")
     return values
 
 

@@ -18,6 +18,8 @@ def _schema(option: Option) -> dict[str, Any]:
         found = {"type": "integer" if option.kind == "whole" else "number", "minimum": option.least}
         if option.most < math.inf:
             found["maximum"] = option.most
+    if option.kind == "flag":
+        found = {"type": "boolean"}
     if option.words:
         words = {"enum": option.words}
         found = found | words if found["type"] == "string" else {"oneOf": [found, words]}
@@ -37,6 +39,7 @@ DIALS: dict[str, Any] = {
     "style": TEXT,
     "sky": TEXT | {"description": f"{', '.join(SKIES)}, or an upload (`upload:…`) with your own image"},
     "mask": TEXT | {"description": "an upload (image or video): white is stylized, black is left unchanged"},
+    "like": TEXT | {"description": "an upload with an image whose palette and tone are applied"},
     "format": {"type": "string", "enum": list(FORMATS)},
     "painted": {
         "type": "array",

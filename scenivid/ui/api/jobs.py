@@ -17,6 +17,7 @@ from scenivid.ui.choices import Choices
 from scenivid.ui.pace import estimate
 from scenivid.ui.stills import poster
 from scenivid.ui.studio import Studio, wanted
+from scenivid.ui.work import latest_frame
 from scenivid.ui.work.comparison import WAYS
 
 
@@ -127,6 +128,18 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
             raise ConfigError(f"job {job.number} is {job.state}, not done")
         headers = {"Cache-Control": "private, max-age=86400"}
         return Response(poster(queue.jobs.folder(job) / job.result), media_type="image/jpeg", headers=headers)
+
+    @router.get(
+        "/jobs/{number}/frame", summary="Get the newest frame of a running job, at `latest_frame` (JPEG)"
+    )
+    def frame(number: str, request: Request) -> Response:
+        job = queue.get(user_of(request), number)
+        try:
+            return Response(
+                (queue.jobs.folder(job) / latest_frame.IMAGE).read_bytes(), media_type="image/jpeg"
+            )
+        except OSError:
+            return Response(status_code=204)  # it has none yet, or has ended meanwhile
 
     @router.post(
         "/jobs/{number}/comparisons",

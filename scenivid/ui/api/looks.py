@@ -36,7 +36,7 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
         own, choices = wanted(await json_of(request), ("source", "at", "name"))
         user, at = user_of(request), seconds(own.get("at", 0))
         source = await run_in_threadpool(studio.sources.find, user, own["source"])
-        choices = replace(choices, mask=None)  # a mask belongs to one video
+        choices = replace(choices, mask=None, quality=None)  # these are no part of a style
         files = await run_in_threadpool(studio.files, user, choices)
         still = await asyncio.wrap_future(
             studio.stills.ask(user, source, at, choices, small=True, files=files)
@@ -62,3 +62,12 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
         title = quote(clean_name(f"{name}.toml"))
         headers = {"Content-Disposition": f"attachment; filename*=UTF-8''{title}"}
         return FileResponse(path, media_type="application/toml", headers=headers)
+
+    @router.get(
+        "/looks/{number}/style",
+        summary="Download a preset as a style file for --style; a ZIP archive if it includes images",
+    )
+    def style(number: str, request: Request) -> Response:
+        name, content = looks.style_download(place, user_of(request), number)
+        headers = {"Content-Disposition": f"attachment; filename*=UTF-8''{quote(name)}"}
+        return Response(content, media_type=f"application/{name.rpartition('.')[2]}", headers=headers)

@@ -12,8 +12,10 @@ from fastapi.responses import Response
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.errors import InputError
-from scenivid.ui.api.answers import inline, json_of, seconds, user_of
-from scenivid.ui.api.bodies import DIALS, FLAG, SECONDS, SOURCE, body
+from scenivid.ui.api.answers import body_of, inline, json_object, json_of, seconds, user_of
+from scenivid.ui.api.bodies import DIALS, FLAG, SECONDS, SOURCE, body, file_body
+from scenivid.ui.choices import Choices
+from scenivid.ui.cuts import LONGEST_S, cuts_between
 from scenivid.ui.face_models import FaceModels
 from scenivid.ui.place import nameable
 from scenivid.ui.sources import poster_at
@@ -23,6 +25,8 @@ from scenivid.ui.work.moving_files import frame_file
 
 _SIZES = ("thumbnail", "small", "whole")
 """Of a still, in place of the usual one."""
+_LIVE_BYTES = 2**21
+"""Bytes of a camera frame, at most."""
 
 
 async def begun(request: Request, studio: Studio, begin: Callable[..., BackgroundTask]) -> dict[str, Any]:
@@ -38,7 +42,7 @@ async def begun(request: Request, studio: Studio, begin: Callable[..., Backgroun
 
 
 def add_previews(router: APIRouter, studio: Studio) -> None:
-    """Add the routes below /stills, /previews and /models."""
+    """Add the routes below /stills, /live, /cuts, /previews and /models."""
     faces = FaceModels()
     router.get("/models/faces", summary="State of the face models: missing, downloading, failed or ready")(
         faces.status
@@ -64,6 +68,23 @@ def add_previews(router: APIRouter, studio: Studio) -> None:
         notes = [nameable(note, *(path.parent for path in files.values())) for note in found.notes]
         content = found.before if own.get("before") else found.after
         return Response(content, media_type="image/jpeg", headers={"Scenivid-Notes": json.dumps(notes)})
+
+    @router.post(
+        "/live",
+        openapi_extra=file_body(),
+        summary="Stylize a camera frame (JPEG to JPEG); ?options= is a JSON object with the options of a job",
+    )
+    async def live(request: Request, options: str = "{}") -> Response:
+        image = await body_of(request, _LIVE_BYTES)
+        choices = await run_in_threadpool(Choices.of, json_object(options, "options"))
+        files = await run_in_threadpool(studio.files, user_of(request), choices)
+        stylized = await asyncio.wrap_future(studio.stills.live(image, choices, files))
+        return Response(stylized, media_type="image/jpeg")
+
+    @router.get("/cuts", summary=f"Find the scene cuts between two times, at most {LONGEST_S:g} s apart")
+    def cuts(source: str, start: float, end: float, request: Request) -> dict[str, list[float]]:
+        found = studio.sources.find(user_of(request), source)
+        return {"cuts": cuts_between(found, seconds(start), seconds(end))}
 
     @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
     def made(token: str, which: str, request: Request) -> Response:

@@ -131,9 +131,11 @@ def main(arguments: Sequence[str]) -> None:
     with locks.hold(Path(lock), wait=True):
         if command == "stylize":
             from scenivid.cli import main as scenivid
+            from scenivid.ui.work.latest_frame import writing_frames
 
             sys.argv = ["scenivid", command, *rest]
-            scenivid()
+            with writing_frames(Path(lock).parent):
+                scenivid()
         else:
             from scenivid.ui.work import background_run
 

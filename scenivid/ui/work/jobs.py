@@ -16,6 +16,7 @@ from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, as_paths, as_
 from scenivid.ui.mending import mending
 from scenivid.ui.place import Place, bytes_below, clean_name, is_id, nameable, new_id
 from scenivid.ui.sources import Source
+from scenivid.ui.work.latest_frame import latest_time
 
 State = Literal["queued", "running", "stopped", "failed", "done"]
 RECORD = "job.json"
@@ -188,6 +189,7 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
         "settings": asdict(job.choices),
         "state": job.state,
         "progress": job.progress,
+        "latest_frame": latest_time(jobs.folder(job)) if job.state == "running" else None,
         "created": job.created,
         "started": job.started,
         "finished": job.finished,

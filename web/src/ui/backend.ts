@@ -131,6 +131,9 @@ export type Failure = Error & { translated?: boolean; offers?: Offer[]; status?:
 /** The shorter side of `thumbnail` and `draft` is about 216 pixels, and `thumbnail` may wait for all other sizes. */
 export type StillSize = "thumbnail" | "draft" | "screen" | "full";
 
+/** `quality`, `width` and `height` are those of the result, where the back end chooses them. */
+export type Estimate = { seconds: number | null; quality?: Quality; width?: number; height?: number };
+
 export interface OpenRequest {
   signal?: AbortSignal;
   onProgress?(progress: Progress): void;
@@ -143,6 +146,10 @@ export interface Backend {
   persistent: boolean;
   /** `showcase` is a video or an image in a 2 × 2 grid: the source, then `styles`. */
   example: { clip: string; showcase: string; styles: string[] };
+  /** Longer videos are trimmed to so many seconds when they are opened. */
+  defaultDuration?: number;
+  /** A service worker to show notifications on Android, if the page has none. */
+  notificationWorker?: string;
   /** Parts of the page that only this back end has. They may import from `src/ui`. */
   slots?: Partial<Record<"header" | "landing" | "messages" | "options" | "footer", FunctionComponent>>;
 
@@ -154,8 +161,7 @@ export interface Backend {
   still(source: Source, at: number, options: Options | null, size: StillSize): Promise<{ image: ImageBitmap; notes?: string[] }>;
   /** A camera frame, stylized. It closes `image`. */
   live(image: ImageBitmap, options: Options): Promise<ImageBitmap>;
-  /** `quality` is what the job would use if that option is null. */
-  estimate(source: Source, options: Options): Promise<{ seconds: number | null; quality?: Quality }>;
+  estimate(source: Source, options: Options): Promise<Estimate>;
   /** Queues a job. `submit` and `control` call `onJobs` before they resolve. */
   submit(source: Job["source"], options: Options): Promise<void>;
   /** `resume` may start again from the first frame. `restore` undoes the last `remove`. */
@@ -181,6 +187,8 @@ export interface Backend {
   command?(source: Source, options: Options): Promise<string>;
   /** A picture of a built-in sky. */
   skyUrl?(name: string): string;
+  /** Loads the user's own style from a file with one of these suffixes. */
+  styleFiles?: { suffixes: string[]; load(file: File): Promise<Style> };
   presets?: {
     list(): Promise<Preset[]>;
     save(name: string, source: Source, at: number, options: Options): Promise<void>;

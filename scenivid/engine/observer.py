@@ -1,0 +1,17 @@
+"""Lets a front end see the frames of a run while they are written."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextvars import ContextVar
+
+from scenivid.pixels import Clip, StoredClip
+from scenivid.video.info import VideoInfo
+
+frame_observer: ContextVar[Callable[[Clip | StoredClip, VideoInfo], None] | None] = ContextVar(
+    "frame_observer", default=None
+)
+"""Called with a frame of each batch, and the properties of the output. It must not change or keep the frame.
+
+Workers in other processes don't call it.
+"""

@@ -1,0 +1,71 @@
+"""The newest frame of a running job: its process writes it into the job's folder, and the server sends it."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import numpy as np
+
+from scenivid import colour
+from scenivid.engine.observer import frame_observer
+from scenivid.machine import atomic
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.composite.canvas import Canvas
+from scenivid.ui.stills import jpeg, squared
+from scenivid.ui.work.views import smaller, smaller_info
+from scenivid.video.info import VideoInfo
+from scenivid.video.tonemap import as_sdr
+
+IMAGE = "latest.jpg"
+_TIME = "latest.txt"
+_INTERVAL_S = 1.0
+"""Seconds between two frames, so that they cost the job next to nothing."""
+_SHORT_SIDE = 540
+"""Shorter side of the image, in pixels."""
+
+
+def latest_time(folder: Path) -> float | None:
+    """The time of `IMAGE` in the source, in seconds; None if there is none."""
+    try:
+        return float((folder / _TIME).read_text(encoding="ascii"))
+    except (OSError, ValueError):
+        return None
+
+
+@contextlib.contextmanager
+def writing_frames(folder: Path) -> Iterator[None]:
+    """Keep the newest frame of the run inside this block in `folder`."""
+
+    due = 0.0
+
+    def write(frame: Clip | StoredClip, info: VideoInfo) -> None:
+        nonlocal due
+        if time.monotonic() < due:
+            return
+        with contextlib.suppress(OSError):  # as on Windows while the server reads it; the run matters more
+            with atomic.whole(folder / IMAGE) as part:
+                part.write_bytes(_jpeg(frame, info))
+            (folder / _TIME).write_text(str(float(frame.pts[0] - info.start)), encoding="ascii")
+        due = time.monotonic() + _INTERVAL_S
+
+    token = frame_observer.set(write)
+    try:
+        yield
+    finally:
+        frame_observer.reset(token)
+        for name in _TIME, IMAGE:
+            with contextlib.suppress(OSError):
+                (folder / name).unlink()
+
+
+def _jpeg(frame: Clip | StoredClip, info: VideoInfo) -> bytes:
+
+    if not isinstance(frame, Clip):
+        planes = Canvas.of(frame)
+        rgb = colour.to_rgb(planes.luma, planes.chroma, planes.matrix, clamped=True)
+        frame = Clip(np.multiply(rgb, 255, out=rgb).astype(np.uint8)[None], frame.pts)
+    small = smaller_info(info, _SHORT_SIDE)
+    return jpeg(squared(smaller(as_sdr(frame, info), small.width, small.height), info.sample_aspect), 85)

@@ -1,0 +1,26 @@
+"""The sources of the front end, and the bundle that is built from them."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+WEB = Path(__file__).resolve().parents[2] / "web"
+LOCALES = {
+    path.stem: json.loads(path.read_text(encoding="utf-8")) for path in WEB.glob("src/ui/locales/*.json")
+}
+
+
+@pytest.mark.parametrize("language", ["de", "es", "ja", "zh"])
+def test_every_language_has_every_text_with_the_same_placeholders(language):
+    texts = dict(LOCALES[language])
+    assert "language model" in texts.pop("about")
+    assert {key: sorted(re.findall(r"\{\w+\}", text)) for key, text in texts.items()} == {
+        key: sorted(re.findall(r"\{\w+\}", text)) for key, text in LOCALES["en"].items()
+    }
+
+
+def test_the_front_end_knows_no_back_end():
+    for path in WEB.glob("src/ui/*.ts*"):
+        assert not re.search(r'from "\.\./|/api/', path.read_text(encoding="utf-8")), path.name

@@ -1,0 +1,44 @@
+/** The face models are downloaded when an effect first needs them. Until then, previews go without those effects. */
+import { signal } from "@preact/signals";
+import { useLayoutEffect } from "preact/hooks";
+import { sleep } from "../ui/async.ts";
+import type { Options } from "../ui/backend.ts";
+import { Button } from "../ui/controls.tsx";
+import { t } from "../ui/i18n.ts";
+import { options, resolved, revision, setOptions } from "../ui/state.ts";
+import { get, post } from "./api.ts";
+
+const POLL_MS = 700;
+
+type Status = { state: "missing" | "downloading" | "failed" | "ready"; error?: string };
+const status = signal<Status>({ state: "missing" });
+const needsModels = (wanted: Options) => resolved(wanted).faces === "anime" || Boolean(resolved(wanted).only);
+
+/** A preview never starts the download: the tiles show styles that the user hasn't chosen. */
+export const previewable = (wanted: Options): Options => (status.value.state !== "ready" && needsModels(wanted) ? { ...wanted, faces: "keep", only: null } : wanted);
+
+export async function checkModels(): Promise<void> {
+  if ((await get<Status>("models/faces")).state === "ready") status.value = { state: "ready" };
+}
+
+async function download(): Promise<void> {
+  const failed = ({ message }: Error): Status => ({ state: "failed", error: message });
+  status.value = { state: "downloading" };
+  status.value = await post<Status>("models/faces").catch(failed);
+  while (status.value.state === "downloading") status.value = await sleep(POLL_MS).then(() => get<Status>("models/faces")).catch(failed);
+  if (status.value.state === "ready") revision.value++;
+}
+
+export function FaceModels() {
+  const { state, error } = status.value, wanted = needsModels(options.value);
+  useLayoutEffect(() => void (wanted && state === "missing" && download()), [wanted]);
+  if (wanted && state === "downloading") return <p class="notice" role="status">{t("models_downloading")}</p>;
+  return !wanted || state !== "failed" ? null : (
+    <div class="alert" role="alert">
+      <span>{t("error_models")}</span>
+      <Button onClick={download}>{t("try_again")}</Button>
+      <Button onClick={() => setOptions({ faces: "keep", only: null })}>{t("offer_faces")}</Button>
+      <details><summary>{t("details")}</summary><small lang="en">{error}</small></details>
+    </div>
+  );
+}

@@ -1,0 +1,61 @@
+/** Polls the server's jobs. */
+import { signal } from "@preact/signals";
+import type { Failure, Job, Keyframes, Progress } from "../ui/backend.ts";
+import { t } from "../ui/i18n.ts";
+import { type ApiJob, type ApiKeyframes, type ApiProgress, get, refusal } from "./api.ts";
+
+const POLL_MS = { busy: 500, idle: 5000, lost: 2000, hidden: 10_000 };
+
+export const connectionError = signal<Failure | null>(null);
+/** The newest frame of each running job. */
+const latest = new Map<string, Job["latest"]>();
+let listener: (jobs: Job[]) => void, timer = 0, requests = 0, answered = 0, previous = "";
+
+export function watchJobs(onJobs: typeof listener): Promise<void> {
+  listener = onJobs;
+  document.addEventListener("visibilitychange", () => document.hidden || refreshJobs());
+  return refreshJobs();
+}
+
+export async function refreshJobs(): Promise<void> {
+  const number = ++requests;
+  let wait = POLL_MS.lost;
+  try {
+    const found = await get<ApiJob[]>("jobs"), running = found.filter(({ state }) => state === "running");
+    if (!document.hidden) await Promise.all(running.map(fetchLatest));
+    for (const id of latest.keys()) if (!running.some(job => job.id === id)) latest.delete(id);
+    if (number < answered) return; // a later request was answered first
+    const text = JSON.stringify([found, [...latest]]);
+    if (text !== previous) listener(found.map(toJob));
+    [answered, previous, connectionError.value] = [number, text, null];
+    wait = running.length || found.some(({ state }) => state === "queued") ? POLL_MS.busy : POLL_MS.idle;
+  } catch (error) {
+    connectionError.value = error as Failure;
+  }
+  clearTimeout(timer);
+  timer = setTimeout(refreshJobs, document.hidden ? POLL_MS.hidden : wait);
+}
+
+async function fetchLatest({ id, latest_frame: at }: ApiJob): Promise<void> {
+  if (at == null || at === latest.get(id)?.at) return;
+  const image = await fetch(`/api/jobs/${id}/frame`).then(response => response.blob()).then(createImageBitmap).catch(() => null);
+  if (image) latest.set(id, { at, image });
+}
+
+export function toProgress(progress: ApiProgress): Progress {
+  const fraction = progress?.total ? progress.done / progress.total : null;
+  const propagating = /^(looking through|following the painting)/.test(progress?.name ?? "");
+  return propagating ? { fraction: null, label: t("propagating") } : { fraction, secondsLeft: progress?.eta_seconds };
+}
+
+export const toKeyframes = (found?: ApiKeyframes): Keyframes => ({ times: found?.placed?.map(({ time }) => time) ?? [], next: found?.least_certain?.time ?? null });
+
+function toJob(job: ApiJob): Job {
+  const { id, state, command, result: url, notes } = job;
+  return {
+    id, state, command, options: { ...job.settings, size: parseInt(job.settings.size || "") || null }, source: { id: job.source, title: job.title, isImage: job.still },
+    progress: toProgress(job.progress), latest: latest.get(id), keyframes: toKeyframes(job.keyframes), flicker: job.flicker ?? undefined,
+    error: job.error ? refusal(500, job) : undefined,
+    result: url ? { url, notes, name: job.result_name, bytes: job.size, seconds: job.seconds ?? undefined, posterUrl: `/api/jobs/${id}/poster` } : undefined,
+  };
+}

@@ -1,0 +1,74 @@
+/** What only a server has: an address for phones, folders of its own, disk space, and a link for each user. */
+import { signal, useSignal } from "@preact/signals";
+import { useRef } from "preact/hooks";
+import { useLatest } from "../ui/async.ts";
+import { addSource } from "../ui/clips.ts";
+import { Button, CopyButton } from "../ui/controls.tsx";
+import { Alert } from "../ui/errors.tsx";
+import { fileSize, t } from "../ui/i18n.ts";
+import { removed } from "../ui/results.tsx";
+import { backend, clips, jobs, report, settings } from "../ui/state.ts";
+import { get, post } from "./api.ts";
+import { FaceModels } from "./face-models.tsx";
+import { connectionError } from "./jobs.ts";
+
+/** Bytes from which on disk usage is mentioned. */
+const NOTABLE_BYTES = 1e6;
+
+export const server = signal<{ folders: string[]; link?: string; phone?: string }>({ folders: [] });
+
+function Phone() {
+  const dialog = useRef<HTMLDialogElement>(null), { phone } = server.value, text = phone ?? "scenivid ui --phone";
+  return (
+    <>
+      <Button class="tool wide" onClick={() => dialog.current!.showModal()}>{t("phone")}</Button>
+      <dialog ref={dialog} aria-labelledby="phone-title">
+        <h2 id="phone-title">{t("phone_title")}</h2>
+        <p>{t(phone ? "phone_scan" : "phone_how")}</p>
+        {phone && <img src="/api/phone.svg" loading="lazy" alt={t("phone_code")} />}
+        <code>{text}</code>
+        {!phone?.startsWith("https:") && <p class="quiet">{t("phone_share")}</p>}
+        <div class="row"><CopyButton class="button" text={text} /><Button class="button primary" onClick={() => dialog.current!.close()}>{t("done")}</Button></div>
+      </dialog>
+    </>
+  );
+}
+
+function OpenByPath() {
+  const field = useRef<HTMLInputElement>(null), [folder] = server.value.folders;
+  function open(event: Event) {
+    event.preventDefault();
+    backend.find!(field.current!.value.trim()).then(addSource, report);
+  }
+  return (
+    <>
+      <Alert error={connectionError.value} />
+      {folder && (
+        <form class="row" onSubmit={open}>
+          <label class="quiet" for="path">{t("on_server")}</label>
+          <input type="text" id="path" ref={field} spellcheck={false} placeholder={`${folder}/clip.mp4`} /><button class="chip">{t("open")}</button>
+        </form>
+      )}
+    </>
+  );
+}
+
+function Footer() {
+  const disk = useSignal({ jobs: 0, uploads: 0, spare: 0, free: 0 }), { uploads, spare, free } = disk.value, used = disk.value.jobs + uploads;
+  const { sky, like } = settings.value, { link } = server.value;
+  const keep = [sky, like, ...clips.value.flatMap(({ source, mask, painted }) => [source?.id, mask, ...(painted?.images ?? [])])].filter(Boolean);
+  useLatest(async () => (disk.value = await get<typeof disk.value>("disk").catch(() => disk.value)), [keep, jobs.value.map(({ state }) => state)], 300);
+  async function freeSpace() {
+    [disk.value, removed.value] = [await post("disk/free", { keep }), null];
+  }
+  return (
+    <p class="row quiet">
+      {used >= NOTABLE_BYTES && t("disk", { used: fileSize(used), free: fileSize(free) })}
+      {spare >= NOTABLE_BYTES && <Button onClick={freeSpace}>{t("disk_free", { spare: fileSize(spare) })}</Button>}
+      {link && <CopyButton text={location.origin + link} title={t("my_link_about")}>{t("my_link")}</CopyButton>}
+      <a href="/scenivid/api.html">{t("api")}</a>
+    </p>
+  );
+}
+
+export const slots = { header: Phone, landing: OpenByPath, footer: Footer, messages: () => <><Alert error={connectionError.value} /><FaceModels /></> };

@@ -1,0 +1,107 @@
+/** The page as a whole. */
+import { effect, signal } from "@preact/signals";
+import { render } from "preact";
+import { Actions, JobError } from "./actions.tsx";
+import type { Backend } from "./backend.ts";
+import { CameraActions, stream } from "./camera.tsx";
+import { addFiles, restoreClips } from "./clips.ts";
+import { Button, FileButton, Icon } from "./controls.tsx";
+import { Alert, noteText } from "./errors.tsx";
+import { ACCEPT, acceptDrops, FileList } from "./files.tsx";
+import { language, t } from "./i18n.ts";
+import { Landing } from "./landing.tsx";
+import { watchJobs } from "./notify.tsx";
+import { Sidebar } from "./options.tsx";
+import { togglePlayback } from "./playback.ts";
+import { loadPresets } from "./presets.tsx";
+import { removed, Results } from "./results.tsx";
+import { aspectRatio, notes, Stage } from "./stage.tsx";
+import { backend, cameraOpen, clip, clips, connect, failure, jobs, report, source } from "./state.ts";
+import { load, store } from "./storage.ts";
+import { fullscreen, Timeline, Transport } from "./timeline.tsx";
+import "./css/base.css";
+import "./css/page.css";
+import "./css/stage.css";
+import "./css/options.css";
+
+const systemDark = matchMedia("(prefers-color-scheme: dark)");
+const isDark = () => (load("theme") ?? (systemDark.matches ? "dark" : "light")) === "dark";
+const dark = signal(isDark());
+
+/** Renders the front end into the empty <body>. */
+export async function mount(to: Backend): Promise<void> {
+  const root = document.documentElement;
+  root.lang = language;
+  systemDark.onchange = () => (dark.value = isDark());
+  effect(() => void root.classList.toggle("dark", dark.value));
+  effect(() => {
+    root.classList.toggle("fullscreen", fullscreen.value); // enough on its own where the API is missing, as on iPhones
+    void (fullscreen.value ? root.requestFullscreen?.() : document.fullscreenElement && document.exitFullscreen())?.catch(() => {});
+  });
+  document.onfullscreenchange = () => void (document.fullscreenElement || (fullscreen.value = false));
+  document.onkeydown = event => {
+    if (event.key === "Escape") fullscreen.value = false;
+    if (event.key !== " " || !(event.target as Element).matches("body, [type=range]") || source.value?.isImage !== false) return;
+    event.preventDefault();
+    togglePlayback();
+  };
+  await connect(to).then(() => Promise.all([restoreClips(), loadPresets()])).catch(report);
+  acceptDrops();
+  watchJobs();
+  render(<App />, document.body);
+}
+
+function App() {
+  const editing = Boolean(clip.value) || cameraOpen.value, Slot = backend.slots?.header;
+  return (
+    <>
+      <header>
+        <h1>sceni<i /><b>vid</b></h1>
+        {clips.value.length === 1 && !cameraOpen.value && <FileList />}
+        <nav aria-label={t("more")}>
+          {jobs.value.length > 0 && <a class="tool" href="#results">{t("results_n", { n: jobs.value.length })}</a>}
+          {editing && (
+            <FileButton id="file" class="tool" title={t("add_files")} aria-label={t("add_files")} accept={ACCEPT} multiple onFiles={addFiles}>
+              <Icon name="add" /><span class="wide">{t("add_files")}</span>
+            </FileButton>
+          )}
+          {clip.value && navigator.mediaDevices && <Button class="tool wide" icon="camera" label={t("camera")} onClick={() => (cameraOpen.value = true)} />}
+          {Slot && <Slot />}
+          <Button icon="theme" label={t(dark.value ? "light_theme" : "dark_theme")} onClick={() => store("theme", (dark.value = !dark.value) ? "dark" : "light")} />
+        </nav>
+      </header>
+      <main>
+        {editing ? <Editor /> : <Landing />}
+        {(backend.persistent || jobs.value.length > 0 || removed.value) && <Results />}
+      </main>
+    </>
+  );
+}
+
+function Editor() {
+  const of = source.value;
+  return (
+    <section class="editor" aria-label={t("preview")} style={`--ratio:${aspectRatio()}`}>
+      <div class="viewer">
+        {clips.value.length > 1 && !cameraOpen.value && <FileList />}
+        <Stage />
+        <Messages />
+        {of && of.frames > 1 && <Timeline of={of} />}
+        <Transport />
+      </div>
+      <div class="sidebar"><Sidebar />{cameraOpen.value ? <CameraActions /> : <Actions />}</div>
+    </section>
+  );
+}
+
+function Messages() {
+  const Slot = backend.slots?.messages, silent = stream.value?.getAudioTracks().length === 0;
+  return (
+    <div class="messages">
+      <Alert error={failure.value}><Button icon="close" label={t("dismiss")} onClick={() => (failure.value = null)} /></Alert>
+      {!cameraOpen.value && <><Alert error={clip.value?.error} /><JobError /></>}
+      {Slot && <Slot />}
+      <p class="notice" role="status">{[silent && t("camera_silent"), source.value?.warning, ...notes.value.map(noteText)].filter(Boolean).join(" ")}</p>
+    </div>
+  );
+}

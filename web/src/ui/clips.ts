@@ -1,0 +1,129 @@
+/** Opening files, remembering them across reloads, and starting their jobs. */
+import { batch, effect } from "@preact/signals";
+import type { Job, Options, Source } from "./backend.ts";
+import { localError, t } from "./i18n.ts";
+import { playResult } from "./playback.ts";
+import {
+  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, optionsOf, playing, rangeOf, report,
+  selectedClips, setOptions, styleChanges, trimTo, updateClip,
+} from "./state.ts";
+import { load, store } from "./storage.ts";
+
+/** A clip in `localStorage`, in the format of earlier versions. */
+type StoredClip = {
+  name: string; ticked?: boolean; seen: boolean; mask?: string | null; part?: Partial<Pick<Options, "start" | "duration">>;
+  own?: { painted: string[]; taken: boolean; keyframes?: Job["keyframes"] };
+};
+
+let lastKey = 0;
+/** Files are opened one after the other. */
+let opening = Promise.resolve();
+
+const newClip = (title: string, more: Partial<Clip>): Clip => ({ key: ++lastKey, title, selected: true, start: null, duration: null, mask: null, ...more });
+const byKey = (key: number) => clips.value.find(one => one.key === key);
+const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModified}`;
+
+export function showClip(next: Clip | undefined): void {
+  batch(() => {
+    if (next?.key !== currentKey.value) updateClip(currentKey.value, { frame: frame.value });
+    [currentKey.value, playing.value, cameraOpen.value, failure.value] = [next?.key ?? null, false, false, null];
+    if (!next?.source) return;
+    const [first, end] = rangeOf(next, next.source), poster = Math.ceil((next.source.poster ?? 0) * next.source.rate - 0.01);
+    frame.value = next.frame ?? Math.max(first, Math.min(poster, end - 1));
+  });
+}
+
+/** Lists these clips, selects them in place of all others, and shows the first. */
+function select(chosen: Clip[]): void {
+  const all = [...new Set([...clips.value, ...chosen])];
+  batch(() => {
+    clips.value = all.map(one => ({ ...one, selected: chosen.includes(one) }));
+    if (chosen[0].key !== currentKey.value || cameraOpen.value) showClip(chosen[0]);
+  });
+}
+
+export function addFiles(files: File[]): void {
+  const isStyle = (file: File) => backend.styleFiles?.suffixes.some(suffix => file.name.toLowerCase().endsWith(suffix));
+  files.filter(isStyle).forEach(file => addStyle(file).catch(report));
+  const chosen = files.filter(file => !isStyle(file)).map(file => {
+    const known = clips.value.find(one => !one.error && identity(one.file) === identity(file));
+    const fresh = known ?? newClip(file.name, { file, opening: new AbortController() });
+    if (!known) opening = opening.then(() => open(fresh));
+    return fresh;
+  });
+  if (chosen.length) select(chosen);
+}
+
+export async function addStyle(file: File): Promise<void> {
+  const style = await backend.styleFiles!.load(file), { styles } = capabilities.value;
+  capabilities.value = { ...capabilities.value, styles: [...styles.filter(({ name }) => name !== style.name), style] };
+  setOptions(styleChanges(style.name));
+}
+
+export const openFile: typeof backend.open = async (file, request) => {
+  if (!file.size) throw localError(t("file_empty"));
+  return backend.open(file, request);
+};
+
+async function open({ key, file, opening }: Clip): Promise<void> {
+  const { signal } = opening!;
+  try {
+    signal.throwIfAborted();
+    const source = await openFile(file!, { signal, onProgress: progress => updateClip(key, { progress }) });
+    signal.throwIfAborted();
+    const limit = Math.round((backend.defaultDuration ?? Infinity) * source.rate), { pending } = byKey(key)!;
+    updateClip(key, { source, progress: undefined, frame: undefined, ...(source.frames > 1.2 * limit && trimTo(0, limit, source)) });
+    if (key === currentKey.value && !cameraOpen.value) showClip(clip.value);
+    if (pending) await backend.submit(source, optionsOf(byKey(key), pending)).catch(report);
+  } catch (error) {
+    if (signal.aborted) return;
+    updateClip(key, { error: error as Error, progress: undefined });
+    if (key === currentKey.value && selectedClips.value.length) showClip(selectedClips.value[0]);
+  }
+  updateClip(key, { pending: undefined });
+}
+
+/** Adds a source that the back end has already. */
+export function addSource(source: Source): void {
+  select([clips.value.find(one => one.source?.id === source.id) ?? newClip(source.title, { source })]);
+}
+
+export function removeClip({ key, source, opening }: Clip): void {
+  const index = clips.value.findIndex(one => one.key === key);
+  opening?.abort();
+  batch(() => {
+    clips.value = clips.value.filter(one => one.key !== key);
+    if (key === currentKey.value) showClip(clips.value[index] ?? clips.value.at(-1));
+  });
+  if (source) backend.close?.(source.id);
+}
+
+/** Goes back to the clip and the options of a job, and plays its result. */
+export async function openJob({ id, source: { id: name, isImage }, options: { format, painted, ...rest }, keyframes }: Job): Promise<void> {
+  const source = clips.value.find(one => one.source?.id === name)?.source ?? (await backend.find!(name));
+  batch(() => {
+    addSource(source);
+    if (painted) updateClip(currentKey.value, { painted: { images: painted, keyframes: keyframes ?? { times: [], next: null }, active: true } });
+    setOptions({ ...rest, [isImage ? "picture" : "format"]: format });
+    updateClip(currentKey.value, { opened: { job: id, options: optionsOf(clip.value) } });
+  });
+  playResult();
+}
+
+/** Lists the clips of the last visit again, as far as the back end still has them, and keeps the list stored. */
+export async function restoreClips(): Promise<void> {
+  if (!backend.persistent) return;
+  const find = (id: string) => backend.find?.(id).catch(() => undefined);
+  const stored = load<StoredClip[]>("tray") ?? [];
+  const found = await Promise.all(stored.map(async ({ name, ticked = true, mask = null, part, own }) => {
+    const source = await find(name), complete = own && (await Promise.all(own.painted.map(find))).every(Boolean);
+    const painted = complete ? { images: own.painted, active: own.taken, keyframes: own.keyframes ?? { times: [], next: null } } : undefined;
+    return source && newClip(source.title, { source, selected: ticked, mask, painted, ...part });
+  }));
+  clips.value = found.filter(one => one !== undefined);
+  showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
+  effect(() => store("tray", clips.value.flatMap(({ key, source, selected, mask, start, duration, painted }): StoredClip[] => source ? [{
+    name: source.id, ticked: selected, seen: key === currentKey.value, mask, part: { start, duration },
+    own: painted && { painted: painted.images, taken: painted.active, keyframes: painted.keyframes },
+  }] : [])));
+}

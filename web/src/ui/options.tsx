@@ -1,0 +1,226 @@
+/** The options beside the stage: styles, effects and output, then the advanced ones. */
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useId } from "preact/hooks";
+import { estimate } from "./actions.tsx";
+import { useLatest } from "./async.ts";
+import type { Failure, Options } from "./backend.ts";
+import { addStyle, openFile } from "./clips.ts";
+import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
+import { type Key, localError, percent, t } from "./i18n.ts";
+import { KeyframePanel } from "./keyframes.tsx";
+import { presetOptions, PresetPanel } from "./presets.tsx";
+import {
+  backend, cameraOpen, capabilities, clip, currentKey, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
+  STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, updateClip,
+} from "./state.ts";
+import { Thumbnail } from "./thumbnail.tsx";
+
+const SKIES = ["auto", "day", "dusk", "night"] as const, QUALITIES = ["draft", "standard", "best"] as const;
+const SIZES = [360, 480, 720, 1080, 1440, 2160], IMAGE_FORMATS = ["png", "jpg"];
+/** The glow of styles that have none of their own. */
+const GLOW = 0.5;
+/** Presets that get a tile; the panel lists all. */
+const PRESET_TILES = 8;
+
+/** The style's own value is stored as null, so that the next style brings its own. */
+function setEffect<Name extends "sky" | "glow" | "faces" | "twos">(name: Name, value: Options[Name]): void {
+  setOptions({ [name]: value === styleDefaults(options.value.style)[name] ? null : value });
+}
+
+export function Sidebar() {
+  const Slot = backend.slots?.options, advanced = useSignal(false), of = source.value;
+  return (
+    <div class="options">
+      <Styles />
+      {supports("sky") && <Skies />}
+      <Effects />
+      <Slider name="strength" low={0.25} />
+      {!cameraOpen.value && <Output />}
+      <details onToggle={event => (advanced.value = event.currentTarget.open)}><summary>{t("advanced")}</summary>{advanced.value && <Advanced />}</details>
+      {backend.keyframes && of && !of.isImage && <KeyframePanel key={of.id} of={of} />}
+      {backend.presets && <PresetPanel />}
+      {Slot && <Slot />}
+    </div>
+  );
+}
+
+function Styles() {
+  const now = previewOptions.value, painted = clip.value?.painted, { sky, glow, faces, face_strength, only, mask, like } = now;
+  const preset = presets.value.slice(0, PRESET_TILES).find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
+  // A tile shows its style with the effects that it would have. The sliders don't affect it, so moving them renders no tiles.
+  const base = { ...now, ...STYLE_OPTIONS, quality: null, painted: null, sky, glow, faces, face_strength, only, mask, like };
+  const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
+    <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
+      <Thumbnail options={{ ...base, ...changes, ...more }} /><span>{name}</span>
+    </Choice>
+  );
+  return (
+    <Group label={t("style")} class="tiles">
+      {capabilities.value.styles.map(({ name, description, nonCommercial }) =>
+        tile(name, styleChanges(name), !preset && name === now.style, nonCommercial ? `${description} (${t("not_commercial")})` : description,
+          { strength: styleDefaults(name).strength, consistency: 0, paint: styleDefaults(name).paint }))}
+      {painted?.keyframes && source.value && tile(t("your_keyframes"), { style: "painted" }, painted.active, undefined, { painted: painted.images })}
+      {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
+      {backend.styleFiles && (
+        <FileButton class="tile" accept={backend.styleFiles.suffixes.join()} onFiles={([file]) => addStyle(file)}>
+          <span class="thumbnail empty"><Icon name="add" /></span><span>{t("style_file")}</span>
+        </FileButton>
+      )}
+    </Group>
+  );
+}
+
+function Skies() {
+  const { sky } = resolved(options.value);
+  const tile = (name: "keep" | (typeof SKIES)[number], picture: ComponentChildren) =>
+    <Choice class="tile" name="sky" checked={sky === name} onChange={() => setEffect("sky", name)}>{picture}<span>{t(`sky_${name}`)}</span></Choice>;
+  return (
+    <Group label={t("sky")} class="skies">
+      {tile("keep", <Thumbnail />)}
+      {SKIES.map(name => tile(name, <img class="thumbnail" src={backend.skyUrl?.(name)} alt="" />))}
+      <FileOption name="sky" id={["keep", ...SKIES].includes(sky) ? null : options.value.sky} tile />
+    </Group>
+  );
+}
+
+/** An option whose value is a file. Its label is the name of the file in use. */
+function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: string | null; tile?: boolean }) {
+  const found = useSignal<typeof source.value>(undefined);
+  useLatest(async signal => {
+    found.value = !id ? undefined : await backend.find?.(id).catch(({ status }: Failure) => {
+      if (status === 404 && !signal.aborted) setOptions({ [name]: null }); // the server deletes unused uploads after a day
+      return undefined;
+    });
+  }, [id]);
+  async function choose([file]: File[]) {
+    const key = currentKey.value, opened = await openFile(file);
+    if (name !== "mask" && !opened.isImage) throw localError(t("error_not_image", { title: file.name }));
+    if (name === "mask") updateClip(key, { mask: opened.id });
+    setOptions(name === "mask" ? { only: null } : { [name]: opened.id });
+  }
+  return (
+    <FileButton id={`${name}-file`} class={`${tile ? "tile" : "chip"} ${found.value ? "chosen" : ""}`} title={t(`${name}_file_about`)}
+      accept={name === "mask" ? "image/*,video/*,.mkv,.mov" : "image/*"} onFiles={choose}>
+      {tile && (found.value ? <Thumbnail of={found.value} frame={0} /> : <span class="thumbnail empty"><Icon name="add" /></span>)}
+      <span>{found.value?.title ?? t(`${name}_file`)}</span>
+    </FileButton>
+  );
+}
+
+function Effects() {
+  const { style, glow, faces, only, mask } = resolved(options.value);
+  return (
+    <>
+      {supports("glow") && (
+        <Group label={t("effects")}>
+          <Choice checked={faces === "anime"} onChange={on => setEffect("faces", on ? "anime" : "keep")}>{t("faces")}</Choice>
+          <Choice checked={glow > 0} onChange={on => setEffect("glow", on ? styleDefaults(style!).glow || GLOW : 0)}>{t("glow")}</Choice>
+        </Group>
+      )}
+      {supports("only") && (
+        <Group label={t("only")}>
+          {([null, "people", "background"] as const).map(area => (
+            <Choice name="only" checked={!mask && only === area} onChange={() => setOptions({ only: area, mask: null })}>{t(`only_${area ?? "all"}`)}</Choice>
+          ))}
+          {!cameraOpen.value && <FileOption name="mask" id={mask ?? null} />}
+        </Group>
+      )}
+    </>
+  );
+}
+
+function Output() {
+  const { quality, size } = options.value, { width = 0, height = 0 } = source.value ?? {}, id = useId();
+  const sizes = SIZES.filter(side => side === size || side < Math.min(width, height));
+  return (
+    <>
+      {supports("quality") && (
+        <Group label={t("quality")}>
+          {QUALITIES.map(name => (
+            <Choice name="quality" title={t(`quality_${name}_about`)} checked={name === (quality ?? estimate.value?.quality ?? "standard")}
+              onChange={() => setOptions({ quality: name })}>{t(`quality_${name}`)}</Choice>
+          ))}
+        </Group>
+      )}
+      {supports("size") && (
+        <div class="field field-row">
+          <label for={id}>{t("size")}</label>
+          <select id={id} value={size ?? 0} onChange={event => setOptions({ size: Number(event.currentTarget.value) || null })}>
+            <option value={0}>{t("size_auto")}</option>
+            {sizes.reverse().map(side => <option value={side}>{side}p</option>)}
+          </select>
+        </div>
+      )}
+    </>
+  );
+}
+
+type SliderProps = { name: "strength" | "ink" | "glow" | "face_strength" | "consistency"; low?: number; pictures?: boolean };
+
+/** With `pictures`, its two ends are shown on the current frame. */
+function Slider({ name, low = 0, pictures }: SliderProps) {
+  const id = useId(), value = resolved(options.value)[name]!, text = percent(value);
+  const end = (at: number) => pictures && <Thumbnail options={{ ...previewOptions.value, [name]: at }} label={percent(at)} />;
+  if (!supports(name)) return null;
+  return (
+    <div class="field field-row">
+      <label for={id}>{t(`option_${name}`)}</label>
+      <div class="slider">
+        {end(low)}
+        <input type="range" id={id} max={1} step={0.01} value={value} aria-valuetext={text} style={`--to:${100 * value}%`}
+          onInput={event => setOptions({ [name]: event.currentTarget.valueAsNumber })} />
+        {end(1)}
+        <span aria-hidden="true">{text}</span>
+      </div>
+    </div>
+  );
+}
+
+function Advanced() {
+  const now = resolved(options.value), of = source.value, isVideo = !of?.isImage && !cameraOpen.value, id = useId();
+  const formats = capabilities.value.formats.filter(name => IMAGE_FORMATS.includes(name) !== isVideo), format = isVideo ? "format" : "picture";
+  return (
+    <div class="panel">
+      <Slider name="ink" pictures />
+      <Slider name="glow" pictures />
+      {now.faces === "anime" && <Slider name="face_strength" low={0.25} pictures />}
+      {isVideo && <Slider name="consistency" />}
+      {supports("paint") && (
+        <Group label={t("detail")}>
+          {([360, "auto", "full"] as const).map(paint => (
+            <Choice name="paint" checked={paint === now.paint} onChange={() => setOptions({ paint })}>{t(`detail_${paint}`)}</Choice>
+          ))}
+        </Group>
+      )}
+      {supports("like") && (
+        <Group label={t("like")}>
+          <FileOption name="like" id={options.value.like} />
+          {now.like && <Button icon="close" label={t("like_remove")} onClick={() => setOptions({ like: null })} />}
+        </Group>
+      )}
+      {isVideo && supports("twos") && (
+        <Group label={t("video")}>
+          <Choice title={t("twos_about")} checked={now.twos} onChange={on => (setEffect("twos", on), on && setOptions({ hdr: null }))}>{t("twos")}</Choice>
+          {of?.hdr && <Choice checked={Boolean(now.hdr)} onChange={on => (setOptions({ hdr: on ? "keep" : null }), on && setEffect("twos", false))}>{t("hdr")}</Choice>}
+        </Group>
+      )}
+      {formats.length > 1 && (
+        <div class="field field-row">
+          <label for={id}>{t("format")}</label>
+          <select id={id} value={settings.value[format] ?? formats[0]} onChange={event => setOptions({ [format]: event.currentTarget.value })}>
+            {formats.map(name => <option value={name}>{t(`format_${name}` as Key)}</option>)}
+          </select>
+        </div>
+      )}
+      <div class="row"><Button onClick={() => setOptions({ ...styleOptions(options.value.style), quality: null, size: null, format: null, picture: null, hdr: null })}>{t("reset")}</Button></div>
+      {backend.command && of && <CommandLine />}
+    </div>
+  );
+}
+
+function CommandLine() {
+  const text = useSignal(""), of = source.value!;
+  useLatest(async () => (text.value = await backend.command!(of, options.value).catch(error => error.message)), [of.id, options.value]);
+  return <Group label={t("command_line")} class="command"><code>{text.value.split(/ (?=--)/).map(part => <><span>{part}</span> </>)}</code><CopyButton text={text.value} /></Group>;
+}

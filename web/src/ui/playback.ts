@@ -1,0 +1,58 @@
+/** What the stage shows at the playhead, and the commands that move the playhead. */
+import { batch, computed, effect, signal } from "@preact/signals";
+import { backend, cameraOpen, compared, frame, isBusy, job, playing, previewOptions, rangeOf, source } from "./state.ts";
+
+/** The motion preview: its first frame, and how many frames are ready. */
+export const motion = signal<{ first: number; count: number } | null>(null);
+/** The playhead follows a running job, until the user moves it. */
+export const following = signal(true);
+export const zoomed = signal(false);
+export const muted = signal(true);
+
+const within = (index: number, [first, end]: number[]) => index >= first && index < end;
+const inMotion = (index: number) => motion.value !== null && within(index - motion.value.first, [0, motion.value.count]);
+
+export const view = computed(() => {
+  if (cameraOpen.value) return "camera";
+  if (!source.value) return "opening";
+  if (inMotion(frame.value)) return "motion";
+  if (compared.value) return "still";
+  if (job.value?.state === "done" && within(frame.value, rangeOf(job.value.options, source.value))) return "result";
+  return isBusy(job.value) && job.value!.latest && following.value ? "live" : "still";
+});
+
+/** The frame of the thumbnails. They don't follow playback. */
+export const restingFrame = signal(0);
+effect(() => void (playing.value || view.value === "live" || (restingFrame.value = frame.value)));
+
+// A motion preview belongs to one source and one set of options.
+const subject = computed(() => JSON.stringify([source.value?.id, previewOptions.value, compared.value?.id]));
+subject.subscribe(stop);
+
+export function stop(): void {
+  batch(() => ([motion.value, playing.value] = [null, false]));
+}
+
+export function seek(index: number): void {
+  batch(() => {
+    frame.value = Math.max(0, Math.min(index, source.value!.frames - 1));
+    playing.value = following.value = false;
+    if (!inMotion(frame.value)) motion.value = null;
+  });
+}
+
+export const canPlay = () => job.value?.state === "done" || Boolean(backend.preview);
+
+export function playResult(): void {
+  batch(() => {
+    [compared.value, motion.value] = [null, null];
+    frame.value = rangeOf(job.value!.options, source.value!)[0];
+  });
+  playing.value = !source.value!.isImage;
+}
+
+export function togglePlayback(): void {
+  if (playing.value || view.value === "result" || motion.value) playing.value = !playing.value;
+  else if (job.value?.state === "done") playResult();
+  else if (backend.preview) batch(() => ([motion.value, playing.value] = [{ first: frame.value, count: 0 }, true]));
+}

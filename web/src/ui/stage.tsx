@@ -1,0 +1,140 @@
+/** The stage: a still, a motion preview, a running job, a result or the camera, whichever `view` says. */
+import { signal, useSignal } from "@preact/signals";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { sleep, useLatest } from "./async.ts";
+import type { Job, MotionPreview, Options, Source, StillSize, Track } from "./backend.ts";
+import { Viewfinder } from "./camera.tsx";
+import { Button, progressText } from "./controls.tsx";
+import { percent, t } from "./i18n.ts";
+import { motion, stop, view, zoomed } from "./playback.ts";
+import { Player } from "./player.tsx";
+import { backend, type Clip, clip, compared, DEFAULTS, frame, job, playing, previewOptions, revision, source, timeOf } from "./state.ts";
+import { show, shown, Wipe } from "./wipe.tsx";
+
+/** Milliseconds without a change after which the draft of a still is replaced. */
+const SETTLE_MS = 120;
+/** Frames of a motion preview that are fetched before they are due. */
+const PREFETCH = 8;
+
+/** What the engine says about the still, such as that it has no sky. */
+export const notes = signal<string[]>([]);
+/** The left side of a motion preview, and whether it can be switched. */
+const leftTrack = signal<Track>("source"), canSwitch = signal(false);
+
+export const styleLabel = ({ style, strength }: Options) => `${style} ${percent(strength)}`;
+
+export function Stage() {
+  const now = view.value, current = source.value;
+  const labels = now === "motion" ? [<TrackSwitch />, t("after")] : now === "still" && compared.value
+    ? [compared.value.name, styleLabel(previewOptions.value)] : [t("before"), t("after")];
+  return (
+    <div class="stage">
+      {now === "result" && <Player key={job.value!.id} job={job.value!} source={current!} />}
+      <Wipe labels={labels} hidden={now === "opening"} />
+      {now === "opening" && <LocalCopy key={clip.value!.key} clip={clip.value!} />}
+      {now === "camera" && <Viewfinder />}
+      {now === "still" && <Still source={current!} />}
+      {now === "live" && <Live latest={job.value!.latest!} source={current!} />}
+      {motion.value && <Motion key={motion.value.first} first={motion.value.first} source={current!} />}
+    </div>
+  );
+}
+
+/** Until a file is open, the browser shows what it can of it. */
+function LocalCopy({ clip: { file, title, error, progress } }: { clip: Clip }) {
+  // Never revoked: a video that has left the page may still ask for it, and it holds no more than the file's handle.
+  const url = useMemo(() => (file?.size ? URL.createObjectURL(file) : ""), []);
+  if (error) return null;
+  return (
+    <>
+      {url && (file!.type.startsWith("image") ? <img class="local" src={url} alt={title} /> : <video class="local" src={`${url}#t=0.1`} muted playsInline />)}
+      <p class="badge status" role="status">{progress ? progressText(progress) : t("opening")}</p>
+    </>
+  );
+}
+
+/** A draft comes first, so that scrubbing and sliders respond at once. */
+function Still({ source: of }: { source: Source }) {
+  const at = timeOf(frame.value, of), right = previewOptions.value, left = compared.value && { ...DEFAULTS, ...compared.value.options };
+  const busy = useSignal(false);
+  useLatest(async signal => {
+    async function render(size: StillSize) {
+      const [after, before] = await Promise.all([right, left].map(options => backend.still(of, at, options, size)));
+      if (view.value === "still" && source.value === of) {
+        show("still", after.image, before.image);
+        notes.value = after.notes ?? [];
+      }
+      for (const { image } of [after, before]) image.close();
+    }
+    busy.value = true;
+    try {
+      if (!zoomed.value) await render("draft").then(() => sleep(SETTLE_MS));
+      if (!signal.aborted) await render(zoomed.value ? "full" : "screen");
+    } finally {
+      busy.value = false;
+    }
+  }, [of.id, at, left, right, zoomed.value, revision.value]);
+  useLayoutEffect(() => () => void (notes.value = []), []);
+  return busy.value && !motion.value ? <p class="badge status slow">{t("stylizing")}</p> : null;
+}
+
+function Live({ latest: { at, image }, source: { rate, frames } }: { latest: NonNullable<Job["latest"]>; source: Source }) {
+  useLayoutEffect(() => {
+    show("live", image);
+    frame.value = Math.min(frames - 1, Math.round(at * rate));
+  }, [image]);
+  return null;
+}
+
+/** Plays what there is of a few seconds, while the rest is rendered. Both sides are always of the same frame. */
+function Motion({ source: of, first }: { source: Source; first: number }) {
+  const preview = useSignal<MotionPreview | null>(null), rendering = useSignal(true), due = useRef(0);
+  const files = useMemo(() => new Map<string, Promise<Blob>>(), []); // compressed: five decoded seconds would fill the memory
+  useLatest(async signal => {
+    [leftTrack.value, canSwitch.value] = ["source", false];
+    await backend.preview!(of, timeOf(first, of), previewOptions.value, update => {
+      if (!signal.aborted) [preview.value, canSwitch.value, motion.value] = [update, update.ready.without > 0, { first, count: update.ready.with }];
+    }, signal).catch(error => {
+      if (!signal.aborted) setTimeout(stop);
+      throw error;
+    });
+    rendering.value = false;
+  }, []);
+
+  const tracks: Track[] = ["with", leftTrack.value];
+  const count = () => Math.min(...tracks.map(track => preview.value?.ready[track] ?? 0));
+  function file(track: Track, index: number) {
+    const key = `${track}/${index}`;
+    if (!files.has(key)) files.set(key, preview.value!.frame(track, index)).get(key)!.catch(() => files.delete(key));
+    return files.get(key)!;
+  }
+  useLatest(async signal => {
+    const index = frame.value - first;
+    if (!count()) return;
+    if (index >= count()) return void (frame.value = first + count() - 1);
+    const images = await Promise.all(tracks.map(track => file(track, index).then(createImageBitmap))).catch(() => []); // a lost frame is skipped
+    if (images.length && view.value === "motion") show("motion", images[0], images[1]);
+    for (const image of images) image.close();
+    for (let next = index + 1; next < Math.min(index + PREFETCH, count()); next++) tracks.forEach(track => file(track, next));
+    if (!playing.value) return;
+    due.current = Math.max(due.current + 1000 / of.rate, performance.now() - 1000 / of.rate);
+    await sleep(due.current - performance.now());
+    if (!signal.aborted) frame.value = first + ((index + 1) % count());
+  }, [frame.value, playing.value, tracks, Math.min(2, count())]);
+  return rendering.value ? <p class="badge status" role="status">{preview.value ? progressText(preview.value) : t("stylizing")}</p> : null;
+}
+
+function TrackSwitch() {
+  const isSource = leftTrack.value === "source";
+  return (
+    <Button class="" title={t("switch_left")} disabled={!canSwitch.value} onClick={() => (leftTrack.value = isSource ? "without" : "source")}>
+      {t(isSource ? "before" : "frame_by_frame")}
+    </Button>
+  );
+}
+
+/** Width divided by height of what the stage shows. */
+export function aspectRatio(): number {
+  const { width, height } = shown.value ?? source.value ?? { width: 16, height: 9 };
+  return width / height;
+}

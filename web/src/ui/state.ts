@@ -1,0 +1,146 @@
+/** The state of the page: options, clips, jobs and the playhead. Everything that is shown is derived from it. */
+import { batch, computed, signal } from "@preact/signals";
+import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Preset, Progress, Source } from "./backend.ts";
+import { load, store } from "./storage.ts";
+
+/** The options that make up a style; a preset stores them. */
+export const STYLE_OPTIONS = {
+  strength: 1, ink: null, consistency: 0.7, paint: "auto", sky: null, glow: null, faces: null, face_strength: null, only: null, twos: null, like: null,
+} satisfies Partial<Options>;
+/** The options that each clip has for itself. */
+const CLIP_OPTIONS = { start: null, duration: null, mask: null };
+export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, quality: null, size: null, format: null, hdr: null };
+/** What null stands for, unless the style says otherwise. */
+const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1 } as const;
+
+/** The options that all clips share. `picture` is the format of images. */
+export type Settings = Options & { picture: string | null };
+
+export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
+  key: number;
+  title: string;
+  selected: boolean;
+  file?: File;
+  /** Missing while the file is being opened, and if that failed. */
+  source?: Source;
+  progress?: Progress;
+  error?: Failure;
+  opening?: AbortController;
+  /** A job with these settings starts as soon as the file is open. */
+  pending?: Settings;
+  /** The playhead, while another clip is shown. */
+  frame?: number;
+  painted?: { images: string[]; keyframes?: Keyframes; active: boolean };
+  /** A job that was opened from the results counts as the clip's job until its options change. */
+  opened?: { job: string; options: Options };
+}
+
+export let backend: Backend;
+export const capabilities = signal<Capabilities>({ styles: [], options: [], formats: [] });
+export const jobs = signal<Job[]>([]);
+export const presets = signal<Preset[]>([]);
+export const clips = signal<Clip[]>([]);
+export const currentKey = signal<number | null>(null);
+export const cameraOpen = signal(false);
+export const frame = signal(0);
+export const playing = signal(false);
+/** The preset that is shown on the left side in place of the source. */
+export const compared = signal<Preset | null>(null);
+/** Incrementing it renders all previews again. */
+export const revision = signal(0);
+export const failure = signal<Failure | null>(null);
+
+const stored = load<{ style: string; dials: Partial<Settings> & { own_ink?: boolean } }>("dials");
+export const settings = signal<Settings>({
+  ...DEFAULTS, picture: null, ...stored?.dials, ...CLIP_OPTIONS, style: stored?.style ?? "", ...(stored?.dials?.own_ink === false && { ink: null }),
+});
+
+export const clip = computed(() => clips.value.find(({ key }) => key === currentKey.value));
+export const source = computed(() => (cameraOpen.value ? undefined : clip.value?.source));
+export const selectedClips = computed(() => clips.value.filter(({ selected, error }) => selected && !error));
+export const options = computed(() => optionsOf(cameraOpen.value ? undefined : clip.value));
+/** The options of a preview, which has no range and no format. */
+export const previewOptions = computed<Options>(() => ({ ...options.value, start: null, duration: null, format: null, hdr: null, size: null }));
+export const job = computed(() => (source.value ? jobOf(clip.value!) : undefined));
+
+export async function connect(to: Backend): Promise<void> {
+  backend = to;
+  capabilities.value = await backend.connect(list => (jobs.value = list));
+}
+
+export const report = (error: unknown): void => void (failure.value = error as Failure);
+export const supports = (option: keyof Options) => capabilities.value.options.includes(option);
+export const isBusy = (one?: Job) => one?.state === "queued" || one?.state === "running";
+
+/** The time from which on a frame is the first. Files may round times to milliseconds, so these are rounded down. */
+export const timeOf = (index: number, { rate }: Source) => Math.floor((index / rate) * 1000 + 1e-6) / 1000;
+
+/** The first frame of a range, and the one after its last. */
+export function rangeOf({ start, duration }: Pick<Options, "start" | "duration">, { rate, frames }: Source): [number, number] {
+  const index = (time: number) => Math.min(frames, Math.max(0, Math.ceil(time * rate - 0.01)));
+  return [index(start ?? 0), duration ? index((start ?? 0) + duration) : frames];
+}
+
+/** The range from frame `first` up to, but without, frame `end`. */
+export function trimTo(first: number, end: number, of: Source): Pick<Options, "start" | "duration"> {
+  const start = timeOf(first, of);
+  return { start: start || null, duration: end < of.frames ? Number((timeOf(end, of) - start).toFixed(3)) : null };
+}
+
+export function optionsOf(one: Clip | undefined, shared = settings.value): Options {
+  const { styles } = capabilities.value, isImage = one?.source?.isImage, format = isImage ? shared.picture : shared.format;
+  const painted = one?.painted?.active ? one.painted.images : null;
+  const wanted: Options = {
+    ...shared, painted, mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
+    paint: Number(shared.paint) || shared.paint, format: format === "mp4" || format === "png" ? null : format,
+    hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, twos: isImage ? null : shared.twos,
+  };
+  const style = painted ? "painted" : (styles.find(({ name }) => name === shared.style) ?? styles[0])?.name;
+  return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };
+}
+
+export const styleDefaults = (name: string) => ({ ...NEUTRAL, ...defined(capabilities.value.styles.find(style => style.name === name)?.defaults) });
+const defined = <Values extends object>(values?: Values) =>
+  Object.fromEntries(Object.entries(values ?? {}).filter(([, value]) => value != null)) as { [Name in keyof Values]?: NonNullable<Values[Name]> };
+
+/** Options with the style's own values in place of null. */
+export const resolved = (values: Options) => ({ ...styleDefaults(values.style), ...defined(values) });
+
+export const sameOptions = (one: Partial<Options>, other: Partial<Options>, of: object = DEFAULTS) =>
+  (Object.keys(of) as (keyof Options)[]).every(name => JSON.stringify(one[name] ?? null) === JSON.stringify(other[name] ?? null));
+
+/** The newest job that makes of a clip what the options ask for. */
+export function jobOf(one: Clip): Job | undefined {
+  const wanted = optionsOf(one), opened = one.opened && sameOptions(one.opened.options, wanted) && one.opened.job;
+  return jobs.value.find(({ id, source, options }) => source.id === one.source?.id && (id === opened || sameOptions(options, wanted)));
+}
+
+export function updateClip(key: number | null, changes: Partial<Clip>): void {
+  clips.value = clips.value.map(one => (one.key === key ? { ...one, ...changes } : one));
+}
+
+/** Changes options: those of the current clip, and the shared ones. */
+export function setOptions(changes: Partial<Settings>): void {
+  const pick = (own: boolean) => Object.fromEntries(Object.entries(changes).filter(([name]) => name in settings.value && name in CLIP_OPTIONS === own));
+  const painted = clip.value?.painted;
+  batch(() => {
+    updateClip(currentKey.value, { ...pick(true), ...(painted && changes.style && { painted: { ...painted, active: changes.style === "painted" } }) });
+    settings.value = { ...settings.value, ...pick(false), ...(changes.style === "painted" && { style: settings.value.style }) };
+    failure.value = null;
+  });
+  store("dials", { style: settings.value.style, dials: settings.value });
+}
+
+/** What choosing a style changes. Its own values replace the user's, and those of the previous style go with that style. */
+export function styleChanges(style: string): Partial<Options> {
+  const own = styleDefaults(style), before = styleDefaults(options.value.style);
+  const effects = (["sky", "glow", "faces", "twos", "only"] as const).filter(name => own[name] !== NEUTRAL[name]);
+  const amounts = (["strength", "consistency", "paint"] as const).filter(name => own[name] !== NEUTRAL[name] || options.value[name] === before[name]);
+  return { style, ...Object.fromEntries([...effects.map(name => [name, null]), ...amounts.map(name => [name, own[name]])]) };
+}
+
+/** The options of a style as it is meant to be. */
+export function styleOptions(style: string): Partial<Options> {
+  const { strength, consistency, paint } = styleDefaults(style);
+  return { ...STYLE_OPTIONS, strength, consistency, paint };
+}

@@ -1,0 +1,16 @@
+/** What this browser remembers. Private windows and full disks may refuse, which only costs the convenience. */
+
+export function load<Value>(name: string): Value | null {
+  try {
+    const text = localStorage.getItem(`scenivid-${name}`);
+    return text === "dark" || text === "light" ? (text as Value) : JSON.parse(text!); // earlier versions stored the theme unquoted
+  } catch {
+    return null;
+  }
+}
+
+export function store(name: string, value: unknown): void {
+  try {
+    localStorage.setItem(`scenivid-${name}`, JSON.stringify(value));
+  } catch {}
+}

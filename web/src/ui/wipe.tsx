@@ -1,0 +1,67 @@
+/** Two pictures with a divider between them. Every view draws into these two canvases, so switching leaves no gap. */
+import { signal, useSignal } from "@preact/signals";
+import { type ComponentChildren, createRef } from "preact";
+import { draw, Icon, sizeOf } from "./controls.tsx";
+import { t } from "./i18n.ts";
+import { type view, zoomed } from "./playback.ts";
+
+/** At 100 %, a drag within so many pixels of the divider moves it; any other drag moves the picture. */
+const GRIP_PX = 30;
+const ARROWS: Record<string, number[]> = { ArrowLeft: [60, 0], ArrowRight: [-60, 0], ArrowUp: [0, 60], ArrowDown: [0, -60] };
+
+export const figure = createRef<HTMLElement>();
+const canvases = [createRef<HTMLCanvasElement>(), createRef<HTMLCanvasElement>()];
+/** What the canvases hold. */
+export const shown = signal<{ view: typeof view.value; width: number; height: number; split: boolean } | null>(null);
+
+/** Without `before`, the other picture fills the stage. */
+export function show(from: typeof view.value, after: CanvasImageSource, before?: CanvasImageSource): void {
+  const [width, height] = sizeOf(after), next = { view: from, width, height, split: Boolean(before) };
+  if (!figure.current || !width) return;
+  [after, before].forEach((image, side) => image && draw(canvases[side].current!, image));
+  if (JSON.stringify(next) !== JSON.stringify(shown.peek())) shown.value = next;
+}
+
+const clamp = (value: number) => Math.min(100, Math.max(0, value));
+
+export function Wipe({ labels, hidden }: { labels: ComponentChildren[]; hidden: boolean }) {
+  const divider = useSignal(50), centre = useSignal([50, 50]);
+  const { view, width = 0, height = 0, split } = shown.value ?? {}, sides = [width, height].map(side => side / devicePixelRatio);
+
+  function pan(by: number[]) {
+    const { clientWidth, clientHeight } = figure.current!, spare = [sides[0] - clientWidth, sides[1] - clientHeight];
+    centre.value = centre.value.map((at, axis) => (spare[axis] > 0 ? clamp(at - (100 * by[axis]) / spare[axis]) : 50));
+  }
+  function onPointerDown(start: PointerEvent) {
+    if (start.button || (start.target as Element).closest("button")) return;
+    const element = figure.current!, { left, width } = element.getBoundingClientRect();
+    const wipes = !zoomed.value || Math.abs(start.clientX - left - (divider.value * width) / 100) < GRIP_PX;
+    let last = start;
+    const move = (event: PointerEvent) => {
+      if (wipes) divider.value = clamp((100 * (event.clientX - left)) / width);
+      else pan([event.clientX - last.clientX, event.clientY - last.clientY]);
+      last = event;
+    };
+    move(start);
+    element.setPointerCapture(start.pointerId);
+    [element.onpointermove, element.onlostpointercapture] = [move, () => (element.onpointermove = null)];
+  }
+  function onKeyDown(event: KeyboardEvent) {
+    if (!zoomed.value || !event.shiftKey || !ARROWS[event.key]) return;
+    event.preventDefault();
+    pan(ARROWS[event.key]);
+  }
+
+  const style = `--at:${split ? divider.value : 0}%;--x:${centre.value[0]}%;--y:${centre.value[1]}%;--width:${sides[0]}px;--height:${sides[1]}px`;
+  return (
+    <figure class="wipe" ref={figure} style={style} hidden={hidden || !view} data-view={view} data-zoomed={zoomed.value} onPointerDown={onPointerDown}>
+      <div><canvas class="after" ref={canvases[0]} role="img" aria-label={t("after")} /></div>
+      <div hidden={!split}><canvas class="before" ref={canvases[1]} role="img" aria-label={t("before")} /></div>
+      <label class="divider" hidden={!split}>
+        <input type="range" step={1} value={divider.value} aria-label={t("wipe")} onKeyDown={onKeyDown} onInput={event => (divider.value = event.currentTarget.valueAsNumber)} />
+        <Icon name="divider" />
+      </label>
+      <figcaption hidden={!split}>{labels.map(label => <span class="badge">{label}</span>)}</figcaption>
+    </figure>
+  );
+}
