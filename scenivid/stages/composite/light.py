@@ -16,12 +16,16 @@ _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
 
 
-def skin_likeness(rgb: Plane) -> Plane:
-    """1 for the hues of skin, however dark or light it is, and 0 for other colours; [h, w, 3] to [h, w]."""
+def skin_likeness(rgb: Plane, cast: float = 0.0) -> Plane:
+    """1 for the hues of skin, however dark or light it is, and 0 for other colours; [h, w, 3] to [h, w].
+
+    Args:
+        cast: widens the range of hues, for skin in coloured light; 1 is the distance from red to yellow.
+    """
     red, green, blue = cv.split(rgb)
     warmth = red - blue
     hue = (green - blue) / np.maximum(warmth, 1e-3)  # 0 is red and 1 is yellow
-    return smoothstep(warmth / (red + 0.04), 0.03, 0.13) * smoothstep(np.abs(hue - 0.26), 0.52, 0.36)
+    return smoothstep(warmth / (red + 0.04), 0.03, 0.13) * smoothstep(np.abs(hue - 0.26) - cast, 0.52, 0.36)
 
 
 def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:

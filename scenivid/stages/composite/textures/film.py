@@ -12,7 +12,7 @@ from scenivid.stages.plane_tools import cv, enlarged, resized
 
 _HALO = "#ff6030"
 """Light that the film's base reflects exposes mainly its red layer."""
-_FADED = "#232c38", "#eee0c4"
+_FADED = "#20283a", "#f4e0d4"
 """Black and white of a fully faded print."""
 
 
@@ -22,8 +22,8 @@ def draw_film(canvas: Canvas, ground: Ground, film: Film) -> None:
     pixel = scale * canvas.size[0] / ground.image.size[0]
     small = resized(ground.image.luma, half)
     bright = smoothstep(small * np.float32(ground.exposure**0.5), 0.5, 0.95)
-    halo = film.halation * (0.75 * blurred(bright, 2.5 * scale) + 0.55 * blurred(bright, 9 * scale))
-    halo = np.maximum(halo - 0.9 * film.halation * bright, 0)  # it shows beside highlights, not on them
+    spread = 0.4 * blurred(bright, 3 * scale) + 0.6 * blurred(bright, 10 * scale)
+    halo = film.halation * spread / (spread + 0.35) * (1 - soft(bright, 2 * scale))  # beside highlights
     black, white = (film.fade * np.array(canvas.planes_of(code)) for code in _FADED)
     white[0] += 1 - film.fade
     span = (white - black).tolist()
@@ -31,14 +31,14 @@ def draw_film(canvas: Canvas, ground: Ground, film: Film) -> None:
     glow, *tints = canvas.planes_of(_HALO)
     for index, plane in enumerate(canvas.chroma, 1):
         added = (
-            halo * (1 - small) * tints[index - 1] * 0.9 + small * span[index] + float(black[index])
+            halo * (1 - small) * tints[index - 1] * 1.2 + small * span[index] + float(black[index])
         ) * lit
         cv.addWeighted(
-            soft(plane, 1.2 * pixel / canvas.step), span[0], enlarged(added, plane.shape), 1, 0, dst=plane
+            soft(plane, 1.0 * pixel / canvas.step), span[0], enlarged(added, plane.shape), 1, 0, dst=plane
         )
     # The screen blend mode, followed by the fade: luma · gain + offset.
     light = enlarged(halo * glow, ground.image.size)
     gain = span[0] * (1 - light)
     offset = span[0] * light + float(black[0]) + ground.tooth("scene") * (0.02 * film.grain)
-    np.multiply(soft(canvas.luma, 0.75 * pixel), enlarged(gain, canvas.size), out=canvas.luma)
+    np.multiply(soft(canvas.luma, 0.3 + 0.5 * pixel), enlarged(gain, canvas.size), out=canvas.luma)
     np.add(canvas.luma, enlarged(offset, canvas.size), out=canvas.luma)

@@ -33,6 +33,8 @@ class Ground:
     """1 where the source's colour could be skin, at the size of the chroma."""
     exposure: float
     """The gain that makes a dark shot readable; 1 for most shots."""
+    haze: float
+    """The luma of the shot's deepest shadows, up to 0.15."""
     colourless: float
     """1 for black-and-white footage, in which skin can't be recognized, and 0 for colour."""
     anchor: Anchor

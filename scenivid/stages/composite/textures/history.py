@@ -18,9 +18,9 @@ from scenivid.stages.composite.filters import blurred, smoothstep
 from scenivid.stages.plane_tools import Maps, blend, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
-_STILL_PX = 0.02, 0.06
+_STILL_PX = 0.025, 0.08
 """Flow, in its own pixels, up to which it counts as noise, and from which it counts in full."""
-_MISMATCH = 0.09, 0.035
+_MISMATCH = 0.13, 0.04
 """Differences in luma from the frame, in details and in broad areas, at which the history is dropped."""
 
 
@@ -39,8 +39,12 @@ class Motion:
         flow, (height, width) = estimator.between(grey, previous), grey.shape
         slopes = cv.add(*(np.abs(cv.Sobel(grey, cv2.CV_32F, *axis)) for axis in ((1, 0), (0, 1))))
         detail = smoothstep(cv.blur(slopes, (9, 9)), 3, 12)
-        view = camera_of(np.moveaxis(flow, 2, 0), 0.1 + detail).view if min(grey.shape) > 8 else np.eye(3)
-        places = np.dstack(np.meshgrid(*((np.arange(0, side, 4) + 0.5) / side for side in (width, height))))
+        view = np.eye(3)
+        if min(grey.shape) > 16:
+            view = camera_of(np.moveaxis(flow[::2, ::2], 2, 0) / 2, 0.1 + detail[::2, ::2]).view
+        places = np.dstack(
+            np.meshgrid(*((np.arange(-(-side // 8)) + 0.5) / -(-side // 8) for side in (width, height)))
+        )
         camera = ((cv.perspectiveTransform(places, view) - places) * (width, height)).astype(np.float32)
         camera *= _significance(np.sqrt(np.square(camera).sum(2).mean()))
         x, y = camera.mean((0, 1)).tolist()

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.flow.dis import Dis, Effort
+from scenivid.flow.consistency import working_size
+from scenivid.flow.dis import Dis, Effort, Grey
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.filters import smoothstep
+from scenivid.stages.composite.filters import smoothstep, to_bytes
 from scenivid.stages.composite.light import skin_likeness
 from scenivid.stages.composite.scene import Scene
 from scenivid.stages.composite.textures.anchors import Anchor
@@ -27,6 +28,8 @@ from scenivid.stages.planes import Plane, half_size
 
 _WASH_PIXELS = 960 * 540
 """Largest working size with a wash, which has no fine detail."""
+_FLOW_SIDE = 480
+"""Long side at which optical flow is estimated, in pixels. That of `Scene` is too rough to carry lines."""
 _HIGHLIGHTS = 0.62
 """Luma to which `Ground.exposure` raises the brightest twentieth of a dark shot."""
 _MOST_EXPOSURE = 2.5
@@ -38,8 +41,11 @@ class Carry:
 
     planes: dict[str, Plane]
     """`History.kept`."""
+    grey: Grey
+    """The source at the size of the optical flow."""
     anchor: Anchor
     exposure: float
+    haze: float
     colourless: float
 
 
@@ -49,12 +55,13 @@ class Medium:
     def __init__(self, textures: Textures, ink: float, consistency: float) -> None:
         """`ink` and `consistency` are the options of those names, 0..1."""
         self._textures, self._ink = textures, ink
-        self._weight = 0.92 * (1 - (1 - consistency) ** 2)
-        self._flow = Dis(Effort.BRISK)  # the scene's own flow is too rough to carry lines
+        self._weight = 0.92 * (1 - (1 - consistency) ** 3)
+        self._flow = Dis(Effort.BRISK)
         self._carry: Carry | None = None
 
     def __call__(self, scene: Scene, /) -> None:
-        textures, canvas, ground = self._textures, scene.result, self._ground(scene)
+        grey = to_bytes(resized(scene.reduced.luma, working_size(*scene.source.size, _FLOW_SIDE)))
+        textures, canvas, ground = self._textures, scene.result, self._ground(scene, grey)
         paint = ground.image
         if textures.posterize:
             paint = posterized(ground, textures.posterize)
@@ -73,7 +80,9 @@ class Medium:
         if textures.film:
             draw_film(canvas, ground, textures.film)
         np.clip(canvas.luma, 0, 1, out=canvas.luma)
-        self._carry = Carry(ground.history.kept, ground.anchor, ground.exposure, ground.colourless)
+        self._carry = Carry(
+            ground.history.kept, grey, ground.anchor, ground.exposure, ground.haze, ground.colourless
+        )
 
     def state(self) -> object:
         return self._carry
@@ -81,26 +90,31 @@ class Medium:
     def restore(self, state: Carry | None, /) -> None:
         self._carry = state
 
-    def _ground(self, scene: Scene) -> Ground:
+    def _ground(self, scene: Scene, grey: Grey) -> Ground:
         image = _reduced(scene.result, _WASH_PIXELS if self._textures.wash else PIXELS)
-        highlights = float(np.quantile(image.luma[::8, ::8], 0.95))
+        shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
+        haze = min(shadows, 0.15)
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
         colours = np.abs(image.chroma[:, ::4, ::4]).sum(0)
         colourless = float(smoothstep(np.quantile(colours, 0.99), 0.03, 0.012))
         past, motion, anchor = self._carry, None, Anchor()
-        if past is not None and scene.previous is not None:
-            motion = Motion.between(scene.grey, scene.previous, self._flow)
+        if past is not None and not scene.cut:
+            motion = Motion.between(grey, past.grey, self._flow)
             anchor = past.anchor.moved(motion)
-            # Both fall quickly, so that a shot that fades in from black soon looks right.
-            exposure, colourless = (
+            # All fall quickly, so that a shot that fades in from black soon looks right.
+            exposure, haze, colourless = (
                 before + (0.02 if now > before else 0.15) * (now - before)
-                for now, before in ((exposure, past.exposure), (colourless, past.colourless))
+                for now, before in (
+                    (exposure, past.exposure),
+                    (haze, past.haze),
+                    (colourless, past.colourless),
+                )
             )
+        # The hue of nearly black pixels is noise.
+        likeness = skin_likeness(scene.small, 0.2) * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
         history = History(image.luma, past.planes if past else {}, motion, self._weight)
-        skin = np.clip(
-            history.steadied("skin", resized(skin_likeness(scene.small), image.chroma.shape[1:])), 0, 1
-        )
-        return Ground(image, skin, exposure, colourless, anchor, history)
+        skin = np.clip(history.steadied("skin", resized(likeness, image.chroma.shape[1:])), 0, 1)
+        return Ground(image, skin, exposure, haze, colourless, anchor, history)
 
 
 def _reduced(canvas: Canvas, pixels: int) -> Canvas:

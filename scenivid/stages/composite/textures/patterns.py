@@ -30,10 +30,10 @@ def tooth(scale: float) -> Grey:
 @lru_cache(2)
 def stains(scale: float) -> Grey:
     """How a wash dries, [SIDE, SIDE, 3]: the density of its pigment, and the x and y of its edges' wobble."""
-    density = _noise(2, (6 * scale, 0.22), (16 * scale, 0.5), (45 * scale, 1.0))
+    density = _noise(2, (6 * scale, 0.22), (16 * scale, 0.5), (45 * scale, 1.0)) * 0.8
     # A backrun: water pushes the pigment outwards, into a dark, frilled rim around a pale patch.
-    water = _noise(3, (1.6 * scale, 0.035), (4 * scale, 0.07), (12 * scale, 0.2), (42 * scale, 1.0)) - 0.75
-    rim = smoothstep(water, -0.05, 0.02) * (2.8 * np.exp(-np.maximum(water, 0) / 0.14) - 1.3)
+    water = _noise(3, (1.6 * scale, 0.035), (4 * scale, 0.07), (12 * scale, 0.2), (34 * scale, 1.0)) - 0.6
+    rim = smoothstep(water, -0.05, 0.02) * (3.2 * np.exp(-np.maximum(water, 0) / 0.14) - 1.5)
     density += rim * smoothstep(_noise(4, (40 * scale, 1.0)), -0.8, 0.6)
     wobble = (_noise(seed, (2.5 * scale, 0.3), (6 * scale, 0.8), (16 * scale, 1.0)) for seed in (5, 6))
     return _stored(cv.merge([density, *wobble]))

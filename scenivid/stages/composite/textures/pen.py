@@ -12,24 +12,24 @@ from scenivid.stages.composite.textures.parameters import Pen
 from scenivid.stages.plane_tools import cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
-_FAINTEST = 0.0033, 0.003
+_FAINTEST = 0.0025, 0.0026
 """Depth of the faintest valley that is drawn, and what is added to that inside areas of skin."""
 
 
 def draw_pen(canvas: Canvas, ground: Ground, pen: Pen, opacity: float) -> None:
     """Draw the lines of the stylized frame, the dark side of its edges, and the borders between colours."""
-    sigma, size = max(0.55, 0.8 * pen.weight * ground.scale), ground.image.size
+    sigma, size = max(0.5, 0.62 * pen.weight * ground.scale), ground.image.size
     # The square root gives a feature on dark skin nearly the contrast that it has on light skin.
     light = soft(np.sqrt(ground.image.luma * np.float32(ground.exposure) + np.float32(0.02)), sigma)
     inner = cv.erode(ground.skin, np.ones((7, 7), np.uint8))  # a face has few lines, and none around shadows
     valley = soft(light, 1.5 * sigma) - light
     valley += cv.resize(_borders(ground) * (1 - inner), size[::-1], interpolation=cv2.INTER_CUBIC)
-    valley = ground.stroked(np.clip(valley, -0.02, 0.06, out=valley), 4.5, 1.8)
+    valley = ground.stroked(np.clip(valley, -0.02, 0.06, out=valley), 3.8, 1.5)
     # Among many edges only the strongest are drawn, or foliage and distant streets would fill with ink.
     clutter = blurred(resized(np.abs(valley), inner.shape), 5 * ground.scale)
-    limit = (_FAINTEST[0] + _FAINTEST[1] * inner) * pen.weight**0.8 + 0.6 * clutter
-    lines = np.clip(cv.addWeighted(valley, 165, enlarged(limit, size), -165, 0.5), 0, 1)
-    lines = ground.history.steadied("pen", soft(lines, 0.85 * sigma))
+    limit = (_FAINTEST[0] + _FAINTEST[1] * inner) * pen.weight**0.8 + 0.55 * clutter
+    lines = np.clip(cv.addWeighted(valley, 200, enlarged(limit, size), -200, 0.5), 0, 1)
+    lines = ground.history.steadied("pen", soft(lines, 0.9 * sigma))
     # Thresholding after the enlargement gives sharp lines at any resolution.
     steep = 255 * 1.6 * canvas.size[0] / size[0]
     cover = np.multiply(
@@ -47,4 +47,4 @@ def _borders(ground: Ground) -> Plane:
     hues = [soft(hue, 0.8 * ground.scale) for hue in ground.hues]
     slope = np.sqrt(sum(np.square(cv.Sobel(hue, -1, *axis)) for hue in hues for axis in ((1, 0), (0, 1))))
     slope = np.minimum(slope, 0.6)
-    return np.asarray(np.clip(0.23 * (slope - 1.1 * soft(slope, 1.3)), 0, 0.015), np.float32)
+    return np.asarray(np.clip(0.13 * (slope - 1.1 * soft(slope, 1.3)), 0, 0.01), np.float32)

@@ -10,12 +10,12 @@ from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import blurred, smoothstep, soft, stairs, to_bytes
 from scenivid.stages.composite.textures.ground import Ground
 from scenivid.stages.composite.textures.parameters import Posterize
-from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.plane_tools import blend, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
 _HUES = 6, math.radians(-40)
 """The number of paints around the colour wheel, and the angle of one of them, sky blue, from the Cb axis."""
-_SHADE = 0.03
+_SHADE = 0.042
 """Cb that is added to shadows, which cel painters take from a cooler paint."""
 
 
@@ -27,11 +27,17 @@ def posterized(ground: Ground, posterize: Posterize) -> Canvas:
     saturation, angle = np.sqrt(blue * blue + red * red), np.arctan2(red, blue)
     angle -= 0.9 * np.sin(_HUES[0] * (angle - _HUES[1])) / _HUES[0]
     saturation *= 1.25 * smoothstep(saturation, 0.0, 0.05)
-    shade = _SHADE * (1 - ground.colourless) * smoothstep(small, 0.6, 0.15) * smoothstep(small, 0.0, 0.15)
+    shade = (
+        _SHADE
+        * (1 - ground.colourless)
+        * smoothstep(small, 1.05, 0.45)
+        * smoothstep(small, 0.0, 0.15)
+        * smoothstep(saturation, 0.35, 0.05)
+    )
     depth = small + np.float32(0.15)
-    paints = saturation * np.cos(angle) * depth + shade, saturation * np.sin(angle) * depth
+    paints = saturation * np.cos(angle) * depth + shade, saturation * np.sin(angle) * depth + 0.15 * shade
     chroma = [
-        ground.history.steadied(name, paint + ground.skin * (1.08 * own * depth - paint))
+        ground.history.steadied(name, paint + ground.skin * (1.15 * own * depth - paint))
         for name, paint, own in zip(("paint Cb", "paint Cr"), paints, (blue, red), strict=True)
     ]
     return Canvas(luma, np.stack(chroma), ground.image.matrix)
@@ -47,16 +53,20 @@ def _tones(ground: Ground, count: int) -> Plane:
     shading = small - ground.surface
     gentle = smoothstep(np.abs(shading / (ground.surface + 0.01) - 0.08), 0.45, 0.2)
     luma -= enlarged(0.7 * skin * gentle * shading, size)  # a face has one tone, and another for its shadows
-    paints = ((np.arange(count) + 0.75) / count) ** 1.4 / ground.exposure**0.5
+    paints = ((np.arange(count) + 0.85) / count) ** 1.4 / ground.exposure**0.5
     paints = np.concatenate([[0], paints, [1]] if ground.exposure > 1.2 else [[0], paints])
-    steps = stairs(((paints[1:] + paints[:-1]) / 2).tolist(), paints.tolist(), 0.012)
-    error = cv.LUT(to_bytes(luma), steps) - luma
-    # Wide, even areas keep their gradient, as on a painted background: bands would wander across them.
+    edges, level = ((paints[1:] + paints[:-1]) / 2).tolist(), to_bytes(luma)
+    hard, airbrushed = (
+        cv.LUT(level, stairs(edges, paints.tolist(), width)) for width in (0.012, 0.55 / count)
+    )
+    # In wide, even areas one tone fades into the next, since a hard border would wander across them.
     slope = sum(np.abs(cv.Sobel(small, -1, *axis)) for axis in ((1, 0), (0, 1)))
-    share = 0.92 * smoothstep(blurred(np.minimum(slope, 0.08), 6 * ground.scale) * ground.scale, 0.006, 0.02)
-    error *= enlarged(share, size)
+    share = smoothstep(blurred(np.minimum(slope, 0.08), 6 * ground.scale) * ground.scale, 0.003, 0.013)
+    error = 0.92 * (blend(airbrushed, hard, enlarged(share, size)) - luma)
     bias = skin * blurred(resized(error, skin.shape) * skin, 25 * ground.scale)
-    return np.asarray(luma + error - enlarged(0.8 * bias, size))
+    luma += error
+    lighter = 0.3 * (1 - skin) * (1 - ground.colourless)  # paint on a lit cel is brighter than the scene
+    return np.asarray(luma + enlarged(lighter, size) * luma * (1 - luma) - enlarged(0.8 * bias, size))
 
 
 def _even_skin(ground: Ground, luma: Plane) -> list[Plane]:

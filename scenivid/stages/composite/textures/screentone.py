@@ -44,8 +44,8 @@ def draw_screentone(canvas: Canvas, ground: Ground, tone: Screentone) -> None:
         top = _BLACK + 0.3 * tone.hatching
         bare = enlarged(to_bytes(soft(skin, 2 * ground.scale), 2000, -300), size)  # skin is never hatched
         plain = cv.max(above(top), bare)
-        width = to_bytes(light, -500, 75 + 500 * top)
-        strokes = anchor.rigid(patterns.hatching(1.3 * period), size)
+        width = to_bytes(light, -420, 125 + 420 * top)
+        strokes = anchor.rigid(patterns.hatching(1.2 * period), size)
         steep = 0.3 * period + 0.5
         lines = cv.max(cv.addWeighted(strokes, steep, width, -steep, 128), plain)
         cv.min(cv.max(page, ~plain), lines, dst=page)  # hatching over dots would make moiré
@@ -59,13 +59,15 @@ def _lightness(ground: Ground, skin: Plane) -> Plane:
     Light skin is left white and darker skin gets an even screen, as manga artists draw them.
     """
     scale, exposure = ground.scale, np.float32(ground.exposure)
-    light = np.sqrt(soft(ground.image.luma, 0.8 * scale) * exposure)
+    light = np.sqrt(soft(ground.image.luma, 0.7 * scale) * exposure)
     small, own = resized(light, skin.shape), np.sqrt(ground.surface * exposure)
     around = blurred(small, 3.5 * scale)
     # Shadows on skin are lifted clear of black, but not eyes, brows and hair, which are darker than it.
     lift = smoothstep(small / own, 0.62, 0.82) * smoothstep(small, 0.2, 0.28) * smoothstep(around, 0.62, 0.3)
     change = 0.17 * lift + 0.07 * smoothstep(own, 0.66, 0.72) - 0.7 * np.maximum(small - own, 0)
+    # A page needs solid blacks, even if the shot is hazy.
+    deeper = ground.haze * np.maximum(1 - around, 0) ** 2 * 3
     detail = light - enlarged(around, light.shape)
-    light += enlarged(skin * change, light.shape)
+    light += enlarged(skin * change - (1 - skin) * deeper, light.shape)
     light += 2 * detail - 1.5 * np.clip(detail, -0.04, 0.05)  # small features reach black and white
     return ground.stroked(light, 3)

@@ -15,7 +15,7 @@ from scenivid.stages.planes import Plane
 
 _GLAZES = stairs([0.36, 0.56, 0.75, 0.92], [0.26, 0.47, 0.67, 0.85, 1.02], 0.025)
 """The brightness of four layers of paint and of bare paper, by the brightness that they stand for."""
-_DARKS = 0.035, -0.005
+_DARKS = 0.045, -0.01
 """Cb and Cr that are added to deep shadows, which painters mix from blue rather than black."""
 
 
@@ -24,20 +24,22 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
     scale, half = ground.scale, ground.skin.shape
     stains = ground.anchored(wash.anchor).advected(patterns.stains(scale), image.size)
     pigment, x, y = map(patterns.deviations, cv.split(stains))
-    skin = enlarged(ground.skin, image.size)
-    luma = soft(_displaced(image.luma, x, y, 0.8 * scale), 0.9 * scale)
+    # Eyes count as skin here, or they would be painted paler than they are.
+    face = soft(np.maximum(ground.skin, smoothstep(blurred(ground.skin, 8 * scale), 0.5, 0.75)), 1.5)
+    skin = enlarged(face, image.size)
+    luma = soft(_displaced(image.luma, x, y, 0.7 * scale), 0.35 + 0.7 * scale)
     # The paper shines through the paint, so all is lighter than in the source, but skin keeps its depth.
     value = cv.LUT(
-        to_bytes(luma), 0.2 + 0.92 * (np.linspace(0, ground.exposure**0.5, 256, dtype=np.float32)) ** 0.72
+        to_bytes(luma), 0.18 + 0.89 * (np.linspace(0, ground.exposure**0.5, 256, dtype=np.float32)) ** 0.75
     )
-    value += 0.85 * skin * (0.05 + 1.1 * luma - value)
+    value += 0.7 * skin * np.clip(2.2 - 3 * luma, 0, 1) * (0.09 + 1.1 * luma - value)
     glazed = _glazed(value, skin, scale)
-    pooled = np.clip(soft(glazed, 2.6 * scale) - glazed, -0.002, 0.025)
-    painted = np.clip(glazed * (1 - wash.pooling * 11 * pooled * (1 + 0.3 * x)), 0, 1)
+    pooled = soft(np.clip(soft(glazed, 3.2 * scale) - glazed, 0, 0.024), 0.9 * scale + 0.3)
+    painted = np.clip(glazed * (1 - wash.pooling * 10.5 * pooled * (1 + 0.3 * x)), 0, 1)
     painted = np.clip(ground.history.steadied("wash", painted), 0, 1)
     # Bousseau's model of pigment density: C' = C − (C − C²)(d − 1)
-    density = 0.22 * pigment - wash.granulation * 0.13 * ground.tooth(wash.anchor) * (1 + 0.2 * y)
-    density *= (1 - 0.55 * skin) * (0.3 + painted)
+    density = 0.3 * pigment - wash.granulation * 0.105 * ground.tooth(wash.anchor) * (1 + 0.2 * y)
+    density *= (1 - 0.3 * skin) * (0.6 + 0.7 * painted)
     painted -= painted * (1 - painted) * density
 
     now, was, plain, x, y = (resized(plane, half) for plane in (painted, image.luma, value, x, y))
@@ -46,8 +48,8 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
         (1.15 - now) / np.maximum(1.15 - plain, 0.15), 0, 1.5
     )
     gain *= (1.15 - 0.15 * ground.skin) * smoothstep(now, 1.1, 0.8)
-    dark = smoothstep(now, 0.65, 0.2) * (1 - ground.skin) * (1 - ground.colourless)
-    mixed = 0.05 * np.minimum(1 - now, 0.3) * (1 - 0.7 * ground.skin) * (1 - ground.colourless)
+    dark = smoothstep(now, 0.65, 0.2) * (1 - face) * (1 - ground.colourless)
+    mixed = 0.04 * np.minimum(1 - now, 0.3) * (1 - 0.7 * ground.skin) * (1 - ground.colourless)
     chroma = [
         ground.history.steadied(
             name, _displaced(soft(plane, 1.5 * scale), y, x, 1.1 * scale) * gain + tint * dark
@@ -61,7 +63,7 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
 def draw_paper(canvas: Canvas, ground: Ground, paper: Paper) -> None:
     """Multiply the frame by a sheet of paper that is lit from the upper left."""
     white, *tints = canvas.planes_of(paper.color)
-    slope = np.array([[-1, -1, 0], [-1, 0, 1], [0, 1, 1]], np.float32) * (0.014 * paper.tooth)
+    slope = np.array([[-1, -1, 0], [-1, 0, 1], [0, 1, 1]], np.float32) * (0.01 * paper.tooth)
     relief = cv.filter2D(ground.tooth(paper.anchor), -1, slope, delta=white)
     luma = resized(canvas.luma, canvas.chroma.shape[1:])
     for plane, tint in zip(canvas.chroma, tints, strict=True):
