@@ -9,36 +9,37 @@ from scenivid.stages.composite.filters import blurred, smoothstep, soft
 from scenivid.stages.composite.textures.ground import Ground
 from scenivid.stages.composite.textures.parameters import Film
 from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.planes import Plane
 
 _HALO = "#ff6030"
 """Light that the film's base reflects exposes mainly its red layer."""
-_FADED = "#20283a", "#f4e0d4"
+_FADED = "#141a2a", "#f4e0d4"
 """Black and white of a fully faded print."""
 
 
 def draw_film(canvas: Canvas, ground: Ground, film: Film) -> None:
     """Photograph the frame. The grain moves with the scene, since new grain in each frame would boil."""
-    scale, half = ground.scale, ground.skin.shape
-    pixel = scale * canvas.size[0] / ground.image.size[0]
-    small = resized(ground.image.luma, half)
-    bright = smoothstep(small * np.float32(ground.exposure**0.5), 0.5, 0.95)
-    spread = 0.4 * blurred(bright, 3 * scale) + 0.6 * blurred(bright, 10 * scale)
-    halo = film.halation * spread / (spread + 0.35) * (1 - soft(bright, 2 * scale))  # beside highlights
-    black, white = (film.fade * np.array(canvas.planes_of(code)) for code in _FADED)
-    white[0] += 1 - film.fade
-    span = (white - black).tolist()
-    lit = 1 - ground.colourless
-    glow, *tints = canvas.planes_of(_HALO)
+    scale, size = ground.scale, ground.image.size
+    pixel = scale * canvas.size[0] / size[0]
+    luma = resized(ground.image.luma, ground.skin.shape)
+    spared = 1 - 0.75 * ground.figure  # dark skin would turn pale and violet
+    halo = film.halation * spared * _halo(luma * np.float32(ground.exposure**0.5), scale)
+    # Both effects are linear at a given place: value · gain + offset.
+    black, white = (np.float32(film.fade) * np.array(canvas.planes_of(code), np.float32) for code in _FADED)
+    glow = canvas.planes_of(_HALO)
+    gain = float(1 - film.fade + white[0])
     for index, plane in enumerate(canvas.chroma, 1):
-        added = (
-            halo * (1 - small) * tints[index - 1] * 1.2 + small * span[index] + float(black[index])
-        ) * lit
-        cv.addWeighted(
-            soft(plane, 1.0 * pixel / canvas.step), span[0], enlarged(added, plane.shape), 1, 0, dst=plane
-        )
-    # The screen blend mode, followed by the fade: luma · gain + offset.
-    light = enlarged(halo * glow, ground.image.size)
-    gain = span[0] * (1 - light)
-    offset = span[0] * light + float(black[0]) + ground.tooth("scene") * (0.02 * film.grain)
-    np.multiply(soft(canvas.luma, 0.3 + 0.5 * pixel), enlarged(gain, canvas.size), out=canvas.luma)
-    np.add(canvas.luma, enlarged(offset, canvas.size), out=canvas.luma)
+        tint = (1.2 * glow[index] * halo + black[index] * spared) * (1 - luma) + white[index] * luma
+        tint = enlarged(tint * (1 - ground.colourless), plane.shape)
+        cv.addWeighted(soft(plane, pixel / canvas.step), 0.92 * gain, tint, 1, 0, dst=plane)
+    veil = enlarged(glow[0] * halo + black[0], size)
+    offset = enlarged(veil + ground.tooth("scene") * (0.02 * film.grain), canvas.size)
+    np.multiply(soft(canvas.luma, 0.3 + 0.5 * pixel), enlarged(gain - veil, canvas.size), out=canvas.luma)
+    np.add(canvas.luma, offset, out=canvas.luma)
+
+
+def _halo(luma: Plane, scale: float) -> Plane:
+    """The light that spreads around highlights, 0..1. It saturates, so that small lamps have a halo too."""
+    bright = smoothstep(luma, 0.5, 0.95)
+    spread = 0.4 * blurred(bright, 3 * scale) + 0.6 * blurred(bright, 10 * scale)
+    return np.asarray(spread / (spread + 0.3) * (1 - soft(bright, 2 * scale)), np.float32)

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.filters import soft
+from scenivid.stages.composite.filters import blurred, smoothstep, soft
 from scenivid.stages.composite.textures import patterns
 from scenivid.stages.composite.textures.anchors import Anchor
 from scenivid.stages.composite.textures.history import History
@@ -52,6 +52,11 @@ class Ground:
         """Cb and Cr relative to the luma, which makes them nearly the same in light and in shade."""
         luma = resized(self.image.luma, self.skin.shape) + np.float32(0.15)
         return [plane / luma for plane in self.image.chroma]
+
+    @cached_property
+    def figure(self) -> Plane:
+        """1 on and beside areas of skin, so that it includes eyes and shadows whose colour is lost."""
+        return np.maximum(self.skin, smoothstep(blurred(self.skin, 8 * self.scale), 0.15, 0.5))
 
     @cached_property
     def surface(self) -> Plane:

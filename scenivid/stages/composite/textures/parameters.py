@@ -85,7 +85,7 @@ class Paper(Texture):
 
     tooth: float = _number(0.5)
     """Roughness of the surface."""
-    color: str = "#fbf8f0"
+    color: str = "#fcfaf5"
     anchor: str = "scene"
 
 

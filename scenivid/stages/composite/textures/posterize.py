@@ -30,6 +30,7 @@ def posterized(ground: Ground, posterize: Posterize) -> Canvas:
     shade = (
         _SHADE
         * (1 - ground.colourless)
+        * (1 - ground.figure * smoothstep(small, 0.4, 0.2))
         * smoothstep(small, 1.05, 0.45)
         * smoothstep(small, 0.0, 0.15)
         * smoothstep(saturation, 0.35, 0.05)
@@ -37,7 +38,7 @@ def posterized(ground: Ground, posterize: Posterize) -> Canvas:
     depth = small + np.float32(0.15)
     paints = saturation * np.cos(angle) * depth + shade, saturation * np.sin(angle) * depth + 0.15 * shade
     chroma = [
-        ground.history.steadied(name, paint + ground.skin * (1.15 * own * depth - paint))
+        ground.history.steadied(name, paint + ground.skin * (1.06 * own * depth - paint))
         for name, paint, own in zip(("paint Cb", "paint Cr"), paints, (blue, red), strict=True)
     ]
     return Canvas(luma, np.stack(chroma), ground.image.matrix)
@@ -53,6 +54,12 @@ def _tones(ground: Ground, count: int) -> Plane:
     shading = small - ground.surface
     gentle = smoothstep(np.abs(shading / (ground.surface + 0.01) - 0.08), 0.45, 0.2)
     luma -= enlarged(0.7 * skin * gentle * shading, size)  # a face has one tone, and another for its shadows
+    # Bright details among skin, which are the whites of the eyes, take a lighter paint.
+    peaks = cv.morphologyEx(
+        small, cv2.MORPH_TOPHAT, np.ones((2 * round(4 * ground.scale) + 1,) * 2, np.uint8)
+    )
+    glints = np.clip(peaks - 0.05, 0, 0.12) * smoothstep(ground.hues[1], 0.12, 0.06)
+    luma += enlarged(1.5 * glints * cv.erode(ground.figure, None, iterations=8), size)
     paints = ((np.arange(count) + 0.85) / count) ** 1.4 / ground.exposure**0.5
     paints = np.concatenate([[0], paints, [1]] if ground.exposure > 1.2 else [[0], paints])
     edges, level = ((paints[1:] + paints[:-1]) / 2).tolist(), to_bytes(luma)
@@ -65,7 +72,9 @@ def _tones(ground: Ground, count: int) -> Plane:
     error = 0.92 * (blend(airbrushed, hard, enlarged(share, size)) - luma)
     bias = skin * blurred(resized(error, skin.shape) * skin, 25 * ground.scale)
     luma += error
-    lighter = 0.3 * (1 - skin) * (1 - ground.colourless)  # paint on a lit cel is brighter than the scene
+    lighter = (0.4 - 0.2 * skin) * smoothstep(
+        small, 0.1, 0.5
+    )  # paint on a lit cel is brighter than the scene
     return np.asarray(luma + enlarged(lighter, size) * luma * (1 - luma) - enlarged(0.8 * bias, size))
 
 

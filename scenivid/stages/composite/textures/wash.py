@@ -13,9 +13,9 @@ from scenivid.stages.composite.textures.parameters import Paper, Wash
 from scenivid.stages.plane_tools import FETCH, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
-_GLAZES = stairs([0.36, 0.56, 0.75, 0.92], [0.26, 0.47, 0.67, 0.85, 1.02], 0.025)
-"""The brightness of four layers of paint and of bare paper, by the brightness that they stand for."""
-_DARKS = 0.045, -0.01
+_GLAZES = stairs([0.19, 0.37, 0.57, 0.76, 0.92], [0.12, 0.28, 0.47, 0.67, 0.85, 1.02], 0.025)
+"""The brightness of five layers of paint and of bare paper, by the brightness that they stand for."""
+_DARKS = 0.038, -0.008
 """Cb and Cr that are added to deep shadows, which painters mix from blue rather than black."""
 
 
@@ -24,15 +24,18 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
     scale, half = ground.scale, ground.skin.shape
     stains = ground.anchored(wash.anchor).advected(patterns.stains(scale), image.size)
     pigment, x, y = map(patterns.deviations, cv.split(stains))
-    # Eyes count as skin here, or they would be painted paler than they are.
-    face = soft(np.maximum(ground.skin, smoothstep(blurred(ground.skin, 8 * scale), 0.5, 0.75)), 1.5)
-    skin = enlarged(face, image.size)
+    beige = smoothstep(ground.hues[1], 0.055, 0.03) * smoothstep(resized(image.luma, half), 0.35, 0.5)
+    skin = enlarged(soft(ground.skin * (1 - beige), 2 * scale), image.size)
     luma = soft(_displaced(image.luma, x, y, 0.7 * scale), 0.35 + 0.7 * scale)
     # The paper shines through the paint, so all is lighter than in the source, but skin keeps its depth.
-    value = cv.LUT(
-        to_bytes(luma), 0.18 + 0.89 * (np.linspace(0, ground.exposure**0.5, 256, dtype=np.float32)) ** 0.75
+    value = (
+        0.095
+        + 0.9 * luma
+        + (0.62 * ground.exposure**0.7)
+        * (1 - skin * np.minimum(1.25 - 0.75 * luma, 1.1))
+        * luma
+        * (1.1 - luma)
     )
-    value += 0.7 * skin * np.clip(2.2 - 3 * luma, 0, 1) * (0.09 + 1.1 * luma - value)
     glazed = _glazed(value, skin, scale)
     pooled = soft(np.clip(soft(glazed, 3.2 * scale) - glazed, 0, 0.024), 0.9 * scale + 0.3)
     painted = np.clip(glazed * (1 - wash.pooling * 10.5 * pooled * (1 + 0.3 * x)), 0, 1)
@@ -47,8 +50,8 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
     gain = np.sqrt((plain + 0.1) / (was + 0.1)) * np.clip(
         (1.15 - now) / np.maximum(1.15 - plain, 0.15), 0, 1.5
     )
-    gain *= (1.15 - 0.15 * ground.skin) * smoothstep(now, 1.1, 0.8)
-    dark = smoothstep(now, 0.65, 0.2) * (1 - face) * (1 - ground.colourless)
+    gain *= (1.2 - 0.15 * ground.skin) * smoothstep(now, 1.1, 0.8)
+    dark = smoothstep(now, 0.65, 0.2) * (1 - ground.figure) * (1 - ground.colourless)
     mixed = 0.04 * np.minimum(1 - now, 0.3) * (1 - 0.7 * ground.skin) * (1 - ground.colourless)
     chroma = [
         ground.history.steadied(
