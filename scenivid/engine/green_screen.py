@@ -11,6 +11,8 @@ NOTE = (
     "the source looks like a green or blue screen, and the style changes its key colour: key first and "
     "stylize with transparency (PNG, ProRes 4444), or pick the key colour again afterwards"
 )
+INTERVAL = 24
+"""Frames from one check to the next."""
 _SAMPLES = 24
 """Pixels that are looked at along each side."""
 _GREEN, _BLUE = 0.3, 0.55

@@ -10,6 +10,7 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from itertools import count
 from math import ceil
 from pathlib import Path
 from types import TracebackType
@@ -277,7 +278,7 @@ class Session:
         reader, batch = self._reader, self._chain.batch
         clips: Iterator[AnyClip] = reader.stored_clips(batch) if self._chain.stored else reader.clips(batch)
         try:
-            while True:
+            for number in count(0, batch):
                 with self.watch.stage("decode"):
                     clip = next(clips, None)
                     if isinstance(clip, Clip):
@@ -285,7 +286,7 @@ class Session:
                 if clip is None:
                     return
                 unnoted = self.settings.paints and green_screen.NOTE not in self._notes
-                if unnoted and green_screen.shows_key_colour(clip):
+                if unnoted and number % green_screen.INTERVAL < batch and green_screen.shows_key_colour(clip):
                     self._notes.append(green_screen.NOTE)
                 yield clip
         finally:

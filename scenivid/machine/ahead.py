@@ -13,6 +13,8 @@ T = TypeVar("T")
 class ReadAhead(Generic[T]):
     """Run `source` in a thread that stays at most `depth` items ahead of the consumer.
 
+    The item that is being made counts as one of them, since frames in flight take most of a run's memory.
+
     An error in `source` is raised to the consumer after the items that came before it. `source` is
     closed in the thread that ran it, so that what it opened is released there. Decoding waits for
     the condition rather than polling, and `close` wakes it: leaving early costs no more than the
@@ -60,9 +62,11 @@ class ReadAhead(Generic[T]):
 
     def _run(self) -> None:
         try:
-            for item in self._source:
-                if not self._hand_over(item):
-                    break
+            self._hand_over(next(self._source))  # a generator that never starts doesn't clean up
+            while self._has_room():
+                self._hand_over(next(self._source))
+        except StopIteration:
+            pass
         except BaseException as exc:  # crosses to the consumer's thread, whatever it is
             self._error = exc
         finally:
@@ -73,11 +77,14 @@ class ReadAhead(Generic[T]):
                     self._done = True
                     self._changed.notify_all()
 
-    def _hand_over(self, item: T) -> bool:
+    def _has_room(self) -> bool:
+        """Wait until another item may be made; False once nobody takes any more."""
         with self._changed:
             self._changed.wait_for(lambda: len(self._items) < self._depth or self._closed)
-            if self._closed:
-                return False
-            self._items.append(item)
-            self._changed.notify_all()
-            return True
+            return not self._closed
+
+    def _hand_over(self, item: T) -> None:
+        with self._changed:
+            if not self._closed:
+                self._items.append(item)
+                self._changed.notify_all()

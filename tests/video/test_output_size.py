@@ -17,6 +17,7 @@ from scenivid.errors import ConfigError
 from scenivid.stages.shots import Pieces
 from scenivid.video.open import open_video
 from scenivid.video.size import Shape
+from scenivid.video.writing.encoding import encoders
 from tests.shots_clip import check_ways, make_film
 from tests.small_runs import IDENTITY
 
@@ -161,3 +162,14 @@ def test_the_summary_says_that_a_draft_is_smaller(clip, monkeypatch, capsys):
         main(["stylize", str(clip), "--style", "none", "--quality", "draft"])
     summary = capsys.readouterr().err
     assert "11 frames at 48x32" in summary and "--size" in summary
+
+
+def test_large_frames_in_slices_give_the_same_bytes_in_any_number_of_runs(tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(8, 4))
+    monkeypatch.setattr(encoders, "_LARGE", 0)
+    film = make_film(tmp_path / "in.mp4", size=(96, 160), shots=4)
+    check_ways(film, StylizeSettings("none"))
+    assert b"sliced_threads=1" in (tmp_path / "whole.mp4").read_bytes()
+    assert (
+        np.abs(_read(tmp_path / "whole.mp4")[1] - _read(film)[1].astype(int)).mean() < 5
+    )  # coding noise is 3

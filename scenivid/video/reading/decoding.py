@@ -12,10 +12,17 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
+from scenivid.machine.cores import available
 from scenivid.video.container import decoder_of, is_pipe, packets_of
 from scenivid.video.reading.times.clock import Clock, continuous
 
+_MOST_THREADS = 6
 _log = logging.getLogger(__name__)
+
+
+def decoder_threads() -> int:
+    """Threads of a decoder. FFmpeg would start up to 16, which hold 20 MB each at 2160p and mostly wait."""
+    return min(max(2, available()), _MOST_THREADS)
 
 
 def decode(

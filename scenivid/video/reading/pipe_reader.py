@@ -16,7 +16,7 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.video.container import check_size, open_container, open_pipe, video_stream
 from scenivid.video.describe import describe
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.decoding import decode
+from scenivid.video.reading.decoding import decode, decoder_threads
 from scenivid.video.reading.findings import Findings
 from scenivid.video.reading.interlace import deinterlaced
 from scenivid.video.reading.pictures.images import RATE_HZ
@@ -57,6 +57,7 @@ def pipe_reader(
         check_size(stream, path, how.max_pixels)
         # A live stream shall not wait for other frames.
         stream.codec_context.thread_type = "SLICE" if pictures else "AUTO"
+        stream.codec_context.thread_count = decoder_threads()
         missed: list[int] = []
         frames = decode(container, stream, path, failed=lambda: missed.append(1))
         head = next(frames, None)

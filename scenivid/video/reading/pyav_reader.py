@@ -14,7 +14,7 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.video.container import decoder_options, open_container
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.clips import clips_of, storable, stored_clips_of
-from scenivid.video.reading.decoding import decode
+from scenivid.video.reading.decoding import decode, decoder_threads
 from scenivid.video.reading.findings import Findings
 from scenivid.video.reading.interlace import deinterlaced
 from scenivid.video.reading.reader import VideoReader
@@ -200,6 +200,7 @@ def _stream(container: InputContainer, info: VideoInfo, how: ReadSettings) -> Vi
     stream = container.streams[info.stream_index]
     assert isinstance(stream, VideoStream)
     stream.codec_context.thread_type = "AUTO"
+    stream.codec_context.thread_count = decoder_threads()
     stream.codec_context.options = decoder_options(stream, how.max_pixels)
     return stream
 

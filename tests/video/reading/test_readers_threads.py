@@ -39,14 +39,14 @@ def test_hands_over_everything_in_order() -> None:
 
 
 @pytest.mark.parametrize("depth", [1, 3])
-def test_makes_no_more_than_depth_and_one_beyond_what_was_taken(depth: int) -> None:
+def test_makes_no_more_than_depth_beyond_what_was_taken(depth: int) -> None:
     source = Source(100)
     ahead = ReadAhead(source.items(), depth)
     for taken in range(1, 20):
         next(ahead)
-        assert source.made <= taken + depth + 1
+        assert source.made <= taken + depth
     ahead.close()
-    assert source.made <= 19 + depth + 1
+    assert source.made <= 19 + depth
 
 
 def test_an_error_crosses_after_the_items_before_it() -> None:

@@ -35,6 +35,8 @@ class Encoder:
     options: Options = field(default_factory=dict)
     unasked: Options = field(default_factory=dict)
     """More of them, where nobody asks for a preset."""
+    large: Options = field(default_factory=dict)
+    """More of those, for frames larger than 1280x720."""
     fitting: Callable[[VideoInfo, str, float], Options] = lambda info, pix_fmt, quality: {}
     """More that depend on the source, the pixel format and the quality number (0 where there is none)."""
     threads: tuple[int, int] = (0, 0)
@@ -133,6 +135,9 @@ _X264 = Encoder(
     {"x264-params": "cpu-independent=1"},
     # They save a fifth of the time that painted pictures take, at the same size and 0 to 0.2 dB less.
     unasked={"x264-params": "me=dia:partitions=i8x8,i4x4"},
+    # Each frame thread and each frame of lookahead holds a frame and its analysis. At 1080p, this takes
+    # 139 MB instead of 228, for a file that is 4 % smaller and 0.3 dB worse.
+    large={"x264-params": "sliced-threads=1:rc-lookahead=6"},
     threads=(2, 6),
 )
 _X265 = Encoder(

@@ -25,6 +25,9 @@ from scenivid.video.writing.encoding.codecs import (
 )
 from scenivid.video.writing.encoding.pixel_formats import asked_for, chroma_for, format_for, losses
 
+_LARGE = 1280 * 720
+"""Pixels of a frame above which an encoder's memory matters."""
+
 
 @dataclass(frozen=True)
 class Encoding:
@@ -128,6 +131,7 @@ def encoding_for(
     options = _joined(
         chosen.options,
         chosen.unasked if preset is None else {},
+        chosen.large if preset is None and info.width * info.height > _LARGE else {},
         {} if effort is None else speed(chosen.speeds, effort),
         {} if quality is None else {"crf": f"{quality:g}"},
         chosen.fitting(info, pix_fmt, quality or 0),
