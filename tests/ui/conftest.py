@@ -70,8 +70,8 @@ def quick(tmp_path_factory: pytest.TempPathFactory) -> Iterator[QuickServer]:
 
 @pytest.fixture(scope="module")
 def tab(browser: sync_api.Browser) -> Iterator[sync_api.Page]:
-    """An open page: a new one takes the browser longer than the page itself."""
-    with browser.new_context(viewport=VIEWPORT, accept_downloads=True) as context:
+    """An open page: a new one takes the browser longer than the page itself. Its landing page stands still."""
+    with browser.new_context(viewport=VIEWPORT, reduced_motion="reduce") as context:
         yield context.new_page()
 
 
@@ -92,7 +92,7 @@ def visit(
     pages: list[sync_api.Page] = []
 
     def visited() -> sync_api.Page:
-        page = browser.new_context(viewport=VIEWPORT, accept_downloads=True).new_page() if pages else tab
+        page = browser.new_context(viewport=VIEWPORT, reduced_motion="reduce").new_page() if pages else tab
         pages.append(page)
         page.set_default_timeout(PATIENCE_MS)
         page.on("console", complain)

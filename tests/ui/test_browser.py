@@ -195,7 +195,7 @@ def test_a_removed_film_comes_back(page: sync_api.Page, clip: Path) -> None:
 def test_a_film_goes_on_in_the_page_after_its_server_started_again(
     browser: sync_api.Browser, tmp_path: Path, clip: Path
 ) -> None:
-    page = browser.new_page()
+    page = browser.new_page(reduced_motion="reduce")
     with quick_server(tmp_path / "home") as server:
         page.goto(server.address)
         QuickChild.hold.set()
@@ -212,7 +212,7 @@ def test_a_film_goes_on_in_the_page_after_its_server_started_again(
 def test_two_windows_on_one_machine_dont_log_each_other_out(
     browser: sync_api.Browser, tmp_path: Path
 ) -> None:
-    page = browser.new_page()
+    page = browser.new_page(reduced_motion="reduce")
     outside = {"names": ("paint.example",)}
     with (
         quick_server(tmp_path / "one", **outside) as one,
@@ -236,7 +236,7 @@ def test_android_gets_its_note_from_a_worker(
     quick: QuickServer, browser: sync_api.Browser, clip: Path
 ) -> None:
     """There, `new Notification` throws; whatever came after it never happened."""
-    with browser.new_context(permissions=["notifications"]) as context:
+    with browser.new_context(permissions=["notifications"], reduced_motion="reduce") as context:
         page = context.new_page()
         page.add_init_script("""
             window.Notification = class { constructor() { throw new TypeError("Illegal constructor"); }
@@ -270,7 +270,7 @@ def test_the_browsers_language_decides(quick: QuickServer, browser: sync_api.Bro
         ("de-AT", "Mach dein Video zum Anime"),
         ("fr-FR", "Turn your video into anime"),
     ):
-        with browser.new_context(locale=language) as context:
+        with browser.new_context(locale=language, reduced_motion="reduce") as context:
             page = context.new_page()
             page.goto(quick.address)
             page.get_by_role("heading", name=invitation).wait_for()

@@ -29,20 +29,22 @@ def test_the_defaults_are_the_command_lines_but_said_all_the_same() -> None:
 
 
 def test_the_page_offers_every_format_and_begins_with_the_defaults() -> None:
-    static = Path(server.__file__).parent / "static"
-    page, dials = ((static / name).read_text() for name in ("index.html", "dials.js"))
-    assert set(re.findall('<option value="(.*?)"', page)) == set(FORMATS)
-    usual = dict(re.findall(r"(\w+): ([^,]+)[, ]", dials.partition("USUAL = {")[2].partition("}")[0]))
-    for name in (*LOOK[1:], "start", "duration"):
-        assert json.loads(usual[name]) == getattr(Choices(), name)
+    source = Path(__file__).resolve().parents[2] / "web" / "src"
+    back_end, state = ((source / name).read_text("utf-8") for name in ("http/main.ts", "ui/state.ts"))
+    assert set(json.loads(re.findall(r"formats: (\[.*\])", back_end)[0])) == set(FORMATS)
+    usual = dict(re.findall(r"(\w+): ([^,]+),", state.partition("STYLE_OPTIONS = {")[2].partition("}")[0]))
+    assert {name: json.loads(text) for name, text in usual.items()} == {
+        name: getattr(Choices(), name) for name in LOOK[1:]
+    }
 
 
-@pytest.mark.parametrize("page", ["ui/static/index.html", "live/page.html"])
-def test_sliders_have_the_ranges_of_the_options(page: str) -> None:
-    text = (Path(server.__file__).parents[1] / page).read_text()
+def test_sliders_have_the_ranges_of_the_options() -> None:
+    text = (Path(server.__file__).parents[1] / "live" / "page.html").read_text()
     sliders = {name: ends for name, *ends in re.findall(r'name="(\w+)" min="(.*?)" max="(.*?)"', text)}
     for name in ("strength", "ink", "consistency"):
         assert [float(end) for end in sliders[name]] == [OPTIONS[name].least, OPTIONS[name].most]
+    for name in ("strength", "ink", "consistency", "glow", "face_strength"):  # the web UI shows percentages
+        assert (OPTIONS[name].least, OPTIONS[name].most) == (0, 1)
 
 
 def test_every_choice_is_on_the_command_line_which_understands_it() -> None:

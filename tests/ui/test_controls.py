@@ -143,7 +143,7 @@ def test_on_a_phone_bad_files_are_listed_and_nothing_is_covered(page, clip, tmp_
 
 def test_errors_are_in_the_users_language(quick, browser, tmp_path):
     (tmp_path / "sky.mp4").write_text("This is text.")
-    with browser.new_context(locale="de") as context:
+    with browser.new_context(locale="de", reduced_motion="reduce") as context:
         page = context.new_page()
         page.goto(quick.address)
         page.locator("#file").set_input_files(tmp_path / "sky.mp4")

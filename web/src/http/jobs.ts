@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { Failure, Job, Keyframes, Progress } from "../ui/backend.ts";
 import { t } from "../ui/i18n.ts";
+import { failure, revision } from "../ui/state.ts";
 import { type ApiJob, type ApiKeyframes, type ApiProgress, get, refusal } from "./api.ts";
 
 const POLL_MS = { busy: 500, idle: 5000, lost: 2000, hidden: 10_000 };
@@ -27,6 +28,7 @@ export async function refreshJobs(): Promise<void> {
     if (number < answered) return; // a later request was answered first
     const text = JSON.stringify([found, [...latest]]);
     if (text !== previous) listener(found.map(toJob));
+    if (connectionError.value) [failure.value, revision.value] = [null, revision.value + 1]; // requests failed meanwhile
     [answered, previous, connectionError.value] = [number, text, null];
     wait = running.length || found.some(({ state }) => state === "queued") ? POLL_MS.busy : POLL_MS.idle;
   } catch (error) {

@@ -49,7 +49,7 @@ const http: Backend = {
     return createImageBitmap(await response.blob());
   },
   preview: ({ id: source }, at, options, onUpdate, signal) =>
-    runTask("previews", { source, at, watched: true, ...previewable(options) }, ({ id, state, progress, before, frames }) => onUpdate({
+    runTask("previews", { source, at, watched: true, ...previewable(options), quality: options.quality === "best" ? "best" : "draft" }, ({ id, state, progress, before, frames }) => onUpdate({
       ...toProgress(progress), ...(state === "queued" && before && { label: t("ahead_in_queue", { n: before }) }),
       ready: frames ?? { source: 0, with: 0, without: 0 },
       frame: async (track, index) => (await request(`previews/${id}/${track}/${index}`)).blob(),

@@ -7,7 +7,7 @@ import { Button, CopyButton } from "../ui/controls.tsx";
 import { Alert } from "../ui/errors.tsx";
 import { fileSize, t } from "../ui/i18n.ts";
 import { removed } from "../ui/results.tsx";
-import { backend, clips, jobs, report, settings } from "../ui/state.ts";
+import { backend, clips, failure, jobs, report, settings } from "../ui/state.ts";
 import { get, post } from "./api.ts";
 import { FaceModels } from "./face-models.tsx";
 import { connectionError } from "./jobs.ts";
@@ -34,6 +34,8 @@ function Phone() {
   );
 }
 
+const Connection = () => <Alert error={connectionError.value?.message === failure.value?.message ? null : connectionError.value} />;
+
 function OpenByPath() {
   const field = useRef<HTMLInputElement>(null), [folder] = server.value.folders;
   function open(event: Event) {
@@ -42,7 +44,7 @@ function OpenByPath() {
   }
   return (
     <>
-      <Alert error={connectionError.value} />
+      <Connection />
       {folder && (
         <form class="row" onSubmit={open}>
           <label class="quiet" for="path">{t("on_server")}</label>
@@ -71,4 +73,4 @@ function Footer() {
   );
 }
 
-export const slots = { header: Phone, landing: OpenByPath, footer: Footer, messages: () => <><Alert error={connectionError.value} /><FaceModels /></> };
+export const slots = { header: Phone, landing: OpenByPath, footer: Footer, messages: () => <><Connection /><FaceModels /></> };

@@ -2,7 +2,8 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { report } from "./state.ts";
 
-export const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms));
+/** Ends early if `signal` aborts. */
+export const sleep = (ms: number, signal?: AbortSignal) => new Promise(resolve => (setTimeout(resolve, ms), signal?.addEventListener("abort", resolve)));
 
 /**
  * Runs `work` whenever `inputs` change, one run at a time, so that dragging a slider never piles up requests.
@@ -12,7 +13,7 @@ export function useLatest(work: (signal: AbortSignal) => Promise<unknown>, input
   const previous = useRef<Promise<unknown>>(Promise.resolve());
   useLayoutEffect(() => {
     const controller = new AbortController(), { signal } = controller;
-    previous.current = Promise.all([previous.current, delayMs && sleep(delayMs)])
+    previous.current = Promise.all([previous.current, delayMs && sleep(delayMs, signal)])
       .then(() => signal.aborted || work(signal))
       .catch(error => signal.aborted || report(error));
     return () => controller.abort();

@@ -148,6 +148,8 @@ export interface Backend {
   example: { clip: string; showcase: string; styles: string[] };
   /** Longer videos are trimmed to so many seconds when they are opened. */
   defaultDuration?: number;
+  /** The largest shorter side of a result, in pixels. */
+  maxSize?: number;
   /** A service worker to show notifications on Android, if the page has none. */
   notificationWorker?: string;
   /** Parts of the page that only this back end has. They may import from `src/ui`. */

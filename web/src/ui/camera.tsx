@@ -6,11 +6,13 @@ import { sleep, useLatest } from "./async.ts";
 import { addFiles } from "./clips.ts";
 import { Button, draw, sizeOf } from "./controls.tsx";
 import { localError, t } from "./i18n.ts";
-import { backend, cameraOpen, previewOptions, report } from "./state.ts";
+import { backend, cameraOpen, previewOptions, report, revision } from "./state.ts";
 import { show } from "./wipe.tsx";
 
 /** Shorter side, in pixels, of the frames that are stylized live. */
 const LIVE_PX = 360;
+/** Milliseconds after which the tiles show a new frame. */
+const TILES_MS = 10_000;
 
 export const stream = signal<MediaStream | null>(null);
 const facing = signal("environment"), video = createRef<HTMLVideoElement>();
@@ -38,7 +40,10 @@ export function Viewfinder() {
     signal.addEventListener("abort", () => ((stream.value = null), close()));
     video.current!.srcObject = opened;
     await video.current!.play();
+    if (signal.aborted) return;
     stream.value = opened;
+    const timer = setInterval(() => revision.value++, TILES_MS);
+    signal.addEventListener("abort", () => clearInterval(timer));
     while (!signal.aborted) {
       const before = await cameraFrame(LIVE_PX);
       const after = await backend.live(await createImageBitmap(before), previewOptions.value).catch(error => (report(error), sleep(1000).then(() => null)));

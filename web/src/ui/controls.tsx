@@ -85,11 +85,15 @@ export function ProgressLine({ progress }: { progress: Progress }) {
   );
 }
 
+/** After a click on a custom slider, the arrow keys move it. */
+export function focusSlider({ target, currentTarget }: Event): void {
+  if (!(target as Element).closest("button")) (currentTarget as Element).querySelector("input")!.focus({ preventScroll: true, focusVisible: false } as FocusOptions);
+}
+
 /** Draws an image on a canvas, which takes the given size or else that of the image. */
-export function draw(canvas: HTMLCanvasElement, image: CanvasImageSource, [width, height] = sizeOf(image)): void {
+export function draw(canvas: HTMLCanvasElement, image: CanvasImageSource, [width, height] = sizeOf(image), smoothing = "low"): void {
   if (canvas.width !== width || canvas.height !== height) [canvas.width, canvas.height] = [width, height];
-  else canvas.getContext("2d")!.clearRect(0, 0, width, height);
-  canvas.getContext("2d")!.drawImage(image, 0, 0, width, height);
+  Object.assign(canvas.getContext("2d")!, { globalCompositeOperation: "copy", imageSmoothingQuality: smoothing }).drawImage(image, 0, 0, width, height);
 }
 
 export function sizeOf(image: CanvasImageSource): number[] {

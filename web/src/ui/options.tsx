@@ -1,7 +1,7 @@
 /** The options beside the stage: styles, effects and output, then the advanced ones. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useId } from "preact/hooks";
+import { useId, useLayoutEffect } from "preact/hooks";
 import { estimate } from "./actions.tsx";
 import { useLatest } from "./async.ts";
 import type { Failure, Options } from "./backend.ts";
@@ -35,7 +35,7 @@ export function Sidebar() {
       <Styles />
       {supports("sky") && <Skies />}
       <Effects />
-      <Slider name="strength" low={0.25} />
+      <Slider name="strength" />
       {!cameraOpen.value && <Output />}
       <details onToggle={event => (advanced.value = event.currentTarget.open)}><summary>{t("advanced")}</summary>{advanced.value && <Advanced />}</details>
       {backend.keyframes && of && !of.isImage && <KeyframePanel key={of.id} of={of} />}
@@ -50,6 +50,10 @@ function Styles() {
   const preset = presets.value.slice(0, PRESET_TILES).find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
   // A tile shows its style with the effects that it would have. The sliders don't affect it, so moving them renders no tiles.
   const base = { ...now, ...STYLE_OPTIONS, quality: null, painted: null, sky, glow, faces, face_strength, only, mask, like };
+  useLayoutEffect(() => { // sideways only: scrollIntoView would also scroll a phone away from what was just tapped
+    const tile = document.querySelector<HTMLElement>(".tiles .tile:has(:checked)"), strip = tile?.parentElement;
+    if (strip) strip.scrollLeft = Math.min(Math.max(strip.scrollLeft, tile.offsetLeft + 1.5 * tile.offsetWidth - strip.clientWidth), tile.offsetLeft - tile.offsetWidth / 2);
+  }, [now.style, preset?.id]);
   const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
     <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
       <Thumbnail options={{ ...base, ...changes, ...more }} /><span>{name}</span>
@@ -132,10 +136,10 @@ function Effects() {
 
 function Output() {
   const { quality, size } = options.value, { width = 0, height = 0 } = source.value ?? {}, id = useId();
-  const sizes = SIZES.filter(side => side === size || side < Math.min(width, height));
+  const sizes = SIZES.filter(side => side === size || (side < Math.min(width, height) && side <= (backend.maxSize ?? side)));
   return (
     <>
-      {supports("quality") && (
+      {supports("quality") && !source.value?.isImage && (
         <Group label={t("quality")}>
           {QUALITIES.map(name => (
             <Choice name="quality" title={t(`quality_${name}_about`)} checked={name === (quality ?? estimate.value?.quality ?? "standard")}

@@ -4,9 +4,9 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Backend, Job, Source, View } from "./backend.ts";
 import { draw, sizeOf } from "./controls.tsx";
-import { t } from "./i18n.ts";
+import { localError, t } from "./i18n.ts";
 import { muted, zoomed } from "./playback.ts";
-import { backend, frame, playing, rangeOf } from "./state.ts";
+import { backend, frame, playing, rangeOf, report } from "./state.ts";
 import { figure, show } from "./wipe.tsx";
 
 /** Seconds between the two videos from which on the one ahead waits. */
@@ -70,6 +70,7 @@ class VideoPair {
       video.onseeked = video.onloadeddata = () => this.showPaused();
       video.onloadedmetadata = video.onerror = () => {
         if (side && !video.videoWidth) this.videos.length = 1;
+        else if (!side && video.error) report(localError(t("error_playback")));
         this.showPaused();
       };
       return video;
@@ -91,6 +92,7 @@ class VideoPair {
     cancelAnimationFrame(this.animation);
     this.disposers.forEach(dispose => dispose());
     for (const video of this.videos.splice(0)) {
+      video.onerror = null;
       video.removeAttribute("src");
       video.load(); // or the browser goes on loading
     }

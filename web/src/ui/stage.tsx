@@ -8,7 +8,7 @@ import { Button, progressText } from "./controls.tsx";
 import { percent, t } from "./i18n.ts";
 import { motion, stop, view, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
-import { backend, type Clip, clip, compared, DEFAULTS, frame, job, playing, previewOptions, revision, source, timeOf } from "./state.ts";
+import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, job, playing, previewOptions, revision, source, timeOf } from "./state.ts";
 import { show, shown, Wipe } from "./wipe.tsx";
 
 /** Milliseconds without a change after which the draft of a still is replaced. */
@@ -30,7 +30,7 @@ export function Stage() {
   return (
     <div class="stage">
       {now === "result" && <Player key={job.value!.id} job={job.value!} source={current!} />}
-      <Wipe labels={labels} hidden={now === "opening"} />
+      <Wipe labels={labels} />
       {now === "opening" && <LocalCopy key={clip.value!.key} clip={clip.value!} />}
       {now === "camera" && <Viewfinder />}
       {now === "still" && <Still source={current!} />}
@@ -56,7 +56,7 @@ function LocalCopy({ clip: { file, title, error, progress } }: { clip: Clip }) {
 /** A draft comes first, so that scrubbing and sliders respond at once. */
 function Still({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of), right = previewOptions.value, left = compared.value && { ...DEFAULTS, ...compared.value.options };
-  const busy = useSignal(false);
+  const busy = useSignal(false), error = useRef<unknown>(null);
   useLatest(async signal => {
     async function render(size: StillSize) {
       const [after, before] = await Promise.all([right, left].map(options => backend.still(of, at, options, size)));
@@ -70,6 +70,9 @@ function Still({ source: of }: { source: Source }) {
     try {
       if (!zoomed.value) await render("draft").then(() => sleep(SETTLE_MS));
       if (!signal.aborted) await render(zoomed.value ? "full" : "screen");
+      if (failure.value === error.current) failure.value = null; // another frame has no such fault
+    } catch (caught) {
+      throw (error.current = caught);
     } finally {
       busy.value = false;
     }

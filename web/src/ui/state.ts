@@ -93,7 +93,7 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
   const wanted: Options = {
     ...shared, painted, mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
     paint: Number(shared.paint) || shared.paint, format: format === "mp4" || format === "png" ? null : format,
-    hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, twos: isImage ? null : shared.twos,
+    hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, ...(isImage && { twos: null, quality: null }),
   };
   const style = painted ? "painted" : (styles.find(({ name }) => name === shared.style) ?? styles[0])?.name;
   return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };

@@ -3,12 +3,12 @@ import { useRef } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Options, Source } from "./backend.ts";
 import { cameraFrame, stream } from "./camera.tsx";
-import { draw } from "./controls.tsx";
+import { draw, sizeOf } from "./controls.tsx";
 import { restingFrame } from "./playback.ts";
 import { backend, isBusy, job, revision, source, timeOf } from "./state.ts";
 
-/** Milliseconds that thumbnails wait, so that the large picture comes first. */
-const DELAY_MS = 300;
+/** Milliseconds that thumbnails wait, so that the large picture comes first, or a short job. */
+const DELAY_MS = 300, BUSY_DELAY_MS = 20_000;
 const CAMERA_PX = 180;
 let queue: Promise<unknown> = Promise.resolve();
 
@@ -17,18 +17,20 @@ export const inBackground = (signal: AbortSignal, work: () => Promise<unknown>) 
 
 /** Without options, the source itself. `of` and `frame` default to what the stage shows. */
 export function Thumbnail({ options = null, of, frame, label }: { options?: Options | null; of?: Source; frame?: number; label?: string }) {
-  const canvas = useRef<HTMLCanvasElement>(null), drawn = useRef(""), subject = of ?? source.value;
+  const canvas = useRef<HTMLCanvasElement>(null), subject = of ?? source.value;
   const at = subject ? timeOf(frame ?? restingFrame.value, subject) : 0;
   const key = JSON.stringify([subject?.id ?? stream.value?.id, at, options, options && revision.value]);
-  const paused = isBusy(job.value); // the job gets the whole processor
+  const busy = isBusy(job.value);
   useLatest(signal => inBackground(signal, async () => {
-    if (paused || key === drawn.current || !(subject || stream.value)) return;
+    const target = canvas.current!, { ready } = target.dataset;
+    if (ready === key || (busy && ready) || !(subject || stream.value)) return;
     const image = subject ? (await backend.still(subject, at, options, "thumbnail")).image
       : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
-    if (canvas.current) draw(canvas.current, image);
-    canvas.current?.setAttribute("data-ready", "");
-    drawn.current = key;
+    // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
+    const scale = Math.min(1, devicePixelRatio * Math.max(target.clientWidth / image.width, target.clientHeight / image.height) || 1);
+    draw(target, image, sizeOf(image).map(side => Math.ceil(side * scale)), "high");
+    target.dataset.ready = key;
     image.close();
-  }), [key, paused], DELAY_MS);
+  }), [key, busy], busy ? BUSY_DELAY_MS : DELAY_MS);
   return <canvas key={subject?.id} class="thumbnail" ref={canvas} {...(label ? { role: "img", "aria-label": label } : { "aria-hidden": true })} />;
 }

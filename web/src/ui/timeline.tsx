@@ -3,7 +3,7 @@ import { signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Source } from "./backend.ts";
-import { Button } from "./controls.tsx";
+import { Button, focusSlider } from "./controls.tsx";
 import { type Key, parseTimecode, t, timecode } from "./i18n.ts";
 import { canPlay, motion, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
 import { backend, clip, frame, isBusy, jobs, options, playing, rangeOf, setOptions, source, supports, trimTo } from "./state.ts";
@@ -66,7 +66,7 @@ export function Timeline({ of }: { of: Source }) {
   );
   return (
     <div class="timeline" style={`--first:${position(first)};--end:${position(end)};--at:${position(frame.value + 0.5)}`}>
-      <div class="track" onPointerDown={scrub} onPointerMove={scrub}>
+      <div class="track" onPointerDown={scrub} onPointerMove={scrub} onClick={focusSlider}>
         <Filmstrip key={of.id} of={of} />
         {motion.value && <i class="rendered" style={`left:${position(motion.value.first)};width:${position(motion.value.count)}`} />}
         <input type="range" max={frames - 1} value={frame.value} aria-label={t("frame")} aria-valuetext={timecode(frame.value, rate)}

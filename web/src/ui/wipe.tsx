@@ -1,9 +1,10 @@
 /** Two pictures with a divider between them. Every view draws into these two canvases, so switching leaves no gap. */
 import { signal, useSignal } from "@preact/signals";
 import { type ComponentChildren, createRef } from "preact";
-import { draw, Icon, sizeOf } from "./controls.tsx";
+import { draw, focusSlider, Icon, sizeOf } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { type view, zoomed } from "./playback.ts";
+import { source } from "./state.ts";
 
 /** At 100 %, a drag within so many pixels of the divider moves it; any other drag moves the picture. */
 const GRIP_PX = 30;
@@ -12,11 +13,11 @@ const ARROWS: Record<string, number[]> = { ArrowLeft: [60, 0], ArrowRight: [-60,
 export const figure = createRef<HTMLElement>();
 const canvases = [createRef<HTMLCanvasElement>(), createRef<HTMLCanvasElement>()];
 /** What the canvases hold. */
-export const shown = signal<{ view: typeof view.value; width: number; height: number; split: boolean } | null>(null);
+export const shown = signal<{ view: typeof view.value; of?: string; width: number; height: number; split: boolean } | null>(null);
 
 /** Without `before`, the other picture fills the stage. */
 export function show(from: typeof view.value, after: CanvasImageSource, before?: CanvasImageSource): void {
-  const [width, height] = sizeOf(after), next = { view: from, width, height, split: Boolean(before) };
+  const [width, height] = sizeOf(after), next = { view: from, of: source.peek()?.id, width, height, split: Boolean(before) };
   if (!figure.current || !width) return;
   [after, before].forEach((image, side) => image && draw(canvases[side].current!, image));
   if (JSON.stringify(next) !== JSON.stringify(shown.peek())) shown.value = next;
@@ -24,9 +25,9 @@ export function show(from: typeof view.value, after: CanvasImageSource, before?:
 
 const clamp = (value: number) => Math.min(100, Math.max(0, value));
 
-export function Wipe({ labels, hidden }: { labels: ComponentChildren[]; hidden: boolean }) {
+export function Wipe({ labels }: { labels: ComponentChildren[] }) {
   const divider = useSignal(50), centre = useSignal([50, 50]);
-  const { view, width = 0, height = 0, split } = shown.value ?? {}, sides = [width, height].map(side => side / devicePixelRatio);
+  const { view, of, width = 0, height = 0, split } = shown.value ?? {}, sides = [width, height].map(side => side / devicePixelRatio);
 
   function pan(by: number[]) {
     const { clientWidth, clientHeight } = figure.current!, spare = [sides[0] - clientWidth, sides[1] - clientHeight];
@@ -54,7 +55,7 @@ export function Wipe({ labels, hidden }: { labels: ComponentChildren[]; hidden: 
 
   const style = `--at:${split ? divider.value : 0}%;--x:${centre.value[0]}%;--y:${centre.value[1]}%;--width:${sides[0]}px;--height:${sides[1]}px`;
   return (
-    <figure class="wipe" ref={figure} style={style} hidden={hidden || !view} data-view={view} data-zoomed={zoomed.value} onPointerDown={onPointerDown}>
+    <figure class="wipe" ref={figure} style={style} hidden={of !== source.value?.id || (!of && view !== "camera")} data-view={view} data-zoomed={zoomed.value} onPointerDown={onPointerDown} onClick={focusSlider}>
       <div><canvas class="after" ref={canvases[0]} role="img" aria-label={t("after")} /></div>
       <div hidden={!split}><canvas class="before" ref={canvases[1]} role="img" aria-label={t("before")} /></div>
       <label class="divider" hidden={!split}>
