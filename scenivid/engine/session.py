@@ -22,6 +22,7 @@ from scenivid.engine.build import Request, build, by_planes
 from scenivid.engine.chain import Chain, Finished
 from scenivid.engine.layer_output import layer_output
 from scenivid.engine.loaded import Loaded
+from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.painted_film.painting import opened
 from scenivid.engine.segments.work import Boundary, Work, piece_lengths
@@ -117,6 +118,7 @@ class Session:
             if (shape.width, shape.height) != (info.width, info.height):
                 reader.size = self._size = shape.height, shape.width
             info = replace(info, width=shape.width, height=shape.height, sample_aspect=shape.sample_aspect)
+            self._info = info
             self.writer = undo.enter_context(
                 open_writer(
                     output,
@@ -183,7 +185,9 @@ class Session:
                 with self.watch.stage("encode"):
                     if part.edges.begins:
                         self._end_piece(done, part.edges.before)
-                    self.writer.write(self._grade.after(part.result))
+                    self.writer.write(result := self._grade.after(part.result))
+                    if observe := frame_observer.get():
+                        observe(result.part(0, 1), self._info)
                     done += len(part.result)
                     self._last = part.result.pts[-1], part.edges.mark
                     if part.edges.ends:
