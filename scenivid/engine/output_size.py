@@ -12,15 +12,17 @@ DRAFT_SIDE = 540
 """Shorter side, in pixels, to which `--quality draft` reduces a video unless `--size` is given."""
 
 
-def output_shape(settings: StylizeSettings, source: Shape, image: bool = False) -> Shape:
+def output_shape(settings: StylizeSettings, source: tuple[int, int, Fraction], image: bool = False) -> Shape:
     """The size at which frames are processed and written.
 
     Args:
+        source: width, height and pixel aspect ratio.
         image: the output is a single image, which may have odd sides and is never reduced for a draft.
 
     Raises:
         ConfigError: it would have more than `settings.max_pixels`.
     """
+    source = Shape(*source)
     short = min(source.width, source.height)
     if settings.size is not None:
         size = Size.parse(settings.size)

@@ -214,8 +214,11 @@ class StylizeSettings:
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
         help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
              " [default: source; at most 540p for video with --quality draft]")
-    look: InitVar[Look] = _UNREAD
-    """The style as read from its file. Never pass it; `dataclasses.replace` carries it over."""
+    # The style as read from its file. It is no field, but `dataclasses.replace` carries it over.
+    if TYPE_CHECKING:
+        look: Look = _UNREAD
+    else:
+        look: InitVar[Look] = _UNREAD
     # fmt: on
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
@@ -224,7 +227,7 @@ class StylizeSettings:
         vars(settings)["_passed"] = {*kwargs, *(one.name for one in fields(cls)[: len(args)])}
         return settings
 
-    def __post_init__(self, look: Look) -> None:
+    def __post_init__(self, look: Look = _UNREAD) -> None:
         object.__setattr__(self, "style", spelled(os.fspath(self.style)))
         self._inherit(look)
         if self.sky is not None:
@@ -259,8 +262,8 @@ class StylizeSettings:
         return self.look.file.base
 
     @property
-    def model_grade(self) -> ColourGrade | None:
-        """The part of the style's colour grade that its model applies."""
+    def model_grade(self) -> Any:
+        """The part of the style's colour grade that its model applies, as an opaque value; None if none."""
         return self._grades[0]
 
     @property
@@ -280,6 +283,7 @@ class StylizeSettings:
     @property
     def effects(self) -> Effects:
         """The compositing options."""
+        _, grade = self._grades
         return Effects(
             sky=None if self.sky == "keep" else self.sky,
             glow=self.glow or 0.0,
@@ -287,7 +291,7 @@ class StylizeSettings:
             only=self.only,
             mask=self.mask and Path(self.mask),
             textures=self.look.textures,
-            grade=self._grades[1],
+            grade=None if grade is None else grade.over(None),
         )
 
     @property
@@ -315,7 +319,9 @@ def _check_in_file(name: str, value: Any) -> None:
     """Check an option's value as TOML gives it."""
     key = name.replace("_", "-")
     if OPTIONS[name].kind == "flag" and not isinstance(value, bool):
-        raise ConfigError(f"{key} must be true or false, got {value!r}")
+        raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
+    if isinstance(value, str) and OPTIONS[name].kind in _NUMBERS and value.replace(".", "", 1).isdecimal():
+        raise ConfigError(f"write {key} = {value} without quotes")
     OPTIONS[name].check(key, value)
 
 

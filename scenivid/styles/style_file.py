@@ -16,6 +16,7 @@ from __future__ import annotations
 import difflib
 import json
 import os
+import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path, PureWindowsPath
@@ -37,6 +38,7 @@ _FILE_KEYS = ("like", "style-image", "sky", "lut")
 REMOVABLE = (*_FILE_KEYS, "only", "twos", "faces", "grade", "textures")
 """Top-level keys that `false` removes from a base; the others are given a neutral value instead."""
 _WEIGHTS = (".safetensors", ".onnx")
+_CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 _LARGEST = 2**16
 """Bytes of a style file, at most; the built-in ones have less than 2000."""
 _LONGEST_CHAIN = 16
@@ -160,7 +162,7 @@ def _keys(path: Path) -> dict[str, Any]:
     if not isinstance(own.get("base"), str):
         raise ConfigError(f'{path}: a style file must name its base in the first lines, such as base = "cel"')
     description = own.get("description", "")
-    if not isinstance(description, str) or not "".join(description.split()).isprintable():
+    if not isinstance(description, str) or _CONTROL.search(" ".join(description.split())):
         raise ConfigError(f"{path}: description must be printable text in quotes")
     return own
 
@@ -179,7 +181,7 @@ def _dashed(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
 
 def _inside(path: Path, key: str, value: object) -> Path:
     """The file that a key names; it must be in or below the style file's folder, after following links."""
-    if not isinstance(value, str) or not value or not value.isprintable():
+    if not isinstance(value, str) or not value or _CONTROL.search(value):
         raise ConfigError(f"{path}: {key} must be a file name in quotes, got {value!r}")
     name = PureWindowsPath(value)  # it knows the separators and roots of every system
     folder = Path(os.path.realpath(path)).parent

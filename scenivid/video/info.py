@@ -7,7 +7,6 @@ from fractions import Fraction
 from pathlib import Path
 
 from scenivid.video.side_data import SideData
-from scenivid.video.size import Shape
 
 
 @dataclass(frozen=True)
@@ -92,9 +91,9 @@ class VideoInfo:
     """What else the stream says of its pictures: brightness of HDR10, 360°, 3D."""
 
     @property
-    def shape(self) -> Shape:
+    def shape(self) -> tuple[int, int, Fraction]:
         """Width, height and pixel aspect ratio."""
-        return Shape(self.width, self.height, self.sample_aspect)
+        return self.width, self.height, self.sample_aspect
 
     @property
     def square_size(self) -> tuple[int, int]:

@@ -249,6 +249,8 @@ def test_files_from_windows_editors_are_read(encoding):
         ('base = "cel"\ncodec = "hevc"', "unknown key 'codec'"),
         ('base = "cel"\nink = 2', "ink must be 0 to 1"),
         ('base = "cel"\nink = [1]', "ink must be 0 to 1"),
+        ('base = "cel"\nink = "0.5"', "ink = 0.5 without quotes"),
+        ('base = "cel"\nlut = "a\\u0000"', "must be a file name"),
         ('base = "cel"\nink = nan', "ink must be 0 to 1"),
         ('base = "cel"\nink = false', "ink must be 0 to 1"),
         ('base = "cel"\ntwos = "no"', "true or false"),

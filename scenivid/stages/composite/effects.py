@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Any
 
 from scenivid.stages.composite.textures.parameters import Textures
 from scenivid.styles.style_file import SKIES
-
-if TYPE_CHECKING:
-    from scenivid.styles.colour_grade import ColourGrade
 
 __all__ = ["SKIES", "Effects"]
 
@@ -31,8 +29,8 @@ class Effects:
     """The user's matte: white is stylized, black stays as filmed."""
     textures: Textures = Textures()
     """The medium that is imitated: screentone, watercolour, film and so on."""
-    grade: ColourGrade | None = None
-    """The part of the style's colour grade that its model doesn't apply."""
+    grade: Callable[[Any], Any] | None = None
+    """The part of the style's colour grade that its model doesn't apply: sRGB to sRGB, float32 [3, h, w]."""
 
     @property
     def draws(self) -> bool:

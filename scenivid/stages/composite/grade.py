@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import numpy as np
 
 from scenivid import colour
 from scenivid.stages.composite.scene import Scene
-from scenivid.styles.colour_grade import ColourGrade
-from scenivid.styles.colour_table import apply_to_planes, table_image, tabulate
+from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
 
 
 class Grading:
     """Applies a colour grade as a 3D LUT."""
 
-    def __init__(self, grade: ColourGrade) -> None:
-        self._table = table_image(tabulate(grade.over(None)))
+    def __init__(self, grade: Callable[[Array], Array]) -> None:
+        self._table = table_image(tabulate(grade))
 
     def __call__(self, scene: Scene) -> None:
         canvas = scene.result
