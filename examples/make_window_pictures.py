@@ -13,13 +13,11 @@ from pathlib import Path
 from PIL import Image
 from playwright.sync_api import Page, expect
 
-from scenivid.ui.stills import THUMBNAIL_SHORT_SIDE
-
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "ui"))
 from pages import launched
 from servers import serving
 
-LAPTOP = 1280, 760
+LAPTOP = 1366, 820
 PATIENCE_MS = 600_000
 
 
@@ -36,14 +34,13 @@ def main(clip: Path, out: Path) -> None:
         page = browser.new_page(viewport={"width": LAPTOP[0], "height": LAPTOP[1]})
         page.set_default_timeout(PATIENCE_MS)
         page.goto(server.address)
-        page.locator("#sv-file").set_input_files(clip)
-        page.locator(".sv-compare").wait_for()
+        page.locator("#file").set_input_files(clip)
+        page.locator(".wipe").wait_for()
         page.get_by_role("radio", name="anime", exact=True).check()
-        page.locator("#sv-models").wait_for(state="hidden")
-        for image in page.locator(".sv-look:not([hidden]) img").all():
-            image.wait_for()
-        expect(page.locator("#sv-estimate")).not_to_be_empty()
-        expect(page.locator("img.sv-after")).not_to_have_js_property("naturalHeight", THUMBNAIL_SHORT_SIDE)
+        page.get_by_text("Downloading").wait_for(state="hidden")
+        expect(page.locator("canvas.thumbnail:not([data-ready])")).to_have_count(0)
+        expect(page.locator(".estimate")).not_to_be_empty()
+        expect(page.locator(".stage .status")).to_have_count(0)
         shot(page).save(out / "window.webp", quality=85, method=6)
 
 

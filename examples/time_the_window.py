@@ -47,29 +47,29 @@ def walk(browser: Browser, address: str, screen: str, clip: Path | None) -> None
         page = context.new_page()
         page.set_default_timeout(PATIENCE_MS)
         page.goto(address)
-        page.locator(".sv-welcome").wait_for()
+        page.locator(".welcome").wait_for()
         watch = Watch(screen)
         if clip is None:
-            watch.click(page.locator("#sv-try"))
+            watch.click(page.get_by_role("button", name="Try the example video"))
         else:
             with page.expect_file_chooser() as asked:
-                watch.click(page.locator("label[for=sv-file]"))
+                watch.click(page.locator("#file"))
             asked.value.set_files(clip)
-        page.locator(".sv-compare").wait_for()
+        page.locator(".wipe").wait_for()
         watch.say("first picture")
 
         with page.expect_request("**/with/23"):  # the 24th painted frame
-            watch.click(page.locator("#sv-play"))
-            page.locator("canvas.sv-after").wait_for()
+            watch.click(page.locator(".play"))
+            page.locator(".wipe[data-view=motion]").wait_for()
             watch.say("first painted frame that moves")
         watch.say("first second of motion")
 
-        watch.click(page.locator("#sv-go"))
+        watch.click(page.locator("#start"))
         with page.expect_download():
-            watch.click(page.locator(".sv-now[data-state=done] a"))
+            watch.click(page.locator(".actions[data-state=done] a"))
         watch.say("the film is saved")
         with page.expect_download():
-            watch.click(page.locator(".sv-now button:has(.sv-wipe)"))
+            watch.click(page.get_by_role("button", name="Before/after"))
         watch.say("a wipe for friends is saved")
 
 

@@ -70,7 +70,7 @@ def quick(tmp_path_factory: pytest.TempPathFactory) -> Iterator[QuickServer]:
 
 @pytest.fixture(scope="module")
 def tab(browser: sync_api.Browser) -> Iterator[sync_api.Page]:
-    """An open page: a new one takes the browser longer than the page itself. Its landing page stands still."""
+    """An open page: a new one takes the browser longer than the page itself."""
     with browser.new_context(viewport=VIEWPORT, reduced_motion="reduce") as context:
         yield context.new_page()
 

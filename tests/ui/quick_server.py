@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -24,11 +25,12 @@ from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.sources import Source, Sources
 from scenivid.ui.stills import Still, Stills, jpeg
 from scenivid.ui.studio import Studio
-from scenivid.ui.work import background_run
+from scenivid.ui.work import background_run, latest_frame
 from scenivid.ui.work.background import BackgroundTasks
 from scenivid.ui.work.jobs import Jobs
 from scenivid.ui.work.moving_files import WAYS, frame_file
 from scenivid.ui.work.queue import Queue
+from scenivid.video.open import open_video
 
 PREVIEW_FRAMES = 24
 
@@ -58,6 +60,8 @@ class QuickChild:
         kind, *rest = self._arguments
         if kind == "stylize":
             progress({"done": 1, "total": 4, "eta_seconds": 3.0})
+            if self.hold.is_set():
+                self._show_frame(Path(rest[0]))
             while self.hold.is_set():
                 if self._stopped.wait(0.02):
                     return 143
@@ -68,6 +72,12 @@ class QuickChild:
         else:
             background_run._TASKS[kind](json.loads(rest[0]), Meter(lambda state: None))
         return 0
+
+    def _show_frame(self, source: Path) -> None:
+        """As if the job had reached its fourth frame."""
+        with open_video(source, start=Fraction(3, 24)) as reader:
+            frame = next(iter(reader.clips(1)))
+            latest_frame.write_frame(self._result.parent, Clip(_painted(frame.array), frame.pts), reader.info)
 
     def stop(self) -> None:
         self._stopped.set()

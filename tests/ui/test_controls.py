@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 from pages import bring, needs_browser, paint, saved, shot, sync_api, until
 from PIL import Image
+from quick_server import QuickChild
 from servers import h264_clip
 
 pytestmark = [pytest.mark.slow, needs_browser]
@@ -183,7 +184,7 @@ def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_p
     assert page.evaluate(NUMBERS, ".wipe canvas") == [17, 17]
 
 
-def test_the_timeline_marks_keyframes_and_where_the_next_is_needed(page, clip, tmp_path):
+def test_the_timeline_marks_cuts_keyframes_and_where_the_next_is_needed(page, clip, tmp_path):
     keyframes = {"placed": [{"time": 2 / 24}], "least_certain": {"time": 9 / 24}}
     page.route(
         "**/api/painted",
@@ -193,7 +194,11 @@ def test_the_timeline_marks_keyframes_and_where_the_next_is_needed(page, clip, t
     page.route("**/api/estimate", lambda route: route.fulfill(json={}))
     Image.new("RGB", (160, 96), "teal").save(tmp_path / "key.png")
     page.route("**/api/stills", lambda route: route.fulfill(path=tmp_path / "key.png"))
+    page.route("**/api/cuts?*", lambda route: route.fulfill(json={"cuts": [6 / 24]}))
     bring(page, clip)
+    page.get_by_role("button", name="Cut at 0:00:00:06").wait_for()
+    page.get_by_label("Frame", exact=True).press("PageUp")
+    expect(page.get_by_label("Timecode")).to_have_value("0:00:00:06")
     page.get_by_text("Paint a keyframe").click()
     page.locator("#keyframe-file").set_input_files(tmp_path / "key.png")
     for name, frame in ("Keyframe at 0:00:00:02", "2"), ("Paint the next keyframe at 0:00:00:09", "9"):
@@ -202,6 +207,38 @@ def test_the_timeline_marks_keyframes_and_where_the_next_is_needed(page, clip, t
     assert page.get_by_role("link", name="Save this frame").get_attribute("href").endswith("at=0.375")
     expect(page.locator(".tile", has_text="your keyframes")).to_be_in_viewport(ratio=0.9)
     shot(page, "marks")
+
+
+def test_the_filmstrip_spans_the_clip_and_a_running_job_shows_its_frames(page, counting):
+    bring(page, counting)
+    page.locator(".filmstrip [data-ready]:last-child").wait_for()
+    _, *strip = page.evaluate(NUMBERS, ".after, .filmstrip canvas")
+    assert strip == list(range(1, 36, 3))
+    QuickChild.hold.set()
+    try:
+        page.locator("#start").click()
+        page.locator(".wipe[data-view=live]").wait_for()
+        assert page.evaluate(NUMBERS, "canvas.after") == [3]
+        expect(page.get_by_label("Timecode")).to_have_value("0:00:00:03")
+        page.locator(".actions").get_by_role("button", name="Cancel").click()
+        expect(page.locator(".actions")).to_have_text("Resume")
+    finally:
+        QuickChild.hold.clear()
+
+
+def test_the_camera_is_stylized_live_and_a_photo_becomes_a_file(page):
+    page.evaluate("""() => {
+        const canvas = Object.assign(document.createElement("canvas"), { width: 64, height: 48 });
+        const context = Object.assign(canvas.getContext("2d"), { fillStyle: "rgb(60 60 60)" });
+        window.camera = canvas.captureStream();
+        navigator.mediaDevices.getUserMedia = async () => (context.fillRect(0, 0, 64, 48), camera);
+    }""")
+    page.get_by_role("button", name="Camera").click()
+    page.locator(".wipe[data-view=camera]").wait_for()
+    assert page.evaluate(NUMBERS, ".wipe canvas") == [10, 10]
+    page.get_by_role("button", name="Take a photo").click()
+    expect(page.locator("#start")).to_have_text("Stylize image")
+    assert page.evaluate("camera.getTracks()[0].readyState") == "ended"
 
 
 def test_share_is_offered_only_where_the_browser_has_it(page, clip):

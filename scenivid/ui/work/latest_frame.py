@@ -11,7 +11,6 @@ import numpy as np
 
 from scenivid import colour
 from scenivid.engine.observer import frame_observer
-from scenivid.machine import atomic
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.ui.stills import jpeg, squared
@@ -20,7 +19,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.tonemap import as_sdr
 
 IMAGE = "latest.jpg"
-_TIME = "latest.txt"
+_TIME, _PART = "latest.txt", "latest.part"
 _INTERVAL_S = 1.0
 """Seconds between two frames, so that they cost the job next to nothing."""
 _SHORT_SIDE = 540
@@ -35,6 +34,14 @@ def latest_time(folder: Path) -> float | None:
         return None
 
 
+def write_frame(folder: Path, frame: Clip | StoredClip, info: VideoInfo) -> None:
+    """Replace the newest frame, if the system allows it: Windows doesn't while the server reads it."""
+    with contextlib.suppress(OSError):
+        (folder / _PART).write_bytes(_jpeg(frame, info))
+        (folder / _PART).replace(folder / IMAGE)
+        (folder / _TIME).write_text(str(float(frame.pts[0] - info.start)), encoding="ascii")
+
+
 @contextlib.contextmanager
 def writing_frames(folder: Path) -> Iterator[None]:
     """Keep the newest frame of the run inside this block in `folder`."""
@@ -43,20 +50,16 @@ def writing_frames(folder: Path) -> Iterator[None]:
 
     def write(frame: Clip | StoredClip, info: VideoInfo) -> None:
         nonlocal due
-        if time.monotonic() < due:
-            return
-        with contextlib.suppress(OSError):  # as on Windows while the server reads it; the run matters more
-            with atomic.whole(folder / IMAGE) as part:
-                part.write_bytes(_jpeg(frame, info))
-            (folder / _TIME).write_text(str(float(frame.pts[0] - info.start)), encoding="ascii")
-        due = time.monotonic() + _INTERVAL_S
+        if time.monotonic() >= due:
+            write_frame(folder, frame, info)
+            due = time.monotonic() + _INTERVAL_S
 
     token = frame_observer.set(write)
     try:
         yield
     finally:
         frame_observer.reset(token)
-        for name in _TIME, IMAGE:
+        for name in _TIME, IMAGE, _PART:
             with contextlib.suppress(OSError):
                 (folder / name).unlink()
 
