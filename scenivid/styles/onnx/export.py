@@ -11,7 +11,7 @@ import shutil
 import tempfile
 import warnings
 from collections.abc import Iterator
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -22,16 +22,25 @@ from torch import Tensor, nn
 from scenivid.errors import CheckpointError, DependencyError, OutputError
 from scenivid.machine.atomic import whole
 from scenivid.pixels import from_signed, to_signed
+from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.colour_grade import grade_of
+from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
+from scenivid.styles.offered import spelled
 from scenivid.styles.onnx.opening import VERSION
 from scenivid.styles.onnx.session import open_session
+from scenivid.styles.places import preset_of
+from scenivid.styles.pyramid.network import Pyramid
 from scenivid.styles.translator.network import Translator
-from scenivid.styles.zoo import find
+from scenivid.styles.zoo import card_of, find, model_values
 
 TOLERANCE = 1e-3
 """Largest difference from torch, in [0, 1], that an exported network may show."""
 _OPSET = 18
 """Version of ONNX's operators: a higher one would shut out older runtimes."""
+_EXPORTED = ("grade", "lut", "ink", "paint")
+"""The keys of a style file that an ONNX file can hold."""
+_log = logging.getLogger(__name__)
 
 
 class Unit(nn.Module):
@@ -49,12 +58,46 @@ class Unit(nn.Module):
         return result
 
 
+class _Graded(nn.Module):
+    """A `Unit` followed by a 3D LUT, as `table_tensor` gives it. The line field passes through."""
+
+    def __init__(self, unit: Unit, table: Tensor) -> None:
+        super().__init__()
+        self.unit, self.table, self.multiple = unit, table, getattr(unit.network, "multiple", 1)
+
+    def forward(self, image: Tensor) -> Tensor:
+        styled = self.unit(image)
+        return torch.cat([apply_to_tensor(self.table, styled[:, :3].clamp(0, 1)), styled[:, 3:]], 1)
+
+
+def left_out(name_or_path: str) -> list[str]:
+    """The keys of a style's file that an export can't hold, such as `sky` and `textures`."""
+    return [key for key in preset_of(spelled(name_or_path)).values if key not in _EXPORTED]
+
+
+def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
+    """A style's network and card, with the colour grade, LUT, ink and inference size of its style file."""
+    network, _ = load_checkpoint(find(name_or_path))
+    file, card = preset_of(spelled(name_or_path)), card_of(name_or_path)
+    paint = file.values.get("paint", "auto")
+    if paint != "auto":
+        card = replace(card, paint=paint if isinstance(paint, int) else None)
+    grade = grade_of(file.values, model_values(file.base).get("grade", {}))
+    if grade is None:
+        return network, card
+    if not isinstance(network, Pyramid):
+        return _Graded(Unit(network), table_tensor(tabulate(grade.over(None)))), card
+    network.params = replace(network.params, look=grade.over(network.params.look))
+    return network.at(1.0), card
+
+
 def export_onnx(name_or_path: str, path: Path) -> float:
     """Write a style as ONNX: float32 "image" in, "styled" out, [N, 3, H, W] in [0, 1], any N, H and W.
 
     Styles with a line field give it as a fourth channel behind flat colours (see `scenivid.ink.compose`).
 
-    A network with a dial is exported at full strength.
+    A network with a dial is exported at full strength. Of a style file, the colour grade, the LUT, `ink` and
+    `paint` are exported; a warning names its other keys.
     H and W must be multiples of the metadata entry `scenivid_multiple`; the card is in `scenivid_card`.
     The file is run by onnxruntime at a size other than the traced one and compared before it is kept.
 
@@ -72,7 +115,9 @@ def export_onnx(name_or_path: str, path: Path) -> float:
         raise DependencyError('exporting needs onnx: pip install "scenivid[onnx]"') from exc
     if path.suffix.lower() != ".onnx":
         raise OutputError(f"{path} should end in .onnx")
-    network, card = load_checkpoint(find(name_or_path))
+    network, card = load_graded(name_or_path)
+    if keys := left_out(name_or_path):
+        _log.warning("%s holds only the model, its colours and its ink, without %s", path, ", ".join(keys))
     multiple = int(getattr(network, "multiple", 1))
     unit = Unit(network).eval()
     numbers = {"paint": card.paint, "ink": card.ink}
