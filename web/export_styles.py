@@ -1,70 +1,94 @@
 """What the page takes from the engine: exported networks, its constants, and an example painted by it.
 
-python web/export_styles.py build/web
+python web/export_styles.py build/web [STYLE...]
+
+The app offers the built-in styles that it can run, and the names or files given as STYLE.
 """
 
 from __future__ import annotations
 
 import gzip
 import json
+import re
 import shutil
 import sys
 import tempfile
 from pathlib import Path
 
 import numpy as np
-import onnx
+from markdown_it import MarkdownIt
 from PIL import Image
 from torch import Tensor, nn
 
 from scenivid import StylizeSettings, frames, ink
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, MOVING_PX, OLDEST, rates
+from scenivid.stages.deflicker.tensors import MOVING_PX, OLDEST, rates
 from scenivid.stages.finish import planes as finish_planes
 from scenivid.styles.card import GENTLEST
-from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.colour_table import NODES, tabulate
-from scenivid.styles.onnx.export import export_onnx, trace
+from scenivid.styles.onnx.export import export_onnx, left_out, load_graded, trace
+from scenivid.styles.presets import built_in
 from scenivid.styles.pyramid.network import Drawing, Pyramid
-from scenivid.styles.zoo import find
 
-STYLES = "aozora", "cel", "gouache"
 STRENGTHS = GENTLEST, 0.5, 0.7, 0.85, 1.0
 """For which the page gets a table of a look's colours; between them it mixes two."""
-CLIP = Path(__file__).resolve().parents[1] / "examples" / "clip.mp4"
+ROOT = Path(__file__).resolve().parents[1]
+CLIP = ROOT / "examples" / "clip.mp4"
+SHOWCASE = 960, 540
+"""Size of each quarter of the landing page's image."""
+PAGE = """<!doctype html>
+<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Install scenivid</title><link rel="icon" href="icon.svg">
+<style>
+:root { color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif; overflow-wrap: anywhere }
+main { max-width: 48rem; margin: auto; padding: 0 .5rem }
+pre { padding: .75rem; border-radius: .5rem; background: #8882; white-space: pre-wrap }
+table { border-collapse: collapse }
+td, th { padding: .3rem .6rem .3rem 0; border-bottom: 1px solid #8886; text-align: left }
+</style>
+<main>%s</main>
+"""
 
 
-def export_styles(folder: Path) -> None:
+def export_styles(styles: list[str], folder: Path) -> None:
     """Write NAME.onnx.gz for each style, NAME.look.gz for those with a look, and styles.json."""
     folder.mkdir(parents=True, exist_ok=True)
-    still, moving = rates(DEFAULT_CONSISTENCY)
     engine = {
         "ink": {"tint": ink.TINT, "local": ink.LOCAL},
         "finish": {
             name.lower(): getattr(finish_planes, name)
             for name in ("NEARLY", "NOISE", "FOLLOWS", "MOST", "BOOST", "STEEPEN", "CRISP", "AROUND")
         },
-        "steady": {"still": still, "moving": moving, "moving_px": MOVING_PX, "oldest": OLDEST},
+        "deflicker": [
+            {"still": still, "moving": moving, "moving_px": MOVING_PX, "oldest": OLDEST}
+            for still, moving in (rates(step / 20) for step in range(21))
+        ],
     }
-    known = {"styles": [export_style(name, folder) for name in STYLES], "engine": engine}
+    known = {"styles": [export_style(style, folder) for style in styles], "engine": engine}
     (folder / "styles.json").write_text(json.dumps(known, indent=1))
 
 
-def export_style(name: str, folder: Path) -> dict[str, object]:
-    """Write a style, and give what its metadata says."""
+def export_style(style: str, folder: Path) -> dict[str, object]:
+    """Write a style, and return its entry of styles.json."""
+    if keys := left_out(style):
+        sys.exit(f"the browser app can't run {style}: remove {', '.join(keys)} from its style file")
+    network, card = load_graded(style)
+    name, look = re.sub(r"[^\w.-]", "-", Path(style).stem), None
+    if (folder / f"{name}.onnx.gz").exists():
+        sys.exit(f"two styles are called {name}: rename {style}")
     with tempfile.TemporaryDirectory() as scratch:
         draft = Path(scratch) / "style.onnx"
-        export_onnx(name, draft)
-        said = {entry.key: entry.value for entry in onnx.load(str(draft)).metadata_props}
-        network, _ = load_checkpoint(find(name))
-        look = export_look(network, folder / f"{name}.look.gz") if isinstance(network, Pyramid) else None
-        if look is not None:
+        if isinstance(network, Pyramid):
+            look = export_look(network, folder / f"{name}.look.gz")
             trace(Flat(network).eval(), network.multiple, draft)
+        else:
+            export_onnx(style, draft)
         pack(draft.read_bytes(), folder / f"{name}.onnx.gz")
     return {
         "name": name,
-        "paint": int(said["scenivid_paint"]) if "scenivid_paint" in said else None,
-        "ink": float(said.get("scenivid_ink", ink.DEFAULT_INK)),
-        "multiple": int(said["scenivid_multiple"]),
+        "description": card.description,
+        "paint": card.paint,
+        "ink": ink.DEFAULT_INK if card.ink is None else card.ink,
+        "multiple": int(getattr(network, "multiple", 1)),
         "look": look,
     }
 
@@ -96,15 +120,29 @@ def pack(data: bytes, path: Path) -> None:
     path.write_bytes(gzip.compress(data, 9, mtime=0))
 
 
-def paint_example(folder: Path) -> None:
-    """Write the example clip, its first frame, and that frame in each style."""
+def write_example(styles: list[str], folder: Path) -> None:
+    """Write the example clip, and a 2 x 2 grid of its first frame: the source and three styles."""
     folder.mkdir(parents=True, exist_ok=True)
     shutil.copy(CLIP, folder)
-    for name, style in (("source", "none"), *((style, style) for style in STYLES)):
+    width, height = SHOWCASE
+    grid = Image.new("RGB", (2 * width, 2 * height))
+    for index, style in enumerate(["none", *styles[:3]]):
         pixels, _ = next(frames(CLIP, StylizeSettings(style=style, consistency=0.0)))
-        Image.fromarray(pixels).save(folder / f"{name}.webp", quality=90)
+        grid.paste(Image.fromarray(pixels).resize(SHOWCASE), (index % 2 * width, index // 2 * height))
+    grid.save(folder / "styles.webp", quality=85)
+
+
+def write_installation(path: Path) -> None:
+    """Write docs/installation.md as a page, so that the app's link to it works on any server."""
+    text = (ROOT / "docs" / "installation.md").read_text(encoding="utf-8")
+    text = re.sub(r"\[([^\]]+)\]\((?!https?:)[^)]*\)", r"\1", text)  # the other pages aren't there
+    path.write_text(PAGE % MarkdownIt().enable("table").render(text), encoding="utf-8")
 
 
 if __name__ == "__main__":
-    export_styles(Path(sys.argv[1]) / "styles")
-    paint_example(Path(sys.argv[1]) / "sample")
+    site, offered = Path(sys.argv[1]), [*(name for name in built_in() if not left_out(name)), *sys.argv[2:]]
+    for earlier in site.glob("styles/*.gz"):
+        earlier.unlink()
+    export_styles(offered, site / "styles")
+    write_example(offered, site / "sample")
+    write_installation(site / "installation.html")

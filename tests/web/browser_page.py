@@ -79,30 +79,61 @@ def launched() -> Iterator[sync_api.Browser]:
         browser.close()
 
 
-def choose(page: sync_api.Page, source: Path, style: str = "aozora") -> None:
-    """Bring a file, and wait until its first frame is painted."""
+def choose(page: sync_api.Page, source: Path, style: str = "aozora", quality: str | None = None) -> None:
+    """Add a file, wait for its preview, and choose a style and a quality."""
     page.wait_for_function("self.crossOriginIsolated && document.readyState === 'complete'")
-    page.locator(f"#looks [value={style}]").check(force=True)
     page.set_input_files("#file", source)
-    page.wait_for_function(
-        "document.body.dataset.state === 'source' && document.getElementById('busy').hidden"
-    )
+    page.locator(".wipe[data-view=still], [role=alert]").filter(visible=True).first.wait_for()
+    assert not alerts(page), alerts(page)
+    for name in filter(None, (style, quality)):
+        page.get_by_role("radio", name=name).check()
 
 
 def finished(page: sync_api.Page, into: Path) -> float:
-    """Press the button, wait for the file and save it; the seconds that it took.
+    """Start the job, wait for it and save its file. Returns the seconds that the job took.
 
     Raises:
-        AssertionError: the page says that something went wrong.
+        AssertionError: the page shows an error.
     """
-    if page.locator("#parts").is_visible():
-        page.locator("#parts [value=all]").check(force=True)
     began = time.perf_counter()
-    page.click("#go")
-    page.wait_for_function("['done', 'source'].includes(document.body.dataset.state)")
+    page.click(".actions button.primary")
+    page.locator(".actions:is([data-state=done], [data-state=failed])").wait_for()
     seconds = time.perf_counter() - began
-    assert page.locator("#trouble").is_hidden(), page.locator("#trouble").inner_text()
+    assert not alerts(page), alerts(page)
     with page.expect_download() as download:
-        page.click("#save")
+        page.click(".actions a.primary")
     download.value.save_as(into)
     return seconds
+
+
+def alerts(page: sync_api.Page) -> list[str]:
+    """The errors that the page shows."""
+    return page.get_by_role("alert").all_inner_texts()
+
+
+def start_over(page: sync_api.Page) -> None:
+    """Reset the options and remove all files, which leads back to the landing page."""
+    if page.locator(".editor").count():
+        page.get_by_text("Advanced").click()
+        page.get_by_role("button", name="Reset").click()
+    while (remove := page.get_by_role("button", name="from the list")).count():
+        remove.first.click()
+    while (delete := page.get_by_role("button", name="Delete")).count():
+        delete.first.click()
+
+
+def unreachable(page: sync_api.Page) -> list[str]:
+    """The visible controls that Tab doesn't reach; arrow keys reach the rest of a group of radio buttons."""
+    count = page.evaluate("""() => {
+      const all = document.querySelectorAll("a[href], button, input, select, summary");
+      self.missed = new Set([...all].filter(one => !one.disabled && one.checkVisibility()));
+      document.addEventListener("focusin", ({target}) => {
+        for (const one of missed)
+          if (one === target || (one.name && one.name === target.name)) missed.delete(one);
+      });
+      return missed.size;
+    }""")
+    for _ in range(count + 2):
+        page.keyboard.press("Tab")
+    missed: list[str] = page.evaluate("[...missed].map(one => one.outerHTML)")
+    return missed

@@ -10,9 +10,8 @@ import numpy as np
 import pytest
 
 sync_api = pytest.importorskip("playwright.sync_api", reason="no playwright: pip install 'scenivid[dev]'")
-from browser_page import BROWSER, choose, finished, launched, served  # noqa: E402
-
-from scenivid import StylizeSettings, frames  # noqa: E402
+from browser_clips import decoded, pan, psnr  # noqa: E402
+from browser_page import BROWSER, alerts, choose, finished, launched, served, start_over  # noqa: E402
 
 pytestmark = [
     pytest.mark.slow,
@@ -23,6 +22,16 @@ HLG, PQ, BT2020 = 18, 16, 9
 """Code points of ITU-T H.273."""
 LOCATION = "+48.8577+002.2950/"
 HARDWARE_ADAPTER = "Object.defineProperty(GPUAdapterInfo.prototype, 'isFallbackAdapter', {get: () => false})"
+HARDWARE_WEBGL = """
+const parameter = WebGL2RenderingContext.prototype.getParameter, UNMASKED_RENDERER = 0x9246;
+WebGL2RenderingContext.prototype.getParameter = function (name) {
+  return name === UNMASKED_RENDERER ? "a GPU" : parameter.call(this, name);
+};"""
+NO_WEBGL = """
+const context = OffscreenCanvas.prototype.getContext;
+OffscreenCanvas.prototype.getContext = function (kind, options) {
+  return kind === "webgl2" ? null : context.call(this, kind, options);
+};"""
 LOSE_CONTEXT = """
 const draw = WebGL2RenderingContext.prototype.drawArrays;
 WebGL2RenderingContext.prototype.drawArrays = function (...values) {
@@ -51,14 +60,15 @@ def opened(browser, folder, prelude="", script=""):
 
 @pytest.fixture(scope="module")
 def app(browser, built):
-    with opened(browser, built, LOSE_CONTEXT) as page:
+    """It takes software WebGL for a GPU, and so composites in shaders."""
+    with opened(browser, built, HARDWARE_WEBGL + LOSE_CONTEXT) as page:
         yield page
 
 
 @pytest.fixture
 def page(app):
     yield app
-    app.click("#again")
+    start_over(app)
 
 
 def clip(path, count=3, transfer=None, rotation=0, audio=None, rate_hz=44_100):
@@ -94,19 +104,15 @@ def colours(pixels):
     return pixels[height // 4 :: height // 2, width // 4 :: width // 2, :3].astype(float)
 
 
-def decoded(path):
-    return [frame.pixels for frame in frames(path, StylizeSettings(style="none"))]
-
-
 @pytest.mark.parametrize(("transfer", "rotation"), [(HLG, 0), (HLG, 90), (PQ, 0)])
 def test_hdr_is_tone_mapped_as_stylize_does_in_preview_and_result(page, tmp_path, transfer, rotation):
     source = clip(tmp_path / "hdr.mp4", transfer=transfer, rotation=rotation)
     expected = decoded(source)[0]
     choose(page, source)
-    preview = page.locator("#before").evaluate(
+    preview = page.locator("canvas.before").evaluate(
         "canvas => [...canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data]"
     )
-    page.locator("#strength").fill("0")
+    page.get_by_role("slider", name="Strength").fill("0")
     finished(page, tmp_path / "result.mp4")
     # Chromium converts the signal to 8-bit RGB with rounded coefficients, and the result is compressed.
     assert colours(np.reshape(preview, (*expected.shape[:2], 4))) == pytest.approx(colours(expected), abs=10)
@@ -117,7 +123,7 @@ def test_hdr_is_tone_mapped_as_stylize_does_in_preview_and_result(page, tmp_path
 def test_audio_that_mp4_players_lack_is_encoded(page, tmp_path, name, codec):
     choose(page, clip(tmp_path / name, audio=codec))
     finished(page, tmp_path / "result.mp4")
-    assert page.locator("#warning").is_hidden()
+    assert page.locator(".messages .notice").is_hidden()
     with av.open(str(tmp_path / "result.mp4")) as file:
         assert file.streams.audio[0].codec_context.name in ("aac", "opus")
         samples = np.hstack([frame.to_ndarray() for frame in file.decode(audio=0)])
@@ -127,9 +133,9 @@ def test_audio_that_mp4_players_lack_is_encoded(page, tmp_path, name, codec):
 def test_audio_that_is_left_out_is_announced_and_the_location_is_removed(page, tmp_path):
     source, result = clip(tmp_path / "alac.mov", audio="alac"), tmp_path / "result.mp4"
     choose(page, source)
-    assert "can't convert ALAC audio" in page.locator("#warning").inner_text()
+    assert "can't convert ALAC audio" in page.locator(".messages .notice").inner_text()
     finished(page, result)
-    assert page.locator("#warning").is_visible()
+    assert page.locator(".messages .notice").is_visible()
     assert LOCATION.encode() in source.read_bytes()
     assert LOCATION.encode() not in result.read_bytes()
 
@@ -137,6 +143,8 @@ def test_audio_that_is_left_out_is_announced_and_the_location_is_removed(page, t
 def test_a_lost_webgl_context_is_an_error_and_the_next_try_works(page, tmp_path):
     choose(page, clip(tmp_path / "clip.mp4"))
     [worker] = [worker for worker in page.workers if worker.url.endswith("/worker.js")]
+    page.locator(".estimate", has_text="about").wait_for()
+    sync_api.expect(page.locator("canvas.thumbnail:not([data-ready])")).to_have_count(0, timeout=240_000)
     worker.evaluate("self.drawsLeft = 6")
     with pytest.raises(AssertionError, match="reset its graphics"):
         finished(page, tmp_path / "result.mp4")
@@ -150,20 +158,26 @@ def test_the_camera_works_without_a_microphone(page):
       devices.getUserMedia = ({audio}) =>
         audio ? Promise.reject(new DOMException("", "NotFoundError")) : ask({video: {width: 64, height: 48}});
     }""")
-    page.click("#film-it")
-    page.locator("#after").wait_for()
-    sync_api.expect(page.locator("#warning")).to_contain_text("No microphone", timeout=240_000)
+    page.get_by_role("button", name="Camera").click()
+    page.locator(".wipe[data-view=camera]").wait_for()
+    assert "No microphone" in page.locator(".messages .notice").inner_text()
+    page.get_by_role("button", name="Take a photo").click()
+    page.get_by_role("button", name="Stylize image").wait_for()
 
 
 def cancel_behind_a_preview(page, tmp_path):
     choose(page, clip(tmp_path / "clip.mp4", count=2))
-    page.evaluate("""() => {
-      document.querySelector("#looks [value=cel]").click(); // its preview is still running
-      for (const id of ["go", "cancel"]) document.getElementById(id).click();
+    page.evaluate("""async () => {
+      const click = async (selector, index = 0) => {
+        document.querySelectorAll(selector)[index].click();
+        for (let turn = 0; turn < 50; turn++) await null; // the page renders, but the worker can't answer
+      };
+      await click("[name=style]", 1);
+      await click("#start");
+      await click(".actions .button");
     }""")
-    page.wait_for_function("document.body.dataset.state !== 'running'")
-    assert page.evaluate("document.body.dataset.state") == "source"
-    assert page.locator("#trouble").is_hidden()
+    page.locator(".actions[data-state=stopped]").wait_for()
+    assert not alerts(page)
     finished(page, tmp_path / "result.mp4")
     assert len(decoded(tmp_path / "result.mp4")) == 2
 
@@ -178,15 +192,19 @@ def test_cancel_reaches_a_queued_job(page, tmp_path):
 def test_overlapping_calls_do_not_hang_webgpu(browser, built, tmp_path):
     with opened(browser, built, script=HARDWARE_ADAPTER) as page:
         cancel_behind_a_preview(page, tmp_path)
-        assert page.evaluate("document.body.dataset.where") == "WebGPU"
+        assert page.locator("html").get_attribute("data-where") == "WebGPU"
 
 
-def test_without_working_webgpu_and_threads_it_uses_one_thread(browser, built, tmp_path):
+def test_without_webgpu_threads_and_webgl_a_draft_is_the_same(browser, built, page, tmp_path):
     broken = "GPU.prototype.requestAdapter = async () => null; self.Worker = function () { throw Error() }"
     cores = "Object.defineProperty(navigator, 'hardwareConcurrency', {value: 2})"
-    with opened(browser, built, broken, f"{HARDWARE_ADAPTER}; {cores}") as page:
-        page.set_input_files("#file", clip(tmp_path / "clip.mp4"))
-        assert page.wait_for_function("document.body.dataset.where").json_value() == "WebAssembly, 1 thread"
+    source = pan(tmp_path / "pan.mp4", 7)
+    with opened(browser, built, NO_WEBGL + broken, f"{HARDWARE_ADAPTER}; {cores}") as plain:
+        for name, one in ("javascript", plain), ("shaders", page):
+            choose(one, source, quality="draft")
+            finished(one, tmp_path / f"{name}.mp4")
+        assert plain.locator("html").get_attribute("data-where") == "WebAssembly, 1 thread"
+    assert min(map(psnr, decoded(tmp_path / "javascript.mp4"), decoded(tmp_path / "shaders.mp4"))) > 33
 
 
 def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
@@ -199,8 +217,9 @@ def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
         page.wait_for_function("self.crossOriginIsolated && document.readyState === 'complete'")
         (site / old).rename(site / new)
         page.set_input_files("#file", clip(tmp_path / "clip.mp4"))
-        sync_api.expect(page.locator("#trouble")).to_contain_text("A new version", timeout=60_000)
+        sync_api.expect(page.get_by_role("alert")).to_contain_text("A new version", timeout=60_000)
         for file in site / "index.html", site / "offline.js", site / new / "page.js":
             file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+        start_over(page)
         page.evaluate("void navigator.serviceWorker.ready.then(worker => worker.update())")
         page.locator(f"script[src='{new}/page.js']").wait_for(state="attached")

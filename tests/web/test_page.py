@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
 import sys
 from collections.abc import Iterator
 from fractions import Fraction
@@ -14,10 +15,12 @@ import psutil
 import pytest
 
 sync_api = pytest.importorskip("playwright.sync_api", reason="no playwright: pip install 'scenivid[dev]'")
-from browser_page import BROWSER, choose, finished, launched, served  # noqa: E402
+from browser_clips import CLIP, decoded, pan, photo, psnr  # noqa: E402
+from browser_page import BROWSER, choose, finished, launched, served, start_over, unreachable  # noqa: E402
 from PIL import Image  # noqa: E402
 
 from scenivid import FlickerSettings, StylizeSettings, evaluate_flicker, frames, stylize  # noqa: E402
+from scenivid.styles.onnx.export import export_onnx  # noqa: E402
 
 pytestmark = [
     pytest.mark.slow,
@@ -25,8 +28,7 @@ pytestmark = [
     pytest.mark.skipif(shutil.which("npm") is None, reason="no npm here: it builds the page"),
 ]
 ROOT = Path(__file__).resolve().parents[2]
-CLIP = ROOT / "scenivid" / "learn" / "example.mp4"
-SIZE = 160, 96
+SIZE = 96, 64
 
 
 @pytest.fixture(scope="module")
@@ -36,17 +38,24 @@ def address(built: Path) -> Iterator[str]:
 
 
 @pytest.fixture(scope="module")
-def page(address: str) -> Iterator[sync_api.Page]:
+def phone(address: str) -> Iterator[sync_api.Page]:
     """On a phone held upright."""
-    phone = {"viewport": {"width": 390, "height": 780}, "is_mobile": True, "has_touch": True}
-    with launched() as browser, browser.new_context(accept_downloads=True, **phone) as context:
+    device = {"viewport": {"width": 390, "height": 780}, "is_mobile": True, "has_touch": True}
+    with launched() as browser, browser.new_context(accept_downloads=True, **device) as context:
         page = context.new_page()
         page.set_default_timeout(240_000)
         wrong: list[str] = []
         page.on("pageerror", lambda error: wrong.append(str(error)))
+        page.on("dialog", lambda dialog: dialog.accept())
         page.goto(address)
         yield page
         assert not wrong
+
+
+@pytest.fixture
+def page(phone):
+    yield phone
+    start_over(phone)
 
 
 def minute(path: Path) -> Path:
@@ -90,10 +99,11 @@ def test_a_film_keeps_times_and_sound_and_a_minute_needs_little_memory(
 ) -> None:
     source, film = minute(tmp_path / "minute.mp4"), tmp_path / "film.mp4"
     choose(page, source)
+    page.get_by_role("button", name="Whole video").click()
     before = memory_mb()
     seconds = finished(page, film)
     grown = memory_mb() - before
-    assert page.evaluate("document.body.dataset.where").startswith("WebAssembly")
+    assert str(page.locator("html").get_attribute("data-where")).startswith("WebAssembly")
     (times, sound), (made, kept) = read(source), read(film)
     assert made == pytest.approx(times, abs=2e-3)
     assert kept == sound
@@ -104,39 +114,103 @@ def test_a_film_keeps_times_and_sound_and_a_minute_needs_little_memory(
     assert grown < 250
 
 
-def test_a_film_is_steadier_than_its_source(page: sync_api.Page, tmp_path: Path) -> None:
-    source, film = tmp_path / "source.mp4", tmp_path / "film.mp4"
+def test_a_draft_is_steadier_than_its_source(page, tmp_path):
+    source, result = tmp_path / "source.mp4", tmp_path / "result.mp4"
     stylize(CLIP, source, StylizeSettings(style="none", duration=Fraction(2, 5)))
-    page.click("#again")
-    choose(page, source)
-    finished(page, film)
-    ratio = evaluate_flicker(source, film, settings=FlickerSettings(perceptual=False)).value(
-        "e_warp_over_source"
-    )
-    assert ratio is not None
-    assert ratio < 0.58  # 0.68 where frames aren't painted towards those that were encoded
+    choose(page, source, quality="draft")
+    finished(page, result)
+    found = evaluate_flicker(source, result, settings=FlickerSettings(perceptual=False))
+    assert found.value("e_warp_over_source") < 0.58  # 0.68 without the feedback from the encoder
+
+
+def test_interpolated_frames_match_the_models_even_next_to_a_cut(page, tmp_path):
+    choose(page, pan(tmp_path / "pan.mp4", 11, cut=6))
+    for quality in "draft", "best":
+        page.get_by_role("radio", name=quality).check()
+        finished(page, tmp_path / f"{quality}.mp4")
+    scores = list(map(psnr, decoded(tmp_path / "draft.mp4"), decoded(tmp_path / "best.mp4")))
+    assert len(scores) == 11
+    assert min(scores) > 30  # neighbouring frames score 20 dB
+    assert min(scores) < 60  # so the draft did interpolate
+
+
+def test_a_trim_applies_to_its_own_clip_and_unusable_files_are_listed(page, tmp_path):
+    (text := tmp_path / "text.mp4").write_text("not a video", encoding="utf-8")
+    clips = [pan(tmp_path / f"{name}.mp4", 8, size=SIZE) for name in ("first", "second")]
+    page.set_input_files("#file", [*clips, text])
+    assert "not a video" in page.locator(".files [data-failed=true]").inner_text()
+    page.get_by_role("slider", name="Strength").fill("0")
+    page.locator(".trim_start").fill("2")
+    page.locator(".trim_end").fill("7")
+    page.click("#start")
+    page.locator(".actions[data-state=done]").wait_for()
+    for clip, kept in zip(clips, (slice(2, 7), slice(None)), strict=True):
+        with page.expect_download() as download:
+            page.get_by_role("link", name=f"Save: {clip.stem}").click()
+        download.value.save_as(tmp_path / "result.mp4")
+        pairs = zip(decoded(tmp_path / "result.mp4"), decoded(clip)[kept], strict=True)
+        assert min(psnr(*pair) for pair in pairs) > 26
+
+
+def stylized_photo(page, tmp_path, style, own=None):
+    """The PSNR of the app's result to that of `stylize`; `own` is the style's exported file."""
+    source, result = tmp_path / "photo.png", tmp_path / "result.png"
+    Image.fromarray(photo()).save(source)
+    if own:
+        page.set_input_files("#file", own)
+    choose(page, source, Path(style.style).stem)
+    page.get_by_role("slider", name="Strength").fill(f"{style.strength:g}")
+    finished(page, result)
+    return psnr(np.asarray(Image.open(result).convert("RGB")), next(frames(source, style)).pixels)
 
 
 @pytest.mark.parametrize("strength", [1.0, 0.6])
-def test_a_picture_is_what_stylize_makes_of_it(page: sync_api.Page, tmp_path: Path, strength: float) -> None:
-    source, painted = tmp_path / "photo.png", tmp_path / "painted.png"
-    pixels, _ = next(frames(CLIP, StylizeSettings(style="none")))
-    Image.fromarray(pixels).save(source)
-    expected, _ = next(frames(source, StylizeSettings(style="aozora", strength=strength)))
-    page.click("#again")
+def test_an_image_is_what_stylize_makes_of_it(page, tmp_path, strength):
+    assert stylized_photo(page, tmp_path, StylizeSettings(style="aozora", strength=strength)) > 40
+
+
+def test_an_exported_style_file_keeps_its_grade_and_ink(page, tmp_path):
+    style = tmp_path / "mine.toml"
+    style.write_text('base = "aozora"\nink = 1\n[grade]\nsaturation = 0.3\n', encoding="utf-8")
+    page.set_input_files("#file", style)
+    assert "scenivid styles export" in page.get_by_role("alert").inner_text()
+    export_onnx(str(style), tmp_path / "mine.onnx")
+    assert stylized_photo(page, tmp_path, StylizeSettings(style=str(style)), tmp_path / "mine.onnx") > 40
+
+
+def test_the_keyboard_reaches_every_control_and_axe_finds_nothing(page, tmp_path):
+    from axe_playwright_python.sync_playwright import Axe
+
+    def problems():
+        found = Axe().run(page).response["violations"]
+        return [(one["help"], node["html"]) for one in found for node in one["nodes"]] + unreachable(page)
+
+    assert problems() == []
+    choose(page, pan(tmp_path / "pan.mp4", 4, size=SIZE))
+    finished(page, tmp_path / "result.mp4")
+    page.get_by_role("button", name="Pause").click()
+    page.get_by_text("Advanced").press("Enter")
+    page.get_by_role("button", name="Dark theme").click()
+    assert problems() == []
+    page.get_by_text("Advanced").press("Enter")
+    assert "installed program adds" in page.locator(".options").inner_text()
+    link = page.get_by_role("link", name="Install scenivid").evaluate("link => link.href")
+    assert "pip install" in page.request.get(link).text()
+
+
+def test_without_a_network_it_works_after_the_first_visit(page, tmp_path):
+    source = pan(tmp_path / "pan.mp4", 2, size=SIZE)
     choose(page, source)
-    page.locator("#strength").fill(str(strength))
-    finished(page, painted)
-    error = np.square(np.asarray(Image.open(painted).convert("RGB"), float) - expected).mean()
-    assert 10 * np.log10(255**2 / error) > 40
-
-
-def test_without_a_network_it_works_after_the_first_visit(page: sync_api.Page, tmp_path: Path) -> None:
+    page.wait_for_function("localStorage.getItem('scenivid-loaded')")
     page.context.set_offline(True)
     assert not page.evaluate("fetch('nowhere').then(() => true, () => false)")
     page.reload()
-    choose(page, CLIP)
-    page.click("#go")
-    page.click("#cancel")
-    page.wait_for_function("document.body.dataset.state === 'source'")
-    assert page.locator("#trouble").is_hidden()
+    page.get_by_text("Works offline").wait_for()
+    choose(page, source, "gouache")
+    finished(page, tmp_path / "result.mp4")
+
+
+@pytest.mark.usefixtures("built")  # it installs the packages
+@pytest.mark.parametrize("command", ["node_modules/typescript/bin/tsc --noEmit", "build-ui.mjs --check"])
+def test_the_types_check_and_the_web_uis_bundle_matches_its_source(command):
+    subprocess.run(["node", *command.split()], cwd=ROOT / "web", check=True)

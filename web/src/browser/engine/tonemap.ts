@@ -101,7 +101,11 @@ export function isHdr({ colorSpace }: VideoSample): boolean {
 
 registerVideoSampleTransformer(async (sample, { width, height, fit, rotation, flip }) => {
   if (!isHdr(sample)) return null;
-  if (!mapper || mapper.graphics.lost) mapper = new ToneMapper();
+  try {
+    if (!mapper || mapper.graphics.lost) mapper = new ToneMapper();
+  } catch {
+    return null; // there is no WebGL
+  }
   if (!mapper.works) return null;
   const sdr = new VideoSample(mapper.map(sample), { timestamp: sample.timestamp, duration: sample.duration, rotation, flip });
   try {

@@ -1,4 +1,6 @@
 /** What the page consists of; `build.mjs` fills it in. */
+import type { Style } from "../ui/backend.ts";
+
 declare const FILES: {
   /** Changes with every file. */
   version: string;
@@ -7,6 +9,8 @@ declare const FILES: {
   /** The page itself. */
   page: string[];
   styles: string[];
+  /** The styles in those files. */
+  offered: Style[];
 };
 
 export const files = FILES;

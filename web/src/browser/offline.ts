@@ -1,16 +1,18 @@
 /** The service worker: it gives WebAssembly its threads, and keeps the page for days without a network. */
+import { fileSize } from "../ui/i18n.ts";
+import { load, store } from "../ui/storage.ts";
 import { files } from "./files.ts";
+import { t } from "./strings.ts";
 
 const cellular = () => {
   const connection = (navigator as { connection?: { type?: string; saveData?: boolean } }).connection;
   return connection?.saveData || connection?.type === "cellular";
 };
 
-/** What choosing a clip loads, said before it does. */
-export function loadSize(): string {
-  if (localStorage.getItem("loaded") === files.version) return "Works offline.";
-  const size = `${(files.bytes / 1e6).toFixed(1)} MB`;
-  return cellular() ? `You are on a mobile network. The first use downloads ${size}.` : `The first use downloads ${size}.`;
+/** What choosing a file downloads, said before it does. */
+export function downloadNote(): string {
+  if (load("loaded") === files.version) return t("offline");
+  return [cellular() && t("cellular"), t("download", { size: fileSize(files.bytes) })].filter(Boolean).join(" ");
 }
 
 /** Start the service worker. Its headers count from the next load on, so the page is loaded anew as long as it is `untouched`. */
@@ -29,5 +31,5 @@ export async function isolate(untouched: () => boolean): Promise<void> {
 export async function keepOffline(): Promise<void> {
   if (!navigator.serviceWorker?.controller) return;
   const answers = await Promise.all(files.styles.map(address => fetch(address).catch(() => null)));
-  if (answers.every(answer => answer?.ok)) localStorage.setItem("loaded", files.version);
+  if (answers.every(answer => answer?.ok)) store("loaded", files.version);
 }

@@ -1,5 +1,5 @@
 /** WebGL 2 as a row of passes: each draws one picture from others. */
-import { Trouble } from "./trouble.ts";
+import { Trouble } from "../trouble.ts";
 
 const CORNERS = `#version 300 es
 void main() { gl_Position = vec4(vec2[](vec2(-1, -1), vec2(3, -1), vec2(-1, 3))[gl_VertexID], 0, 1); }`;
@@ -15,6 +15,20 @@ export interface Texture {
 export type Value = number | [number, number] | [number, number, number] | Texture;
 
 export type Pass = (into: Texture[] | null, values: Record<string, Value>) => void;
+
+/** What runs WebGL 2 here. */
+export type Renderer = "gpu" | "software" | "none";
+
+export function findRenderer(): Renderer {
+  try {
+    const { gl } = new Graphics(), debug = gl.getExtension("WEBGL_debug_renderer_info");
+    const name = String(gl.getParameter(debug?.UNMASKED_RENDERER_WEBGL ?? gl.RENDERER));
+    gl.getExtension("WEBGL_lose_context")?.loseContext();
+    return /swiftshader|llvmpipe|softpipe|software|basic render/i.test(name) ? "software" : "gpu";
+  } catch {
+    return "none";
+  }
+}
 
 export class Graphics {
   readonly canvas: OffscreenCanvas;
@@ -37,7 +51,7 @@ export class Graphics {
 
   /** @throws Trouble if the context is lost */
   check(): void {
-    if (this.lost) throw new Trouble("The browser reset its graphics, so the result was discarded. Close other tabs, keep this one in front, and try again.");
+    if (this.lost) throw new Trouble("graphicsReset");
   }
 
   /** An empty texture, sampled linearly unless its numbers have 32 bits. */

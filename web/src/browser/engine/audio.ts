@@ -22,9 +22,8 @@ export async function audioOptions(track: InputAudioTrack): Promise<ConversionAu
   return source === "opus" ? {} : null;
 }
 
-/** The warning for a track that is left out. */
-export async function audioWarning(track: InputAudioTrack): Promise<string> {
+/** The track's codec as users know it. */
+export async function audioName(track: InputAudioTrack): Promise<string> {
   const id = String((await track.getCodec()) ?? (await track.getInternalCodecId()));
-  const name = /^sa(mr|wb)$/.test(id) ? "AMR" : id.replace(/^A_/, "").toUpperCase();
-  return `The result has no audio, because this browser can't convert ${name} audio. The installed scenivid program keeps it.`;
+  return /^sa(mr|wb)$/.test(id) ? "AMR" : id.replace(/^A_/, "").toUpperCase();
 }

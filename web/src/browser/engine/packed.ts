@@ -1,9 +1,9 @@
-import { Trouble } from "./trouble.ts";
+import { Trouble } from "../trouble.ts";
 
 /** Fetch a file of this release. Its folder disappears from the server when a new release is published. */
 export async function download(address: string): Promise<Response> {
   const answer = await fetch(address);
-  if (answer.status === 404) throw new Trouble("A new version of this app is available. Reload the page to use it.");
+  if (answer.status === 404) throw new Trouble("newVersion");
   if (!answer.ok) throw new Error(`${address} could not be loaded: ${answer.status}`);
   return answer;
 }

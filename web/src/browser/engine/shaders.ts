@@ -1,4 +1,5 @@
-/** What the graphics card does with a frame: the formulas of `scenivid.ink`, `.stages.finish` and `.stages.steady`. */
+/** What the graphics card does with a frame: the formulas of `scenivid.ink`, `.stages.finish` and `.stages.deflicker`. */
+import { GHOST } from "./compositor.ts";
 import type { Engine } from "./styles.ts";
 
 const HEAD = `#version 300 es
@@ -50,14 +51,15 @@ void main() {
 /** Where each place was in the frame before, and how much of it is kept. */
 const MOVED = `
 uniform sampler2D carried;
-vec3 moved(vec2 at) { // flow in pixels
+vec4 moved(vec2 at) { // flow in pixels
   vec2 small = vec2(textureSize(carried, 0)), place = at * small - 0.5, f = place - floor(place);
   ivec2 whole = ivec2(floor(place));
-  vec3 found = mix(
+  vec4 found = mix(
     mix(texelFetch(carried, within(whole, carried), 0), texelFetch(carried, within(whole + ivec2(1, 0), carried), 0), f.x),
-    mix(texelFetch(carried, within(whole + ivec2(0, 1), carried), 0), texelFetch(carried, within(whole + 1, carried), 0), f.x), f.y).xyz;
-  return vec3(found.xy * size / small, found.z);
+    mix(texelFetch(carried, within(whole + ivec2(0, 1), carried), 0), texelFetch(carried, within(whole + 1, carried), 0), f.x), f.y);
+  return vec4(found.xy * size / small, found.zw);
 }
+float likeness(vec3 apart) { return 1.0 - min(dot(apart, apart) / ${3 * GHOST * GHOST}, 1.0); }
 vec4 fetch(sampler2D past, ivec2 here, vec2 flow) { // Catmull-Rom
   if (flow == vec2(0)) return texelFetch(past, here, 0);
   vec2 place = vec2(here) + flow, whole = floor(place), f = place - whole;
@@ -70,15 +72,28 @@ vec4 fetch(sampler2D past, ivec2 here, vec2 flow) { // Catmull-Rom
   return sum;
 }`;
 
+/** See `Compositor.interpolate`. */
+export const INTERPOLATE = `${HEAD}${MOVED}
+uniform sampler2D guide, keyStyled, keyGuide;
+out vec4 result;
+void main() {
+  ivec2 here = ivec2(gl_FragCoord.xy);
+  vec4 found = moved(AT);
+  result = fetch(keyStyled, here, found.xy);
+  result.rgb += found.z * found.w + (1.0 - found.z) * (texelFetch(guide, here, 0) - fetch(keyGuide, here, found.xy)).rgb;
+  result.a *= min(1.0, 2.0 * found.z);
+}`;
+
 /** The painting, blended with its own past where that still holds. */
 export const STEADY = `${HEAD}${MOVED}
 uniform sampler2D styled, past;
-uniform vec2 part;
 out vec4 result;
 void main() {
-  result = texture(styled, AT * part);
-  vec3 found = moved(AT);
-  if (found.z > 0.0) result = mix(result, fetch(past, ivec2(gl_FragCoord.xy), found.xy), found.z);
+  result = texelFetch(styled, ivec2(gl_FragCoord.xy), 0);
+  vec4 found = moved(AT);
+  if (found.z <= 0.0) return;
+  vec4 before = fetch(past, ivec2(gl_FragCoord.xy), found.xy);
+  result = mix(result, before, found.z * likeness(before.rgb - result.rgb));
 }`;
 
 /** A finished colour, drawn towards that which the film showed there before. */
@@ -87,8 +102,10 @@ uniform sampler2D shown;
 uniform float settled;
 vec3 settle(vec3 colour, ivec2 place) {
   if (settled <= 0.0) return colour;
-  vec3 found = moved((vec2(place) + 0.5) / size);
-  return found.z > 0.0 ? mix(colour, fetch(shown, place, found.xy).rgb, settled * found.z) : colour;
+  vec4 found = moved((vec2(place) + 0.5) / size);
+  if (found.z <= 0.0) return colour;
+  vec3 before = fetch(shown, place, found.xy).rgb;
+  return mix(colour, before, settled * found.z * likeness(before - colour));
 }`;
 
 export interface Shaders {
