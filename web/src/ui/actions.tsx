@@ -11,6 +11,7 @@ import { following, playResult, stop } from "./playback.ts";
 import {
   backend, clip, failure, isBusy, job, jobOf, jobs, optionsOf, report, revision, selectedClips, setOptions, settings, updateClip,
 } from "./state.ts";
+import { shown } from "./wipe.tsx";
 
 /** Bytes up to which a result is offered to the system's share menu, which needs it in memory. */
 const SHAREABLE_BYTES = 2e8;
@@ -99,9 +100,11 @@ export function Actions() {
 function EstimateLine() {
   const videos = selectedClips.value.filter(one => one.source?.isImage === false).map(one => [one.source!, optionsOf(one)] as const);
   const stale = useSignal(true);
-  const inputs = [videos, revision.value, jobs.value.filter(one => one.state === "done").length];
+  const waiting = !shown.value; // measuring the speed would delay the first picture
+  const inputs = [videos, waiting, revision.value, jobs.value.filter(one => one.state === "done").length];
   useLayoutEffect(() => void (stale.value = true), [JSON.stringify(inputs)]);
   useLatest(async signal => {
+    if (waiting) return;
     let sum = null as Estimate | null;
     for (const [source, options] of videos) {
       const one = await backend.estimate(source, options).catch(() => ({ seconds: null }));

@@ -55,7 +55,7 @@ export function FileList() {
       )}
       <Button class="" onClick={() => one.key === currentKey.value || showClip(one)}>
         <strong>{one.title}</strong>{" "}
-        <span class="quiet">{one.error ? many && <>{t("unusable")} <Explanation error={one.error} without={`${one.title}: `} /></> : describe(one)}</span>
+        <span class={one.source ? "quiet" : "quiet pending"}>{one.error ? many && <>{t("unusable")} <Explanation error={one.error} without={`${one.title}: `} /></> : describe(one)}</span>
       </Button>
       <Button icon="close" label={t("remove_file", { title: one.title })} onClick={() => remove(one)} />
     </li>

@@ -49,7 +49,7 @@ function Card({ job }: { job: Job }) {
   return (
     <li class="card" data-state={state}>
       {result && (
-        <Button class="poster" label={`${t("open")}: ${title}`} icon="play" disabled={!backend.find} onClick={() => attempt(open)}>
+        <Button class="poster" label={`${t("open")}: ${title}`} icon={isImage ? undefined : "play"} disabled={!backend.find} onClick={() => attempt(open)}>
           {result.posterUrl && <img src={result.posterUrl} alt="" loading="lazy" />}
         </Button>
       )}

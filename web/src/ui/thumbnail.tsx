@@ -12,8 +12,11 @@ const DELAY_MS = 300, BUSY_DELAY_MS = 20_000;
 const CAMERA_PX = 180;
 let queue: Promise<unknown> = Promise.resolve();
 
-/** Runs `work` after all earlier background work, unless it is aborted by then. Failures leave the picture as it is. */
-export const inBackground = (signal: AbortSignal, work: () => Promise<unknown>) => (queue = queue.then(() => signal.aborted || work()).catch(() => {}));
+/** Runs `work` after all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
+export function inBackground(signal: AbortSignal, work: () => Promise<unknown>): Promise<unknown> {
+  const attempt = () => signal.aborted || work();
+  return (queue = queue.then(attempt).catch(attempt).catch(() => {}));
+}
 
 /** Without options, the source itself. `of` and `frame` default to what the stage shows. */
 export function Thumbnail({ options = null, of, frame, label }: { options?: Options | null; of?: Source; frame?: number; label?: string }) {
