@@ -18,7 +18,7 @@ import numpy as np
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
-from scenivid.styles.colour_table import NODES, Array, tabulate
+from scenivid.styles.colour_table import NODES, Array, tabulate, trilinear
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.shape import Look as Grading
 from scenivid.styles.style_file import check_keys
@@ -132,7 +132,7 @@ class ColourGrade:
         if self.adjustments != Adjustments():
             rgb = self.adjustments(rgb)
         if self.lut:
-            rgb = _trilinear(np.frombuffer(self.lut, np.float32).reshape(NODES, NODES, NODES, 3), rgb)
+            rgb = trilinear(np.frombuffer(self.lut, np.float32).reshape(NODES, NODES, NODES, 3), rgb)
         return rgb
 
     def _palette(self, own: Palette) -> Palette:
@@ -255,18 +255,5 @@ def _through(table: Table, rgb: Array) -> Array:
     rgb = curved(table.curve, rgb)
     if table.cube is not None:
         side = round(len(table.cube) ** (1 / 3))
-        rgb = _trilinear(table.cube.reshape(side, side, side, 3), rgb)
+        rgb = trilinear(table.cube.reshape(side, side, side, 3), rgb)
     return np.asarray(curved(table.after, rgb).clip(0, 1), np.float32)
-
-
-def _trilinear(cube: Any, rgb: Array) -> Array:
-    """Look up an image, [3, h, w], in a cube, [blue, green, red, 3]."""
-    place = rgb.clip(0, 1) * (len(cube) - 1)
-    below = np.minimum(place.astype(int), len(cube) - 2)
-    above = place - below
-    result = np.zeros((*rgb.shape[1:], 3))
-    for corner in np.ndindex(2, 2, 2):
-        step = np.reshape(corner, (3, 1, 1))
-        red, green, blue = below + step
-        result += np.where(step, above, 1 - above).prod(0)[..., None] * cube[blue, green, red]
-    return np.asarray(result.transpose(2, 0, 1), np.float32)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import cv2
 import numpy as np
@@ -27,6 +27,19 @@ def tabulate(look: Callable[[Array], Array]) -> Array:
     blue, green, red = np.meshgrid(nodes, nodes, nodes, indexing="ij")
     rgb = np.stack([red, green, blue]).reshape(3, NODES, NODES * NODES)
     return np.ascontiguousarray(look(rgb).reshape(3, NODES, NODES, NODES).transpose(1, 2, 3, 0))
+
+
+def trilinear(cube: Any, rgb: Array) -> Array:
+    """Look up an image, [3, h, w], in a cube, [blue, green, red, 3]."""
+    place = rgb.clip(0, 1) * (len(cube) - 1)
+    below = np.minimum(place.astype(int), len(cube) - 2)
+    above = place - below
+    result = np.zeros((*rgb.shape[1:], 3))
+    for corner in np.ndindex(2, 2, 2):
+        step = np.reshape(corner, (3, 1, 1))
+        red, green, blue = below + step
+        result += np.where(step, above, 1 - above).prod(0)[..., None] * cube[blue, green, red]
+    return np.asarray(result.transpose(2, 0, 1), np.float32)
 
 
 def table_image(table: Array) -> Array:
