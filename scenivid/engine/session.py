@@ -28,7 +28,7 @@ from scenivid.engine.painted_film.painting import opened
 from scenivid.engine.segments.work import Boundary, Work, piece_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import still
-from scenivid.machine.cores import set_up
+from scenivid.machine.cores import release_memory, set_up
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
@@ -231,6 +231,7 @@ class Session:
         piece = self.writer.end_piece()
         if piece is not None:
             self._work.add(piece, self._boundary(done), states)
+            release_memory()
 
     def _open(self, at: str | None) -> VideoReader:
         settings = self.settings

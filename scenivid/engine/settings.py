@@ -227,7 +227,7 @@ class StylizeSettings:
         vars(settings)["_passed"] = {*kwargs, *(one.name for one in fields(cls)[: len(args)])}
         return settings
 
-    def __post_init__(self, look: Look = _UNREAD) -> None:
+    def __post_init__(self, look: Look = _UNREAD) -> None:  # noqa: RUF033 (mypy sees no InitVar)
         object.__setattr__(self, "style", spelled(os.fspath(self.style)))
         self._inherit(look)
         if self.sky is not None:

@@ -76,6 +76,13 @@ def set_up(threads: Threads) -> Iterator[None]:
         _tune_malloc(_USUAL_MEMORY)
 
 
+def release_memory() -> None:
+    """Return the holes in glibc's heap to the system. Those of a closed encoder would add up otherwise."""
+    if sys.platform == "linux":
+        with contextlib.suppress(OSError, AttributeError):
+            ctypes.CDLL(None).malloc_trim(0)
+
+
 def _tune_malloc(settings: tuple[tuple[int, int], ...]) -> None:
     """What glibc keeps of freed memory; other systems have no such setting."""
     if sys.platform != "linux":
