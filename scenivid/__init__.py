@@ -30,6 +30,7 @@ for _variable, _no in (
 if TYPE_CHECKING:
     from scenivid.batch.jobs import Job, Result, find_jobs, run_jobs
     from scenivid.batch.sources import PassedOver
+    from scenivid.colour import Matrix
     from scenivid.engine import Report, StylizeSettings, stylize
     from scenivid.engine.painted_film.film import steady_film
     from scenivid.engine.stream import FrameStylizer, StyledFrame, frames
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
     from scenivid.evaluation.results import FlickerReport, Row
     from scenivid.flow.consistency import Motion, estimate_motion
     from scenivid.flow.estimators import FlowEstimator, open_estimator
+    from scenivid.machine.cores import Threads
     from scenivid.pixels import Clip, Layout, StoredClip
     from scenivid.stages.composite.effects import Effects
     from scenivid.stages.deflicker.tensors import Memory, steady
@@ -67,6 +69,7 @@ if TYPE_CHECKING:
     from scenivid.video.writing.writer import VideoWriter, WriterSettings, open_writer
 
 _NAMES = {
+    "colour": "Matrix",
     "engine": "Report StylizeSettings stylize",
     "engine.painted_film.film": "steady_film",
     "engine.stream": "FrameStylizer StyledFrame frames",
@@ -80,6 +83,7 @@ _NAMES = {
     "flow.estimators": "FlowEstimator open_estimator",
     "batch.jobs": "Job Result find_jobs run_jobs",
     "batch.sources": "PassedOver",
+    "machine.cores": "Threads",
     "pixels": "Clip Layout StoredClip",
     "stages.composite.effects": "Effects",
     "stages.stylize.keyframes": "Doubt Keyframe Keyframes",
@@ -123,6 +127,7 @@ __all__ = [
     "Keyframe",
     "Keyframes",
     "Layout",
+    "Matrix",
     "Memory",
     "ModelCard",
     "Motion",
@@ -141,6 +146,7 @@ __all__ = [
     "StyledFrame",
     "StylizeSettings",
     "Stylizer",
+    "Threads",
     "VideoInfo",
     "VideoReader",
     "VideoWriter",

@@ -111,8 +111,8 @@ def test_what_newcomers_type_works(name: str, tmp_path: Path, monkeypatch: pytes
             main(words)
         assert stopped.value.code == 0, words
     text = (ROOT / name).read_text(encoding="utf-8")
-    (code,) = re.findall(r"^```python\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
-    exec(code, {})
+    for code in re.findall(r"^```python\n(.*?)^```", text, re.DOTALL | re.MULTILINE):
+        exec(code, {})
     assert Path("out.mp4").is_file()
 
 
