@@ -3,7 +3,7 @@
     python eval/textures.py CLIP … [--style aozora manga watercolor retro] [--duration 1] [--keep DIR]
 
 Each cell is E_warp of the decoded output divided by that of the source. The value in brackets is measured at
-an eighth of the size, where halftone dots have merged into tones. The last column is the processor time of
+a width of 96 pixels, where halftone dots have merged into tones. The last column is the processor time of
 the runs, relative to that of the first style.
 """
 
@@ -12,22 +12,34 @@ from __future__ import annotations
 import argparse
 import time
 from fractions import Fraction
+from itertools import pairwise
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import cv2
+import numpy as np
+
 from scenivid import StylizeSettings, stylize
-from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
+from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.warping import pair_flow, warp_error
+from scenivid.flow.dis import Dis
+
+LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 
 
-def warping_errors(clip: Path, output: Path, duration: Fraction) -> str:
-    """One cell of the table."""
-    ratios, long_side = [], None
-    for _ in range(2):
-        settings = FlickerSettings(device="cpu", duration=duration, long_side=long_side, perceptual=False)
-        report = evaluate_flicker(clip, output, settings=settings)
-        ratios.append(next(row for row in report.rows if row.key == "e_warp_over_source").values["output"])
-        long_side = max(report.width, report.height) // 8
-    return "{:.2f} ({:.2f})".format(*ratios)
+def warping_error(clip: Path, output: Path, window: Window) -> float:
+    """`E_warp / source` as `scenivid eval flicker` computes it for one shot, without its slower metrics."""
+    flow, errors = Dis(), []
+    with open_together([clip, output], window) as together:
+        for before, now in pairwise(moment.frames for moment in together):
+            first, second = (
+                cv2.convertScaleAbs(np.tensordot(LUMA, one[0], 1), alpha=255) for one in (before, now)
+            )
+            errors.append(
+                warp_error(before, now, pair_flow(flow.between(first, second), flow.between(second, first)))
+            )
+    source, styled = np.mean(errors, axis=0)
+    return float(styled / source)
 
 
 def main() -> None:
@@ -49,7 +61,11 @@ def main() -> None:
                 began = time.process_time()
                 stylize(clip, output, StylizeSettings(style, duration=args.duration, overwrite=True))
                 seconds[style] += time.process_time() - began
-                cells.append(warping_errors(clip, output, args.duration))
+                ratios = (
+                    warping_error(clip, output, Window(None, args.duration, None, side))
+                    for side in (None, 96)
+                )
+                cells.append("{:.2f} ({:.2f})".format(*ratios))
             cost = seconds[style] / seconds[args.style[0]]
             print(f"| `{style}` |", " | ".join(cells), f"| {cost:.2f} |", flush=True)
 

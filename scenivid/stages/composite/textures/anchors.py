@@ -18,9 +18,9 @@ from scenivid.stages.composite.textures.history import Motion
 from scenivid.stages.plane_tools import FETCH, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
-_STRAIN = 0.5
+_STRAIN = 0.7
 """Distortion that a set of coordinates accumulates between its renewal and its full weight."""
-_FASTEST = 1 / 8
+_FASTEST = 1 / 24
 """Largest progress of a cross-fade per frame."""
 _MARGIN = 32
 """Pixels by which local motion usually differs from the camera's, at most."""
@@ -49,7 +49,9 @@ class Anchor:
         ]
         fade = min(max(self.fade, _strain(drifts[1]) / _STRAIN), self.fade + _FASTEST)
         if fade >= 1:
-            return Anchor((x, y), (drifts[1], np.zeros_like(flow)), 0.0)
+            # With the median as its offset, the new set matches the old one on the background.
+            renewed = np.zeros_like(flow) + np.median(drifts[1], axis=(0, 1))
+            return Anchor((x, y), (drifts[1], renewed), 0.0)
         return Anchor((x, y), tuple(drifts), fade)
 
     def rigid(self, tile: Grey, size: tuple[int, int]) -> Grey:

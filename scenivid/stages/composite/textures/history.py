@@ -36,17 +36,10 @@ class Motion:
     @classmethod
     def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> Motion:
         """Estimate the flow. Plain areas, where it would be a guess, move with the camera."""
-        flow, (height, width) = estimator.between(grey, previous), grey.shape
+        flow = estimator.between(grey, previous)
         slopes = cv.add(*(np.abs(cv.Sobel(grey, cv2.CV_32F, *axis)) for axis in ((1, 0), (0, 1))))
         detail = smoothstep(cv.blur(slopes, (9, 9)), 3, 12)
-        view = np.eye(3)
-        if min(grey.shape) > 16:
-            view = camera_of(np.moveaxis(flow[::2, ::2], 2, 0) / 2, 0.1 + detail[::2, ::2]).view
-        places = np.dstack(
-            np.meshgrid(*((np.arange(-(-side // 8)) + 0.5) / -(-side // 8) for side in (width, height)))
-        )
-        camera = ((cv.perspectiveTransform(places, view) - places) * (width, height)).astype(np.float32)
-        camera *= _significance(np.sqrt(np.square(camera).sum(2).mean()))
+        camera = _camera(flow, detail)
         x, y = camera.mean((0, 1)).tolist()
         camera = enlarged(camera, grey.shape)
         u, v = cv.split(flow - camera)
@@ -94,6 +87,23 @@ class History:
             self._maps[plane.shape] = Maps((plane.shape[0], plane.shape[1]))
             self._maps[plane.shape].point(np.stack(cv.split(self._motion.flow)))
         return self._maps[plane.shape].fetch_cubic(plane, np.empty_like(plane))
+
+
+def _camera(flow: Plane, detail: Plane) -> Plane:
+    """The camera's share in a flow, on a coarse grid, [h, w, 2]."""
+    height, width = detail.shape
+    if min(height, width) <= 16:
+        return np.zeros((1, 1, 2), np.float32)
+    view = camera_of(np.moveaxis(flow[::2, ::2], 2, 0) / 2, 0.1 + detail[::2, ::2]).view
+    size = -(-height // 8), -(-width // 8)
+    places = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
+    camera = ((cv.perspectiveTransform(places, view) - places) * (width, height)).astype(np.float32)
+    speed = np.sqrt(np.square(camera).sum(2).mean())
+    # Only the scenery at the frame's edges tells a moving camera from a person who sways before a plain wall.
+    misfit = np.abs(resized(flow, size) - camera).sum(2)
+    support = resized(detail, size) * (misfit < 0.1 + 0.7 * speed)
+    edges = np.concatenate([support[1], support[-2], support[:, 1], support[:, -2]])
+    return np.asarray(camera * _significance(speed) * smoothstep(edges.mean(), 0.15, 0.3), np.float32)
 
 
 def _significance(speed: Plane) -> Plane:
