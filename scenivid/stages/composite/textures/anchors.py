@@ -14,11 +14,14 @@ import cv2
 import numpy as np
 
 from scenivid.flow.dis import Grey
+from scenivid.stages.composite.filters import smoothstep, soft
 from scenivid.stages.composite.textures.history import Motion
 from scenivid.stages.plane_tools import FETCH, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
-_STRAIN = 0.7
+_SLIP = 0.3, 0.7
+"""Distortion at which coordinates begin to slip, and at which they slip freely."""
+_STRAIN = 0.32
 """Distortion that a set of coordinates accumulates between its renewal and its full weight."""
 _FASTEST = 1 / 24
 """Largest progress of a cross-fade per frame."""
@@ -41,13 +44,14 @@ class Anchor:
         """The anchor one frame later."""
         width = motion.flow.shape[1]
         x, y = (before + now / width for before, now in zip(self.shift, motion.pan, strict=True))
-        flow = resized(motion.flow, tuple(-(-side // 3) for side in motion.flow.shape[:2]))
+        flow = resized(motion.flow, tuple(-(-side // 4) for side in motion.flow.shape[:2]))
         along, own = flow * np.float32(flow.shape[1] / width), (flow - np.float32(motion.pan)) / width
         drifts = [
-            cv.remap(drift, along, None, FETCH, borderMode=cv2.BORDER_REPLICATE) + own
+            _relaxed(cv.remap(drift, along, None, FETCH, borderMode=cv2.BORDER_REPLICATE) + own)
             for drift in self.drifts or (np.zeros_like(flow),) * 2
         ]
-        fade = min(max(self.fade, _strain(drifts[1]) / _STRAIN), self.fade + _FASTEST)
+        strain = float(np.quantile(_strain(drifts[1]), 0.9))
+        fade = min(max(self.fade, strain / _STRAIN), self.fade + _FASTEST)
         if fade >= 1:
             # With the median as its offset, the new set matches the old one on the background.
             renewed = np.zeros_like(flow) + np.median(drifts[1], axis=(0, 1))
@@ -91,9 +95,15 @@ def repeated(tile: Grey, size: tuple[int, int]) -> Grey:
     return np.asarray(cv.copyMakeBorder(tile, 0, below, 0, beside, cv2.BORDER_WRAP), np.uint8)
 
 
-def _strain(drift: Plane) -> float:
-    """How much the most distorted tenth of a set of coordinates is stretched or sheared."""
-    if min(drift.shape[:2]) < 2:
-        return 0.0
-    squares = np.square(np.diff(drift, axis=0)[:, 1:]) + np.square(np.diff(drift, axis=1)[1:])
-    return math.sqrt(np.quantile(squares.sum(2), 0.9)) * drift.shape[1]
+def _strain(drift: Plane) -> Plane:
+    """How much a set of coordinates is stretched or sheared at each place, [h, w]; 0 is not at all."""
+    slopes = (cv.Sobel(drift, -1, *axis, scale=drift.shape[1] / 8) for axis in ((1, 0), (0, 1)))
+    return np.asarray(np.sqrt(np.add(*cv.split(sum(slope * slope for slope in slopes)))))
+
+
+def _relaxed(drift: Plane) -> Plane:
+    """Let coordinates slip where they would draw the noise out into streaks, as beside a moving object."""
+    for _ in range(3):
+        slip = smoothstep(cv.dilate(_strain(drift), None), *_SLIP)
+        drift = drift + cv.merge([slip, slip]) * (soft(drift, 2) - drift)
+    return drift

@@ -20,7 +20,7 @@ from scenivid.stages.planes import Plane
 
 _STILL_PX = 0.025, 0.08
 """Flow, in its own pixels, up to which it counts as noise, and from which it counts in full."""
-_MISMATCH = 0.13, 0.04
+_MISMATCH = 0.11, 0.035
 """Differences in luma from the frame, in details and in broad areas, at which the history is dropped."""
 
 
@@ -43,7 +43,10 @@ class Motion:
         x, y = camera.mean((0, 1)).tolist()
         camera = enlarged(camera, grey.shape)
         u, v = cv.split(flow - camera)
-        share = detail * _significance(np.sqrt(u * u + v * v))
+        near = np.maximum(
+            detail, smoothstep(blurred(detail, 8), 0.2, 0.5)
+        )  # a plain cheek moves with its face
+        share = near * _significance(np.sqrt(u * u + v * v))
         return cls(camera + cv.merge([u * share, v * share]), (x, y))
 
 
@@ -68,7 +71,10 @@ class History:
         error = cv.subtract(before, luma)
         fine, broad = cv.blur(np.abs(error), (3, 3)), np.abs(blurred(error, 6))
         worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
-        self._weight = weight * np.maximum(1 - worst * worst, 0)
+        # What moves is resampled in each frame and loses sharpness, so its history is kept shorter.
+        speed = np.add(*cv.split(np.abs(self._motion.flow)))
+        limit = enlarged(weight * (1 - 0.2 * np.minimum(speed, 1)), luma.shape)
+        self._weight = limit * np.maximum(1 - worst * worst, 0)
         self.kept["luma"] = blend(luma, before, self._weight, before)
 
     def steadied(self, name: str, plane: Plane) -> Plane:

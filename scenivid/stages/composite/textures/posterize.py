@@ -59,8 +59,9 @@ def _tones(ground: Ground, count: int) -> Plane:
     peaks = cv.morphologyEx(
         small, cv2.MORPH_TOPHAT, np.ones((2 * round(4 * ground.scale) + 1,) * 2, np.uint8)
     )
-    glints = np.clip(peaks - 0.05, 0, 0.12) * smoothstep(ground.hues[1], 0.12, 0.06)
-    luma += enlarged(1.5 * glints * cv.erode(ground.figure, None, iterations=8), size)
+    paler = smoothstep(blurred(ground.hues[1], 6 * ground.scale) - ground.hues[1], 0.0, 0.035)
+    glints = np.clip(peaks - 0.025, 0, 0.12) * paler
+    luma += enlarged(1.8 * glints * cv.erode(ground.figure, None, iterations=8), size)
     paints = ((np.arange(count) + 0.85) / count) ** 1.4 / ground.exposure**0.5
     paints = np.concatenate([[0], paints, [1]] if ground.exposure > 1.2 else [[0], paints])
     edges, level = ((paints[1:] + paints[:-1]) / 2).tolist(), to_bytes(luma)
