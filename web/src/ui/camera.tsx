@@ -22,21 +22,22 @@ export function cameraFrame(shortSide: number): Promise<ImageBitmap> {
   return createImageBitmap(video.current!, { resizeWidth: Math.round(sides[0] * scale), resizeHeight: Math.round(sides[1] * scale) });
 }
 
-async function openStream(): Promise<MediaStream> {
+async function openStream(): Promise<MediaStream | null> {
   const wanted = { video: { facingMode: facing.value, width: { ideal: 1920 }, height: { ideal: 1080 } } }, devices = navigator.mediaDevices;
   // A request for both fails as a whole if the microphone is missing, busy or blocked.
   return devices.getUserMedia({ ...wanted, audio: { echoCancellation: false, noiseSuppression: false } }).catch(() => devices.getUserMedia(wanted)).catch(error => {
     cameraOpen.value = false;
-    report(error.name === "NotAllowedError" ? localError(t("camera_blocked")) : error.name === "NotFoundError" ? localError(t("camera_missing")) : error);
-    throw error;
+    const key = error.name === "NotAllowedError" ? "camera_blocked" : error.name === "NotFoundError" ? "camera_missing" : null;
+    report(key ? localError(t(key)) : error);
+    return null;
   });
 }
 
 /** The stylized picture may lag, so a small unprocessed one is shown for aiming. */
 export function Viewfinder() {
   useLatest(async signal => {
-    const opened = await openStream(), close = () => opened.getTracks().forEach(track => track.stop());
-    if (signal.aborted) return close();
+    const opened = await openStream(), close = () => opened?.getTracks().forEach(track => track.stop());
+    if (signal.aborted || !opened) return close();
     signal.addEventListener("abort", () => ((stream.value = null), close()));
     video.current!.srcObject = opened;
     await video.current!.play();

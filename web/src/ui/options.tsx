@@ -29,7 +29,8 @@ function setEffect<Name extends "sky" | "glow" | "faces" | "twos">(name: Name, v
 }
 
 export function Sidebar() {
-  const Slot = backend.slots?.options, advanced = useSignal(false), of = source.value;
+  const Slot = backend.slots?.options, of = source.value;
+  const advanced = useSignal(Boolean(options.peek().like)); // a reference image from an earlier visit shouldn't act unseen
   return (
     <div class="options">
       <Styles />
@@ -37,7 +38,9 @@ export function Sidebar() {
       <Effects />
       <Slider name="strength" />
       {!cameraOpen.value && <Output />}
-      <details onToggle={event => (advanced.value = event.currentTarget.open)}><summary>{t("advanced")}</summary>{advanced.value && <Advanced />}</details>
+      <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
+        <summary>{t("advanced")}</summary>{advanced.value && <Advanced />}
+      </details>
       {backend.keyframes && of && !of.isImage && <KeyframePanel key={of.id} of={of} />}
       {backend.presets && <PresetPanel />}
       {Slot && <Slot />}
