@@ -157,7 +157,6 @@ class Maps:
         self._size, self._cubic = size, cubic
         self._shift = np.zeros((2, *size), np.float32)
         self._bend = np.zeros((2, *size), np.float32)
-        self._work = np.empty(size, np.float32)
 
     def point(self, flow: Plane) -> None:
         """Set the flow field for the next fetches: any size, (u, v) in its own pixels, [2, h, w]."""
@@ -185,18 +184,14 @@ class Maps:
         fetched: Plane = cv.remap(plane, *self._shift, FETCH, dst=out, borderMode=_EDGE)
         return fetched
 
-    def fetch_cubic(self, plane: Plane, out: Plane, moves: bool = True) -> Plane:
-        """`flow.warp`'s 'cubic' into `out`, which isn't `plane`; a copy where nothing `moves`.
+    def fetch_cubic(self, plane: Plane, out: Plane) -> Plane:
+        """`flow.warp`'s 'cubic' into `out`, which isn't `plane`.
 
         On one axis, with Δ² the second difference, Catmull-Rom at a fraction f between pixels is linear
         sampling of p − ½·f(1 − f)·Δ²p. Neighbours move alike, so that Δ² may as well be taken afterwards.
         Keys' cubic with any −a has −a for ½, and samples at f + (−2a − 1)·f(1 − f)(1 − 2f).
         """
-        if not moves:
-            np.copyto(out, plane)
-            return out
         self.fetch(plane, out)
         for second, bend in zip(_SECOND, self._bend, strict=True):
-            cv.filter2D(out, -1, second, dst=self._work, borderType=_EDGE)
-            cv.accumulateProduct(self._work, bend, out)
+            cv.accumulateProduct(cv.filter2D(out, -1, second, borderType=_EDGE), bend, out)
         return out

@@ -17,6 +17,7 @@ from scenivid.errors import InputError
 Plane = NDArray[np.float32]
 State = Mapping[str, NDArray[np.generic]]
 """State of a stage between frames, as named arrays: enough to continue exactly."""
+_NAMES = "luma", "chroma", "line"
 
 
 @dataclass(frozen=True, eq=False)
@@ -81,3 +82,14 @@ def finite(values: Plane) -> bool:
 def copied(state: State) -> State:
     """The state in arrays of its own, which stay as they are when the stage goes on."""
     return {name: np.array(array) for name, array in state.items()}
+
+
+def named(planes: Planes, prefix: str = "") -> dict[str, Plane]:
+    """Planes as entries of a state."""
+    return {prefix + name: plane for name, plane in zip(_NAMES, planes.held, strict=False)}
+
+
+def planes_in(state: State, prefix: str = "") -> Planes | None:
+    """A copy of the planes that `named` put into a state; None if there are none."""
+    found = [np.array(state[prefix + name], np.float32) for name in _NAMES if prefix + name in state]
+    return Planes(*found) if found else None

@@ -1,0 +1,119 @@
+"""How much of its history each pixel keeps. This depends on the source alone, not on the stylized frames."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+
+from scenivid.stages.analyse.grain import drift_check
+from scenivid.stages.deflicker.tensors import AREA, MOVING_PX, OLDEST, SPREAD, rates
+from scenivid.stages.plane_tools import (
+    Maps,
+    blend,
+    colours,
+    cv,
+    enlarged,
+    light_gain,
+    mean3,
+    resized,
+    same_light,
+)
+from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, half_size
+
+_NAMES = "reference", "light", "age", "grey", "source luma", "source chroma"
+"""Keys of the state; `tensors.Memory` describes the arrays."""
+
+
+@dataclass(frozen=True, eq=False)
+class Mix:
+    """How the history is brought onto a frame and mixed with it."""
+
+    flow: Plane | None
+    """From the frame to the previous one, (u, v) in pixels of this field, [2, h, w]; None if nothing moves."""
+    gain: Plane
+    """Factor by which the light of each area has changed, RGB, [⌈H/8⌉, ⌈W/8⌉, 3]."""
+    keep: Plane
+    """Weight of the history at half size, 0..1, [⌈H/2⌉, ⌈W/2⌉]."""
+    keep_areas: Plane
+    """The means of `keep` over the areas."""
+
+
+class HistoryWeights:
+    """Computes the `Mix` of one frame after another. One thread at a time."""
+
+    def __init__(self, height: int, width: int, consistency: float) -> None:
+        self._half, self._areas = half_size(height, width), (-(-height // AREA), -(-width // AREA))
+        self._rates = rates(consistency)
+        self._half_maps, self._area_maps = Maps(self._half), Maps(self._areas, cubic=False)
+        self._memory: dict[str, Plane] = {}
+
+    def begin(self, source: Planes) -> None:
+        """Start a new history with this frame, which is kept and must not change afterwards."""
+        light = self._light(resized(source.luma, self._half), source.chroma)
+        self._memory = {"reference": light, "light": light, "age": np.ones(self._half, np.float32)}
+        self._memory |= {"source luma": source.luma, "source chroma": source.chroma}
+
+    def step(self, source: Planes, motion: PlaneMotion) -> Mix | None:
+        """The mix for the next frame, which is kept as well; None if it equals the previous one."""
+        memory = self._memory
+        if _same(source.luma, memory["source luma"]) and _same(source.chroma, memory["source chroma"]):
+            return None
+        grey_now, flow = resized(source.luma, self._half), np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0))
+        light, moves = self._light(grey_now, source.chroma), bool(flow.any())
+        reference, light_before, age = memory["reference"], memory["light"], memory["age"]
+        if moves:
+            self._half_maps.point(flow)
+            self._area_maps.point(flow)
+            reference, light_before = self._area_maps.fetch(reference), self._area_maps.fetch(light_before)
+            age = self._half_maps.fetch(age)
+
+        confidence = cv.sqrt(resized(motion.confidence, self._half))
+        gain = light_gain(light, reference, resized(confidence, self._areas))
+        trust = confidence * enlarged(same_light(light, light_before), self._half)
+        grey = memory.pop("grey", None)  # the source's recursive mean, kept only while motion is assumed
+        if motion.assumed is not None:
+            grey = resized(memory["source luma"], self._half) if grey is None else grey
+            grey = self._half_maps.fetch(grey) if moves else grey
+            trust *= drift_check(grey_now - grey, motion.assumed)
+        keep, memory["age"] = self._keep_share(trust, age, self._half_maps.speed if moves else None)
+        if motion.assumed is not None and grey is not None:
+            memory["grey"] = blend(grey_now, grey, keep)
+        share = resized(keep, self._areas)
+        memory["reference"] = blend(light, reference * gain, share[..., None])
+        memory["light"] = blend(light, light_before, share[..., None])
+        memory |= {"source luma": source.luma, "source chroma": source.chroma}
+        return Mix(flow if moves else None, gain, keep, share)
+
+    def state(self) -> State:
+        """The state, as named arrays that never change; empty before the first frame."""
+        return dict(self._memory)
+
+    def restore(self, state: State) -> None:
+        """Continue from what `state` returned; other keys are ignored."""
+        self._memory = {name: np.array(state[name], np.float32) for name in _NAMES if name in state}
+
+    def _light(self, grey: Plane, chroma: Plane) -> Plane:
+        """RGB of areas, [h, w, 3], spread as in the formulas."""
+        means = [resized(plane, self._areas) for plane in (grey, *chroma)]
+        light = colours(np.dstack(means))
+        for _ in range(SPREAD):
+            light = mean3(light)
+        return light
+
+    def _keep_share(self, trust: Plane, age: Plane, speed_px: Plane | None) -> tuple[Plane, Plane]:
+        """Share of the past in the mean, and the new age, both at half size."""
+        trust = np.minimum(trust, mean3(trust))
+        age = np.minimum(np.maximum(age, 1) * trust + 1, OLDEST)
+        still, moving = self._rates
+        rate: Any = np.float32(still)
+        if speed_px is not None:
+            ramp = np.minimum(speed_px * np.float32(2 / MOVING_PX), 1)
+            rate = np.float32(still) * cv.exp(ramp * np.float32(np.log(moving / still)))
+        return trust * (1 - np.maximum(1 / age, rate)), age
+
+
+def _same(plane: Plane, other: Plane) -> bool:
+    """Whether two planes are equal; a few pixels tell it of most that aren't."""
+    return np.array_equal(plane[..., ::16, ::16], other[..., ::16, ::16]) and np.array_equal(plane, other)

@@ -1,0 +1,141 @@
+"""A frame's grid of tiles, and inference on some of them with a model compiled for one small size.
+
+Neighbouring tiles of a row form a region. The regions, each with a margin of context, are laid side by side in
+one strip, which the model processes in overlapping windows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.stages.planes import Plane, Planes
+
+TILE_WIDTH = 32
+"""In pixels."""
+_ROW_HEIGHT = 144
+"""Approximate height of a tile in pixels: lower rows follow changes more closely, but need more margins."""
+_STRIDE = 16
+"""Regions start at multiples of this, so that the model's coarsest level samples them as in a whole frame."""
+_WINDOW_WIDTH = 384
+"""Pixels that one call of the model yields along the strip. Narrower windows take longer per pixel, and wider
+ones are more often half empty."""
+_WHOLE_FROM = 0.9
+"""Area of the windows, as a share of the frame, from which one call on the whole frame is faster."""
+
+
+@dataclass(frozen=True)
+class Region:
+    """A rectangle of whole tiles, in pixels; it may reach beyond the frame's right and bottom edges."""
+
+    top: int
+    bottom: int
+    left: int
+    right: int
+
+    def of(self, plane: Plane, step: int = 1) -> Plane:
+        """The view of the region in a plane, [..., h, w], whose samples are `step` pixels apart."""
+        return plane[..., self.top // step : self.bottom // step, self.left // step : self.right // step]
+
+
+@dataclass(frozen=True)
+class Grid:
+    """The tiles of a frame."""
+
+    size: tuple[int, int]
+    """Height and width of the frame."""
+    margin: int
+    """Context that the model needs around a region, in pixels; a multiple of 16."""
+
+    @property
+    def row_height(self) -> int:
+        """Height of a tile in pixels."""
+        rows = max(1, round(self.size[0] / _ROW_HEIGHT))
+        return -(-self.size[0] // (rows * _STRIDE)) * _STRIDE
+
+    @property
+    def shape(self) -> tuple[int, int]:
+        """Number of rows and columns."""
+        return -(-self.size[0] // self.row_height), -(-self.size[1] // TILE_WIDTH)
+
+    @property
+    def window(self) -> tuple[int, int]:
+        """Height and width of the model's input."""
+        return self.row_height + 2 * self.margin, _WINDOW_WIDTH + 2 * self.margin
+
+    @property
+    def pays(self) -> bool:
+        """Whether the frame is large enough for inference on parts of it to save time."""
+        return self.size[0] >= self.window[0] and self._share(2) < _WHOLE_FROM
+
+    def regions(self, chosen: NDArray[np.bool_]) -> tuple[Region, ...] | None:
+        """Regions that cover the chosen tiles, `shape`; None if the whole frame would be faster."""
+        found: list[Region] = []
+        for row, column in np.argwhere(chosen).tolist():
+            top, left, right = row * self.row_height, column * TILE_WIDTH, (column + 1) * TILE_WIDTH
+            if found and found[-1].top == top and left - found[-1].right <= 2 * self.margin:
+                left = found.pop().left  # the gap is no wider than the two margins that it replaces
+            found.append(Region(top, top + self.row_height, left, right))
+        return None if self._share(self._windows(found)) >= _WHOLE_FROM else tuple(found)
+
+    def strip(self, planes: Plane, regions: Sequence[Region], step: int = 1) -> Plane:
+        """The regions of [..., h, w] side by side with their margins; the frame's edges are repeated.
+
+        Args:
+            step: pixels between the samples of `planes`.
+        """
+        height, length = self.window[0], self._windows(regions) * _WINDOW_WIDTH + 2 * self.margin
+        strip = np.zeros((*planes.shape[:-2], height // step, length // step), np.float32)
+        at = 0
+        for region in regions:
+            top = self._first_row(region)
+            box = Region(top, top + height, region.left - self.margin, region.right + self.margin)
+            _copy_padded(planes, box, step, strip[..., at // step : (at + box.right - box.left) // step])
+            at += box.right - box.left
+        return strip
+
+    def stylized(
+        self, strip: Plane, regions: Sequence[Region], model: Callable[[Plane], Planes]
+    ) -> list[Planes]:
+        """Run a model on the `strip` of an RGB frame; returns views of the regions' planes."""
+        margin, width = self.margin, self.window[1]
+        starts = range(0, strip.shape[-1] - 2 * margin, _WINDOW_WIDTH)
+        windows = [model(np.ascontiguousarray(strip[..., at : at + width])).held for at in starts]
+        steps = [width // plane.shape[-1] for plane in windows[0]]
+        inner = Region(0, self.window[0], margin, width - margin)
+        joined = [
+            np.concatenate([inner.of(plane, step) for plane in planes], -1)
+            for planes, step in zip(zip(*windows, strict=True), steps, strict=True)
+        ]
+        patches, at = [], 0
+        for region in regions:
+            top, length = region.top - self._first_row(region), region.right - region.left
+            place = Region(top, top + self.row_height, at, at + length)
+            patches.append(Planes(*(place.of(plane, step) for plane, step in zip(joined, steps, strict=True))))
+            at += length + 2 * margin
+        return patches
+
+    def _first_row(self, region: Region) -> int:
+        """Of the window around a region. It stays inside the frame where it can, as the model saw frames."""
+        lowest = -(-self.size[0] // _STRIDE) * _STRIDE - self.window[0]
+        return max(0, min(region.top - self.margin, lowest), region.bottom - self.window[0])
+
+    def _windows(self, regions: Sequence[Region]) -> int:
+        length = sum(region.right - region.left + 2 * self.margin for region in regions) - 2 * self.margin
+        return max(0, -(-length // _WINDOW_WIDTH))
+
+    def _share(self, windows: int) -> float:
+        return windows * self.window[0] * self.window[1] / (self.size[0] * self.size[1])
+
+
+def _copy_padded(planes: Plane, box: Region, step: int, out: Plane) -> None:
+    """Copy a box that may overhang the left, right and bottom edges, repeating them."""
+    inside = Region(box.top, box.bottom, max(box.left, 0), box.right).of(planes, step)
+    left, (height, width) = max(-box.left, 0) // step, inside.shape[-2:]
+    out[..., :height, left : left + width] = inside
+    out[..., :height, :left] = inside[..., :1]
+    out[..., :height, left + width :] = inside[..., -1:]
+    out[..., height:, :] = out[..., height - 1 : height, :]
