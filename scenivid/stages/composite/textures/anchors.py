@@ -61,11 +61,8 @@ class Anchor:
     def rigid(self, tile: Grey, size: tuple[int, int]) -> Grey:
         """A square tile, repeated over a frame of this height and width, as the camera has moved it."""
         side = len(tile)
-        x, y = (shift * size[1] % side for shift in self.shift)
-        if x or y:
-            move = np.array([[1, 0, x], [0, 1, y]])
-            how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-            tile = cv.warpAffine(tile, move, (side, side), flags=how, borderMode=cv2.BORDER_WRAP)
+        x, y = (shift * size[1] % side + (side - 1) / 2 for shift in self.shift)
+        tile = cv.getRectSubPix(repeated(tile, (2 * side + 1, 2 * side + 1)), (side, side), (x, y))
         return repeated(tile, size)
 
     def advected(self, tile: Grey, size: tuple[int, int]) -> Grey:

@@ -6,15 +6,14 @@ import math
 from dataclasses import dataclass, field
 from functools import cached_property
 
-import cv2
 import numpy as np
 
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.filters import blurred, smoothstep, soft
+from scenivid.stages.composite.filters import blurred, smoothstep
 from scenivid.stages.composite.textures import patterns
 from scenivid.stages.composite.textures.anchors import Anchor
 from scenivid.stages.composite.textures.history import History
-from scenivid.stages.plane_tools import FETCH, cv, enlarged, resized
+from scenivid.stages.plane_tools import cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
 PIXELS = 1280 * 720
@@ -68,22 +67,6 @@ class Ground:
             colours = cv.bilateralFilter(colours, 11, 0.11, 5)
         return enlarged(np.maximum(np.exp(colours[..., 0] / 0.3) - 0.1, 0.005), self.skin.shape)
 
-    def stroked(self, plane: Plane, *reaches: float) -> Plane:
-        """Smooth a plane along the edges of the frame, which joins fragments into strokes.
-
-        Args:
-            reaches: for each pass, how far the two neighbours of a pixel are, in pixels at 720p.
-        """
-        for reach in reaches:
-            ahead, behind = (
-                cv.remap(
-                    plane, self._tangents * (way * self.scale), None, FETCH, borderMode=cv2.BORDER_REPLICATE
-                )
-                for way in (reach, -reach)
-            )
-            plane = cv.addWeighted(cv.add(ahead, behind, dst=ahead), 0.31, plane, 0.38, 0, dst=ahead)
-        return plane
-
     def anchored(self, to: str) -> Anchor:
         """The anchor for a texture's `anchor` parameter."""
         return self.anchor if to == "scene" else Anchor()
@@ -95,18 +78,3 @@ class Ground:
                 self.anchored(to).advected(patterns.tooth(self.scale), self.image.size)
             )
         return self._teeth[to]
-
-    @cached_property
-    def _tangents(self) -> Plane:
-        """The direction of edges, [h, w, 2]; its length, 0..1, is how well nearby edges agree on it."""
-        light = np.sqrt(resized(self.image.luma, self.skin.shape) + np.float32(0.02))
-        x, y = (cv.Sobel(light, -1, *axis) for axis in ((1, 0), (0, 1)))
-        xx, yy = x * x, y * y
-        # The structure tensor, as its trace and the cosine and sine of twice its angle.
-        trace, cosine, sine = (soft(part, 2.2 * self.scale) for part in (xx + yy, yy - xx, -2 * x * y))
-        length = np.sqrt(cosine * cosine + sine * sine)
-        weight = length / np.square(trace + np.float32(1e-4)) / 2
-        along, down = (np.sqrt(np.maximum(part * weight, 0)) for part in (length + cosine, length - cosine))
-        tangents = cv.merge([along, np.copysign(down, sine)])
-        # The sign of a tangent is arbitrary, so it can't be interpolated.
-        return np.asarray(cv.resize(tangents, self.image.size[::-1], interpolation=cv2.INTER_NEAREST))

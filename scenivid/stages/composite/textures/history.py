@@ -55,7 +55,7 @@ class History:
 
     def __init__(self, luma: Plane, past: Mapping[str, Plane], motion: Motion | None, weight: float) -> None:
         """Args:
-        luma: the frame, by which the flow is judged.
+        luma: the frame at a reduced size, by which the flow is judged.
         past: `kept` of the previous frame.
         motion: None at a cut.
         weight: of the history where the flow explains the frame, 0..1.
@@ -69,7 +69,7 @@ class History:
         # This plane is filtered like the others, so it shows all the error that their history has gathered.
         before = self._warped(past["luma"])
         error = cv.subtract(before, luma)
-        fine, broad = cv.blur(np.abs(error), (3, 3)), np.abs(blurred(error, 6))
+        fine, broad = np.abs(error), np.abs(blurred(error, 3))
         worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
         # What moves is resampled in each frame and loses sharpness, so its history is kept shorter.
         speed = np.add(*cv.split(np.abs(self._motion.flow)))
@@ -98,9 +98,9 @@ class History:
 def _camera(flow: Plane, detail: Plane) -> Plane:
     """The camera's share in a flow, on a coarse grid, [h, w, 2]."""
     height, width = detail.shape
-    if min(height, width) <= 16:
+    if min(height, width) <= 24:
         return np.zeros((1, 1, 2), np.float32)
-    view = camera_of(np.moveaxis(flow[::2, ::2], 2, 0) / 2, 0.1 + detail[::2, ::2]).view
+    view = camera_of(np.moveaxis(flow[::3, ::3], 2, 0) / 3, 0.1 + detail[::3, ::3]).view
     size = -(-height // 8), -(-width // 8)
     places = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
     camera = ((cv.perspectiveTransform(places, view) - places) * (width, height)).astype(np.float32)

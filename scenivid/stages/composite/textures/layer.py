@@ -26,8 +26,8 @@ from scenivid.stages.composite.textures.wash import draw_paper, washed
 from scenivid.stages.plane_tools import cv, enlarged, resized
 from scenivid.stages.planes import Plane, half_size
 
-_WASH_PIXELS = 960 * 540
-"""Largest working size with a wash, which has no fine detail."""
+_SOFT_PIXELS = 960 * 540
+"""Largest working size with a wash or film, which have no fine detail."""
 _FLOW_SIDE = 480
 """Long side at which optical flow is estimated, in pixels. That of `Scene` is too rough to carry lines."""
 _HIGHLIGHTS = 0.62
@@ -91,7 +91,7 @@ class Medium:
         self._carry = state
 
     def _ground(self, scene: Scene, grey: Grey) -> Ground:
-        image = _reduced(scene.result, _WASH_PIXELS if self._textures.wash else PIXELS)
+        image = _reduced(scene.result, _SOFT_PIXELS if self._textures.wash or self._textures.film else PIXELS)
         shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
         haze = min(shadows, 0.15)
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
@@ -112,7 +112,9 @@ class Medium:
             )
         # The hue of nearly black pixels is noise.
         likeness = skin_likeness(scene.small, 0.2) * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
-        history = History(image.luma, past.planes if past else {}, motion, self._weight)
+        history = History(
+            resized(image.luma, image.chroma.shape[1:]), past.planes if past else {}, motion, self._weight
+        )
         skin = np.clip(history.steadied("skin", resized(likeness, image.chroma.shape[1:])), 0, 1)
         return Ground(image, skin, exposure, haze, colourless, anchor, history)
 

@@ -46,7 +46,7 @@ def dots(period: int, cover: float, shift: tuple[float, float]) -> Grey:
         cover: the share of the area that is ink, up to 0.5.
         shift: the position of the cell's corner in the screen, x and y in pixels.
     """
-    fine = max(2, 96 // period)  # supersampling keeps the cover the same at every shift
+    fine = max(2, 60 // period)  # supersampling keeps the cover the same at every shift
     x, y = (np.cos(2 * np.pi / period * ((np.arange(fine * period) + 0.5) / fine + part)) for part in shift)
     height = np.outer(y, x)
     paper = np.clip((height - np.quantile(height, cover)) * 12 + 0.5, 0, 1).astype(np.float32)

@@ -9,9 +9,11 @@ from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import blurred, soft, to_bytes
 from scenivid.stages.composite.textures.ground import Ground
 from scenivid.stages.composite.textures.parameters import Pen
-from scenivid.stages.plane_tools import cv, enlarged, resized
+from scenivid.stages.plane_tools import FETCH, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
+_REACHES = 3.8, 1.5
+"""Distance of the two samples in each pass of smoothing along edges, in pixels at 720p."""
 _FAINTEST = 0.0025, 0.0026
 """Depth of the faintest valley that is drawn, and what is added to that inside areas of skin."""
 
@@ -24,7 +26,7 @@ def draw_pen(canvas: Canvas, ground: Ground, pen: Pen, opacity: float) -> None:
     inner = cv.erode(ground.skin, np.ones((7, 7), np.uint8))  # a face has few lines, and none around shadows
     valley = soft(light, 1.5 * sigma) - light
     valley += cv.resize(_borders(ground) * (1 - inner), size[::-1], interpolation=cv2.INTER_CUBIC)
-    valley = ground.stroked(np.clip(valley, -0.02, 0.06, out=valley), 3.8, 1.5)
+    valley = _stroked(np.clip(valley, -0.02, 0.06, out=valley), ground)
     # Among many edges only the strongest are drawn, or foliage and distant streets would fill with ink.
     clutter = blurred(resized(np.abs(valley), inner.shape), 5 * ground.scale)
     limit = (_FAINTEST[0] + _FAINTEST[1] * inner) * pen.weight**0.8 + 0.55 * clutter
@@ -48,3 +50,30 @@ def _borders(ground: Ground) -> Plane:
     slope = np.sqrt(sum(np.square(cv.Sobel(hue, -1, *axis)) for hue in hues for axis in ((1, 0), (0, 1))))
     slope = np.minimum(slope, 0.6)
     return np.asarray(np.clip(0.13 * (slope - 1.1 * soft(slope, 1.3)), 0, 0.01), np.float32)
+
+
+def _stroked(plane: Plane, ground: Ground) -> Plane:
+    """Smooth a plane along the edges of the frame, which joins fragments into strokes."""
+    tangents = _tangents(ground)
+    for reach in _REACHES:
+        ahead, behind = (
+            cv.remap(plane, tangents * (way * ground.scale), None, FETCH, borderMode=cv2.BORDER_REPLICATE)
+            for way in (reach, -reach)
+        )
+        plane = cv.addWeighted(cv.add(ahead, behind, dst=ahead), 0.31, plane, 0.38, 0, dst=ahead)
+    return plane
+
+
+def _tangents(ground: Ground) -> Plane:
+    """The direction of edges, [h, w, 2]; its length, 0..1, is how well nearby edges agree on it."""
+    light = np.sqrt(resized(ground.image.luma, ground.skin.shape) + np.float32(0.02))
+    x, y = (cv.Sobel(light, -1, *axis) for axis in ((1, 0), (0, 1)))
+    xx, yy = x * x, y * y
+    # The structure tensor, as its trace and the cosine and sine of twice its angle.
+    trace, cosine, sine = (soft(part, 2.2 * ground.scale) for part in (xx + yy, yy - xx, -2 * x * y))
+    length = np.sqrt(cosine * cosine + sine * sine)
+    weight = length / np.square(trace + np.float32(1e-4)) / 2
+    along, down = (np.sqrt(np.maximum(part * weight, 0)) for part in (length + cosine, length - cosine))
+    tangents = cv.merge([along, np.copysign(down, sine)])
+    # The sign of a tangent is arbitrary, so it can't be interpolated.
+    return np.asarray(cv.resize(tangents, ground.image.size[::-1], interpolation=cv2.INTER_NEAREST))

@@ -48,7 +48,7 @@ def posterized(ground: Ground, posterize: Posterize) -> Canvas:
 def _tones(ground: Ground, count: int) -> Plane:
     """The luma in steps, which are closer in the shadows, where the eye is more sensitive."""
     size, skin = ground.image.size, ground.skin
-    luma = ground.stroked(ground.image.luma, 3)
+    luma = soft(ground.image.luma, 0.6 * ground.scale)
     small = cv.bilateralFilter(resized(luma, skin.shape), 5, 0.06, 3)
     detail = luma - enlarged(small, size)
     luma -= np.clip(detail, -0.04, 0.04)  # faint detail would fray the borders between tones

@@ -59,7 +59,7 @@ def _lightness(ground: Ground, skin: Plane) -> Plane:
     Light skin is left white and darker skin gets an even screen, as manga artists draw them.
     """
     scale, exposure = ground.scale, np.float32(ground.exposure)
-    light = np.sqrt(soft(ground.image.luma, 0.7 * scale) * exposure)
+    light = np.sqrt(soft(ground.image.luma, 0.9 * scale) * exposure)
     small, own = resized(light, skin.shape), np.sqrt(ground.surface * exposure)
     around = blurred(small, 3.5 * scale)
     # Shadows on skin are lifted clear of black, but not eyes, brows and hair, which are darker than it.
@@ -70,4 +70,4 @@ def _lightness(ground: Ground, skin: Plane) -> Plane:
     detail = light - enlarged(around, light.shape)
     light += enlarged(skin * change - (1 - skin) * deeper, light.shape)
     light += 2 * detail - 1.5 * np.clip(detail, -0.04, 0.05)  # small features reach black and white
-    return ground.stroked(light, 3)
+    return light
