@@ -54,6 +54,15 @@ if TYPE_CHECKING:
     from scenivid.machine.cores import Threads
     from scenivid.pixels import Clip, Layout, StoredClip
     from scenivid.stages.composite.effects import Effects
+    from scenivid.stages.composite.textures.parameters import (
+        Film,
+        Paper,
+        Pen,
+        Posterize,
+        Screentone,
+        Textures,
+        Wash,
+    )
     from scenivid.stages.deflicker.tensors import Memory, steady
     from scenivid.stages.stylize.keyframes import Doubt, Keyframe, Keyframes
     from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
@@ -86,6 +95,7 @@ _NAMES = {
     "machine.cores": "Threads",
     "pixels": "Clip Layout StoredClip",
     "stages.composite.effects": "Effects",
+    "stages.composite.textures.parameters": "Film Paper Pen Posterize Screentone Textures Wash",
     "stages.stylize.keyframes": "Doubt Keyframe Keyframes",
     "stages.deflicker.tensors": "Memory steady",
     "styles.checkpoint": "ModelCard load_checkpoint read_card save_checkpoint",
@@ -115,6 +125,7 @@ __all__ = [
     "DivergedError",
     "Doubt",
     "Effects",
+    "Film",
     "FlickerReport",
     "FlickerSettings",
     "FlowEstimator",
@@ -133,23 +144,29 @@ __all__ = [
     "Motion",
     "OnnxOptions",
     "OutputError",
+    "Paper",
     "PassedOver",
+    "Pen",
     "Piece",
+    "Posterize",
     "ReadSettings",
     "Report",
     "Result",
     "Row",
     "ScenividError",
+    "Screentone",
     "SideData",
     "SphericalMapping",
     "StoredClip",
     "StyledFrame",
     "StylizeSettings",
     "Stylizer",
+    "Textures",
     "Threads",
     "VideoInfo",
     "VideoReader",
     "VideoWriter",
+    "Wash",
     "Window",
     "WorkPlace",
     "WriterSettings",

@@ -21,6 +21,7 @@ from scenivid.errors import InputError
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
+from scenivid.stages.composite.textures.parameters import TEXTURES
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import Pieces
 from scenivid.styles import places, zoo
@@ -91,8 +92,12 @@ def test_a_run_is_not_resumed_under_another_preset_with_the_same_weights(clip):
 def test_resume_and_workers_give_the_same_bytes(pans, tmp_path, segmenter, monkeypatch, options):
     monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
     settings = replace(random_settings(tmp_path), sky="night", glow=0.5, codec="ffv1", **options)
+    assert not [note for note in _assert_resume_and_workers_agree(pans, tmp_path, settings) if "sky" in note]
+
+
+def _assert_resume_and_workers_agree(pans, tmp_path, settings):
     whole, resumed, shared = (tmp_path / f"{name}.mkv" for name in ("whole", "resumed", "shared"))
-    assert not [note for note in stylize(pans, whole, settings).notes if "sky" in note]
+    notes = stylize(pans, whole, settings).notes
 
     def stop(done, _):
         if done > 6:
@@ -104,10 +109,10 @@ def test_resume_and_workers_give_the_same_bytes(pans, tmp_path, segmenter, monke
     stylize_in_parts(pans, shared, settings, Alone())
     assert torch.equal(read(whole)[0], read(resumed)[0])
     assert torch.equal(read(whole)[0], read(shared)[0])
+    return notes
 
 
-def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device):
-    settings = StylizeSettings(style="none", sky="dusk", glow=0.5, batch=4)
+def _by_planes_and_tensors(pans, settings, device):
     results = []
     for tensors in (False, True):
         chain = build(Request(settings, (96, 160), device, tensors=tensors))
@@ -116,8 +121,25 @@ def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device)
             chain.running(chain.parts(reader.clips(chain.batch)), Stopwatch()) as parts,
         ):
             results.append(np.concatenate([part.result.array for part in parts]).astype(int))
+    return results
+
+
+def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device):
+    settings = StylizeSettings(style="none", sky="dusk", glow=0.5, batch=4)
+    results = _by_planes_and_tensors(pans, settings, device)
     assert np.abs(results[0] - read(pans)[0].numpy()).mean() > 20
     assert np.abs(results[0] - results[1]).max() <= 1
+
+
+def test_textures_give_the_same_bytes_when_resumed_shared_or_batched(pans, tmp_path, monkeypatch, device):
+    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
+    style = tmp_path / "mixed.toml"
+    style.write_text('base = "none"\n' + "".join(f"[textures.{name}]\n" for name in TEXTURES))
+    settings = StylizeSettings(style=str(style), codec="ffv1", batch=4)
+    _assert_resume_and_workers_agree(pans, tmp_path, settings)
+    planes, tensors = _by_planes_and_tensors(pans, settings, device)
+    assert np.abs(planes - read(pans)[0].numpy()).mean() > 20
+    assert np.abs(planes - tensors).mean() < 0.5
 
 
 def test_low_strength_fades_the_sky_out(pans, segmenter):

@@ -9,12 +9,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 
 from scenivid.flow.dis import Dis, Grey
 from scenivid.stages.analyse.camera import camera_of
-from scenivid.stages.composite.filters import blurred, smoothstep
+from scenivid.stages.composite.filters import blurred, smoothstep, soft
 from scenivid.stages.plane_tools import Maps, blend, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
@@ -31,16 +30,13 @@ class Motion:
     flow: Plane
     """(u, v), [h, w, 2]."""
     pan: tuple[float, float]
-    """The mean of the camera's share in it."""
+    """The camera's share in it, as one translation."""
 
     @classmethod
     def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> Motion:
         """Estimate the flow. Plain areas, where it would be a guess, move with the camera."""
-        flow = estimator.between(grey, previous)
-        slopes = cv.add(*(np.abs(cv.Sobel(grey, cv2.CV_32F, *axis)) for axis in ((1, 0), (0, 1))))
-        detail = smoothstep(cv.blur(slopes, (9, 9)), 3, 12)
-        camera = _camera(flow, detail)
-        x, y = camera.mean((0, 1)).tolist()
+        flow, detail = estimator.between(grey, previous), _detail(grey)
+        camera, (x, y) = _camera(flow, detail)
         camera = enlarged(camera, grey.shape)
         u, v = cv.split(flow - camera)
         near = np.maximum(
@@ -95,21 +91,33 @@ class History:
         return self._maps[plane.shape].fetch_cubic(plane, np.empty_like(plane))
 
 
-def _camera(flow: Plane, detail: Plane) -> Plane:
-    """The camera's share in a flow, on a coarse grid, [h, w, 2]."""
+def _detail(grey: Grey) -> Plane:
+    """1 where an image has more structure than its noise, and 0 where it is plain."""
+    calm = soft(grey.astype(np.float32), 1.3)
+    slopes = cv.blur(cv.add(*(np.abs(cv.Sobel(calm, -1, *axis)) for axis in ((1, 0), (0, 1)))), (9, 9))
+    noise = min(float(np.quantile(slopes[::4, ::4], 0.05)), 5.0)
+    return smoothstep(slopes, 1.5 + 1.7 * noise, 6 + 2.5 * noise)
+
+
+def _camera(flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:
+    """The camera's share in a flow, on a coarse grid, [h, w, 2], and its mean where the image shows it."""
     height, width = detail.shape
     if min(height, width) <= 24:
-        return np.zeros((1, 1, 2), np.float32)
-    view = camera_of(np.moveaxis(flow[::3, ::3], 2, 0) / 3, 0.1 + detail[::3, ::3]).view
+        return np.zeros((1, 1, 2), np.float32), [0.0, 0.0]
+    view = camera_of(np.moveaxis(flow[::3, ::3], 2, 0) / 3, 0.003 + detail[::3, ::3]).view
     size = -(-height // 8), -(-width // 8)
     places = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
-    camera = ((cv.perspectiveTransform(places, view) - places) * (width, height)).astype(np.float32)
-    speed = np.sqrt(np.square(camera).sum(2).mean())
-    # Only the scenery at the frame's edges tells a moving camera from a person who sways before a plain wall.
+    camera = (cv.perspectiveTransform(places, view) - places) * (width, height)
     misfit = np.abs(resized(flow, size) - camera).sum(2)
-    support = resized(detail, size) * (misfit < 0.1 + 0.7 * speed)
+    support = resized(detail, size) * (misfit < 0.2 + 0.5 * np.abs(camera).sum(2))
+    weights = support[..., None] / (support.sum() + 1e-3)
+    pan = (camera * weights).sum((0, 1))
+    rest = camera - pan  # zoom, roll and perspective
+    pan, rest = (part * _significance(np.sqrt((part * part * weights).sum())) for part in (pan, rest))
+    # Only the scenery at the frame's edges tells a moving camera from a person who sways before a plain wall.
     edges = np.concatenate([support[1], support[-2], support[:, 1], support[:, -2]])
-    return np.asarray(camera * _significance(speed) * smoothstep(edges.mean(), 0.15, 0.3), np.float32)
+    trust = smoothstep(edges.mean(), 0.15, 0.3)
+    return np.asarray((pan + rest) * trust, np.float32), (pan * trust).tolist()
 
 
 def _significance(speed: Plane) -> Plane:

@@ -29,10 +29,10 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
     luma = soft(_displaced(image.luma, x, y, 0.7 * scale), 0.35 + 0.7 * scale)
     # The paper shines through the paint, so all is lighter than in the source, but skin keeps its depth.
     value = (
-        0.095
-        + 0.9 * luma
+        0.08
+        + 0.91 * luma
         + (0.62 * ground.exposure**0.7)
-        * (1 - skin * np.minimum(1.25 - 0.75 * luma, 1.1))
+        * (1 - skin * np.minimum(1.2 - 0.5 * luma, 1.1))
         * luma
         * (1.1 - luma)
     )
