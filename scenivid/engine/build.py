@@ -11,6 +11,7 @@ from scenivid.engine.agreed import agree
 from scenivid.engine.chain import Chain
 from scenivid.engine.loaded import Loaded, loaded_style, painter_for
 from scenivid.engine.order import Styled, on_planes, on_tensors
+from scenivid.engine.quality import inference_side, reuse_for, with_interpolation
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.flow.estimators import FlowEstimator, open_estimator
@@ -104,19 +105,27 @@ def build(request: Request) -> Chain:
             replace(request, settings=settings, stored=request.stored if on_cpu else None), shots
         )
     composite = _composite(request, layer)
+    if on_cpu and made is None:
+        settings = with_interpolation(settings, style)
     apart = _apart(settings, style, on_cpu)
     if by_planes(replace(settings, key_frames=apart)):
         settings = replace(settings, flow="dis" if settings.flow == "auto" else settings.flow)
     elif tensors is None:
         tensors = not on_cpu
     estimator = _estimator(settings, device) if settings.consistency > 0 else None
-    usual = style.paint_size if made is None else made.short_side
+    usual = inference_side(settings, style.paint_size) if made is None else made.short_side
     sizes = _Sizes.of(settings, style, size, usual, device, bool(tensors))
     at = sizes.larger or sizes.small
     painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, request.loaded)
     flow = "none" if estimator is None else estimator.name
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
+    reuse = (
+        reuse_for(settings, style, sizes.small)
+        if can and engine == "openvino" and at == sizes.small
+        else None
+    )
+    window = None if reuse is None else request.loaded.painter(style, reuse.grid.window, threads, None)
     plan = Plan(
         size=size,
         small=sizes.small,
@@ -133,6 +142,7 @@ def build(request: Request) -> Chain:
         key_frames=1 if twos else _key_frames(request, apart, can),
         own=None if painting is None else painting.own,
         twos=twos,
+        reuse=reuse,
     )
     settled = {
         "device": str(device),
@@ -145,7 +155,7 @@ def build(request: Request) -> Chain:
         **_asked_for(settings, plan, planes_elsewhere=not (on_cpu or tensors)),
     }
     waiting = 1 if size[0] * size[1] > _LARGE else DEPTH
-    styled = Styled(painter, sizes.larger, settings.like, made, composite)
+    styled = Styled(painter, sizes.larger, settings.like, made, composite, window)
     common = (threads, device, settings.serial, settled, waiting)
     if tensors:
         from scenivid.stages.batches import Batch
@@ -153,7 +163,7 @@ def build(request: Request) -> Chain:
         row = on_tensors(plan, styled, estimator, device, request.notes)
         return Chain(row, sizes.batch, *common, Batch, shots)
     row = on_planes(plan, styled, estimator, device, request.notes)
-    scout = Analyse(replace(plan, consistency=0.0), None)
+    scout = Analyse(replace(plan, consistency=0.0, reuse=None), None)
     return Chain(row, 1, *common, shots=shots, stored=request.stored is not None, scout=scout)
 
 

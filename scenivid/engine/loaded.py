@@ -63,7 +63,7 @@ T = TypeVar("T")
 class Loaded:
     """Cache of the styles loaded last; for one run at a time."""
 
-    def __init__(self, most: int = 4) -> None:
+    def __init__(self, most: int = 6) -> None:
         """`most`: things that are kept."""
         self._most = most
         self._kept: dict[tuple[object, ...], object] = {}

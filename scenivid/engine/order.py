@@ -15,6 +15,7 @@ from scenivid.stages.interpolate.hold import Hold
 from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
+from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
 from scenivid.stages.stylize.carried import Carried
 from scenivid.stages.stylize.fetch import Carry, Fetch
 from scenivid.stages.stylize.guard import Guard
@@ -39,6 +40,8 @@ class Styled:
     """Paintings that there are already: `painter` then leaves them as they are."""
     composite: Stage | None = None
     """The compositing stage, if the run has one."""
+    window: Stylizer | None = None
+    """The model compiled for `Grid.window`, if results are reused."""
 
     def stylizer(self) -> Stylizer:
         """`painter` with the enlargement and the palette."""
@@ -60,11 +63,15 @@ def on_planes(
         row.append(Carry(plan, made))
     elif made is not None:
         row.append(Fetch(plan, made))
-    row.append(Stylize(plan, styled.stylizer(), notes))
-    if plan.guard:
-        row.append(Guard())
-    if plan.consistency > 0:
-        row.append(Deflicker(plan))
+    if plan.reuse is not None and styled.window is not None:
+        tiles = StylizeTiles(plan, plan.reuse, styled.painter, styled.window, notes)
+        row += [Select(plan, plan.reuse), tiles, DeflickerTiles(plan, plan.reuse)]
+    else:
+        row.append(Stylize(plan, styled.stylizer(), notes))
+        if plan.guard:
+            row.append(Guard())
+        if plan.consistency > 0:
+            row.append(Deflicker(plan))
     if plan.key_frames > 1:
         row.append(Interpolate(plan))
     row.append(Finish(plan))

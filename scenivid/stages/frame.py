@@ -11,6 +11,7 @@ from scenivid.stages.bars import Barred
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.planes import PlaneMotion, Planes
+from scenivid.stages.reuse.selection import Update
 from scenivid.stages.shots import Edges
 
 RGB_MATRIX = colour.MATRICES["bt709"]
@@ -48,6 +49,10 @@ class Frame:
     """The painting as planes, from painters that return no picture."""
     steadied: Planes | None = None
     """The painting after `Deflicker`, as planes; None without that stage."""
+    update: Update | None = None
+    """Where the model runs if results are reused; None at a cut, and for a repeat of the previous frame."""
+    patches: tuple[Planes, ...] = ()
+    """The model's output for the regions of `update`, or for the whole frame."""
     result: Clip | StoredClip | None = None
     """The frame as it is written, from `Finish` on."""
 

@@ -7,8 +7,21 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 
 from scenivid.errors import InputError
+from scenivid.flow.dis import Effort
 from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, of_depth
+from scenivid.stages.reuse.tiles import Grid
 from scenivid.stages.shots import Shots
+
+
+@dataclass(frozen=True)
+class Reuse:
+    """How results of earlier frames are reused; see `stages.reuse`."""
+
+    grid: Grid
+    tolerance: float
+    """Root mean square error of a tile, in [0, 1], at which the model runs on it."""
+    effort: Effort
+    """Of the optical flow."""
 
 
 @dataclass(frozen=True)
@@ -42,6 +55,8 @@ class Plan:
     """Whether the frame shown at a time has a painting of its own; None where any can be painted."""
     twos: bool = False
     """Whether each drawing is held for some frames (`stages.interpolate.hold`)."""
+    reuse: Reuse | None = None
+    """None runs the model on whole frames."""
 
 
 def finished(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:

@@ -48,6 +48,9 @@ class Stylizer:
     """Default darkness of its lines, 0..1; None if it gives no line field."""
     stateless: bool = False
     """Whether frames may be stylized in parallel threads and in any order."""
+    context: int | None = None
+    """Margin, a multiple of 16 pixels, with which a stateless model gives nearly the same result on part of
+    a frame. `--quality standard` then runs it only where the frame has changed; None always runs it whole."""
     precision: str = "own"
     engine: str = "own"
     """The values of `--precision` and `--engine` that are in effect; "own" where there is no choice."""

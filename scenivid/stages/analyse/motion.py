@@ -51,12 +51,14 @@ class Match:
 class Matcher:
     """Finds the pixels of frames in other frames of the same size. One thread at a time."""
 
-    def __init__(self, height: int, width: int, estimator: str = "dis") -> None:
+    def __init__(
+        self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
+    ) -> None:
         """Args:
         height, width: of the frames, any.
         estimator: 'dis', or 'none', which takes nothing to move.
         """
-        self._search = Dis(Effort.BRISK) if estimator == "dis" else None
+        self._search = Dis(effort) if estimator == "dis" else None
         self._check = Dis(Effort.ROUGH)
         side = self._search.long_side if self._search else STILL_SIDE
         self._size = working_size(height, width, side)
@@ -94,9 +96,11 @@ class Matcher:
 class MotionPlanes:
     """Motion of each frame against the one before. One thread at a time."""
 
-    def __init__(self, height: int, width: int, estimator: str = "dis") -> None:
+    def __init__(
+        self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
+    ) -> None:
         """As of `Matcher`."""
-        self._matcher = Matcher(height, width, estimator)
+        self._matcher = Matcher(height, width, estimator, effort)
         self._last: MotionFrame | None = None
 
     def step(self, source: Planes, cut: bool = False) -> PlaneMotion | None:

@@ -42,6 +42,8 @@ class Analyse:
             self._motion = TwosMotion(*plan.small)
         elif plan.key_frames > 1:
             self._motion = KeyMotion(*plan.small, plan.key_frames, plan.own)
+        elif plan.reuse is not None:
+            self._motion = MotionPlanes(*plan.small, effort=plan.reuse.effort)
         elif plan.consistency > 0:
             name = "none" if estimator is None else estimator.name
             known = name in ("none", "dis")
@@ -66,11 +68,15 @@ class Analyse:
             done = replace(done, motion=self._motion.step(planes, cut))
         return with_state(done, self)
 
-    def _shrunk(self, source: Clip | StoredClip) -> tuple[Picture, Planes, colour.Plane]:
+    def _shrunk(self, source: Clip | StoredClip) -> tuple[Picture | None, Planes, colour.Plane]:
         """RGB, planes of the result's matrix, and luma of the source's own, at the painting size."""
         small = self._plan.small
         if isinstance(source, StoredClip):
-            return _shrunk(source, small, matrix_of(self._plan))
+            matrix = matrix_of(self._plan)
+            if self._plan.reuse is not None and matrix == colour.MATRICES[source.layout.matrix]:
+                planes = _planes(source, small)  # RGB is made later, of the tiles that need it
+                return None, planes, planes.luma
+            return _shrunk(source, small, matrix)
         rgb = _small_rgb(source.array[0], small)
         planes = as_planes(rgb, RGB_MATRIX)
         return rgb, planes, planes.luma
@@ -112,24 +118,23 @@ def _shrunk(
     source: StoredClip, size: tuple[int, int], matrix: colour.Matrix
 ) -> tuple[Picture, Planes, colour.Plane]:
     """RGB, planes of `matrix`, and luma of the source's own matrix, at the painting size."""
-    own, (light, tint) = colour.MATRICES[source.layout.matrix], colour.levels(source.layout.full_range)
-    half = (size[0] // 2, size[1] // 2)
-    luma = colour.to_values(_resized(source.luma[0], size), light)
-    whole = source.luma.shape[1:] == size
+    own, planes = colour.MATRICES[source.layout.matrix], _planes(source, size)
+    chroma = planes.chroma if source.luma.shape[1:] == size else chroma_at(source, size)
+    rgb = colour.to_rgb(planes.luma, chroma, own, clamped=True)
+    return rgb, planes if matrix == own else as_planes(rgb, matrix), planes.luma
 
-    def tints(size: tuple[int, int]) -> colour.Plane:
-        values = np.empty((2, *size), np.float32)
-        for plane, out in zip(source.chroma[0], values, strict=True):
-            colour.to_values(_resized(plane, size), tint, out)
-        return values
 
-    chroma = tints(half if whole else size)
-    rgb = colour.to_rgb(luma, chroma, own, clamped=True)
-    if matrix != own:
-        planes = as_planes(rgb, matrix)
-    else:
-        planes = Planes(luma, chroma if whole else tints(half))
-    return rgb, planes, luma
+def _planes(source: StoredClip, size: tuple[int, int]) -> Planes:
+    luma = colour.to_values(_resized(source.luma[0], size), colour.levels(source.layout.full_range)[0])
+    return Planes(luma, chroma_at(source, (size[0] // 2, size[1] // 2)))
+
+
+def chroma_at(source: StoredClip, size: tuple[int, int]) -> colour.Plane:
+    """Cb and Cr of a frame at a height and width, [2, h, w]."""
+    values = np.empty((2, *size), np.float32)
+    for plane, out in zip(source.chroma[0], values, strict=True):
+        colour.to_values(_resized(plane, size), colour.levels(source.layout.full_range)[1], out)
+    return values
 
 
 def _small_rgb(planes: Pixels, size: tuple[int, int]) -> Picture:

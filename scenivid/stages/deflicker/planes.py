@@ -13,8 +13,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.stages.deflicker.history import Warper
 from scenivid.stages.deflicker.tensors import AREA, FAINT, MOST_GAIN
+from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
 from scenivid.stages.plane_tools import Maps, areas, blend, cv, enlarged, mean3, product_areas
 from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, check_finite, named, planes_in
@@ -33,7 +33,8 @@ class SteadyPlanes:
         """
         self._size, self._areas = (height, width), (-(-height // AREA), -(-width // AREA))
         self._consistency = consistency
-        self._weights, self._warper = HistoryWeights(height, width, consistency), Warper()
+        self._warper = Warper()
+        self._weights = HistoryWeights(height, width, consistency, self._warper)
         self._area_maps = Maps(self._areas, cubic=False)
         self._mean: Planes | None = None
         self._output: Planes | None = None
@@ -67,7 +68,7 @@ class SteadyPlanes:
             for plane, out in zip(output.held, styled.held, strict=True):
                 np.copyto(out, plane)
         else:
-            self._mean = self._blended(self._warper.advanced(mean, mix), styled, mix)
+            self._mean = self._blended(self._warper.advanced(mean, mix.gain), styled, mix)
         self._output = styled
         return styled
 
@@ -103,7 +104,9 @@ class SteadyPlanes:
 def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> Plane:
     """Write `mean` into `styled` with the detail of the latter; returns the new contrast, [h, w, 4]."""
     bands, wanted = _bands(mean), _bands(styled)
-    sums = [product_areas(other, band) for band, aim in zip(bands, wanted, strict=True) for other in (aim, band)]
+    sums = [
+        product_areas(other, band) for band, aim in zip(bands, wanted, strict=True) for other in (aim, band)
+    ]
     found = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
     gain = np.clip((found[..., ::2] + FAINT) / (found[..., 1::2] + FAINT) - 1, 0, MOST_GAIN)
     np.copyto(styled, mean)

@@ -9,6 +9,7 @@ import numpy as np
 
 from scenivid.stages.analyse.grain import drift_check
 from scenivid.stages.deflicker.tensors import AREA, MOVING_PX, OLDEST, SPREAD, rates
+from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.plane_tools import (
     Maps,
     blend,
@@ -43,10 +44,11 @@ class Mix:
 class HistoryWeights:
     """Computes the `Mix` of one frame after another. One thread at a time."""
 
-    def __init__(self, height: int, width: int, consistency: float) -> None:
+    def __init__(self, height: int, width: int, consistency: float, warper: Warper) -> None:
+        """`warper` is pointed at each frame's flow, so that the caller can use it afterwards."""
         self._half, self._areas = half_size(height, width), (-(-height // AREA), -(-width // AREA))
         self._rates = rates(consistency)
-        self._half_maps, self._area_maps = Maps(self._half), Maps(self._areas, cubic=False)
+        self._warper, self._area_maps = warper, Maps(self._areas, cubic=False)
         self._memory: dict[str, Plane] = {}
 
     def begin(self, source: Planes) -> None:
@@ -60,14 +62,16 @@ class HistoryWeights:
         memory = self._memory
         if _same(source.luma, memory["source luma"]) and _same(source.chroma, memory["source chroma"]):
             return None
-        grey_now, flow = resized(source.luma, self._half), np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0))
+        grey_now, flow = (
+            resized(source.luma, self._half),
+            np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0)),
+        )
         light, moves = self._light(grey_now, source.chroma), bool(flow.any())
-        reference, light_before, age = memory["reference"], memory["light"], memory["age"]
+        reference, light_before = memory["reference"], memory["light"]
+        self._warper.point(flow if moves else None)
         if moves:
-            self._half_maps.point(flow)
             self._area_maps.point(flow)
             reference, light_before = self._area_maps.fetch(reference), self._area_maps.fetch(light_before)
-            age = self._half_maps.fetch(age)
 
         confidence = cv.sqrt(resized(motion.confidence, self._half))
         gain = light_gain(light, reference, resized(confidence, self._areas))
@@ -75,9 +79,11 @@ class HistoryWeights:
         grey = memory.pop("grey", None)  # the source's recursive mean, kept only while motion is assumed
         if motion.assumed is not None:
             grey = resized(memory["source luma"], self._half) if grey is None else grey
-            grey = self._half_maps.fetch(grey) if moves else grey
+            grey = self._warper.linear(grey)
             trust *= drift_check(grey_now - grey, motion.assumed)
-        keep, memory["age"] = self._keep_share(trust, age, self._half_maps.speed if moves else None)
+        keep, memory["age"] = self._keep_share(
+            trust, self._warper.linear(memory["age"]), self._warper.speed(self._half)
+        )
         if motion.assumed is not None and grey is not None:
             memory["grey"] = blend(grey_now, grey, keep)
         share = resized(keep, self._areas)

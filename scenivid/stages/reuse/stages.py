@@ -7,14 +7,19 @@ from dataclasses import replace
 import numpy as np
 
 from scenivid import colour
-from scenivid.pixels import Picture
-from scenivid.stages.deflicker.history import Warper
-from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
+from scenivid.pixels import Picture, StoredClip
+from scenivid.stages.analyse.stage import chroma_at
+from scenivid.stages.deflicker.warper import Warper
+from scenivid.stages.frame import RGB_MATRIX, Frame, as_planes, matrix_of, with_state
 from scenivid.stages.plan import Plan, Reuse, failed
+from scenivid.stages.plane_tools import cv, enlarged, resized
 from scenivid.stages.planes import Planes, State, finite, named, planes_in
-from scenivid.stages.reuse.selection import Selector, add_drift, blend_patch
+from scenivid.stages.reuse.selection import Selector, Update
 from scenivid.stages.reuse.tiles import Region
-from scenivid.styles.painter import Painter, PlanePainter
+from scenivid.styles.interface import Stylizer
+
+_CHROMA_FOLLOWS = 0.7
+"""Share of a small change in the source's chroma that shows in the built-in styles' output."""
 
 
 class Select:
@@ -27,7 +32,10 @@ class Select:
 
     def __call__(self, frame: Frame) -> Frame:
         assert frame.planes is not None
-        update = self._selector.step(frame.planes, None if frame.cut else frame.motion)
+        if frame.motion is None:
+            self._selector.begin(frame.planes)
+            return with_state(replace(frame, cut=True), self)
+        update = self._selector.step(frame.planes, frame.motion)
         return with_state(replace(frame, update=update, motion=None), self)
 
     def state(self) -> object:
@@ -42,14 +50,14 @@ class StylizeTiles:
 
     name = "stylize"
 
-    def __init__(self, plan: Plan, reuse: Reuse, whole: Painter, window: Painter, notes: list[str]) -> None:
+    def __init__(self, plan: Plan, reuse: Reuse, whole: Stylizer, window: Stylizer, notes: list[str]) -> None:
         """`whole`, `window`: the model, compiled for frames and for `Grid.window`."""
         self._plan, self._grid, self._notes = plan, reuse.grid, notes
         self._whole, self._window = whole, window
         self.workers = plan.workers
 
     def __call__(self, frame: Frame) -> Frame:
-        regions = None if frame.update is None else frame.update.regions
+        regions = None if frame.cut else () if frame.update is None else frame.update.regions
         patches: list[Planes] = []
         if regions is None:
             patches = [self._run(self._whole, self._rgb(frame, None))]
@@ -57,7 +65,7 @@ class StylizeTiles:
             strip = self._rgb(frame, regions)
             patches = self._grid.stylized(strip, regions, lambda rgb: self._run(self._window, rgb))
         if not all(finite(plane) for patch in patches for plane in patch.held):
-            self._notes.append(failed(frame.source, 0, frame.number, self._whole.name, self._plan))
+            self._notes.append(failed(frame.source, 0, frame.number, self._whole.card.name, self._plan))
             return replace(frame, kept=True, rgb=None)
         return replace(frame, patches=tuple(patches), rgb=None)
 
@@ -71,15 +79,17 @@ class StylizeTiles:
         """The model's input: the whole frame, or the strip of some regions."""
         if frame.rgb is not None:
             return frame.rgb if regions is None else self._grid.strip(frame.rgb, regions)
-        assert frame.planes is not None
-        luma, chroma = frame.planes.luma, frame.planes.chroma
+        assert frame.planes is not None and isinstance(frame.source, StoredClip)
+        luma, chroma, step = frame.planes.luma, frame.planes.chroma, 2
+        if self._plan.small != self._plan.size:  # the source has finer chroma
+            chroma, step = chroma_at(frame.source, self._plan.small), 1
         if regions is not None:
-            luma, chroma = self._grid.strip(luma, regions), self._grid.strip(chroma, regions, 2)
+            luma, chroma = self._grid.strip(luma, regions), self._grid.strip(chroma, regions, step)
         return colour.to_rgb(luma, chroma, matrix_of(self._plan), clamped=True)
 
-    def _run(self, model: Painter, rgb: Picture) -> Planes:
+    def _run(self, model: Stylizer, rgb: Picture) -> Planes:
         matrix, stored = matrix_of(self._plan), self._plan.stored is not None
-        if stored and isinstance(model, PlanePainter) and (found := model.paint_planes(rgb, matrix)):
+        if stored and (found := model.paint_planes(rgb, matrix)):
             return Planes(*found)
         return as_planes(model.paint(rgb, False, None)[0], matrix, whole=not stored)
 
@@ -89,33 +99,51 @@ class DeflickerTiles:
 
     name, workers = "deflicker", 1
 
-    def __init__(self, reuse: Reuse) -> None:
-        self._grid, self._warper = reuse.grid, Warper()
+    def __init__(self, plan: Plan, reuse: Reuse) -> None:
+        self._plan, self._grid, self._warper = plan, reuse.grid, Warper()
         self._history: Planes | None = None
+        self._output: Planes | None = None
 
     def __call__(self, frame: Frame) -> Frame:
-        update, history = frame.update, self._history
-        if update is None or history is None:
-            history = frame.patches[0] if frame.patches else self._stand_in(frame)
-        elif update.mix is not None and update.drift is not None:
-            history = self._warper.advanced(history, update.mix)
-            add_drift(history, update.drift)
-            regions = (self._grid.whole,) if update.regions is None else update.regions
-            for region, patch in zip(regions, frame.patches, strict=False):  # none if the model failed
-                blend_patch(history, patch, region, region.of(update.mix.keep, 2))
-            if history.line is not None:
-                np.clip(history.line, 0, 1, out=history.line)
-        self._history = history
-        return with_state(replace(frame, planes=None, update=None, patches=(), steadied=history), self)
+        if frame.cut or self._history is None:
+            self._history = self._output = frame.patches[0] if frame.patches else self._stand_in(frame)
+        elif frame.update is not None:
+            self._warper.point(frame.update.mix.flow)
+            self._history = self._warper.advanced(self._history, frame.update.mix.gain)
+            self._output = self._updated(self._history, frame.update, frame.patches)
+        return with_state(replace(frame, planes=None, update=None, patches=(), steadied=self._output), self)
 
     def state(self) -> object:
-        return {} if self._history is None else named(self._history)
+        if self._history is None or self._output is None:
+            return {}
+        return named(self._history) | named(self._output, "output ")
 
     def restore(self, state: State) -> None:
-        self._history = planes_in(state)
+        self._history, self._output = planes_in(state), planes_in(state, "output ")
+
+    def _updated(self, history: Planes, update: Update, patches: tuple[Planes, ...]) -> Planes:
+        """Blend the patches into the warped history, in place; returns the frame's output."""
+        luma, chroma = enlarged(update.correction.luma, history.luma.shape), np.empty_like(history.chroma)
+        luma += history.luma
+        for old, lag, out in zip(history.chroma, update.correction.chroma, chroma, strict=True):
+            cv.scaleAdd(enlarged(lag, out.shape), _CHROMA_FOLLOWS, old, out)
+        output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
+        regions = (self._grid.whole,) if update.regions is None else update.regions
+        for region, patch in zip(regions, patches, strict=False):  # there are none if the model failed
+            weights = region.of(update.weight, 2), region.of(update.shown, 2)
+            for new, *targets in zip(patch.held, history.held, output.held, strict=False):
+                step = 1 if targets[0].shape[-2:] == luma.shape else 2
+                views = [region.of(target, step) for target in targets]
+                height, width = views[0].shape[-2:]
+                change = new[..., :height, :width] - views[0]
+                for view, weight in zip(views, weights, strict=True):
+                    view += change * resized(weight, (height, width))
+        return output
 
     def _stand_in(self, frame: Frame) -> Planes:
         """The source as the history of a shot on whose first frame the model failed."""
         assert frame.planes is not None
-        planes = frame.planes if frame.rgb is None else frame.planes
+        planes = frame.planes
+        if self._plan.stored is None:
+            planes = as_planes(colour.to_rgb(planes.luma, planes.chroma, RGB_MATRIX), RGB_MATRIX, whole=True)
         return Planes(planes.luma, planes.chroma, np.zeros_like(planes.luma))

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from scenivid.stages.planes import Plane, Planes
 
-TILE_WIDTH = 32
+TILE_WIDTH = 64
 """In pixels."""
 _ROW_HEIGHT = 144
 """Approximate height of a tile in pixels: lower rows follow changes more closely, but need more margins."""
@@ -67,6 +67,11 @@ class Grid:
         return self.row_height + 2 * self.margin, _WINDOW_WIDTH + 2 * self.margin
 
     @property
+    def whole(self) -> Region:
+        """The region of all tiles."""
+        return Region(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
+
+    @property
     def pays(self) -> bool:
         """Whether the frame is large enough for inference on parts of it to save time."""
         return self.size[0] >= self.window[0] and self._share(2) < _WHOLE_FROM
@@ -114,7 +119,9 @@ class Grid:
         for region in regions:
             top, length = region.top - self._first_row(region), region.right - region.left
             place = Region(top, top + self.row_height, at, at + length)
-            patches.append(Planes(*(place.of(plane, step) for plane, step in zip(joined, steps, strict=True))))
+            patches.append(
+                Planes(*(place.of(plane, step) for plane, step in zip(joined, steps, strict=True)))
+            )
             at += length + 2 * margin
         return patches
 

@@ -68,6 +68,11 @@ class PyramidParams:
         """Farthest pixel, in rows or columns, that an output pixel depends on, amply."""
         return 10 * MULTIPLE + shading.RADIUS * bool(self.shading) + patches.RADIUS * bool(self.patches)
 
+    @property
+    def context(self) -> int:
+        """Margin with which part of a frame is within about 53 dB of the whole frame's result."""
+        return MULTIPLE * (2 if self.shading or self.patches else 1)
+
     def at(self, strength: float) -> PyramidParams:
         """The same with less change of colour and light, and more of the frame itself."""
         return replace(self, look=self.look.softened(strength), kept=1 - (1 - self.kept) * strength)
