@@ -200,6 +200,24 @@ def test_our_networks_go_there_and_back(tmp_path: Path, kind: str, capfd: pytest
         assert (left - here.translate(frames[..., :32, :64], [True, False], None, None)[0]).abs().max() < 1e-3
 
 
+def test_an_export_holds_the_grade_of_a_style_file_and_names_what_it_leaves_out(tmp_path, caplog):
+    network = Translator(TranslatorParams(4, 1))
+    initialise(network, 1.0)
+    save_checkpoint(
+        tmp_path / "x.safetensors", network, ModelCard("x", "translator", {"width": 4, "blocks": 1})
+    )
+    style, target = tmp_path / "grey.toml", tmp_path / "grey.onnx"
+    style.write_text(
+        'base = "x.safetensors"\npaint = 360\nglow = 0.5\n[grade]\nsaturation = 0\n', encoding="utf-8"
+    )
+    export_onnx(str(style), target)
+    assert "without glow" in caplog.text
+    exported = zoo.load_style(str(target), CPU)
+    assert exported.card.paint == 360
+    styled = exported.translate(torch.rand(1, 3, 32, 64), [True], None, None)[0]
+    assert styled.std(1).max() < 0.01 < styled.std()
+
+
 def test_an_export_wants_its_suffix(tmp_path: Path) -> None:
     with pytest.raises(OutputError, match=r"should end in \.onnx"):
         export_onnx("anything", tmp_path / "x.pt")

@@ -20,7 +20,7 @@ def pan(path, count, cut=None, size=(160, 96)):
     """A pan over a photograph, which is upside down and has other colours from frame `cut` on."""
     width, height = size
     scene = cv2.resize(photo(), (width + 2 * count, height), interpolation=cv2.INTER_AREA)
-    with av.open(str(path), "w") as file:
+    with av.open(str(path), "w", options={"movflags": "faststart"} if path.suffix == ".mp4" else {}) as file:
         video = file.add_stream("libx264", rate=30, options={"crf": "8"})
         video.width, video.height = size
         for index in range(count):

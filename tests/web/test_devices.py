@@ -140,6 +140,14 @@ def test_audio_that_is_left_out_is_announced_and_the_location_is_removed(page, t
     assert LOCATION.encode() not in result.read_bytes()
 
 
+@pytest.mark.parametrize("name", ["cut-off.mp4", "cut-off.mkv"])
+def test_a_video_that_was_cut_off_is_refused(page, tmp_path, name):
+    source = pan(tmp_path / name, 60, size=(64, 48))
+    source.write_bytes(source.read_bytes()[: source.stat().st_size * 6 // 10])
+    with pytest.raises(AssertionError, match="damaged or incomplete"):
+        choose(page, source)
+
+
 def test_a_lost_webgl_context_is_an_error_and_the_next_try_works(page, tmp_path):
     choose(page, clip(tmp_path / "clip.mp4"))
     [worker] = [worker for worker in page.workers if worker.url.endswith("/worker.js")]

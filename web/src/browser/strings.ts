@@ -16,6 +16,7 @@ export function explained(error: unknown): Failure {
   const { name, message, values } = error as Trouble;
   if (name === "Trouble") return localError(t(message as Key, values));
   if (name === "QuotaExceededError") return localError(t("noSpace"));
+  if (/^decod(er|ing) (error|failure)/i.test(message)) return localError(t("damaged"));
   if (/memory|allocation/i.test(message)) return localError(t("noMemory"));
   if (/fetch|load/i.test(message)) return localError(t("noDownload"));
   return error as Failure;

@@ -15,6 +15,8 @@ const CODECS = ["avc", "vp9", "av1", "hevc"] as const;
 const SMALL_PIXELS = 600_000;
 /** Seconds within which two times are the same: containers round timestamps to a millisecond or less. */
 const TOLERANCE_S = 1e-3;
+/** Seconds that may be missing at the end of a video before it counts as damaged. */
+const MISSING_S = 0.5;
 
 export interface Properties extends Size {
   /** Seconds. */
@@ -50,9 +52,12 @@ export class Video {
     const first = Math.max(0, await track.getFirstTimestamp()), duration = (await track.computeDuration()) - first;
     const { averagePacketRate: rate, packetCount } = await track.computePacketStats(100);
     if (!packetCount) throw new Trouble("noVideo", { name: file.name });
+    // The header of a file that was cut off promises more than there is.
+    const promised = (await input.getDurationFromMetadata()) ?? 0, there = await input.computeDuration();
+    if ((packetCount > 1 && duration <= 0) || promised > 1.1 * there + MISSING_S) throw new Trouble("damaged");
     const audio = await input.getPrimaryAudioTrack();
     const droppedAudio = audio && !(await audioOptions(audio)) ? await audioName(audio) : null;
-    return new Video({ width: track.displayWidth, height: track.displayHeight, duration, rate, droppedAudio }, track, first);
+    return new Video({ width: track.displayWidth, height: track.displayHeight, duration, rate: rate > 0 && Number.isFinite(rate) ? rate : 1, droppedAudio }, track, first);
   }
 
   /** The frame that is shown at a time. */
@@ -66,14 +71,17 @@ export class Video {
   /** Upright SDR frames of a size, timed from the start of the range. The caller closes them. */
   async *frames({ start, end }: Range, size: Size): AsyncGenerator<VideoSample> {
     const from = await this.origin(start), to = this.first + end;
+    let reached = from;
     for await (const sample of new VideoSampleSink(this.track).samples(start ? from + TOLERANCE_S : from, to - TOLERANCE_S)) {
       const begins = Math.max(from, sample.timestamp), ends = Math.min(to, sample.timestamp + sample.duration);
+      reached = ends;
       sample.setTimestamp(begins - from);
       sample.setDuration(Math.max(0, ends - begins));
       const sizes = [[sample.codedWidth, sample.codedHeight], [sample.displayWidth, sample.displayHeight]];
       const ready = !isHdr(sample) && !sample.rotation && !sample.flip && sizes.every(([width, height]) => width === size.width && height === size.height);
       yield ready ? sample : await sample.transform({ ...size, fit: "fill", alpha: "discard" }).finally(() => sample.close());
     }
+    if (!Number.isFinite(end) && reached < this.first + this.properties.duration - MISSING_S) throw new Trouble("damaged");
   }
 
   /**
