@@ -7,6 +7,7 @@ import { LARGEST } from "./engine/quality.ts";
 import { files } from "./files.ts";
 import { Jobs } from "./jobs.ts";
 import { downloadNote, isolate, keepOffline } from "./offline.ts";
+import { presets } from "./presets.ts";
 import { explained, t } from "./strings.ts";
 import { Trouble } from "./trouble.ts";
 
@@ -54,7 +55,17 @@ const browser: Backend = {
     const { source: { rate }, url } = sources.get(id)!, offsets = await inTurn(worker => worker.offsets(id, options));
     return { source: { url, offset: offsets.source }, result: { url: result!.url, offset: offsets.result }, rate };
   },
+  cuts: async ({ id }, start, end) => (await worker()).cuts(id, start, end),
+  async comparison({ id, source, options }, layout, onProgress) {
+    const client = await worker(), timer = setInterval(async () => {
+      const fraction = await client.comparisonProgress(id, layout);
+      if (fraction !== null) onProgress({ fraction });
+    }, 500);
+    const file = await client.comparison(id, source.id, options, layout).catch(error => Promise.reject(explained(error))).finally(() => clearInterval(timer));
+    return URL.createObjectURL(new Blob([file], { type: "video/mp4" }));
+  },
 
+  presets,
   styleFiles: {
     // The other two are only accepted so that the error can say how to export them.
     suffixes: [".onnx", ".toml", ".safetensors"],

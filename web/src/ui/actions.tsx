@@ -156,8 +156,9 @@ function Comparison({ job: done, layout }: { job: Job; layout: "wipe" | "upright
   const progress = useSignal<number | null>(null), url = useSignal(""), name = done.result!.name.replace(/\.\w+$/, `-${layout}.mp4`);
   async function make() {
     if (progress.value !== null) return;
+    const update = ({ fraction }: Progress) => progress.value !== null && (progress.value = fraction ?? 0);
     progress.value = 0;
-    url.value = await backend.comparison!(done, layout, ({ fraction }) => (progress.value = fraction ?? 0)).finally(() => (progress.value = null));
+    url.value = await backend.comparison!(done, layout, update).finally(() => (progress.value = null));
     download(url.value, name);
   }
   return (

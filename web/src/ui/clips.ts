@@ -3,8 +3,9 @@ import { batch, effect } from "@preact/signals";
 import type { Job, Options, Source } from "./backend.ts";
 import { localError, t } from "./i18n.ts";
 import { playResult } from "./playback.ts";
+import { loadPresets } from "./presets.tsx";
 import {
-  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, optionsOf, playing, rangeOf, report,
+  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, optionsOf, playing, rangeOf, report, revision,
   selectedClips, setOptions, styleChanges, trimTo, updateClip,
 } from "./state.ts";
 import { load, store } from "./storage.ts";
@@ -58,6 +59,8 @@ export async function addStyle(file: File): Promise<void> {
   const style = await backend.styleFiles!.load(file), { styles } = capabilities.value;
   capabilities.value = { ...capabilities.value, styles: [...styles.filter(({ name }) => name !== style.name), style] };
   setOptions(styleChanges(style.name));
+  revision.value++; // it may have replaced a style of the same name
+  await loadPresets();
 }
 
 export const openFile: typeof backend.open = async (file, request) => {
@@ -122,7 +125,7 @@ export async function restoreClips(): Promise<void> {
   }));
   clips.value = found.filter(one => one !== undefined);
   showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(() => store("tray", clips.value.flatMap(({ key, source, selected, mask, start, duration, painted }): StoredClip[] => source ? [{
+  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, start, duration, painted }): StoredClip[] => source ? [{
     name: source.id, ticked: selected, seen: key === currentKey.value, mask, part: { start, duration },
     own: painted && { painted: painted.images, taken: painted.active, keyframes: painted.keyframes },
   }] : [])));

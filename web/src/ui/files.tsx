@@ -1,4 +1,5 @@
 /** The list of files, and the ways in which files arrive: chosen, dropped or pasted. */
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { addFiles, removeClip, showClip } from "./clips.ts";
 import { Button, progressText } from "./controls.tsx";
 import { Explanation } from "./errors.tsx";
@@ -43,6 +44,9 @@ async function filesIn(entry: FileSystemEntry): Promise<File[]> {
 
 export function FileList() {
   const sorted = clips.value.toSorted((one, other) => Number(Boolean(one.error)) - Number(Boolean(other.error))), many = sorted.length > 1;
+  const list = useRef<HTMLUListElement>(null);
+  useLayoutEffect(() => void list.current!.querySelector("[data-failed=true]")?.scrollIntoView({ block: "nearest" }),
+    [sorted.filter(one => one.error).length]);
   function remove(one: Clip) {
     removeClip(one);
     setTimeout(() => document.querySelector<HTMLElement>(".files button, #file")?.focus());
@@ -60,7 +64,7 @@ export function FileList() {
       <Button icon="close" label={t("remove_file", { title: one.title })} onClick={() => remove(one)} />
     </li>
   );
-  return <ul class="files" aria-label={t("files")}>{sorted.map(item)}</ul>;
+  return <ul class="files" ref={list} aria-label={t("files")}>{sorted.map(item)}</ul>;
 }
 
 function describe(one: Clip): string {

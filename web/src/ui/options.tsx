@@ -70,7 +70,7 @@ function Styles() {
       {painted?.keyframes && source.value && tile(t("your_keyframes"), { style: "painted" }, painted.active, undefined, { painted: painted.images })}
       {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
       {backend.styleFiles && (
-        <FileButton class="tile" accept={backend.styleFiles.suffixes.join()} onFiles={([file]) => addStyle(file)}>
+        <FileButton class="tile" title={t("style_file_about")} aria-label={t("style_file_about")} accept={backend.styleFiles.suffixes.join()} onFiles={([file]) => addStyle(file)}>
           <span class="thumbnail empty"><Icon name="add" /></span><span>{t("style_file")}</span>
         </FileButton>
       )}

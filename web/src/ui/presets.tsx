@@ -31,7 +31,7 @@ export function PresetPanel() {
       <li key={preset.id} class="preset row">
         <Button class="" onClick={() => setOptions(presetOptions(preset))}><img class="thumbnail" src={preset.imageUrl} alt="" />{preset.name}</Button>
         <Button {...named(t("compare"))} aria-pressed={isCompared} onClick={() => (compared.value = isCompared ? null : preset)}>{t("compare")}</Button>
-        {preset.fileUrl && <a class="chip" href={preset.fileUrl} download="" {...named(t("download"))}>{t("download")}</a>}
+        {preset.fileUrl && <a class="chip" href={preset.fileUrl} download={`${preset.name}.toml`} {...named(t("download"))}>{t("download")}</a>}
         {preset.command && <CopyButton text={preset.command} title={preset.command} {...named(t("copy_command"))}>{t("copy_command")}</CopyButton>}
         <Button {...named(t("delete"))} onClick={() => remove(preset)}>{t("delete")}</Button>
       </li>

@@ -9,8 +9,12 @@ export function load<Value>(name: string): Value | null {
   }
 }
 
-export function store(name: string, value: unknown): void {
+/** Returns whether it was stored. */
+export function store(name: string, value: unknown): boolean {
   try {
     localStorage.setItem(`scenivid-${name}`, JSON.stringify(value));
-  } catch {}
+    return true;
+  } catch {
+    return false;
+  }
 }

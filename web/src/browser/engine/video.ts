@@ -18,6 +18,9 @@ const TOLERANCE_S = 1e-3;
 /** Seconds that may be missing at the end of a video before it counts as damaged. */
 const MISSING_S = 0.5;
 
+/** Videos are written one at a time, because `encoder.ts` keeps the last frame of only one. */
+let writing = Promise.resolve();
+
 export interface Properties extends Size {
   /** Seconds. */
   duration: number;
@@ -88,7 +91,13 @@ export class Video {
    * Write an MP4 of `frames`, which it closes, with this video's audio in that range. No metadata is copied, because it
    * may hold the location.
    */
-  async write(into: WritableStream<StreamTargetChunk>, { start, end }: Range, size: Size, frames: AsyncIterable<VideoSample>): Promise<void> {
+  write(...values: Parameters<Video["encode"]>): Promise<void> {
+    const written = writing.then(() => this.encode(...values));
+    writing = written.catch(() => {});
+    return written;
+  }
+
+  private async encode(into: WritableStream<StreamTargetChunk>, { start, end }: Range, size: Size, frames: AsyncIterable<VideoSample>): Promise<void> {
     await seeWhatIsEncoded(size.width, size.height);
     const codec = await getFirstEncodableVideoCodec([...CODECS], size);
     if (!codec) throw new Trouble("noEncoder", { ...size });

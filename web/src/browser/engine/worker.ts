@@ -1,6 +1,8 @@
 /** The worker behind the browser app: everything that takes time happens here. Previews may overlap one running job. */
 import type { Estimate, Options, Quality } from "../../ui/backend.ts";
 import { Trouble } from "../trouble.ts";
+import { writeComparison, type Layout } from "./comparison.ts";
+import { findCuts } from "./cuts.ts";
 import { lastShown } from "./encoder.ts";
 import { findRenderer } from "./gl.ts";
 import { Model, type Device, type Planes } from "./model.ts";
@@ -27,6 +29,8 @@ let model: Model, known: Known;
 const renderer = findRenderer();
 const sources = new Map<string, Source>(), stores = new Map<string, Store>();
 const timings = new Map<string, Promise<Timing>>(), outputs = new Map<string, Planes>();
+/** The progress of the before/after videos that are being made. */
+const compared = new Map<string, number>();
 let running: AbortController | null = null;
 
 const calls = {
@@ -105,13 +109,34 @@ const calls = {
     return { source, result: video ? source - (await video.origin(start ?? 0)) : 0 };
   },
 
+  /** It waits for timings, which it would distort. */
+  cuts: (id: string, start: number, end: number) => findCuts(sources.get(id)!.video!, start, end, () => Promise.allSettled(timings.values())),
+
+  /** A before/after video of a finished job. Its file exists until `forget`, or until it is made again. */
+  async comparison(job: string, id: string, { start }: Options, layout: Layout): Promise<Blob> {
+    const key = `${job}/${layout}`;
+    await calls.forget(key);
+    const store = await newStore();
+    stores.set(key, store);
+    try {
+      await writeComparison(store.into, sources.get(id)!.video!, start ?? 0, await stores.get(job)!.file(), layout, fraction => compared.set(key, fraction));
+      return await store.file();
+    } finally {
+      compared.delete(key);
+    }
+  },
+
+  comparisonProgress: async (job: string, layout: Layout) => compared.get(`${job}/${layout}`) ?? null,
+
   async cancel(): Promise<void> {
     running?.abort();
   },
 
   async forget(job: string): Promise<void> {
-    await stores.get(job)?.forget();
-    stores.delete(job);
+    for (const [key, store] of [...stores].filter(([key]) => key === job || key.startsWith(`${job}/`))) {
+      stores.delete(key);
+      await store.forget();
+    }
   },
 };
 
