@@ -1,6 +1,6 @@
-"""Measure the warping error of styles after encoding with H.264, and their processor time.
+"""Measure the warping error of styles after encoding, and their processor time.
 
-    python eval/textures.py CLIP … [--style aozora manga watercolor retro] [--duration 1] [--keep DIR]
+    python eval/textures.py CLIP … [--style aozora manga watercolor retro] [--codec ffv1] [--keep DIR]
 
 Each cell is E_warp of the decoded output divided by that of the source. The value in brackets is measured at
 a width of 96 pixels, where halftone dots have merged into tones. The last column is the processor time of
@@ -16,7 +16,6 @@ from itertools import pairwise
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-import cv2
 import numpy as np
 
 from scenivid import StylizeSettings, stylize
@@ -33,7 +32,7 @@ def warping_error(clip: Path, output: Path, window: Window) -> float:
     with open_together([clip, output], window) as together:
         for before, now in pairwise(moment.frames for moment in together):
             first, second = (
-                cv2.convertScaleAbs(np.tensordot(LUMA, one[0], 1), alpha=255) for one in (before, now)
+                np.rint(255 * np.tensordot(LUMA, one[0], 1)).astype(np.uint8) for one in (before, now)
             )
             errors.append(
                 warp_error(before, now, pair_flow(flow.between(first, second), flow.between(second, first)))
@@ -48,6 +47,7 @@ def main() -> None:
     parser.add_argument("clips", type=Path, nargs="+")
     parser.add_argument("--style", nargs="+", default=["aozora", "manga", "watercolor", "retro"])
     parser.add_argument("--duration", type=Fraction, default=Fraction(1), help="in seconds")
+    parser.add_argument("--codec", default="h264", help="ffv1 is lossless")
     parser.add_argument("--keep", type=Path, help="an existing folder for the stylized clips")
     args = parser.parse_args()
     print("| Style |", " | ".join(clip.stem for clip in args.clips), "| Time |")
@@ -57,9 +57,13 @@ def main() -> None:
         for style in args.style:
             cells = []
             for clip in args.clips:
-                output = (args.keep or Path(scratch)) / f"{clip.stem}-{Path(style).stem}.mp4"
+                output = (args.keep or Path(scratch)) / f"{clip.stem}-{Path(style).stem}.mkv"
                 began = time.process_time()
-                stylize(clip, output, StylizeSettings(style, duration=args.duration, overwrite=True))
+                stylize(
+                    clip,
+                    output,
+                    StylizeSettings(style, codec=args.codec, duration=args.duration, overwrite=True),
+                )
                 seconds[style] += time.process_time() - began
                 ratios = (
                     warping_error(clip, output, Window(None, args.duration, None, side))

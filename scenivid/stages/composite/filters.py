@@ -37,6 +37,12 @@ def soft(image: Plane, sigma: float) -> Plane:
     return np.asarray(cv.GaussianBlur(image, (side, side), sigma, borderType=cv2.BORDER_REPLICATE))
 
 
+def steepness(image: Plane) -> Plane:
+    """The sum of the absolute Sobel derivatives of [h, w]; a slope of 1 per pixel gives 8."""
+    across, down = (np.abs(cv.Sobel(image, -1, *axis)) for axis in ((1, 0), (0, 1)))
+    return np.asarray(across + down)
+
+
 def to_bytes(plane: Plane | Grey, gain: float = 255, offset: float = 0) -> Grey:
     """`plane * gain + offset`, rounded and clamped to 8 bits."""
     return np.asarray(cv.addWeighted(plane, gain, plane, 0, offset, dtype=cv2.CV_8U), np.uint8)

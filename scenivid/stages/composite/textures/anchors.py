@@ -45,7 +45,10 @@ class Anchor:
         width = motion.flow.shape[1]
         x, y = (before + now / width for before, now in zip(self.shift, motion.pan, strict=True))
         flow = resized(motion.flow, tuple(-(-side // 4) for side in motion.flow.shape[:2]))
-        along, own = flow * np.float32(flow.shape[1] / width), (flow - np.float32(motion.pan)) / width
+        along, own = (
+            flow * np.float32(flow.shape[1] / width),
+            (flow - np.array(motion.pan, np.float32)) / width,
+        )
         drifts = [
             _relaxed(cv.remap(drift, along, None, FETCH, borderMode=cv2.BORDER_REPLICATE) + own)
             for drift in self.drifts or (np.zeros_like(flow),) * 2
@@ -54,7 +57,7 @@ class Anchor:
         fade = min(max(self.fade, strain / _STRAIN), self.fade + _FASTEST)
         if fade >= 1:
             # With the median as its offset, the new set matches the old one on the background.
-            renewed = np.zeros_like(flow) + np.median(drifts[1], axis=(0, 1))
+            renewed = np.full_like(flow, np.median(drifts[1], axis=(0, 1)))
             return Anchor((x, y), (drifts[1], renewed), 0.0)
         return Anchor((x, y), tuple(drifts), fade)
 

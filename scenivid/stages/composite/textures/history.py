@@ -13,7 +13,7 @@ import numpy as np
 
 from scenivid.flow.dis import Dis, Grey
 from scenivid.stages.analyse.camera import camera_of
-from scenivid.stages.composite.filters import blurred, smoothstep, soft
+from scenivid.stages.composite.filters import blurred, smoothstep, soft, steepness
 from scenivid.stages.plane_tools import Maps, blend, cv, enlarged, resized
 from scenivid.stages.planes import Plane
 
@@ -94,7 +94,7 @@ class History:
 def _detail(grey: Grey) -> Plane:
     """1 where an image has more structure than its noise, and 0 where it is plain."""
     calm = soft(grey.astype(np.float32), 1.3)
-    slopes = cv.blur(cv.add(*(np.abs(cv.Sobel(calm, -1, *axis)) for axis in ((1, 0), (0, 1)))), (9, 9))
+    slopes = cv.blur(steepness(calm), (9, 9))
     noise = min(float(np.quantile(slopes[::4, ::4], 0.05)), 5.0)
     return smoothstep(slopes, 1.5 + 1.7 * noise, 6 + 2.5 * noise)
 
@@ -104,7 +104,9 @@ def _camera(flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:
     height, width = detail.shape
     if min(height, width) <= 24:
         return np.zeros((1, 1, 2), np.float32), [0.0, 0.0]
-    view = camera_of(np.moveaxis(flow[::3, ::3], 2, 0) / 3, 0.003 + detail[::3, ::3]).view
+    view = camera_of(
+        np.moveaxis(flow[::3, ::3], 2, 0) / np.float32(3), detail[::3, ::3] + np.float32(0.003)
+    ).view
     size = -(-height // 8), -(-width // 8)
     places = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
     camera = (cv.perspectiveTransform(places, view) - places) * (width, height)

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.filters import blurred, smoothstep, soft, stairs, to_bytes
+from scenivid.stages.composite.filters import blurred, smoothstep, soft, stairs, steepness, to_bytes
 from scenivid.stages.composite.textures.ground import Ground
 from scenivid.stages.composite.textures.parameters import Posterize
 from scenivid.stages.plane_tools import blend, cv, enlarged, resized
@@ -69,7 +69,7 @@ def _tones(ground: Ground, count: int) -> Plane:
         cv.LUT(level, stairs(edges, paints.tolist(), width)) for width in (0.012, 0.55 / count)
     )
     # In wide, even areas one tone fades into the next, since a hard border would wander across them.
-    slope = sum(np.abs(cv.Sobel(small, -1, *axis)) for axis in ((1, 0), (0, 1)))
+    slope = steepness(small)
     share = smoothstep(blurred(np.minimum(slope, 0.08), 6 * ground.scale) * ground.scale, 0.003, 0.013)
     error = 0.92 * (blend(airbrushed, hard, enlarged(share, size)) - luma)
     bias = skin * blurred(resized(error, skin.shape) * skin, 25 * ground.scale)

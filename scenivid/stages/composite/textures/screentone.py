@@ -42,7 +42,9 @@ def draw_screentone(canvas: Canvas, ground: Ground, tone: Screentone) -> None:
         cv.min(page, cv.max(screen, above(lightness), dst=screen), dst=page)
     if tone.hatching > 0:
         top = _BLACK + 0.3 * tone.hatching
-        bare = enlarged(to_bytes(soft(skin, 2 * ground.scale), 2000, -300), size)  # skin is never hatched
+        bare = cv.resize(
+            to_bytes(soft(skin, 2 * ground.scale), 2000, -300), size[::-1]
+        )  # skin is never hatched
         plain = cv.max(above(top), bare)
         width = to_bytes(light, -420, 125 + 420 * top)
         strokes = anchor.rigid(patterns.hatching(1.2 * period), size)
@@ -70,4 +72,4 @@ def _lightness(ground: Ground, skin: Plane) -> Plane:
     detail = light - enlarged(around, light.shape)
     light += enlarged(skin * change - (1 - skin) * deeper, light.shape)
     light += 2 * detail - 1.5 * np.clip(detail, -0.04, 0.05)  # small features reach black and white
-    return light
+    return np.asarray(light)

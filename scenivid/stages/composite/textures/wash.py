@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.filters import blurred, smoothstep, soft, stairs, to_bytes
+from scenivid.stages.composite.filters import blurred, smoothstep, soft, stairs, steepness, to_bytes
 from scenivid.stages.composite.textures import patterns
 from scenivid.stages.composite.textures.ground import Ground
 from scenivid.stages.composite.textures.parameters import Paper, Wash
@@ -29,12 +29,9 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
     luma = soft(_displaced(image.luma, x, y, 0.7 * scale), 0.35 + 0.7 * scale)
     # The paper shines through the paint, so all is lighter than in the source, but skin keeps its depth.
     value = (
-        0.08
-        + 0.91 * luma
-        + (0.62 * ground.exposure**0.7)
-        * (1 - skin * np.minimum(1.2 - 0.5 * luma, 1.1))
-        * luma
-        * (1.1 - luma)
+        0.075
+        + 0.905 * luma
+        + (0.62 * ground.exposure**0.7) * (1 - skin * np.minimum(1.2 - 0.5 * luma, 1.1)) * luma * (1.1 - luma)
     )
     glazed = _glazed(value, skin, scale)
     pooled = soft(np.clip(soft(glazed, 3.2 * scale) - glazed, 0, 0.024), 0.9 * scale + 0.3)
@@ -80,7 +77,7 @@ def _glazed(value: Plane, skin: Plane, scale: float) -> Plane:
     """Divide shading into layers with hard edges. Even areas and skin are painted wet in wet, without."""
     broad = soft(value, 2 * scale)
     small = resized(broad, tuple(-(-side // 2) for side in broad.shape))
-    slope = sum(np.abs(cv.Sobel(small, -1, *axis)) for axis in ((1, 0), (0, 1)))
+    slope = steepness(small)
     dry = enlarged(smoothstep(soft(slope, scale) * scale, 0.01, 0.06), value.shape) * (0.75 - 0.45 * skin)
     return np.asarray(
         np.clip(value + dry * (cv.LUT(to_bytes(broad), _GLAZES) - np.minimum(broad, 1.02)), 0.05, 1)
