@@ -19,6 +19,7 @@ from scenivid.styles.card import NEARLY, ModelCard
 if TYPE_CHECKING:
     import torch
 
+    from scenivid.styles.colour_grade import ColourGrade
     from scenivid.styles.interface import Stylizer
 
 
@@ -35,6 +36,8 @@ class Family:
     default is `LiteStylizer`, which says what it expects of the module."""
     enlarge: float = 1.0
     """Largest factor by which small frames are enlarged towards the card's inference size."""
+    graded: Callable[[Stylizer, ColourGrade], Stylizer] | None = None
+    """Merges a style file's colour grade into a loaded model. The default applies a LUT after the model."""
 
 
 def families() -> dict[str, str]:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Sequence
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -19,9 +17,8 @@ from scenivid.styles.colour_table import (
     table_tensor,
     tabulate,
 )
-from scenivid.styles.graph_style import GraphStyle
+from scenivid.styles.families import family_of
 from scenivid.styles.interface import StyleState, Stylizer, Wrapper
-from scenivid.styles.pyramid.shape import PyramidParams
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -30,23 +27,12 @@ if TYPE_CHECKING:
 
 
 def with_grade(style: Stylizer, grade: ColourGrade | None) -> Stylizer:
-    """`style`, fresh from loading, with a grade. It is weakened along with the model's strength.
-
-    A pyramid network ends in a 3D LUT anyway, which takes the grade at no cost. Others get a LUT after them.
-    """
+    """A loaded model with a grade, which is weakened along with the model's strength."""
     if grade is None:
         return style
-    if style.card.architecture != "pyramid":
-        return Graded(style, tabulate(grade.over(None).softened(style.strength)))
-    look = grade.over(PyramidParams(**style.card.params).look).softened(style.strength)
-    graded: Any = copy.copy(style)
-    if isinstance(style, GraphStyle):
-        graded.weights = replace(style.weights, params=replace(style.weights.params, look=look))
-    else:  # `at` builds a new module from the params
-        network = copy.copy(graded.network)
-        network.params = replace(network.params, look=look)
-        graded.network = network.at(1.0).requires_grad_(False).to(memory_format=torch.channels_last)
-    return cast(Stylizer, graded)
+    if merge := family_of(style.card.architecture).graded:
+        return merge(style, grade)
+    return Graded(style, tabulate(grade.over(None).softened(style.strength)))
 
 
 class Graded(Wrapper):

@@ -273,7 +273,7 @@ def _whole(info: VideoInfo, settings: StylizeSettings, frames: int) -> Whole:
 def _share(settings: StylizeSettings, sticks: list[Yardstick], timings: list[Timing]) -> float | None:
     """How near an embedded style's network comes to the speed of matrix multiplication at 960x540."""
     spent = [one.ms_per_frame for one in timings if one.name == "stylize" and one.size == "960x540"]
-    if not spent or not spent[0] or settings.style == "none" or Path(settings.style).suffix == ".onnx":
+    if not spent or not spent[0] or settings.model == "none" or Path(settings.model).suffix == ".onnx":
         return None
     if find_spec("torch") is None:
         return None

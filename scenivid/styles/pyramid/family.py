@@ -1,8 +1,12 @@
 """The network of the built-in styles, from model version 5 on."""
 
+import copy
+from dataclasses import replace
 from typing import Any
 
+from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard
+from scenivid.styles.colour_grade import ColourGrade
 from scenivid.styles.families import Family
 from scenivid.styles.graph_style import GraphStyle
 from scenivid.styles.pyramid.painter import PyramidPainter, pyramid_graph
@@ -23,4 +27,17 @@ def _network(params: Any) -> Any:
     return Pyramid(PyramidParams(**params))
 
 
-FAMILY = Family(_network, _Graph.load)
+def _graded(style: Any, grade: ColourGrade) -> Any:
+    """The network ends in a 3D LUT anyway, so a grade costs nothing per frame."""
+    look = grade.over(PyramidParams(**style.card.params).look).softened(style.strength)
+    graded = copy.copy(style)
+    if isinstance(style, GraphStyle):
+        graded.weights = replace(style.weights, params=replace(style.weights.params, look=look))
+    else:  # `at` builds a new module from the params
+        network = copy.copy(style.network)
+        network.params = replace(network.params, look=look)
+        graded.network = network.at(1.0).requires_grad_(False).to(memory_format=torch.channels_last)
+    return graded
+
+
+FAMILY = Family(_network, _Graph.load, graded=_graded)
