@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
+from functools import cached_property
 from threading import Lock
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -54,6 +55,11 @@ class Stylizer:
     precision: str = "own"
     engine: str = "own"
     """The values of `--precision` and `--engine` that are in effect; "own" where there is no choice."""
+
+    @cached_property
+    def name(self) -> str:
+        """The name on its card."""
+        return self.card.name
 
     def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
         """Stylize the next frame on the host.
