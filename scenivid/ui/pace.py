@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import prod
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.output_size import output_shape
+from scenivid.engine.quality import inference_side
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.stages.finish.planes import painting_size
 from scenivid.styles.card import PAINTED_AT
@@ -18,12 +21,16 @@ from scenivid.ui.choices import PAINTED, Choices
 from scenivid.ui.sources import Source, probed
 from scenivid.ui.work.jobs import Job
 from scenivid.ui.work.queue import Queue
+from scenivid.video.size import Shape
 
 _BEGIN_S = 2.0
 """Seconds until a job's process paints, about."""
-_OUTPUT_SHARE = 0.25
-"""Time for a pixel of the result (decoding, upscaling, encoding) relative to a painted one; fitted to the
-speeds of `aozora` at 540p, 1080p and 2160p."""
+_SOURCE_SHARE, _OUTPUT_SHARE = 0.07, 0.18
+"""Time for a pixel of the source (decoding) and of the result (upscaling, encoding) relative to a painted
+one; fitted to the speeds of `aozora` at 540p, 1080p and 2160p."""
+_REUSE_SHARE, _REUSE_PIXELS = 0.6, 640 * 360
+"""Share of the painted pixels that `standard` and `draft` compute in typical footage, in frames of at least
+so many pixels."""
 _EFFECT_SHARE = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
 _FEWEST_FRAMES = 10
@@ -47,12 +54,16 @@ Measure = Callable[[Source, Choices], tuple[float, tuple[int, int]]]
 def estimate(
     queue: Queue, sources: Sequence[Source], choices: Choices, measure: Measure | None = None
 ) -> dict[str, Any]:
-    """Frames of these sources, and the seconds that they will take; None if nothing tells."""
+    """Frames of these sources, and the seconds that they will take; None if nothing tells.
+
+    Raises:
+        ConfigError: the size is too large.
+    """
     counts = [_frames(source, choices) for source in sources]
     pace = _of_jobs(queue, choices, alike=True)
     if pace is None and measure is not None and sources:
         took, size = measure(sources[0], choices)
-        pace = Pace(took / _work(size, choices), _BEGIN_S)
+        pace = Pace(took / _work(size, choices, still=True), _BEGIN_S)
     pace = pace or _of_jobs(queue, choices, alike=False)
     if pace is None:
         return {"frames": sum(counts), "seconds": None}
@@ -72,21 +83,43 @@ def painted_pixels(size: tuple[int, int], choices: Choices) -> int:
             card = card_of(choices.style)
         except ScenividError:  # it was there when that job ran
             card = None
-    usual = (card and card.paint) or PAINTED_AT
+    usual = inference_side(_settings(choices), (card and card.paint) or PAINTED_AT)
     short = {"auto": usual, "full": None}[choices.paint] if isinstance(choices.paint, str) else choices.paint
     small = painting_size(*size, short)
     larger = enlarged_size(card, size) if card and choices.paint == "auto" and small == size else None
     return prod(larger or small)
 
 
-def _work(size: tuple[int, int], choices: Choices) -> float:
-    """The cost of a frame of this height and width without effects, in painted pixels."""
-    return painted_pixels(size, choices) + _OUTPUT_SHARE * prod(size)
+def output_size(size: tuple[int, int], choices: Choices, still: bool = False) -> tuple[int, int]:
+    """Height and width of the result, given those of the source.
+
+    Raises:
+        ConfigError: it would be too large.
+    """
+    shape = output_shape(replace(_settings(choices), size=choices.size), Shape(size[1], size[0]), still)
+    return shape.height, shape.width
+
+
+def _work(size: tuple[int, int], choices: Choices, still: bool = False) -> float:
+    """The cost of a frame of this height and width without effects, in painted pixels.
+
+    Args:
+        still: it is a preview, which keeps its size and reuses nothing.
+    """
+    output, settings = size if still else output_size(size, choices), _settings(choices)
+    painted = painted_pixels(output, choices)
+    whole = still or settings.quality == "best" or settings.like or settings.twos or not settings.consistency
+    share = 1.0 if whole or painted < _REUSE_PIXELS else _REUSE_SHARE
+    return share * painted + _SOURCE_SHARE * prod(size) + _OUTPUT_SHARE * prod(output)
+
+
+def _settings(choices: Choices) -> StylizeSettings:
+    return choices.settings(files={name: Path(name) for name in choices.uploads})
 
 
 def _effects(choices: Choices) -> float:
     """The factor by which effects lengthen a run."""
-    effects = choices.settings(files={name: Path(name) for name in choices.uploads}).effects
+    effects = _settings(choices).effects
     return 1 + _EFFECT_SHARE * (bool(effects.sky) + bool(effects.faces or effects.only))
 
 

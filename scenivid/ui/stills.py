@@ -262,7 +262,13 @@ def _without_folders(files: Files) -> Iterator[None]:
 
 def _pace_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
     """What the time of a painting depends on."""
-    return settings.style, settings.paint, settings.effects, *clip.array.shape[2:]
+    return (
+        settings.style,
+        settings.paint,
+        settings.quality == "draft",
+        settings.effects,
+        *clip.array.shape[2:],
+    )
 
 
 def poster(path: Path) -> bytes:

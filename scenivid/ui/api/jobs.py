@@ -14,7 +14,7 @@ from scenivid.ui.api.answers import inline, json_of, user_of
 from scenivid.ui.api.bodies import DIALS, SOURCE, body
 from scenivid.ui.archive import distinct, zipped
 from scenivid.ui.choices import Choices
-from scenivid.ui.pace import estimate
+from scenivid.ui.pace import estimate, output_size
 from scenivid.ui.stills import poster
 from scenivid.ui.studio import Studio, wanted
 from scenivid.ui.work import latest_frame
@@ -47,7 +47,7 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
         openapi_extra=body(
             {"sources": {"type": "array", "items": SOURCE, "description": "names of sources"}}, DIALS
         ),
-        summary="Estimate the frames and seconds of jobs for these `sources`",
+        summary="Estimate the frames and seconds of jobs for these `sources`, and the first one's size",
     )
     async def estimated(request: Request) -> dict[str, Any]:
         values = await json_of(request)
@@ -59,7 +59,12 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
         def found() -> dict[str, Any]:
             sources = [studio.sources.find(user, name) for name in names]
             studio.files(user, choices)  # refuses what a job would refuse
-            return estimate(queue, sources, choices, studio.stills.frame_s)
+            answer = estimate(queue, sources, choices, studio.stills.frame_s)
+            for first in sources[:1]:
+                answer["height"], answer["width"] = output_size(
+                    (first.height, first.width), choices, first.still
+                )
+            return answer
 
         return await run_in_threadpool(found)
 
