@@ -6,6 +6,7 @@ import logging
 import os
 import signal
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -51,6 +52,27 @@ def few_colours(monkeypatch: pytest.MonkeyPatch) -> None:
     """Palettes are compared and moved by a sample that is enough for small pictures."""
     monkeypatch.setattr("scenivid.perception.transport._SIDE", 48)
     monkeypatch.setattr("scenivid.perception.transport._POINTS", 300)
+
+
+@pytest.fixture
+def own_home(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """What a test installs or caches goes into its own folder."""
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
+
+
+@pytest.fixture
+def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
+    """`styles learn` takes a few steps on small crops."""
+    from scenivid.learn import recipe
+
+    base = recipe._BASE
+    small = replace(base, run=replace(base.run, steps=50), size=48, crop=48, batch=1, heads=1)
+    monkeypatch.setattr(recipe, "_BASE", small)
+    monkeypatch.setattr(recipe, "_PAIRS", 4)
+    monkeypatch.setattr(recipe, "_SIDE", 64)
+    monkeypatch.setattr("scenivid.learn.run._MOST_PHOTOS", 3)
+    monkeypatch.setattr("scenivid.learn.measure._SIDE", 64)
+    monkeypatch.setattr("scenivid.learn.measure._CROPS", 12)
 
 
 @pytest.fixture

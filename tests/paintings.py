@@ -1,4 +1,4 @@
-"""A painter of few means, films that it paints frames of, and a clock for trainings of few steps."""
+"""A painter of few means, and films that it paints frames of."""
 
 from __future__ import annotations
 
@@ -6,13 +6,8 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-import pytest
 
-from scenivid.learn import few_shot
-from scenivid.painted import learn
 from scenivid.pixels import Bitmap
-
-SMALL = few_shot.FewShot(crop=64, batch=2)
 
 
 def scene(seed: int, width: int = 260, height: int = 140) -> Bitmap:
@@ -86,25 +81,3 @@ def save(picture: Bitmap, path: Path) -> Path:
     path.parent.mkdir(exist_ok=True)
     cv2.imwrite(str(path), picture[..., ::-1])
     return path
-
-
-class Ticking:
-    """A clock that goes on at each look, so that trainings have as many steps on every machine."""
-
-    def __init__(self) -> None:
-        self.now = 0.0
-
-    def monotonic(self) -> float:
-        self.now += 0.25
-        return self.now
-
-
-@pytest.fixture
-def ticking(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Ticking:
-    """Such a clock wherever pairs are learnt, and a place of its own for what is kept."""
-    clock = Ticking()
-    for module in (few_shot, learn):
-        monkeypatch.setattr(module, "time", clock)
-    monkeypatch.setattr(learn, "_HOW", SMALL)
-    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    return clock

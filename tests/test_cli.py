@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import shlex
 import shutil
-from functools import partial
 from importlib import import_module
 from itertools import islice
 from pathlib import Path
@@ -15,14 +14,11 @@ import click
 import cv2
 import numpy as np
 import pytest
-from small_runs import random_style
 
 from scenivid.cli import COMMANDS, main
 from scenivid.cli.command import Command
 from scenivid.cli.parameters import Seconds
 from scenivid.evaluation.tally import Networks
-from scenivid.learn.recipe import Recipe
-from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.styles.zoo import find
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -121,13 +117,8 @@ def test_every_example_of_the_help_works(
     if words[0] == "bench":
         monkeypatch.setattr("scenivid.engine.bench.measure.SIZES", ((64, 96),))
         monkeypatch.setattr("scenivid.engine.bench.yardsticks._SIDE", 64)
-    if words[:2] == ["styles", "learn"] and "--pairs" not in words:
-        params = LiteParams((16, 16, 16), (0, 0), (1,), (1, 0), dial=True)
-        words += ["--from", random_style(home, params)]
-        small = partial(Recipe, paint=96, crop=64, views=8, places=128, tone_steps=9, precision="fp32")
-        monkeypatch.setattr("scenivid.learn.run.Recipe", small)
-        monkeypatch.setattr("scenivid.learn.measure._SIDE", 64)
-        request.getfixturevalue("few_colours")
+    if words[:2] == ["styles", "learn"]:
+        request.getfixturevalue("short_learning")
     if "--minutes" in words:
         words[words.index("--minutes") + 1] = "0.02"
     assert _status(*words) == 0

@@ -50,7 +50,7 @@ ONLY_IN = {
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("flow/raft.py", "perception/", "training/"),
 }
-TRAIN_LEGACY = ("learn/", "training/")
+TRAIN_LEGACY = ("training/lite/", "training/translator/", "training/chain/recipe.py")
 """Programs that train or resume networks of an earlier generation."""
 
 

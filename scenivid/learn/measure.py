@@ -9,22 +9,24 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
+from scenivid.engine.loaded import Loaded
+from scenivid.engine.still import stylize_frame
 from scenivid.errors import ScenividError
 from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.ink import inked
 from scenivid.learn.gather import Material, picture
 from scenivid.machine.resampling import resize_area
 from scenivid.oklab import rgb_to_oklab
 from scenivid.perception.distances import kernel_distance
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.transport import palette_distance
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.pixels import Bitmap, Clip, to_float, to_pixels
 from scenivid.training.data.images import Entry
 from scenivid.training.run.log import grid
 
@@ -38,24 +40,31 @@ _FLICKER_S = Fraction(1)
 Paint = Callable[[Tensor], Tensor]
 
 
-def painter(network: Lite, ink: float) -> Paint:
-    """A network with its lines, [1, 3, H, W] in [0, 1]; H and W multiples of 16."""
-    network = network.eval().cpu()
+def painter(style: str) -> Paint:
+    """A style as a function of images, [1, 3, H, W] in [0, 1]."""
+    settings, loaded = StylizeSettings(style=style, sky="keep", glow=0.0, faces="keep"), Loaded()
 
-    @torch.no_grad()
     def paint(image: Tensor) -> Tensor:
-        return inked(network(image).float(), ink).clamp(0, 1)
+        result = stylize_image(settings, loaded, to_pixels(image)[0].permute(1, 2, 0).numpy())
+        return to_float(torch.from_numpy(result).permute(2, 0, 1)[None])
 
     return paint
 
 
+def stylize_image(settings: StylizeSettings, loaded: Loaded, pixels: Bitmap) -> Bitmap:
+    """An image, uint8 [H, W, 3], as `scenivid stylize` makes it."""
+    frame = Clip(np.ascontiguousarray(pixels.transpose(2, 0, 1))[None], (Fraction(0),))
+    return np.ascontiguousarray(stylize_frame(frame, settings, loaded).array[0].transpose(1, 2, 0), np.uint8)
+
+
 def measure(
-    material: Material, styles: dict[str, Paint], eye: EfficientNetLite0
+    material: Material, styles: dict[str, Paint], eye: EfficientNetLite0, photographs: bool = True
 ) -> tuple[dict[str, dict[str, float]], Tensor]:
     """Figures of each style, and a sheet: photographs, a row for each style, pictures.
 
     Args:
-        styles: by name; "photographs" (nothing painted) is added as the first.
+        styles: by name.
+        photographs: whether "photographs", unchanged, is added as the first style.
 
     Returns:
         By style: colour_distance (sliced Wasserstein, Oklab), kernel_distance (EfficientNet-Lite0, crops),
@@ -65,7 +74,7 @@ def measure(
     looks = [picture(Entry(path, path.name)) for path in material.held_pictures]
     wanted = _embedded(looks, eye)
     figures, rows = {}, []
-    for name, paint in {"photographs": _untouched, **styles}.items():
+    for name, paint in (({"photographs": _untouched} if photographs else {}) | styles).items():
         results = [paint(photo) for photo in photos]
         figures[name] = {
             "colour_distance": palette_distance(results, looks),

@@ -1,105 +1,91 @@
-"""Settings of `scenivid styles learn`."""
+"""The `train style` recipe of a `styles learn` run: the style that it starts from, and its ink."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import replace
 from pathlib import Path
-from typing import Literal
 
-from scenivid.errors import ConfigError
-from scenivid.styles.legacy.lite.network import Lite
-from scenivid.training.losses.temporal import MotionSettings
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.engine.settings import StylizeSettings
+from scenivid.styles.card import PAINTED_AT
+from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.places import find_here
+from scenivid.styles.pyramid.network import Pyramid
+from scenivid.training.data.images import scan
+from scenivid.training.recipe import RunSettings
+from scenivid.training.style.distillation import stylized
+from scenivid.training.style.examples import ink_of, mean_texture, read_examples, reduced
+from scenivid.training.style.filters import Array
+from scenivid.training.style.recipe import ANCHOR, Recipe, Weights
+
+PHOTOS, EXAMPLES, PAIRS = "training-data/photos", "training-data/examples", "training-data/pairs"
+"""Folders in a run, which hold its inputs at the inference size."""
+_STARTS = "aozora", "cel", "gouache"
+_SIDE = 288
+"""Side of the squares on which the built-in styles are compared with the examples, in pixels."""
+_PAIRS = 64
+"""Least number of squares that are cut from the photographs."""
+_PAIR_INK = 0.8
+"""Where there are targets, the network learns how strong each line is, and needs room for dark ones."""
+_BASE = Recipe(
+    run=RunSettings(steps=20_000, checkpoint_minutes=1.0, log_every=20, sample_every=0, tensorboard=False),
+    size=224,
+    heads=8,
+    batch=3,
+    weights=Weights(adversarial=0.0),
+    learning_rate=1e-3,
+    warmup=10,
+    decay=0.01,  # the clock ends a run, so the moving average takes the place of a schedule
+    ema=0.98,
+)
+_FROM_EXAMPLES = Weights(pixel=0.6, gradient=0.2, sharpness=0.0, line=0.2, detail=0.2, adversarial=0.0)
+"""The targets are the start's own output, so they only hold the content in place."""
 
 
-@dataclass(frozen=True)
-class Weights:
-    """Weight of each loss; 0 switches it off and saves its cost."""
+def for_examples(folder: Path, start: str | None, outlines: bool) -> Recipe:
+    """The recipe for the unpaired examples and the photographs in a run's folder.
 
-    anchor: float = 1.0
-    """Difference to the target (the start style's painting in the new colours) in pixels, edges and
-    regions."""
-    anchor_end: float = 0.9
-    """`anchor` at the end, lower so that texture may differ a little."""
-    flat: float = 1.5
-    """Difference in local contrast to that target."""
-    palette: float = 1.0
-    """Sliced Wasserstein distance of colours, in Oklab, to the pictures'."""
-    texture: float = 0.04
-    """The same of EfficientNet-Lite0's features at strides 2, 4 and 8, place by place."""
-    statistics: float = 0.015
-    """Means and deviations of the features' channels at all strides."""
-    content: float = 0.05
-    """Features at strides 8 and 16 stay those of the photograph."""
-    temporal: float = 3.0
-    """Difference between painting a moved picture and moving the painting."""
-    line: float = 0.3
-    """The line field stays near the start style's."""
-    contrast: float = 0.05
-    """StylePatchNCE; only with `enough` pictures."""
-    adversarial: float = 0.05
-    """A patch discriminator on the same features; only with `enough` pictures."""
+    Args:
+        start: any style; None for the built-in one whose flatness and edges are nearest to the examples'.
 
-
-@dataclass(frozen=True)
-class Recipe:
-    """Settings of one style that is learnt from pictures."""
-
-    program: Literal["learn"] = "learn"
-    run: RunSettings = field(
-        default_factory=lambda: RunSettings(
-            steps=1_000_000, checkpoint_minutes=1.0, log_every=20, sample_every=0, tensorboard=False
-        )
+    Raises:
+        ConfigError: there is no such style.
+    """
+    entries = scan(folder / PHOTOS)
+    recipe = replace(
+        _BASE, photos=folder / PHOTOS, examples=folder / EXAMPLES, views=-(-_PAIRS // len(entries))
     )
-    pictures: tuple[Path, ...] = ()
-    """Pictures of the look, without those held out."""
-    photos: Path = Path("data/open/photos")
-    """Folder of photographs or frames: the content that is painted."""
-    start: Path = Path("aozora.safetensors")
-    """The lite style to begin with."""
-    content: str = harmless("")
-    """Digest of the pictures and of the style to begin with: these may lie elsewhere when a run goes on."""
-    minutes: float = harmless(15.0)
-    ink: Literal["learn", "off"] = "learn"
-    """Whether the style draws lines, or only colours are judged."""
-    weights: Weights = field(default_factory=Weights)
-    first: float = 0.5
-    """Share of the time in which only the aims count: what the start style paints, recoloured."""
-    judged_every: int = 2
-    """After that, EfficientNet's losses are computed in one step of so many."""
-    tone: int = 48
-    """Width of the map of tones that a network without one is given."""
-    tone_steps: int = 600
-    """Steps in which that map alone is fitted to the pictures' colours."""
-    enough: int = 24
-    """Number of pictures from which a discriminator and StylePatchNCE help; with fewer they memorise them."""
-    paint: int = 540
-    """Shorter side, in pixels, at which photographs and pictures are looked at."""
-    crop: int = 160
-    batch: int = 2
-    moved: int = 1
-    """Crops in a step that are painted a second time, moved and with noise."""
-    motion: MotionSettings = field(
-        default_factory=lambda: MotionSettings(shift=0.02, turn=1.0, scale=0.01, bend=0.002, noise=0.015)
-    )
-    views: int = 64
-    """Crops of the pictures that are compared with, drawn once."""
-    places: int = 2048
-    """Places of a map that are compared at once."""
-    critic: int = 48
-    """Width of the discriminator's heads."""
-    scale_rate: float = 1e-3
-    """Learning rate of scales and shifts."""
-    learning_rate: float = 5e-4
-    """Learning rate of all other weights."""
-    clip: float = 1.0
-    ema: float = 0.98
-    precision: Literal["fp32", "bf16"] = "bf16"
+    networks = {name: found for name in ([start] if start else _STARTS) if (found := _pyramid(name))}
+    if not networks:
+        return replace(recipe, teacher=start, ink=_PAIR_INK * outlines, paint=PAINTED_AT)
+    examples = read_examples(folder / EXAMPLES, recipe.paint)
+    squares = [_middle(reduced(entry, recipe.paint)) for entry in entries[:: -(-len(entries) // 6)]]
+    ink, texture = ink_of(examples) * outlines, mean_texture(examples)
 
-    def __post_init__(self) -> None:
-        if self.crop % Lite.multiple or self.crop > self.paint:
-            raise ConfigError(f"crop must be a multiple of {Lite.multiple} and at most paint")
-        if not 0 <= self.moved <= self.batch:
-            raise ConfigError("moved must be at most batch")
-        if self.minutes <= 0:
-            raise ConfigError("minutes must be above 0")
+    def distance(name: str) -> float:
+        results = [stylized(networks[name], one, ink, networks[name].params.look) for one in squares]
+        return float((mean_texture(results) - texture).abs().sum())
+
+    name = start or min(networks, key=distance)
+    return replace(recipe, start=name, ink=ink, widths=networks[name].params.widths, weights=_FROM_EXAMPLES)
+
+
+def for_pairs(folder: Path, start: str | None) -> Recipe:
+    """The recipe for aligned pairs. A start that isn't a pyramid network is replaced by `ANCHOR`."""
+    network = _pyramid(start) if start else None
+    recipe = replace(_BASE, pairs=folder / PAIRS, start=ANCHOR, ink=_PAIR_INK, paint=PAINTED_AT)
+    return recipe if network is None else replace(recipe, start=start, widths=network.params.widths)
+
+
+def _pyramid(style: str) -> Pyramid | None:
+    """The network of a style that is a plain pyramid model."""
+    settings = StylizeSettings(style=style)
+    path = find_here(style)
+    if settings.model != style or settings.look.grade or path is None or path.suffix != ".safetensors":
+        return None
+    network = load_checkpoint(path)[0]
+    return network if isinstance(network, Pyramid) else None
+
+
+def _middle(image: Array) -> Array:
+    top, left = (max(0, (side - _SIDE) // 2) for side in image.shape[1:])
+    return image[:, top : top + _SIDE, left : left + _SIDE]

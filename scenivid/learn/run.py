@@ -1,56 +1,49 @@
-"""One command's work: pictures in, a style under a name out, with a card, a sheet and figures.
+"""`scenivid styles learn`: copies the inputs into the run's folder, chooses a recipe and runs `train style`.
 
-learnt = learn_style([Path("a.jpg"), Path("b.jpg")], LearnSettings("mine", minutes=15))
+learnt = learn_style([Path("a.jpg"), Path("b.jpg")], LearnSettings("mine", minutes=3))
 print(learnt.usage)
 """
 
 from __future__ import annotations
 
-import copy
-import hashlib
 import json
 import logging
 import shutil
 import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
 import torch
-import torch.nn.functional as F
-from torch import Tensor
 
 from scenivid.errors import ConfigError, listed
-from scenivid.learn.gather import Material, gather, picture
+from scenivid.learn.folder import RunFolder
+from scenivid.learn.gather import Material, gather
 from scenivid.learn.measure import measure, measure_flicker, painter
-from scenivid.learn.program import LearnProgram
-from scenivid.learn.recipe import Recipe
+from scenivid.learn.recipe import EXAMPLES, PHOTOS, for_examples
 from scenivid.machine.atomic import whole
-from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
-from scenivid.styles.checkpoint import UNKNOWN_LICENCE, ModelCard, load_checkpoint, read_card, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.offered import check_name, spelled
-from scenivid.styles.places import earlier_editions, lite_network, models_dir
-from scenivid.styles.zoo import entries, find
-from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
-from scenivid.training.run.log import grid, save_png
-from scenivid.training.run.loop import Progress, train
-from scenivid.training.run.watchdog import Sign
+from scenivid.styles.places import models_dir
+from scenivid.styles.zoo import entries
+from scenivid.training.data.images import Entry
+from scenivid.training.run.log import save_png
+from scenivid.training.run.loop import Progress
+from scenivid.training.style.examples import MOST
+from scenivid.training.style.recipe import ANCHOR, Recipe
+from scenivid.training.style.run import check_style, fit, prepare, write_style
 
 _log = logging.getLogger(__name__)
 
-_SIGNS = (
-    Sign("temporal", 0.5, True, "the output jumps when the input moves a little"),
-    Sign("anchor", 1.5, True, "the image content is lost"),
-)
-_USUAL_START = "aozora"
 _GAP = 2
 """White pixels between the rows of a sheet."""
-_FLICKER_LOOKS, _FLICKER_SHARE = 4.0, 0.1
-"""Time for measuring flicker, relative to measuring pictures; and its largest share of the whole time."""
-_SHEET_SIDE = (192, 288)
-"""Height and width of each picture on the sheet, in pixels."""
+_FLICKER_COST, _FLICKER_SHARE = 1.0, 0.1
+"""Time for measuring flicker, relative to measuring images; and its largest share of the whole time."""
+_SHEET_EVERY_S = 60.0
+_MOST_PHOTOS = 64
+"""Photographs that are trained on. The anchor keeps the network general, so more would add little."""
 
 
 @dataclass(frozen=True)
@@ -59,10 +52,10 @@ class LearnSettings:
 
     name: str
     """Name under which `--style` will find the style."""
-    minutes: float = 15.0
+    minutes: float = 3.0
     """Minutes for the whole run."""
     start: str | None = None
-    """The style to begin with; None for aozora, and with pairs for the nearest."""
+    """The style to build on; None for the nearest built-in one."""
     photos: Path | None = None
     """A folder of photographs, or a video; None takes what is at hand."""
     ink: Literal["learn", "off"] = "learn"
@@ -71,6 +64,8 @@ class LearnSettings:
     out: Path | None = None
     """Folder of the run; None: runs/NAME."""
     seed: int = 0
+    skin: Literal["keep", "restyle"] = "keep"
+    """Whether skin tones are protected from the colours of the examples."""
 
     def __post_init__(self) -> None:
         if not self.minutes > 0:
@@ -104,153 +99,130 @@ def learn_style(
 ) -> Learnt:
     """Learn a look from 1 to 500 pictures; the same call again resumes a stopped run.
 
-    OUT/sheet.png shows every minute how far it is. However it ends, the best so far is kept under the name.
+    OUT/sheet.png shows the progress every minute. However it ends, the latest model is kept under the name.
 
     Args:
         settings: `minutes` are all that it takes, gathering and measuring included.
         began: `time.monotonic()` when the minutes began; None for now.
 
     Raises:
-        ConfigError: the name is taken or none, the start is no lite style, or OUT holds another run.
+        ConfigError: the name is taken or none, there is no such start, or OUT holds another run.
         DataError: no usable pictures or photographs.
         DependencyError: the extra `train` isn't installed.
         DivergedError: the training broke down.
-        Cancelled: Ctrl-C or SIGTERM; the best so far is kept.
+        Cancelled: Ctrl-C or SIGTERM; the latest model is kept.
     """
     began = time.monotonic() if began is None else began
-    name, folder = check_free(settings.name), settings.folder
-    named = spelled(settings.start or _USUAL_START)
-    older = f"{named}-1"  # of an embedded style that isn't a lite network any more
-    start = find(older if older in earlier_editions() else named)
-    base, base_card = load_checkpoint(start)
-    if not isinstance(base, Lite):
-        raise ConfigError(f"{named} is a {base_card.architecture} network: --from takes a lite style")
-    folder.mkdir(parents=True, exist_ok=True)
+    start, folder = checked_start(settings), settings.folder
     material = gather(pictures, settings.photos, folder / "photos")
     for note in material.notes:
         _log.warning("%s", note)
-    recipe = _recipe(settings, material, start, base_card)
-    sheet = folder / "sheet.png"
+    options = start, settings.ink, settings.skin, settings.seed, settings.photos and settings.photos.name
+    run = RunFolder(folder, (*material.pictures, *material.held_pictures), options, began)
+    run.copy_images(EXAMPLES, [Entry(path, path.name) for path in material.pictures], MOST)
+    run.copy_images(PHOTOS, material.photos, _MOST_PHOTOS)
+    recipe = run.recipe(lambda: for_examples(folder, run.teacher or start, settings.ink == "learn"))
+    names = [path.name for path in material.pictures]
+    recipe = replace(
+        recipe,
+        description=f"Learnt from {len(names)} picture{'s' if len(names) > 1 else ''}: {listed(names, 12)}",
+        data=(
+            f"pictures: {listed(names, 12)}; licence: {settings.licence or 'not given'}",
+            f"content: {material.told}",
+        ),
+    )
+    eye, measuring = load_efficientnet(), time.monotonic()
+    figures, rows = measure(material, {"start": painter(recipe.teacher or recipe.start or ANCHOR)}, eye)
+    measure_s = time.monotonic() - measuring
+    clip = material.clip if _FLICKER_COST * measure_s < _FLICKER_SHARE * 60 * settings.minutes else None
 
-    def looked(rows: Tensor, figures: Mapping[str, float]) -> None:
-        rows = F.interpolate(rows, _SHEET_SIDE, mode="area")
-        with whole(sheet) as part:
-            save_png(grid(list(torch.split(rows, len(rows) // 3))), part)
+    def evaluate(style: Path) -> None:
+        latest, new = measure(material, {"learnt": painter(str(style))}, eye, photographs=False)
+        figures.update(latest)
+        with whole(folder / "sheet.png") as part:  # photographs, start, learnt style, examples
+            save_png(torch.cat([rows[:, : 2 * (rows.shape[1] + _GAP) // 3], new], 1), part)
 
-    held = torch.cat([_cut(picture(entry)) for entry in material.held_photos])
-    program = LearnProgram(recipe, list(material.photos), held, looked)
-    eye, looked_at = load_efficientnet(), time.monotonic()
-    before = measure(material, {"start": painter(copy.deepcopy(base).float(), program.start_ink)}, eye)
-    look_s = time.monotonic() - looked_at
-    total = 60 * settings.minutes
-    flickers = material.clip is not None and _FLICKER_LOOKS * look_s < _FLICKER_SHARE * total
-    after_s = (2 + _FLICKER_LOOKS * flickers) * look_s
-    style = folder / f"{name}.safetensors"
-    card = _card(settings, material, base, base_card, program)
+    limits = "Learnt in minutes: the palette, tone, flatness and lines of the images, not their brushwork."
+    reserve_s = measure_s * (1 + _FLICKER_COST * (clip is not None))
+    card = {"limits": limits, "notes": "; ".join(material.notes)}
+    style = train_style(run, recipe, settings, reserve_s, tell, card, evaluate)
+    evaluate(style)
+    return finished(style, settings, _figures(figures, material, clip, style), material.notes)
+
+
+def checked_start(settings: LearnSettings) -> str | None:
+    """The style to build on, after checking it and the new name.
+
+    Raises:
+        ConfigError: the name is taken or invalid, or there is no such style.
+    """
+    check_free(settings.name)
+    start = spelled(settings.start) if settings.start else None
+    if start is not None:
+        check_style(start)
+    return start
+
+
+def train_style(
+    run: RunFolder,
+    recipe: Recipe,
+    settings: LearnSettings,
+    reserve_s: float,
+    tell: Tell | None,
+    card: Mapping[str, str],
+    show: Callable[[Path], object],
+) -> Path:
+    """Train until `reserve_s` seconds of the time limit are left, and install the style.
+
+    Args:
+        card: fields of the model card.
+        show: called every minute with the latest style file.
+    """
+    recipe = replace(
+        recipe,
+        run=replace(recipe.run, seed=settings.seed),
+        skin=float(settings.skin == "keep"),
+        name=settings.name,
+        licence=settings.licence,
+    )
+    style, total = run.path / f"{settings.name}.safetensors", 60 * settings.minutes
+    until = time.monotonic() + total - reserve_s - run.spent()
+    if until <= time.monotonic() and settings.minutes <= run.minutes and style.is_file():
+        _log.warning(
+            "nothing more was learnt: of %g minutes, %.1f were already used; raise --minutes to continue",
+            settings.minutes, run.spent() / 60,
+        )  # fmt: skip
+        return style
+    program, shown_at = prepare(recipe, run.path, until), time.monotonic()
+    run.adopt(program)
+    command = f"scenivid styles learn{' --pairs' * bool(recipe.pairs)} --name {settings.name}"
 
     def export(step: int) -> None:
-        program.look()
-        _keep(style, program, replace(card, recipe=f"{card.recipe}, {step} steps"))
+        write_style(program, style, step, f"{command} --minutes {settings.minutes:g}", **card)
+        install(style, settings.name)
+        run.save(settings.minutes)
 
-    def progress(_: Progress) -> None:
+    def progress(now: Progress) -> None:
+        nonlocal shown_at
         if tell is not None:
-            tell(min(time.monotonic() - began + spent, total), total)
+            tell(min(run.spent(), total), total)
+        if shown_at + _SHEET_EVERY_S < time.monotonic() < until - _SHEET_EVERY_S / 2:
+            export(now.step)
+            show(style)
+            shown_at = time.monotonic()
 
-    begun = read_checkpoint(folder / CHECKPOINT) if (folder / CHECKPOINT).is_file() else None
-    spent = 0.0 if begun is None else float(begun["state"]["clock"]["spent"])
-    left = total - after_s - (time.monotonic() - began) - spent
-    if begun is None or settings.minutes > begun["recipe"]["minutes"]:
-        left = max(left, 1.0)  # the palette is there before the first step; and who gives more gets a step
-    if left > 0:
-        program.recipe = replace(recipe, minutes=(spent + left) / 60)
-        train(
-            program,
-            recipe if begun is None else _as_begun(recipe, begun["recipe"]),
-            folder,
-            recipe.run,
-            minutes=left / 60,
-            progress=progress,
-            signs=_SIGNS,
-            export=export,
-        )
-    if not style.is_file():
-        raise ConfigError(
-            f"{folder} already contains a run of {settings.minutes:g} minutes: raise --minutes to continue"
-        )
-    if left <= 0:
-        _log.warning(
-            "nothing more was learnt: of %g minutes, %.1f were already used, and evaluation needs the rest;"
-            " raise --minutes to continue", settings.minutes, spent / 60,
-        )  # fmt: skip
-    figures = _figures(material, style, before, program.ink, eye, flickers)
-    network, last = load_checkpoint(style)
-    save_checkpoint(style, network, replace(last, figures=figures), torch.float16)
-    install(style, name)
-    (folder / "figures.json").write_text(json.dumps(figures, indent=1), encoding="utf-8")
-    usage = f"scenivid stylize in.mp4 out.mp4 --style {name}"
-    return Learnt(style, sheet, figures, material.notes, usage)
+    fit(program, run.path, until, progress, export)
+    return style
 
 
-def _recipe(settings: LearnSettings, material: Material, start: Path, card: ModelCard) -> Recipe:
-    base = Recipe()
-    return replace(
-        base,
-        run=replace(base.run, seed=settings.seed),
-        pictures=material.pictures,
-        photos=settings.photos or Path("what was at hand"),
-        start=start,
-        content=_digest((start, *material.pictures)),
-        minutes=settings.minutes,
-        ink=settings.ink,
-        paint=card.paint or base.paint,
-    )
-
-
-def _as_begun(recipe: Recipe, begun: Mapping[str, Any]) -> Recipe:
-    """`recipe` with the places that are on record, if the same files lie elsewhere now."""
-    start, pictures = Path(begun["start"]), tuple(map(Path, begun["pictures"]))
-    known = begun.get("content") or _digest((lite_network(start), *pictures))
-    return replace(recipe, start=start, pictures=pictures) if known == recipe.content else recipe
-
-
-def _digest(files: Sequence[Path]) -> str:
-    """Of what the files hold; those that are gone count as empty."""
-    digest = hashlib.sha256()
-    for path in files:
-        digest.update(hashlib.sha256(path.read_bytes() if path.is_file() else b"").digest())
-    return digest.hexdigest()[:20]
-
-
-def _card(
-    settings: LearnSettings, material: Material, base: Lite, card: ModelCard, program: LearnProgram
-) -> ModelCard:
-    names = [path.name for path in material.pictures]
-    shown = listed(names, 12)
-    return ModelCard(
-        name=settings.name,
-        architecture="lite",
-        params=asdict(program.net.net.params),
-        description=f"Learnt from {len(names)} picture{'s' if len(names) > 1 else ''}: {shown}",
-        licence=settings.licence or UNKNOWN_LICENCE,
-        commercial_use=False,
-        data=(
-            f"pictures: {shown}; licence: {settings.licence or 'not given'}",
-            f"content: {material.told}",
-            f"start: {card.name} ({card.licence})",
-        ),
-        paint=card.paint,
-        ink=program.ink if base.params.line else None,
-        recipe=f"scenivid styles learn --name {settings.name} --minutes {settings.minutes:g} "
-        f"--from {settings.start or _USUAL_START}",
-        limits="Learnt in minutes: palette, tone and texture of the pictures, not their shapes.",
-        notes="; ".join(material.notes),
-    )
-
-
-def _keep(style: Path, program: LearnProgram, card: ModelCard) -> None:
-    """The best weights so far, in the run's folder and under the name."""
-    save_checkpoint(style, program.best.net, card, torch.float16)
-    install(style, card.name)
+def finished(style: Path, settings: LearnSettings, figures: dict[str, Any], notes: Sequence[str]) -> Learnt:
+    """Write the figures into the model card and beside it, and install the style."""
+    network, card = load_checkpoint(style)
+    save_checkpoint(style, network, replace(card, figures=figures), torch.float16)
+    install(style, settings.name)
+    (style.parent / "figures.json").write_text(json.dumps(figures, indent=1), encoding="utf-8")
+    usage = f"scenivid stylize in.mp4 out.mp4 --style {settings.name}"
+    return Learnt(style, style.parent / "sheet.png", figures, tuple(notes), usage)
 
 
 def check_free(name: str) -> str:
@@ -282,26 +254,12 @@ def install(style: Path, name: str) -> None:
 
 
 def _figures(
-    material: Material,
-    style: Path,
-    before: tuple[dict[str, dict[str, float]], Tensor],
-    ink: float,
-    eye: EfficientNetLite0,
-    flickers: bool,
+    measured: Mapping[str, Mapping[str, float]], material: Material, clip: Path | None, style: Path
 ) -> dict[str, Any]:
-    """Figures of the learnt style, beside `before`: of photographs and the start style; and the sheet."""
-    network, _ = load_checkpoint(style)
-    assert isinstance(network, Lite)
-    measured, rows = measure(material, {"learnt": painter(network.float(), ink)}, eye)
-    row = (rows.shape[1] + _GAP) // 3  # both sheets show photographs, a style's paintings, and pictures
-    with whole(style.parent / "sheet.png") as part:
-        save_png(torch.cat([before[1][:, : 2 * row], rows[:, row:]], 1), part)
     figures: dict[str, Any] = {
-        f"{key}_{name}": round(value, 4)
-        for name, values in (before[0] | measured).items()
-        for key, value in values.items()
+        f"{key}_{name}": round(value, 4) for name, values in measured.items() for key, value in values.items()
     }
-    flicker = measure_flicker(material.clip, style) if flickers and material.clip is not None else None
+    flicker = None if clip is None else measure_flicker(clip, style)
     if flicker is not None:
         figures["e_warp_over_source"] = round(flicker, 3)
     figures["held_out"] = (
@@ -310,12 +268,3 @@ def _figures(
         else f"{len(material.held_photos)} photographs; pictures are those learnt from"
     )
     return figures
-
-
-def _cut(image: Tensor) -> Tensor:
-    """2 : 3 in the middle, [1, 3, 240, 352]: as much as a look a minute may cost."""
-    height, width = image.shape[-2:]
-    tall, wide = min(height, width * 15 // 22), min(width, height * 22 // 15)
-    top, left = (height - tall) // 2, (width - wide) // 2
-    image = image[..., top : top + tall, left : left + wide]
-    return F.interpolate(image, (240, 352), mode="bicubic", antialias=True).clamp(0, 1)

@@ -29,6 +29,8 @@ def style_of_run(path: Path, name: str, held: Mapping[str, Any]) -> tuple[nn.Mod
             "`scenivid train pairs` and `train translator` create one from the stylegan2.pt in the same "
             "folder"
         )
+        if program == "style":
+            raise CheckpointError(f"{path} is only for resuming; import the .safetensors file beside it")
         raise CheckpointError(
             f"{path} is a checkpoint of `scenivid train {program}`: it contains no style"
             + (f"; {how}" if program in ("stylegan", "finetune") else "")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import logging
 from collections.abc import Callable
 from typing import Any
@@ -16,6 +17,7 @@ _DIFFUSION = {
 }  # fmt: skip
 """Defaults of the first release for pairs made by diffusion."""
 _GAN_BATCH = {"stylegan": 16, "finetune": 8}
+_SHARED_WITH_STYLE = "run", "paint", "crop", "batch", "size", "views", "workers", "cache"
 _CROP = 224
 """Default side of crops in `train lite` of the first release, in pixels."""
 
@@ -40,6 +42,8 @@ def translate(program: str | None, recipe: Table) -> None:
             _diffusion(recipe)
         if program == "lite":
             _lite(recipe)
+        if program == "chain":
+            _chain(recipe)
     except (TypeError, ValueError, ArithmeticError) as exc:
         raise ConfigError(f"recipe: a former key has an invalid value ({exc})") from exc
 
@@ -85,6 +89,25 @@ def _diffusion(recipe: Table) -> None:
         _log.info("recipe: the diffusion settings of photo have moved to diffusion")
     if recipe.get("pairs") == "diffusion":
         recipe["pairs"] = "diffusers"
+
+
+def _chain(recipe: Table) -> None:
+    """A chain's last stage was `lite`. Its length and its sizes apply to `style`, which replaces it."""
+    if isinstance(shares := recipe.get("shares"), dict) and "lite" in shares:
+        shares.setdefault("style", shares["lite"])
+    lite, style = recipe.get("lite"), recipe.get("style", {})
+    if not isinstance(lite, dict) or not isinstance(style, dict):
+        return
+    given = lite | dict(lite.get("pairs", {}))
+    shared = {key: given[key] for key in _SHARED_WITH_STYLE if given.get(key, "none") != "none"}
+    if "crop" in shared:
+        shared["crop"] = max(shared["crop"], 48)
+    if "size" in shared:
+        shared["size"] = max(shared["size"] // 2 * 2, shared.get("crop", 48))
+    recipe["style"] = copy.deepcopy(shared) | style
+    _log.info(
+        "recipe: the lite stage is replaced by style, which takes over: %s", ", ".join(shared) or "nothing"
+    )
 
 
 def _lite(recipe: Table) -> None:

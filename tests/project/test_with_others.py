@@ -12,7 +12,7 @@ from typing import Any
 import av
 import numpy as np
 import pytest
-from paintings import Ticking, panned, repainted, ticking  # noqa: F401
+from paintings import panned, repainted
 from PIL import Image
 
 from scenivid.cli import main
@@ -46,7 +46,7 @@ class Model:
 def test_the_page_leads_to_two_films(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
-    ticking: Ticking,  # noqa: F811
+    own_home: None,
 ) -> None:
     monkeypatch.chdir(tmp_path)
     diffusers = ModuleType("diffusers")

@@ -16,7 +16,7 @@ from PIL import Image
 from scenivid.cli import main
 from scenivid.errors import Cancelled, ConfigError, DataError
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.chain import finish
 from scenivid.training.chain import run as chain
 from scenivid.training.chain.page import curves
@@ -41,10 +41,8 @@ TOY = (
     "translator.lite.widths=[16,16,16]", "translator.lite.middle_dilations=[1]",
     "translator.discriminator_width=4", "translator.discriminator_layers=1", "translator.contrast.places=8",
     "translator.contrast.width=8", "translator.batch=1", "translator.workers=0", "translator.device=cpu",
-    "translator.precision=fp32", "lite.network.brush=2",
-    "lite.network.widths=[16,16,16]", "lite.network.middle_dilations=[1]", "lite.pairs.size=64",
-    "lite.pairs.short_side=[64,80]", "lite.pairs.views=1", "lite.crop=64", "lite.batch=1", "lite.moved=0",
-    "lite.paint=none", "lite.precision=fp32",
+    "translator.precision=fp32", "style.size=48", "style.crop=48", "style.views=1", "style.batch=1",
+    "style.heads=1",
     *(f"{stage}.run.{key}" for stage in STAGES if stage not in PROGRAMS
       for key in ("steps=2", "log_every=1", "sample_every=1", "tensorboard=false")),
 )  # fmt: skip
@@ -71,13 +69,13 @@ def test_it_ends_with_a_style_a_clip_and_a_page_and_does_nothing_twice(
     told: list[int] = []
     page = run(toy, out, progress=lambda now: told.append(now.step))
     assert told == sorted(told) and told[-1] == 10  # two of each of five stages
-    assert isinstance(load_checkpoint(out / "toy.safetensors")[0], Lite)
+    assert isinstance(load_checkpoint(out / "toy.safetensors")[0], Pyramid)
     text = page.read_text(encoding="utf-8")
     for linked in re.findall(r'(?:src|href)="([^"#]+)"', text):
         assert (out / linked).is_file(), linked
     assert "8 of 8 pairs kept" in text and text.count("<svg") >= 5 and "The result" in text
     rows = json.loads((out / "figures.json").read_text())["sets"]
-    assert [row["name"] for row in rows][:3] == ["photographs", "translator", "lite"]
+    assert [row["name"] for row in rows][:3] == ["photographs", "translator", "style"]
     assert rows[0]["agreement"] == pytest.approx(1, abs=1e-4)
     made = {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     run(toy, out)
@@ -169,7 +167,22 @@ def test_presets_are_recipes_of_the_chain(name: str) -> None:
     stages = stage_recipes(recipe, Path("out"))
     assert tuple(stages) == (STAGES if name == "evening" else tuple(s for s in STAGES if s not in PROGRAMS))
     assert stages["finetune"].source == stages["pairs"].stylegan.source == Path("out/stylegan/stylegan2.pt")
-    assert stages["lite"].teacher == Path("out/translator/style.safetensors")
+    assert Path(stages["style"].teacher) == Path("out/translator/style.safetensors")
+
+
+def test_the_lite_table_of_an_earlier_recipe_sets_the_style_stage() -> None:
+    keys = ["lite.run.steps=7", "lite.crop=64", "lite.pairs.size=64", "lite.paint=none", "shares.lite=0.3"]
+    recipe = load_recipe(Recipe, preset("tiny"), [*keys, "lite.network.brush=2"])
+    style = stage_recipes(recipe, Path("out"))["style"]
+    assert (style.run.steps, style.crop, style.size, style.paint) == (7, 64, 64, 180)
+    assert recipe.shares.style == 0.3
+
+
+def test_a_chain_that_has_begun_its_lite_stage_finishes_it(tmp_path: Path) -> None:
+    (tmp_path / "lite").mkdir()
+    (tmp_path / "lite" / "checkpoint.pt").touch()
+    stages = stage_recipes(load_recipe(Recipe, preset("paper")), tmp_path)
+    assert list(stages)[-2:] == ["translator", "lite"] and stages["lite"].run.steps == 40_000
 
 
 @pytest.mark.parametrize("size", ["tiny", "paper"])

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 import pytest
 from fastapi.testclient import TestClient
-from paintings import Ticking, panned, repainted, save, scene, ticking  # noqa: F401
+from paintings import panned, repainted, save, scene
 from PIL import Image
 from pretended_children import Pretended, wait_until
 
@@ -102,7 +102,7 @@ def test_what_doesnt_go_together_is_said(client: TestClient, film: str) -> None:
 
 def test_a_painted_frame_paints_other_frames_and_what_doesnt_fit_is_one_clear_line(
     tmp_path: Path,
-    ticking: Ticking,  # noqa: F811
+    own_home: None,
 ) -> None:
     film = panned(tmp_path / "film", 1, 2)
     frame = cv2.imread(str(film / "002.png"))[..., ::-1]

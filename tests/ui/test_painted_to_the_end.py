@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 import pytest
 from fastapi.testclient import TestClient
-from paintings import Ticking, panned, repainted, ticking  # noqa: F401
+from paintings import panned, repainted
 from PIL import Image
 from pretended_children import Pretended, PretendedChild, make_studio, wait_until
 from small_runs import read
@@ -41,7 +41,7 @@ def begin(arguments: Sequence[str], result: Path, log: Path, lock: Path) -> Chil
 
 def test_a_painted_film_is_finished_and_looks_like_its_painting(
     tmp_path: Path,
-    ticking: Ticking,  # noqa: F811
+    own_home: None,
 ) -> None:
     clip = tmp_path / "clip.mkv"
     with pytest.raises(SystemExit):

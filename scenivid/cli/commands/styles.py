@@ -187,13 +187,13 @@ def sheet(
 
 
 _LEARN = (
-    "scenivid styles learn paintings/ --name mine --minutes 9",
+    "scenivid styles learn paintings/ --name mine --photos in.mp4",
     "scenivid styles learn --pairs before/ after/ --name mine --minutes 3",
 )
 
 
 _HEADINGS = {
-    "Style": "name from ink licence",
+    "Style": "name from ink skin licence",
     "Training data": "pairs photos",
     "Run": "minutes out seed",
     **MESSAGES,
@@ -212,14 +212,13 @@ _HEADINGS = {
 @click.option(
     "--minutes",
     type=Number(0, min_open=True),
-    help="Time limit. Repeat the command with a higher one to continue. [default: 15; 3 with --pairs]",
+    help="Time limit. Repeat the command with a higher one to continue. [default: 3]",
 )
 @click.option(
     "--from",
     "start",
     metavar="NAME|FILE",
-    help="aozora-1, cel-1, gouache-1 or a learned style to start from. [default: aozora-1; with --pairs,"
-    " the closest to your paintings]",
+    help="Any style to build on. [default: the built-in one that is closest to your images]",
 )
 @click.option(
     "--photos",
@@ -233,6 +232,13 @@ _HEADINGS = {
     default="learn",
     show_default=True,
     help="Learn outlines as well, or only colours.",
+)
+@click.option(
+    "--skin",
+    type=click.Choice(["keep", "restyle"]),
+    default="keep",
+    show_default=True,
+    help="Keep skin tones, or give them the colours of your images too.",
 )
 @click.option("--licence", default="", metavar="TEXT", help="Licence of the images, for the model card.")
 @click.option("--out", type=Name(), help="Output folder. [default: runs/NAME]")
@@ -248,8 +254,7 @@ def learn(
 ) -> None:
     """Learn a style from 1 to 500 example images (files or folders), or from --pairs.
 
-    OUT/sheet.png shows the progress. Ctrl-C keeps the best model so far, and repeating the command resumes.
-    A run with --pairs can't be resumed.
+    OUT/sheet.png shows the progress. Ctrl-C keeps the latest model, and repeating the command resumes.
     """
     began = time.monotonic()
     if bool(pictures) == (pairs is not None):
@@ -259,7 +264,7 @@ def learn(
     from scenivid.learn.run import LearnSettings, learn_style
     from scenivid.painted.learn import learn_style_from_pairs
 
-    settings = LearnSettings(**options, minutes=minutes or (15.0 if pairs is None else 3.0))
+    settings = LearnSettings(**options, minutes=minutes or LearnSettings.minutes)
     with shown(settings.name, unit="s", resumed=True) as tell:
 
         def progress(done: float, total: float) -> None:

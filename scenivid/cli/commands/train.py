@@ -18,19 +18,19 @@ from scenivid.cli.progress import shown
 
 PROGRAMS = {
     "data": "Make a data set of films and photographs.",
-    "chain": "The five below, from stylegan to lite, as one run that ends with a page.",
+    "chain": "The five below, from stylegan to style, as one run that ends with a page.",
     "stylegan": "Train a StyleGAN2 on photographs.",
     "finetune": "Move it to the anime domain under semantic constraints.",
     "pairs": "Sample pseudo pairs from both and select the good ones.",
     "translator": "Train the translator on pairs and unpaired images.",
     "style": "Train a fast style from any teacher.",
-    "lite": "Train a fast style on painted pairs.",
+    "lite": "Train the first generation of fast styles.",
     "flow": "Train raft-small on synthetic motion.",
 }
 _SHORT = {
     "inputs": {"data": "inputs"},
     "frames": {"data": "frames"},
-    "photos": {"chain": "photos", "pairs": "photo.photos"},
+    "photos": {"chain": "photos", "style": "photos", "pairs": "photo.photos"},
     "anime": {"chain": "anime"},
     "source": {"pairs": "pairs"},
 }
@@ -38,6 +38,7 @@ _SHORT = {
 EXAMPLES = (
     "scenivid train data films/ photos/ --out data/mine --dry-run",
     "scenivid train chain --photos photos/ --anime paintings/ --out runs/chain --preset tiny --dry-run",
+    "scenivid train style --photos photos/ --set teacher=cel --out runs/mine --dry-run",
     "scenivid train flow --set photos=photos/ --set run.steps=500 --out runs/flow --dry-run",
 )
 
@@ -66,7 +67,9 @@ _HEADINGS = {
 @click.option(
     "--set", "overrides", multiple=True, metavar="KEY=VALUE", help="Override one setting; repeatable."
 )
-@click.option("--photos", type=click.Path(path_type=Path), help="For chain and pairs: folder of photographs.")
+@click.option(
+    "--photos", type=click.Path(path_type=Path), help="For chain, pairs and style: folder of photos."
+)
 @click.option(
     "--anime", type=click.Path(path_type=Path), help="For chain: folder of images in the target style."
 )
@@ -108,7 +111,8 @@ def command(
 
     `data` builds a data set from INPUTS (videos, images and folders). `stylegan`, `finetune`, `pairs` and
     `translator` are the stages of the Scenimefy paper; `chain` runs them all and distils the result into a
-    fast model. `lite` trains such a fast model on its own, and `flow` trains the optical flow model.
+    fast model. `style` trains such a model from any teacher, `lite` trains its first generation, and `flow`
+    trains the optical flow model.
     """
     from scenivid.errors import ConfigError
     from scenivid.training.programs import program_of

@@ -82,13 +82,13 @@ def finish(recipe: Recipe, out: Path, style: Path, seconds: dict[str, float]) ->
     """Measure, stylise and write the page; repeating it gives the same result.
 
     Args:
-        style: the lite network's file.
+        style: the fast network's file.
         seconds: spent on each stage.
     """
     own = {"translator": out / "translator" / STYLE}
     if recipe.compare:
         own[_PLAIN] = out / "plain" / STYLE
-    own["lite"] = style
+    own[list(seconds)[-1]] = style
     beside = {name: path for name in recipe.beside if (path := find_here(name)) is not None}
     photos, augment = recipe.heldout or recipe.photos, recipe.translator.augment
     if recipe.side is not None:

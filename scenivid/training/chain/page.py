@@ -85,6 +85,7 @@ _CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
         ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
         ("src",), ("temporal", "contrast"),
     ),
+    "style": (("pixel", "gradient", "sharpness"), ("shift",), ("adversarial",)),
     "lite": (("pixel", "edges", "colour"), ("temporal",), ("perceptual",)),
 }  # fmt: skip
 """Values of each stage's log that share a chart."""
@@ -99,8 +100,9 @@ _ABOUT = {
     "redraw": "More pairs: photographs, and what a finished style makes of them.",
     "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
     "plain": "The same without StylePatchNCE, for comparison.",
-    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, lite.",
+    "style": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
 }
+_ABOUT["lite"] = _ABOUT["style"]
 
 
 def write_page(
@@ -121,7 +123,7 @@ def write_page(
     source = (resources.files("scenivid.training.chain") / "page.html").read_text(encoding="utf-8")
     template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
     planned = stage_recipes(recipe, out)
-    stages = [_stage(name, out, seconds[name], steps_of(planned[name])) for name in recipe.stages]
+    stages = [_stage(name, out, seconds[name], steps_of(held)) for name, held in planned.items()]
     shown = template.render(
         name=recipe.name,
         photos=recipe.photos.name,

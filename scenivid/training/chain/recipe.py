@@ -13,12 +13,14 @@ from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.pairs import run as pairs
 from scenivid.training.recipe import harmless
+from scenivid.training.run.checkpoint import CHECKPOINT
+from scenivid.training.style import recipe as style_recipe
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.results import NETWORKS
 from scenivid.training.translator import recipe as translator_recipe
 from scenivid.training.translator.run import STYLE
 
-STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", "lite")
+STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", "style")
 PROGRAMS = {"redraw": "pairs", "plain": "translator"}
 """Which `scenivid train X` runs a stage of another name."""
 
@@ -33,7 +35,9 @@ class Shares:
     redraw: float = harmless(0.05)
     translator: float = harmless(0.26)
     plain: float = harmless(0.26)
+    style: float = harmless(0.1)
     lite: float = harmless(0.1)
+    """Only for `Recipe.lite`."""
     page: float = harmless(0.02)
     """Share for the figures, the sheet and the clip at the end."""
 
@@ -80,7 +84,9 @@ class Recipe:
     compare: bool = harmless(False)
     """Whether to train the translator once more without StylePatchNCE, to see what that does."""
     translator: translator_recipe.Recipe = translator_recipe.Recipe()
+    style: style_recipe.Recipe = style_recipe.Recipe(ink=0.8)
     lite: lite_recipe.Recipe = lite_recipe.Recipe(network=LiteParams(line=False))
+    """The last stage of earlier releases. It replaces `style` in a chain that has begun it already."""
 
     def __post_init__(self) -> None:
         if self.crops < 8 or (self.side is not None and self.side < 32):
@@ -117,7 +123,7 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         "stylegan": replace(recipe.stylegan, images=recipe.photos),
         "finetune": replace(recipe.finetune, source=first, images=recipe.anime),
         "pairs": replace(recipe.pairs, pairs="stylegan", stylegan=gans),
-        "lite": replace(recipe.lite, photos=recipe.photos, teacher=out / "translator" / STYLE, **card),
+        "style": replace(recipe.style, photos=recipe.photos, teacher=str(out / "translator" / STYLE), **card),
     }
     supervision: Path | tuple[Path, ...] = out / "pairs"
     if recipe.redraw is not None:
@@ -128,7 +134,11 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         recipe.translator, photos=recipe.photos, paintings=recipe.anime, pairs=supervision, **card
     )
     made["plain"] = replace(translator, weights=replace(translator.weights, style_nce=0.0))
-    return {name: made[name] for name in recipe.stages}
+    stages = {name: made[name] for name in recipe.stages}
+    if (out / "lite" / CHECKPOINT).is_file():
+        lite = replace(recipe.lite, run=stages.pop("style").run)
+        stages["lite"] = replace(lite, photos=recipe.photos, teacher=out / "translator" / STYLE, **card)
+    return stages
 
 
 def steps_of(recipe: Any) -> int:

@@ -1,9 +1,9 @@
 """`scenivid train chain`: the paper's stages one after the other, and a page about what came out.
 
-OUT/stylegan  OUT/finetune  OUT/pairs  OUT/translator  OUT/lite     runs of the programs, each with its log
+OUT/stylegan  OUT/finetune  OUT/pairs  OUT/translator  OUT/style    runs of the programs, each with its log
 OUT/redraw  OUT/plain                                               stages that a recipe may add
 OUT/chain.json                                                      which are done, and their times
-OUT/NAME.safetensors                                                the lite network, a style for stylize
+OUT/NAME.safetensors                                                the fast network, a style for stylize
 OUT/chain.html                                                      the page
 """
 
@@ -146,7 +146,7 @@ def run(
     if world.rank == 0:
         out.mkdir(parents=True, exist_ok=True)
     world.wait()
-    state = ChainState(out, recipe.stages, writes=world.rank == 0)
+    state = ChainState(out, tuple(recipes), writes=world.rank == 0)
     recipes |= {
         name: _going_on(name, held, out) for name, held in recipes.items() if not state.finished(name)
     }
@@ -173,7 +173,7 @@ def run(
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"
         with whole(style) as part:
-            shutil.copyfile(out / "lite" / style.name, part)
+            shutil.copyfile(out / list(recipes)[-1] / style.name, part)
         finish(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
     return out / "chain.html"

@@ -55,7 +55,8 @@ def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
         views = sum(recipe.pairs.views_of(entry.name) for entry in photos)
         _log.info("%d photographs, %d views to paint", len(photos), views)
     if recipe.teacher is not None:
-        look_for("teacher", partial(Teacher, recipe.teacher), recipe.teacher, coming=coming)
+        files = [recipe.teacher] if recipe.teacher.suffix else []
+        look_for("teacher", partial(Teacher, recipe.teacher), *files, coming=coming)
     if recipe.start is not None:
         start = lite_network(recipe.start)
         look_for("start", partial(load_checkpoint, start), start)

@@ -23,15 +23,14 @@ from scenivid.training.style.teachers import DETAIL, LINE, PHOTO, TARGET
 
 _KINDS = {"photo": 0.76, "head": 0.2, "clutter": 0.04}
 """Share of the crops that each kind of pair supplies."""
-_PEOPLED = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
-"""Share of those into which heads are set: among skin and hair they are hardest to find."""
+_WITH_HEADS = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
+"""Share of those into which heads are pasted: among skin and hair, faces are hardest to find."""
 _FACES = 18, 90
-"""Widths of the faces that are set in, in pixels."""
+"""Widths of the pasted faces, in pixels."""
 _JPEG, _NOISE, _BLOTS = (50, 97), 4.0, 5.0
-"""Qualities that spoil what the network sees, and the largest standard deviations, of 255, of noise and of
-blots of colour, as codecs leave them in the shade."""
+"""Range of JPEG quality; largest standard deviations of noise and of chroma blotches, in 8-bit levels."""
 _SMALLER = 0.5, 0.8
-"""Size of frames that are enlarged before they are painted, over what they are enlarged to."""
+"""Range of the ratio of a small frame's size to the size that it is enlarged to for inference."""
 _TILES_EVERY, _TILES_MARGIN = 5, 64
 """One step in five is on tiles alone, in a crop that is larger by this many pixels: periodic textures alias
 against the network's coarsest stride, which a small crop hardly shows."""
@@ -46,7 +45,7 @@ class Batches:
 
     def __init__(self, pairs: Mapping[str, list[Pixels]], recipe: Recipe, processes: int = 1) -> None:
         self._pairs, self._recipe, self._processes = pairs, recipe, processes
-        self._kinds = [kind for kind in _KINDS if kind in pairs]
+        self._kinds = [kind for kind in (["photo"] if recipe.distils else _KINDS) if kind in pairs]
         shares = np.array([_KINDS[kind] for kind in self._kinds])
         self._shares = shares / shares.sum()
 
@@ -58,6 +57,7 @@ class Batches:
             side += _TILES_MARGIN
             surface = np.dstack(tiles(random, side + max(down, right)))
             crops = [np.pad(np.rot90(surface, int(random.integers(4))), ((0, 0), (0, 0), (0, 2)))]
+            crops[0][..., DETAIL] = 255 * self._recipe.distils
         else:
             crops = [self._crop(random, side + max(down, right))]
             crops += [self._crop(random, side) for _ in range(self._recipe.batch - 1)]
@@ -76,22 +76,26 @@ class Batches:
         """[side, side, 8] in 0..255."""
         kind = self._kinds[random.choice(len(self._kinds), p=self._shares)]
         pair = self._any(random, kind)
-        if len(pair) < side:
-            pair = np.pad(pair, ((0, side - len(pair)),) * 2 + ((0, 0),), "reflect")
-        top, left = random.integers(len(pair) - side + 1, size=2)
-        turns = 0 if kind == "head" else int(random.integers(4))
+        missing = [(0, max(0, side - length)) for length in pair.shape[:2]]
+        pair = np.pad(pair, (*missing, (0, 0)), "symmetric") if min(pair.shape[:2]) < side else pair
+        top, left = (random.integers(length - side + 1) for length in pair.shape[:2])
+        distils = self._recipe.distils
+        turns = 0 if kind == "head" or distils else int(random.integers(4))
         crop = np.rot90(pair[top : top + side, left : left + side], turns).astype(np.float32, "C")
-        if random.random() < 0.3:
+        # A teacher's grade doesn't commute with a change of colours, but the anchor follows any.
+        if random.random() < 0.3 and (not distils or crop[..., DETAIL].min() > 0):
             _recolour(random, crop)
-        if random.random() < _PEOPLED[kind]:
+        if random.random() < _WITH_HEADS[kind]:
             width = float(np.exp(random.uniform(*np.log(_FACES))))
             for _ in range(random.integers(1, 4) if width < side / 3 else 1):
-                _paste_head(random, crop, self._any(random, "head"), width)
+                _paste_head(random, crop, self._any(random, "head"), width, distils)
         elif random.random() < 0.15:
             _paste_marks(random, crop)
         if random.random() < 0.05:  # fades, to black and to white
             ground = np.array([random.choice((0, 0, 255))] * LINE + [0, 0], np.float32)
             crop += random.uniform(0.6, 1) * (ground - crop)
+            if distils:
+                crop[..., DETAIL] = 255
         return crop[:, :: random.choice((-1, 1))]
 
 
@@ -107,7 +111,7 @@ def _font(size: int) -> Any:
 
 
 def _recolour(random: np.random.Generator, crop: Array) -> None:
-    """Another exposure, white balance and saturation, for photograph and painting alike."""
+    """Another exposure, white balance and saturation, for photograph and target alike."""
     saturation = 0 if random.random() < 0.12 else random.uniform(0.6, 1.8)
     mixing = saturation * np.eye(3) + (1 - saturation) / 3
     mixing *= random.uniform(0.55, 1.25) * np.exp(random.normal(0, 0.07, (3, 1)))
@@ -115,8 +119,8 @@ def _recolour(random: np.random.Generator, crop: Array) -> None:
         crop[..., part] = cv2.transform(crop[..., part], mixing).clip(0, 255)
 
 
-def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: float) -> None:
-    """Set a head in, with a face of that width. The smaller it is, the nearer to the photograph it stays."""
+def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: float, anchored: bool) -> None:
+    """Paste a head whose face has that width. The smaller it is, the closer its target is to the photo."""
     side = round(ROOM * width)
     parts = head[..., PHOTO], head[..., TARGET], cv2.dilate(head[..., LINE], np.ones((2, 2)))
     shrunk = (cv2.resize(part, (side, side), interpolation=cv2.INTER_AREA) for part in parts)
@@ -126,7 +130,9 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     colours, skin = small[..., :LINE], small[side // 2, side // 3 : -side // 3, :LINE].mean(0)
     colours += random.uniform(0, 0.45) * oval(side, 0.3, 0.8)[..., None] * (skin - colours)  # softer features
     if random.random() < 0.5:  # long hair, which hides a part of the face
-        hair = np.tile(np.float32((60, 42, 30)) * random.uniform(0.2, 3.5) * random.uniform(0.85, 1.15, 3), 2)
+        hair = np.tile(
+            np.array((60, 42, 30), np.float32) * random.uniform(0.2, 3.5) * random.uniform(0.85, 1.15, 3), 2
+        )
         strands = np.exp(cv2.resize(random.normal(0, 0.15, (3, side // 4)), (side, side)))[..., None]
         hidden = 1 - np.roll(
             oval(side, 0.5, 0.58), (side // 16, int(width * random.uniform(-0.2, 0.2))), (0, 1)
@@ -139,11 +145,11 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     accented = photo + 0.8 * luma(photo - blur(photo, width / 8))[..., None]
     small[..., TARGET] += small[..., DETAIL, None] * (accented - small[..., TARGET])
     small[..., LINE] *= (1 - small[..., DETAIL]) * min(1, width / 60)
-    small[..., DETAIL] *= 255
+    small[..., DETAIL] = 255 * (1 if anchored else small[..., DETAIL])
     _recolour(random, small)
     around, own = (np.array(cv2.mean(image[::4, ::4, PHOTO])[:3]) + 20 for image in (crop, small))
     colours *= np.tile(around / own, 2) ** random.uniform(0, 0.7)  # in the light of the place
-    placing = cv2.getRotationMatrix2D((side / 2, side / 2), random.normal(0, 20), 1)
+    placing = np.asarray(cv2.getRotationMatrix2D((side / 2, side / 2), random.normal(0, 20), 1), np.float64)
     placing[0] *= random.uniform(0.7, 1.1)
     placing[:, 2] += random.uniform(0.15, 0.85, 2) * len(crop) - side / 2
     *placed, cover = (
@@ -154,11 +160,11 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
             oval(side, *random.uniform(0.5, 0.8) + np.array([0, random.uniform(0.05, 0.3)])),
         )
     )
-    crop += cover.clip(0, 1)[..., None] * (np.dstack(placed).clip(0, 255) - crop)
+    crop[:] += cover.clip(0, 1)[..., None] * (np.dstack(placed).clip(0, 255) - crop)
 
 
 def _paste_marks(random: np.random.Generator, crop: Array) -> None:
-    """Set letters or wires in, which stay as they are."""
+    """Paste letters or wires, which have to be preserved."""
     side = 2 * len(crop)
     sheet = Image.new("L", (side, side))
     pen, letters = ImageDraw.Draw(sheet), random.random() < 0.65
@@ -171,7 +177,7 @@ def _paste_marks(random: np.random.Generator, crop: Array) -> None:
         else:
             ends = np.array([(0, random.uniform(0, side)), (side, random.uniform(0, side))])
             pen.line(ends[:, :: random.choice((-1, 1))].ravel().tolist(), 255, int(random.integers(2, 5)))
-    cover = blur(np.asarray(sheet.reduce(2), np.float32) / 255, random.uniform(0.2, 0.6))
+    cover = blur(np.asarray(np.asarray(sheet.reduce(2)) / 255, np.float32), random.uniform(0.2, 0.6))
     colour = random.uniform(0, 50, 3) + (205 if crop[..., PHOTO].mean() < random.uniform(70, 150) else 0)
     crop[..., :LINE] += random.uniform(0.6, 1) * cover[..., None] * (np.tile(colour, 2) - crop[..., :LINE])
     near = cv2.dilate(cover, np.ones((3, 3)))
@@ -180,11 +186,11 @@ def _paste_marks(random: np.random.Generator, crop: Array) -> None:
 
 
 def _degraded(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
-    """As codecs, lenses, sensors and enlargements leave it."""
+    """Add the artefacts of codecs, lenses, sensors and enlargement."""
     size = photo.shape[1::-1]
     image = photo.astype(np.float32)
     if random.random() < 0.6:
-        # Blocks of frames that were enlarged are larger; the picture itself stays as sharp as its lesson.
+        # Blocks of frames that were enlarged are larger; the image itself stays as sharp as its target.
         times = random.uniform(*_SMALLER) if random.random() < 0.6 else 1.0
         small = cv2.resize(
             np.ascontiguousarray(photo), None, fx=times, fy=times, interpolation=cv2.INTER_AREA

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
 
 import cv2
 import numpy as np
@@ -26,7 +27,7 @@ class Orientation:
 
     @property
     def normal(self) -> Array:
-        return self.tangent[..., ::-1] * np.float32([1, -1])
+        return self.tangent[..., ::-1] * np.array([1, -1], np.float32)
 
 
 def orientation(rgb: Array, sigma: float) -> Orientation:
@@ -40,7 +41,12 @@ def orientation(rgb: Array, sigma: float) -> Orientation:
     )
 
 
-def blur(image: Array, sigma: float) -> Array:
+def from_pixels(pixels: Pixels) -> Array:
+    """8-bit values as float32 in [0, 1], contiguous."""
+    return np.asarray(np.ascontiguousarray(pixels, np.float32) / 255, np.float32)
+
+
+def blur(image: NDArray[Any], sigma: float) -> Array:
     return np.asarray(cv2.GaussianBlur(image, (0, 0), sigma), np.float32)
 
 
@@ -48,7 +54,7 @@ def luma(rgb: Array) -> Array:
     return np.asarray(cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY), np.float32)
 
 
-def warp(image: Array, offset: Array, interpolation: int = cv2.INTER_LINEAR) -> Array:
+def warp(image: Array, offset: NDArray[Any], interpolation: int = cv2.INTER_LINEAR) -> Array:
     """Each pixel from where `offset`, [H, W, 2], points."""
     flags = interpolation | cv2.WARP_RELATIVE_MAP
     return np.asarray(cv2.remap(image, offset, None, flags, borderMode=cv2.BORDER_REFLECT), np.float32)
@@ -65,7 +71,7 @@ def blur_along(image: Array, tangent: Array, sigma: float) -> Array:
             total += weight * warp(image, offset)
             weights += weight
             ahead = warp(tangent, offset, cv2.INTER_NEAREST)
-            direction = ahead * np.sign((ahead * direction) @ np.float32([1, 1]))[..., None]
+            direction = ahead * np.sign((ahead * direction) @ np.ones(2, np.float32))[..., None]
     return total / weights
 
 
@@ -95,7 +101,9 @@ def kuwahara(rgb: Array, radius: float) -> Array:
     along, across = radius * stretch * forms.tangent, radius / stretch * forms.normal
     rgb = blur(rgb, radius / 10)
     moments = np.dstack([rgb, luma(rgb * rgb)])
-    far, angle = np.float32([(far, 2 * np.pi * at / count) for far, count in _RINGS for at in range(count)]).T
+    far, angle = np.array(
+        [(far, 2 * np.pi * at / count) for far, count in _RINGS for at in range(count)], np.float32
+    ).T
     places = zip(far * np.cos(angle), far * np.sin(angle), strict=True)
     samples = np.stack([warp(moments, x * along + y * across) for x, y in places])
     aside = angle - np.linspace(0, 2 * np.pi, _SECTORS, endpoint=False, dtype=np.float32)[:, None]

@@ -73,7 +73,8 @@ def _darker_features(painted: Array) -> Array:
     """Darker eyes, brows and lips: the grades lift the shade, and would leave them pale."""
     side, light = len(painted), luma(painted) + 8
     skin = cv2.morphologyEx(light, cv2.MORPH_CLOSE, np.ones((side // 28 * 2 + 1,) * 2))
-    return painted * (1 - 0.6 * rise(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55))[..., None]
+    darker = 0.6 * rise(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55)
+    return np.asarray(painted * (1 - darker)[..., None], np.float32)
 
 
 def _head(random: np.random.Generator, room: int, width: float) -> tuple[Array, Array]:
@@ -91,15 +92,19 @@ def _head(random: np.random.Generator, room: int, width: float) -> tuple[Array, 
         )
         cv2.ellipse(mask, tuple(centre), tuple(axes), angle, 0, 360, 1.0, -1, cv2.LINE_AA, 4)
         if soft:
-            mask = cv2.GaussianBlur(mask, (0, 0), soft * width)
+            mask[:] = blur(mask, soft * width)
         image[:] += mask[..., None] * (colour - image)
         if not soft:
             np.maximum(share, mask[..., None], out=share)
 
-    skin = np.float32(_SKIN) * random.uniform(0.35, 1.05) * random.uniform(0.93, 1.07, 3).astype(np.float32)
-    hair = np.float32((0.5, 0.34, 0.2)) * random.uniform(0.1, 1.6)
-    lips = skin * np.float32((0.85, 0.5, 0.5))
-    white = np.float32((0.88, 0.86, 0.83))
+    skin = (
+        np.array(_SKIN, np.float32)
+        * random.uniform(0.35, 1.05)
+        * random.uniform(0.93, 1.07, 3).astype(np.float32)
+    )
+    hair = np.array((0.5, 0.34, 0.2), np.float32) * random.uniform(0.1, 1.6)
+    lips = skin * np.array((0.85, 0.5, 0.5), np.float32)
+    white = np.array((0.88, 0.86, 0.83), np.float32)
     dark = skin * random.uniform(0.1, 0.3)
     spot(0, 1.1, 1.7, 1.0, random.uniform(0.05, 0.95, 3).astype(np.float32))
     spot(0, -0.1, 1.25, 1.6 + random.uniform(0, 0.7), hair)

@@ -12,6 +12,8 @@ from torch import Tensor, nn
 
 TILE_WEIGHTS = {"pixel": 0.5, "gradient": 0.5, "chroma": 0.5, "line": 0.6, "detail": 0.5, "shift": 4 / 3}
 """Factors on the recipe's weights in steps on tiles and bricks, which should be stable rather than crisp."""
+DETAIL_TARGET = 0.9
+"""Share of the frame itself that the output should have where the detail mask is 1."""
 _DETAIL = 3.0
 """Extra weight of faces, letters and wires."""
 _CELL, _MARGIN = 12, 8
@@ -34,7 +36,7 @@ class Reconstruction(nn.Module):
             "gradient": 2 * ((ours - theirs).abs() * weight[..., 1:, 1:]).mean(),
             "chroma": chroma.diff(dim=2).abs().mean() + chroma.diff(dim=3).abs().mean(),
             "line": F.binary_cross_entropy(0.998 * line + 0.001, inked, 1 + inked),
-            "detail": F.binary_cross_entropy(0.998 * share + 0.001, 0.9 * detail, weight),
+            "detail": F.binary_cross_entropy(0.998 * share + 0.001, DETAIL_TARGET * detail, weight),
         }
         if tiles:
             return losses

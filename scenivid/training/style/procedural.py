@@ -48,7 +48,9 @@ def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
     clear = _clarified(rgb, brush.clarity)
     patches = kuwahara(clear, brush.radius)
     for _ in range(brush.merges):
-        patches = cv2.bilateralFilter(shock(patches, brush.radius / 2, 2), 17, 0.07, 6)
+        patches = np.asarray(
+            cv2.bilateralFilter(shock(patches, brush.radius / 2, 2), 17, 0.07, 6), np.float32
+        )
     patches = kuwahara(shock(patches, 0.42 * brush.radius, 0.3 * brush.radius), brush.radius)
     fine = blur_along(clear, orientation(clear, 1.5).tangent, 1)
     share = _accents(fine, patches)
@@ -78,7 +80,7 @@ def outlines(drawn: Array, photo: Array) -> Array:
     beside = (warp(slope, 1.8 * normal) + warp(slope, -1.8 * normal)) / 2
     ridge = rise((slope - beside) / (slope + 0.003), 0.08, 0.5)
     tangle = blur(slope * (1 - orientation(drawn, 6).coherence), 9)
-    evidence = np.minimum(0.7 * slope, cv2.dilate(sharp, None)) * forms.coherence - 0.9 * tangle
+    evidence = np.minimum(0.7 * slope, cv2.dilate(sharp, np.ones((3, 3)))) * forms.coherence - 0.9 * tangle
     line = ridge * rise(blur_along(evidence, forms.tangent, 7), *_OUTLINE)
     line = warp(line, 0.7 * np.tanh(80 * luma(step))[..., None] * normal)
     sky = rise(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7) * rise(
@@ -99,7 +101,7 @@ def _pruned(line: Array, drawn: Array, features: Array | None) -> Array:
     _, strokes, boxes, _ = cv2.connectedComponentsWithStats((line > 0.25).astype(np.uint8))
     length = np.hypot(boxes[:, cv2.CC_STAT_WIDTH], boxes[:, cv2.CC_STAT_HEIGHT]).astype(np.float32)
     length[0] = 0  # the ground
-    length = cv2.dilate(length[strokes], np.ones((3, 3)))
+    length = np.asarray(cv2.dilate(length[np.asarray(strokes, np.intp)], np.ones((3, 3))), np.float32)
     red, green, blue = cv2.split(blur(drawn, 4))
     skin = rise(red - green, 0.04, 0.09) * rise(green - blue, -0.02, 0.01)
     kept = rise(length * (1 + skin), *_LENGTH)

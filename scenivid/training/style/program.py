@@ -12,13 +12,15 @@ from torch import Tensor
 
 from scenivid.errors import DependencyError
 from scenivid.ink import compose
-from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.styles.pyramid.network import Pyramid, PyramidParams
 from scenivid.training.data.samples import Stream
 from scenivid.training.run.log import grid
 from scenivid.training.run.program import Stateful, constant_then_linear, set_learning_rate, update_ema
 from scenivid.training.run.speed import adam, compiled, laid_out
 from scenivid.training.run.world import World
 from scenivid.training.style.batches import Batches
+from scenivid.training.style.distillation import Distiller, Finish, fit_finish
+from scenivid.training.style.filters import Pixels
 from scenivid.training.style.losses import TILE_WEIGHTS, Discriminator, Reconstruction, shift_loss
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.student import Student
@@ -31,17 +33,26 @@ class StyleProgram:
     """The student, its moving average and the discriminator; see `run.program.Program`.
 
     Args:
-        start: weights of a pyramid style to begin with.
+        start: the style to fine-tune; required if the recipe distils.
     """
 
     def __init__(
-        self, recipe: Recipe, batches: Batches, world: World, start: Mapping[str, Tensor] | None = None
+        self, recipe: Recipe, pairs: Mapping[str, list[Pixels]], world: World, start: Pyramid | None = None
     ) -> None:
-        self.recipe, self.batches, self.world = recipe, batches, world
+        self.recipe, self.world = recipe, world
+        self.finish = Finish(recipe.grade, recipe.shading, recipe.patch_strength)
+        self.distiller: Distiller | None = None
+        self.weights = asdict(recipe.weights)
+        if recipe.distils:
+            assert start is not None
+            self.finish = fit_finish(recipe, start, pairs)
+            self.distiller = Distiller(start, self.finish, recipe.ink).to(world.device)
+            self.weights |= {"dice": 0.0, "stray": 0.0}  # there is no line field to compare with
+        self.batches = batches = Batches(pairs, recipe, world.size)
         torch.manual_seed(recipe.run.seed)
         self.net = Student(PyramidParams(widths=recipe.widths))
         if start is not None:
-            self.net.load_exported(start, recipe.emphasis)
+            self.net.load_exported(start.state_dict(), recipe.emphasis)
         self.net.to(world.device)
         self.ema = copy.deepcopy(self.net).requires_grad_(False)
         self.optimizer = soap(self.net)
@@ -64,16 +75,17 @@ class StyleProgram:
         set_learning_rate(self.optimizer, rate)
         photo, target = (self._on_device(batch[key][0]) for key in ("photo", "target"))
         tiles = bool(batch["tiles"])
-        output = self.net(photo)
+        output, target = self._compared(self.net, photo, target)
         # Tiles have another size, and are too rare to be worth a second compilation.
         losses = (self.reconstruction.forward if tiles else self.reconstruction)(output, target, tiles)
         losses["shift"] = shift_loss(output[0], output[-1], *batch["shift"][0].tolist())
+        if not tiles and self.distiller is not None:
+            losses |= self.distiller.texture_loss(output, target)
         if not tiles and recipe.weights.adversarial and index >= recipe.adversarial_from:
             self._update_discriminator(target[:2], output[:2].detach())
             losses["adversarial"] = self.discriminator(output[1:], 1.0)
-        weights = asdict(recipe.weights)
-        scales = TILE_WEIGHTS if tiles else dict.fromkeys(weights, 1.0)
-        total = torch.stack([weights[name] * scales[name] * loss for name, loss in losses.items()]).sum()
+        scales = TILE_WEIGHTS if tiles else dict.fromkeys(losses, 1.0)
+        total = torch.stack([self.weights[name] * scales[name] * one for name, one in losses.items()]).sum()
         parameters = list(self.net.matrices.values())
         self.optimizer.zero_grad(set_to_none=True)
         torch.autograd.backward(total, inputs=parameters)
@@ -87,8 +99,15 @@ class StyleProgram:
     def samples(self) -> Tensor:
         """Rows of input, target and output, inked."""
         photo, target = map(self._on_device, self.batches.fixed(8))
-        images = target, self.ema(photo)
-        return grid([photo, *(compose(one[:, :3], one[:, 3:4], self.recipe.ink) for one in images)])
+        ink = 0.0 if self.distiller else self.recipe.ink
+        images = reversed(self._compared(self.ema, photo, target))
+        return grid([photo, *(compose(one[:, :3], one[:, 3:4], ink) for one in images)])
+
+    def _compared(self, net: Student, photo: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
+        output = net(photo)
+        if self.distiller is None:
+            return output, target
+        return self.distiller.finished(output), self.distiller.target(photo, target, output[:, 3:4])
 
     def _on_device(self, images: Tensor) -> Tensor:
         return images.to(self.world.device, non_blocking=True).permute(0, 3, 1, 2)

@@ -11,8 +11,8 @@ from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.shape import MULTIPLE, PyramidParams
 from scenivid.training.recipe import RunSettings, harmless
 
-PROCEDURAL = "procedural"
-"""The teacher of the built-in styles, see `procedural`."""
+ANCHOR = "aozora"
+"""The style that distillation starts from, unless a recipe names another."""
 SMALLEST_CROP = 3 * MULTIPLE
 """Pixels. The shift loss needs an overlap that is left after a shift of up to `MULTIPLE` and its margins."""
 
@@ -67,6 +67,8 @@ class Weights:
     detail: float = 0.06
     shift: float = 0.9
     adversarial: float = 0.04
+    texture: float = 0.25
+    """Only with `examples`."""
 
 
 @dataclass(frozen=True)
@@ -78,15 +80,25 @@ class Recipe:
     photos: Path = Path("data/open/photos")
     portraits: Path | None = None
     """The painted portraits of the open data set, which add faces to the training data."""
+    teacher: str | None = None
+    """Any style, as for `--style`. None = the procedural teacher, unless `pairs` or `examples` are given."""
+    pairs: Path | None = None
+    """Aligned pairs instead of `photos` and a teacher; see `data.samples.find_pairs` for the layouts."""
+    examples: Path | None = None
+    """Unpaired images whose colours and texture are added to those of the teacher, or else of `start`."""
+    skin: float = 1.0
+    """How far skin tones are protected from the colours of `examples`, 0..1."""
     brush: Brush = Brush()
     start: str | None = None
-    """A pyramid style to fine-tune, by name or file; none = from scratch."""
+    """A pyramid style to fine-tune. None = from scratch with the procedural teacher, else `ANCHOR`."""
     widths: tuple[int, ...] = PyramidParams.widths
     """Channels of each level of the network."""
     size: int = 304
     """Side of a training pair, in pixels."""
     images: int = 2000
     """Most photographs that are used; a pair takes 0.65 MB of memory at the default size."""
+    views: int = 1
+    """Pairs that are cut from each photograph."""
     heads: int = 24
     """Synthetic heads, and variations of each photographed one."""
     clutter: int = 32
@@ -113,11 +125,12 @@ class Recipe:
     """Inference size: the shorter side, in pixels."""
     emphasis: Emphasis = harmless(Emphasis())
     grade: Palette = harmless(Palette())
+    """With the procedural teacher; otherwise the grade is learned."""
     ink: float = harmless(0.5)
     """Default darkness of the lines, 0..1."""
     shading: float = harmless(0.0)
-    patches: float = harmless(0.0)
-    """See `PyramidParams`."""
+    patch_strength: float = harmless(0.0)
+    """See `PyramidParams.shading` and `PyramidParams.patches`."""
     name: str = harmless("style")
     """Name of the style and of its file."""
     description: str = harmless("")
@@ -129,16 +142,23 @@ class Recipe:
     """Sources of the images with their licences, for the model card."""
 
     def __post_init__(self) -> None:
-        PyramidParams(shading=self.shading, patches=self.patches, widths=self.widths)
-        if self.crop % MULTIPLE or not SMALLEST_CROP <= self.crop <= self.size - MULTIPLE:
-            raise ConfigError(
-                f"crop must be a multiple of {MULTIPLE} between {SMALLEST_CROP} and size - {MULTIPLE}"
-            )
+        PyramidParams(shading=self.shading, patches=self.patch_strength, widths=self.widths)
+        if self.crop % MULTIPLE or not SMALLEST_CROP <= self.crop <= self.size:
+            raise ConfigError(f"crop must be a multiple of {MULTIPLE} between {SMALLEST_CROP} and size")
         if self.size % 2 or self.size > 2048:
             raise ConfigError("size must be even and at most 2048")
         if self.heads < 1 or self.clutter < 0:
             raise ConfigError("heads must be at least 1, and clutter at least 0")
         if not (0 <= self.ink <= 1 and 0 < self.decay <= 1 and self.paint >= 64):
             raise ConfigError("ink must be 0 to 1, decay above 0 and at most 1, and paint at least 64")
+        if not 0 <= self.skin <= 1:
+            raise ConfigError("skin must be between 0 and 1")
+        if self.teacher is not None and self.pairs is not None:
+            raise ConfigError("teacher and pairs can't be combined: pairs are the targets already")
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a plain file name, got {self.name!r}")
+
+    @property
+    def distils(self) -> bool:
+        """Whether the targets come from anything but the procedural teacher; see `distillation`."""
+        return any(source is not None for source in (self.teacher, self.pairs, self.examples))

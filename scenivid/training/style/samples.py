@@ -7,6 +7,7 @@ import logging
 import time
 import zipfile
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -15,12 +16,13 @@ import numpy as np
 
 from scenivid.machine.atomic import whole
 from scenivid.training.data.images import Entry, decode, scan
+from scenivid.training.data.samples import find_pairs
 from scenivid.training.run.world import World
 from scenivid.training.style.filters import Pixels
 from scenivid.training.style.heads import known_faces, portrait, synthetic_head
 from scenivid.training.style.patterns import clutter
 from scenivid.training.style.recipe import Recipe
-from scenivid.training.style.teachers import Teacher, labelled
+from scenivid.training.style.teachers import NO_TEACHER, Teacher, labelled
 
 _log = logging.getLogger(__name__)
 
@@ -38,19 +40,26 @@ def jobs_of(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[Job]], str
     Raises:
         DataError: a folder has no usable images.
     """
-    entries = scan(recipe.photos, smallest=recipe.size // 2 + 1)
-    entries = entries[:: -(-len(entries) // recipe.images)]
+    if recipe.pairs is None:
+        entries = scan(recipe.photos)
+        entries = entries[:: -(-len(entries) // recipe.images)]
+        photos: list[Job] = [partial(_photograph, teacher, entry, recipe) for entry in entries]
+        photos *= recipe.views
+    else:
+        found = find_pairs(recipe.pairs)
+        found = found[:: -(-len(found) // recipe.images)]
+        entries = tuple(entry for pair in found for entry in pair)
+        photos = [partial(_given, *pair, recipe.paint) for pair in found]
+    if recipe.distils:  # heads are only pasted in, and the anchor supplies their targets
+        teacher = replace(NO_TEACHER, key=teacher.key)
     portraits = scan(recipe.portraits) if recipe.portraits else ()
     heads: list[Job] = [partial(synthetic_head, teacher, 192)] * recipe.heads
     heads += _portraits(teacher, entries, "photos", np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2)
     heads += _portraits(teacher, portraits, "portraits", [208])
-    jobs: dict[str, list[Job]] = {
-        "head": heads,
-        "clutter": [partial(clutter, teacher, 160)] * recipe.clutter,
-        "photo": [partial(_photograph, teacher, entry, recipe) for entry in entries],
-    }
+    cluttered: list[Job] = [] if recipe.distils else [partial(clutter, teacher, 160)] * recipe.clutter
     files = [(entry.name, entry.size or entry.path.stat().st_size) for entry in (*entries, *portraits)]
     key = teacher.key, files, recipe.size, recipe.paint, recipe.heads, recipe.run.seed
+    jobs = {"head": heads, "clutter": cluttered, "photo": photos}
     return jobs, hashlib.sha256(repr(key).encode()).hexdigest()[:12]
 
 
@@ -109,6 +118,15 @@ def _portraits(teacher: Teacher, entries: Iterable[Entry], folder: str, sides: I
 
 def _photograph(teacher: Teacher, entry: Entry, recipe: Recipe, random: np.random.Generator) -> Pixels:
     return labelled(teacher, _busy_square(np.asarray(decode(entry)), recipe.size, recipe.paint, random))
+
+
+def _given(source: Entry, target: Entry, paint: int, _: np.random.Generator) -> Pixels:
+    """A pair from the user, whole, at no more than the inference size."""
+    before = decode(source)
+    scale = min(1, paint / min(before.size))
+    size = round(scale * before.width), round(scale * before.height)
+    both = np.dstack([np.asarray(image.resize(size)) for image in (before, decode(target))])
+    return np.pad(both, ((0, 0), (0, 0), (0, 2)))
 
 
 def _busy_square(photo: Pixels, side: int, paint: int, random: np.random.Generator) -> Pixels:

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
 import numpy as np
+import torch
 
+from scenivid.machine.devices import resolve_device
+from scenivid.styles.stylizer import composed
+from scenivid.styles.zoo import load_style
 from scenivid.training.style import procedural
-from scenivid.training.style.filters import Array, Pixels
+from scenivid.training.style.filters import Array, Pixels, from_pixels
 from scenivid.training.style.recipe import Recipe
 
 PHOTO, TARGET, LINE, DETAIL = slice(0, 3), slice(3, 6), 6, 7
-"""Channels of a training pair. The last is the mask of where the photograph's own detail must be kept."""
+"""Channels of a training pair. The last marks where the photograph's own detail must be kept; in
+distillation, where the anchor supplies the target."""
 
 
 @dataclass(frozen=True)
@@ -26,12 +32,35 @@ class Teacher:
     """Differs between teachers whose targets differ."""
 
 
+NO_TEACHER = Teacher(lambda rgb, _: np.dstack([rgb, 0 * rgb[..., 0], 1 + 0 * rgb[..., 0]]), "none")
+"""Leaves every pixel to the anchor of `distillation`."""
+
+
 def open_teacher(recipe: Recipe) -> Teacher:
-    """The teacher that a recipe names."""
-    return Teacher(partial(procedural.paint, recipe.brush), repr(recipe.brush))
+    """The teacher that a recipe names.
+
+    Raises:
+        ScenividError: as `load_style`.
+    """
+    if recipe.teacher is None:
+        return (
+            NO_TEACHER
+            if recipe.distils
+            else Teacher(partial(procedural.paint, recipe.brush), repr(recipe.brush))
+        )
+    device = resolve_device("auto")
+    style = load_style(recipe.teacher, device, smoothing=0.0)
+
+    def paint(rgb: Array, _: Array | None = None) -> Array:
+        result = composed(style, torch.from_numpy(rgb).permute(2, 0, 1)[None].to(device))
+        return np.pad(result[0].permute(1, 2, 0).float().cpu().numpy(), ((0, 0), (0, 0), (0, 2)))
+
+    # A style file has many parts that can change, so the teacher is identified by what it does.
+    probe = paint(np.random.default_rng(0).random((8, 8, 3), np.float32).repeat(8, 0).repeat(8, 1))
+    return Teacher(paint, hashlib.sha256(np.rint(255 * probe).astype(np.uint8).tobytes()).hexdigest())
 
 
 def labelled(teacher: Teacher, photo: Pixels, features: Array | None = None) -> Pixels:
     """A training pair, [H, W, 8]: a photograph and its target."""
-    target = teacher.paint(photo / np.float32(255), features)
+    target = teacher.paint(from_pixels(photo), features)
     return np.dstack([photo, (target * 255 + 0.5).clip(0, 255).astype(np.uint8)])

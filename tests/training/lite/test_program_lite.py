@@ -186,10 +186,10 @@ def test_settings_that_do_not_fit_are_refused() -> None:
         replace(TINY, dial_every=1)
 
 
-@pytest.mark.parametrize("path", [RECIPES / f"{style}.toml" for style in ("aozora", "cel", "gouache")])
+@pytest.mark.parametrize("path", [RECIPES / f"lite-{style}.toml" for style in ("aozora", "cel", "gouache")])
 def test_the_shipped_recipes_parse(path: Path) -> None:
     recipe = load_recipe(Recipe, path)
-    assert recipe.program == "lite" and recipe.style == path.stem
+    assert f"{recipe.program}-{recipe.style}" == path.stem
     assert sum(p.numel() for p in Lite(recipe.network).parameters()) <= 1_500_000
 
 

@@ -64,7 +64,7 @@ def test_a_dry_run_gives_the_size_and_writes_nothing(recipe, tmp_path, caplog):
 
 
 @pytest.mark.parametrize(
-    "setting", ["crop=100", "crop=304", "name=a/b", "ink=2", "brush.radius=0", "heads=0"]
+    "setting", ["crop=100", "crop=320", "name=a/b", "ink=2", "brush.radius=0", "heads=0"]
 )
 def test_impossible_settings_are_refused(setting):
     with pytest.raises(ConfigError):
@@ -83,4 +83,8 @@ def test_the_recipe_of_a_built_in_style_has_its_size_and_finish(name):
     network, card = load_checkpoint(embedded_dir() / f"{name}.safetensors")
     recipe, params = load_recipe(Recipe, RECIPES / f"{name}.toml"), network.params
     assert (params.look, card.ink, card.paint) == (recipe.grade, recipe.ink, recipe.paint)
-    assert (params.shading, params.patches, params.widths) == (recipe.shading, recipe.patches, recipe.widths)
+    assert (params.shading, params.patches, params.widths) == (
+        recipe.shading,
+        recipe.patch_strength,
+        recipe.widths,
+    )

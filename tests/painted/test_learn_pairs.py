@@ -7,15 +7,14 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from paintings import SMALL, Ticking, repainted, save, scene, ticking  # noqa: F401
+from paintings import repainted, save, scene
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.learn.few_shot import Pair, error_of, learn_pairs, nearest_style
 from scenivid.learn.run import LearnSettings
 from scenivid.painted.learn import learn_style_from_pairs
 from scenivid.painted.pairs import gather_pairs
 from scenivid.styles import zoo
-from scenivid.styles.checkpoint import load_checkpoint, read_card
+from scenivid.styles.checkpoint import read_card
 
 
 def pairs_of(folder: Path, count: int = 2) -> tuple[Path, Path]:
@@ -50,23 +49,13 @@ def test_what_makes_no_pair_is_one_clear_line(tmp_path: Path) -> None:
         learn_style_from_pairs(before, after, LearnSettings("cel"))
 
 
-def test_learning_comes_nearer_and_stops_when_nothing_gains(ticking: Ticking) -> None:  # noqa: F811
-    pair = Pair(scene(1), repainted(scene(1)))
-    start = nearest_style([pair])
-    net, steps = learn_pairs(start, [pair], 4.0, SMALL)
-    assert 10 < steps < 20
-    assert error_of(net, start.ink, pair) < 0.8 * error_of(start.net, start.ink, pair)
-    assert learn_pairs(start, [pair], 100.0, replace(SMALL, look_every=2, gain=1.0))[1] < 10
-
-
-def test_a_style_is_kept_and_the_minutes_hold(ticking: Ticking, tmp_path: Path) -> None:  # noqa: F811
-    began = ticking.now
-    settings = LearnSettings("mine", minutes=0.1, out=tmp_path / "run")
-    learnt = learn_style_from_pairs(*pairs_of(tmp_path), settings, began)
-    assert ticking.now - began < 6.5
+def test_a_style_is_learnt_from_pairs_and_resumes(
+    short_learning: None, own_home: None, tmp_path: Path
+) -> None:
+    settings, folders = LearnSettings("mine", minutes=0.001, out=tmp_path / "run"), pairs_of(tmp_path)
+    learnt = learn_style_from_pairs(*folders, settings)
     assert "mine" in zoo.installed() and learnt.sheet.is_file() and learnt.usage.endswith("--style mine")
     card = read_card(learnt.path)
-    assert card.figures["psnr_learnt"] > card.figures["psnr_start"] + 1 and load_checkpoint(learnt.path)
-    hurried = learn_style_from_pairs(*pairs_of(tmp_path), replace(settings, minutes=0.001))
-    figures = read_card(hurried.path).figures  # the time was up before the first step
-    assert figures["psnr_learnt"] > figures["psnr_start"]
+    assert card.architecture == "pyramid" and card.figures["steps"] == 1
+    assert card.figures["psnr_learnt"] > card.figures["psnr_start"] + 6  # the LUT is fitted before any step
+    assert learn_style_from_pairs(*folders, replace(settings, minutes=0.002)).figures["steps"] == 2

@@ -1,0 +1,120 @@
+"""Targets for every teacher but the procedural one: the colours go into a LUT, the rest into the network.
+
+A frozen copy of the starting network, the *anchor*, runs on every batch. Where it preserves detail (eyes,
+small faces, letters), and wherever the teacher has no target (pasted heads, tiles), its output is the target.
+So a new style treats faces as the built-in ones do, without training data of faces.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+
+from scenivid.ink import compose
+from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
+from scenivid.styles.pyramid.network import Drawing, Pyramid
+from scenivid.styles.pyramid.shape import Look
+from scenivid.training.style import examples
+from scenivid.training.style.filters import Array, Pixels, from_pixels
+from scenivid.training.style.grading import composed, fit_grade, transfer
+from scenivid.training.style.losses import DETAIL_TARGET
+from scenivid.training.style.recipe import Recipe
+from scenivid.training.style.teachers import PHOTO, TARGET
+
+_FITTED_PIXELS = 400_000
+"""Pixels on which a LUT is fitted."""
+_MEASURED = 24
+"""Photographs whose colours and texture are compared with the examples'."""
+
+
+@dataclass(frozen=True, eq=False)
+class Finish:
+    """What follows the network, and what is known of the examples."""
+
+    grade: Look
+    shading: float
+    patches: float
+    texture_change: Tensor | None = None
+    """See `examples.texture_change`."""
+
+
+class Distiller(nn.Module):
+    """Brings outputs and targets, [N, 5, H, W], into the form in which the losses compare them."""
+
+    def __init__(self, start: Pyramid, finish: Finish, ink: float) -> None:
+        super().__init__()
+        self.anchor = Drawing(replace(start.params, shading=0.0, patches=0.0)).requires_grad_(False)
+        self.anchor.load_state_dict(start.state_dict())
+        self.ink = ink
+        self.table: Tensor
+        self.texture_change: Tensor | None
+        self.register_buffer("table", table_tensor(tabulate(finish.grade)))
+        self.register_buffer("texture_change", finish.texture_change)
+
+    def finished(self, output: Tensor) -> Tensor:
+        """An output whose colours are graded and inked: teachers don't have to supply a line field."""
+        colours = compose(apply_to_tensor(self.table, output[:, :3].clamp(0, 1)), output[:, 3:4], self.ink)
+        return torch.cat([colours, output[:, 3:]], 1)
+
+    @torch.no_grad()
+    def target(self, photo: Tensor, taught: Tensor, line: Tensor) -> Tensor:
+        """The target of a batch. `line` is the student's own, which is free where the teacher counts."""
+        anchor = self.finished(self.anchor(photo))
+        anchored = torch.maximum(taught[:, 4:], anchor[:, 4:]).clamp(0, 1)
+        mixed = torch.lerp(torch.cat([taught[:, :3], line], 1), anchor[:, :4], anchored)
+        return torch.cat([mixed, anchor[:, 4:] * (0.999 / DETAIL_TARGET)], 1)
+
+    def texture_loss(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
+        """How far the output's texture is from differing from the target's as the examples' does."""
+        if self.texture_change is None:
+            return {}
+        error = examples.texture(output) - examples.texture(target) - self.texture_change
+        return {"texture": error.square().sum()}
+
+
+def fit_finish(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> Finish:
+    """The finish of a recipe that is distilled. With `examples`, the targets are recoloured in place.
+
+    Raises:
+        DataError: `examples` has no usable image.
+    """
+    photos = pairs["photo"]
+    if recipe.teacher is None and recipe.pairs is None:
+        finish = Finish(start.params.look, start.params.shading, start.params.patches)
+    else:
+        stride = max(1, sum(pair.shape[0] * pair.shape[1] for pair in photos) // _FITTED_PIXELS)
+        pixels = np.concatenate([pair.reshape(-1, 1, pair.shape[2])[::stride] for pair in photos])
+        grade = fit_grade(_planes(pixels, PHOTO), _planes(pixels, TARGET))
+        finish = Finish(grade, recipe.shading, recipe.patch_strength)
+    if recipe.examples is None:
+        return finish
+    wanted = examples.read_examples(recipe.examples, recipe.paint)
+    some = photos[:: -(-len(photos) // _MEASURED)]
+    small = [_planes(pair[::4, ::4], PHOTO) for pair in some]
+    recolour = transfer(finish.grade, small, wanted, recipe.skin, recipe.run.seed)
+    finish = replace(finish, grade=composed(finish.grade, recolour))
+    if recipe.teacher is None and recipe.pairs is None:
+        ours = [stylized(start, _planes(pair, PHOTO), recipe.ink, finish.grade) for pair in some]
+    else:
+        for pair in photos:
+            pair[..., TARGET] = (255 * recolour(_planes(pair, TARGET)) + 0.5).transpose(1, 2, 0)
+        ours = [_planes(pair, TARGET) for pair in some]
+    change = examples.texture_change(examples.mean_texture(ours), examples.mean_texture(wanted))
+    return replace(finish, texture_change=change)
+
+
+@torch.no_grad()
+def stylized(network: Pyramid, photo: Array, ink: float, grade: Look) -> Array:
+    """An image, [3, h, w], cut to the network's multiple, stylized with another grade, and inked."""
+    height, width = (side // network.multiple * network.multiple for side in photo.shape[1:])
+    output = Drawing.forward(network, torch.from_numpy(photo[None, :, :height, :width]))
+    colours = torch.from_numpy(grade(output[0, :3].clamp(0, 1).numpy()))
+    return np.asarray(compose(colours[None], output[:, 3:4], ink)[0].numpy(), np.float32)
+
+
+def _planes(pair: Pixels, channels: slice) -> Array:
+    return from_pixels(pair[..., channels].transpose(2, 0, 1))

@@ -1,0 +1,92 @@
+"""What unpaired example images say about flatness, edges and lines.
+
+The measures are ratios, so that they depend little on how much an image shows. Images are [N, C, H, W], with
+RGB in [0, 1] first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from scenivid.training.data.images import Entry, decode, scan
+from scenivid.training.style.filters import Array, from_pixels
+from scenivid.training.style.losses import gradients
+
+MOST = 48
+"""Example images that are used; more of them hardly change the statistics."""
+_FLAT = 0.02
+"""Gradient at half the size, above the grain, below which a surface counts as flat: five 8-bit levels."""
+_CELL, _CONTRAST = 16, 0.06
+"""Side of a cell in pixels, and the standard deviation of brightness from which it counts fully."""
+_OUTLINED = 0.06
+"""`line_amount` of images with strong outlines."""
+_CHANGE = (0.4, 0.85), (1.25, 1.3)
+"""Least and largest factors on `texture`. The network can flatten much, but can only amplify the texture that
+is there, noise included; and soft examples are more often enlarged than meant to be blurred."""
+
+
+def read_examples(folder: Path, paint: int) -> list[Array]:
+    """Up to `MOST` images of a folder, [3, h, w].
+
+    Raises:
+        DataError: there are none, or one can't be decoded.
+    """
+    entries = scan(folder)
+    return [reduced(entry, paint) for entry in entries[:: -(-len(entries) // MOST)]]
+
+
+def reduced(entry: Entry, short: int) -> Array:
+    """An image whose shorter side is at most `short`, [3, h, w] in [0, 1]."""
+    image = decode(entry)
+    longer = round(short * max(image.size) / min(image.size))
+    image.thumbnail((longer, longer))
+    return from_pixels(np.asarray(image).transpose(2, 0, 1))
+
+
+def texture(images: Tensor) -> Tensor:
+    """Two logarithms, [2], over the cells with contrast: the share that isn't flat, and the crispness."""
+    light = images[:, :3].mean(1, keepdim=True)
+    variance = F.avg_pool2d(light.square(), _CELL) - F.avg_pool2d(light, _CELL).square()
+    contrast = variance.detach().clamp(min=0).sqrt()
+    weight = torch.tanh(contrast / _CONTRAST).square() + 1e-4
+    fine, half = (
+        F.pad(gradients(one).square().sum(1, keepdim=True), (0, 1, 0, 1))
+        for one in (light, F.avg_pool2d(light, 2))
+    )
+    busy = F.avg_pool2d(torch.tanh(half / _FLAT**2), _CELL // 2) + 0.01
+    crisp = (F.avg_pool2d(fine.square(), _CELL) + 1e-9) ** 0.25 / (contrast + 0.02)
+    return torch.stack([(weight * one).sum() / weight.sum() for one in (busy, crisp)]).log()
+
+
+def line_amount(images: Tensor) -> Tensor:
+    """Thin dark strokes, less thin light ones, relative to all edges: about 0 for photographs."""
+    light = images[:, :3].mean(1, keepdim=True)
+    closed = -F.max_pool2d(-F.max_pool2d(light, 5, 1, 2), 5, 1, 2)
+    opened = F.max_pool2d(-F.max_pool2d(-light, 5, 1, 2), 5, 1, 2)
+    dark, bright = ((one - 0.08).relu().mean() for one in (closed - light, light - opened))
+    return (dark - bright) / (gradients(F.avg_pool2d(light, 4)).abs().mean() + 1e-3)
+
+
+def mean_texture(images: Sequence[Array]) -> Tensor:
+    """`texture` of images of any sizes, [3, h, w] each, after removing their grain."""
+    smooth = (cv2.bilateralFilter(np.ascontiguousarray(one.transpose(1, 2, 0)), 7, 0.12, 3) for one in images)
+    return torch.stack([texture(torch.from_numpy(one).permute(2, 0, 1)[None]) for one in smooth]).mean(0)
+
+
+def ink_of(images: Sequence[Array]) -> float:
+    """The darkness of lines, 0..1, that suits these examples."""
+    amount = np.mean([float(line_amount(torch.from_numpy(image)[None])) for image in images])
+    return round(0.9 * float(np.sqrt(np.clip(amount / _OUTLINED, 0, 1))), 2)
+
+
+def texture_change(ours: Tensor, examples: Tensor) -> Tensor:
+    """What has to be added to a `texture` to get that of the examples, as far as the network should go."""
+    least, most = torch.tensor(_CHANGE).log()
+    return (examples - ours).clamp(least, most)

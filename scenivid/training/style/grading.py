@@ -1,0 +1,167 @@
+"""Colour grades from data: fitted to a teacher's targets, or transferred from unpaired example images.
+
+Images are sRGB in [0, 1], [3, h, w].
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from scenivid.oklab import rgb_to_oklab, rise, to_gamut
+from scenivid.perception.transport import transport_between
+from scenivid.styles.colour_table import tabulate, trilinear
+from scenivid.styles.pyramid.lut import Lut
+from scenivid.styles.pyramid.shape import Look
+from scenivid.training.style.filters import Array
+
+_SIDE = 17
+"""Nodes on each axis of a LUT."""
+_RADII = 4.0, 2.0, 1.0, 0.7, 0.7
+"""Smoothing of each pass of the fit, in nodes. The wide ones extend it to colours that the data lacks."""
+_SMOOTH = 1.1
+"""Smoothing of a transfer, in nodes: a steep LUT turns compression noise into flickering blotches."""
+_TONE, _LEAST_SLOPE = 0.55, 0.6
+"""Share of the way to the examples' lightness, and the least slope of the tone curve. Much of their lightness
+is subject rather than style: night scenes shouldn't turn all footage black."""
+_SKIN_HUES, _SKIN_CHROMA = (25.0, 75.0), (0.025, 0.13)
+"""Skin of every tone in Oklab: degrees of hue, and chroma."""
+_SKIN_FALLOFF = 0.045
+"""Distance from those colours, in Oklab, at which their protection ends."""
+_SKIN_LIGHT, _SKIN_TURN, _SKIN_GAIN = 0.03, 4.0, (0.75, 1.3)
+"""How much skin may change: in lightness, in degrees of hue, and as a factor of chroma."""
+_MONOCHROME = 0.006, 0.012
+"""Distance of the examples' colours from one hue, in Oklab, below which they count as monochrome or sepia."""
+
+
+def fit_grade(source: Array, target: Array) -> Lut:
+    """The smooth LUT that comes nearest to mapping each pixel of `source` to that of `target`."""
+    source, target = source.reshape(3, 1, -1), target.reshape(3, 1, -1)
+    nodes, ridge = _nodes().reshape(3, -1), 1e-4 * source.size * np.eye(4)
+    basis = np.vstack([source[:, 0], np.ones(source.shape[2])])
+    affine = np.linalg.solve(basis @ basis.T + ridge, basis @ (target - source)[:, 0].T)
+    cube = (nodes.T + nodes.T @ affine[:3] + affine[3]).reshape(_SIDE, _SIDE, _SIDE, 3)
+    red, green, blue = np.rint(source[:, 0] * (_SIDE - 1)).astype(int)
+    cells = (blue * _SIDE + green) * _SIDE + red
+    for radius in _RADII:  # normalised convolution of what is still wrong
+        error = (target - trilinear(cube, source))[:, 0]
+        sums = np.stack([np.bincount(cells, one, _SIDE**3) for one in (*error, basis[3])], -1)
+        smooth = _smoothed(sums.reshape(_SIDE, _SIDE, _SIDE, 4), radius)
+        cube += smooth[..., :3] / (smooth[..., 3:] + 2e-6 * len(cells))
+    return Lut.of(cube)
+
+
+def transfer(base: Look, content: Sequence[Array], examples: Sequence[Array], skin: float, seed: int) -> Lut:
+    """A LUT that gives images in the colours of `base` the tone and palette of the examples.
+
+    Args:
+        content: photographs. Generic colours are added, so that the result also suits other footage.
+        skin: how far skin tones are protected, 0..1. In a monochrome style only their lightness is.
+    """
+    generic = [_generic_colours(np.random.default_rng((seed, n))) for n in range(len(content))]
+    ours = [base(image) for image in (*content, *generic)]
+    source, target = ([torch.from_numpy(one)[None] for one in side] for side in (ours, examples))
+    mapping = transport_between(source, target, seed)
+    nodes = _nodes()
+    before = rgb_to_oklab(nodes)
+    after = rgb_to_oklab(trilinear(mapping.cubes[1].permute(1, 2, 3, 0).numpy(), nodes))
+    wanted = _pixels(examples)
+    after[0] = _tone_curve(_pixels(ours)[0], wanted[0], before[0])
+    after = _as_image(_smoothed(_as_cube(after - before), _SMOOTH)) + before
+    coloured = float(rise(np.array(_colour_spread(wanted)), *_MONOCHROME))
+    if coloured < 1:  # smoothing the change leaves some of the original colour, which monochrome can't have
+        after[1:] += (1 - coloured) * (_tint(wanted, after[0]) - after[1:])
+    allowed = _skin_limited(before, after)
+    protection = skin * _skin_likeness(before)
+    after[0] += protection * (allowed[0] - after[0])
+    after[1:] += coloured * protection * (allowed[1:] - after[1:])
+    return Lut.of(_as_cube(to_gamut(after.astype(np.float32))))
+
+
+def composed(first: Look, second: Look) -> Lut:
+    """One LUT for two grades, one after the other."""
+    return Lut.of(tabulate(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
+
+
+def _nodes() -> Array:
+    return _as_image(tabulate(lambda rgb: rgb)[::2, ::2, ::2])
+
+
+def _as_image(cube: Array) -> Array:
+    return np.ascontiguousarray(cube.reshape(1, -1, 3).transpose(2, 0, 1))
+
+
+def _as_cube(image: Array) -> Array:
+    return image.transpose(1, 2, 0).reshape(_SIDE, _SIDE, _SIDE, 3)
+
+
+def _smoothed(cube: NDArray[Any], sigma: float) -> Array:
+    """A Gaussian blur along the three axes of a cube, renormalised at its faces."""
+    kernel = np.exp(-0.5 * (np.subtract.outer(np.arange(_SIDE), np.arange(_SIDE)) / sigma) ** 2)
+    kernel /= kernel.sum(1, keepdims=True)
+    for axis in range(3):
+        cube = np.moveaxis(np.tensordot(kernel, cube, (1, axis)), 0, axis)
+    return cube.astype(np.float32)
+
+
+def _pixels(images: Sequence[Array]) -> Array:
+    """Oklab of equally many pixels from each image, [3, n]."""
+    flat = [image.reshape(3, -1) for image in images]
+    chosen = [one[:, np.linspace(0, one.shape[1] - 1, 2003).astype(int)] for one in flat]
+    return np.asarray(rgb_to_oklab(np.hstack(chosen)[:, None])[:, 0], np.float32)
+
+
+def _generic_colours(random: np.random.Generator) -> Array:
+    """Colours as footage has them: mostly dull, and mostly those of skin and earth, foliage or sky."""
+    shape = 32, 32
+    hue = random.choice([55, 55, 125, 250, 0], shape) + random.normal(0, 18, shape)
+    hue = np.radians(np.where(random.random(shape) < 0.2, random.uniform(0, 360, shape), hue))
+    light, chroma = 0.08 + 0.92 * random.beta(1.9, 1.7, shape), random.exponential(0.045, shape)
+    lab = np.stack([light, chroma * np.cos(hue), chroma * np.sin(hue)]).astype(np.float32)
+    return np.asarray(to_gamut(lab).clip(0, 1), np.float32)
+
+
+def _tone_curve(ours: Array, theirs: Array, light: Array) -> Array:
+    """Partial histogram matching, as a monotonic curve that flattens no tones."""
+    ranks, steps = np.linspace(0.002, 0.998, 33), np.linspace(0, 1, 17)
+    known, wanted = np.quantile(ours, ranks), np.quantile(theirs, ranks)
+    curve = steps + _TONE * np.interp(steps, known, wanted - known)
+    black, white = np.clip(curve[0], 0, 0.25), np.clip(curve[-1], 0.85, 1)
+    rising = np.concatenate([[0], np.diff(curve).clip(_LEAST_SLOPE * steps[1]).cumsum()])
+    return np.asarray(np.interp(light, steps, black + (white - black) * rising / rising[-1]), np.float32)
+
+
+def _tint(lab: Array, light: Array) -> Array:
+    """Oklab a and b that the pixels `lab` have, on average, at each lightness."""
+    bands = np.stack([band.mean(1) for band in np.array_split(lab[:, lab[0].argsort()], 12, 1)], 1)
+    return np.stack([np.interp(light, bands[0], one) for one in bands[1:]]).astype(np.float32)
+
+
+def _colour_spread(lab: Array) -> float:
+    """The RMS distance of pixels from the ray of their mean hue."""
+    colour = lab[1] + 1j * lab[2]
+    turned = colour * np.exp(-1j * np.angle(colour.mean()))
+    return float(np.sqrt(np.square(np.abs(turned - turned.real.clip(0))).mean()))
+
+
+def _skin_likeness(lab: Array) -> Array:
+    """1 for the colours of skin, falling smoothly to 0 around them."""
+    colour = lab[1] + 1j * lab[2]
+    middle, reach = np.radians(np.mean(_SKIN_HUES)), np.radians(np.ptp(_SKIN_HUES)) / 2
+    direction = np.exp(1j * (middle + np.angle(colour * np.exp(-1j * middle)).clip(-reach, reach)))
+    nearest = direction * (colour / direction).real.clip(*_SKIN_CHROMA)
+    near = 1 - rise(np.abs(colour - nearest), 0, _SKIN_FALLOFF)
+    return np.asarray(near * rise(lab[0], 0.08, 0.2) * (1 - rise(lab[0], 0.92, 1.0)), np.float32)
+
+
+def _skin_limited(before: Array, after: Array) -> Array:
+    """`after`, but no farther from `before` than skin may go."""
+    old, new = (lab[1] + 1j * lab[2] + 1e-6 for lab in (before, after))
+    turn = np.angle(new / old).clip(-np.radians(_SKIN_TURN), np.radians(_SKIN_TURN))
+    colour = old * np.abs(new / old).clip(*_SKIN_GAIN) * np.exp(1j * turn)
+    light = before[0] + (after[0] - before[0]).clip(-_SKIN_LIGHT, _SKIN_LIGHT)
+    return np.stack([light, colour.real, colour.imag]).astype(np.float32)
