@@ -28,7 +28,7 @@ from scenivid.engine.painted_film.painting import opened
 from scenivid.engine.segments.work import Boundary, Work, piece_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import still
-from scenivid.machine.cores import release_memory, set_up
+from scenivid.machine.cores import frame_memory, release_memory, set_up
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
@@ -91,7 +91,7 @@ class Session:
         self._last = (Fraction(0), 0)
         self._size: tuple[int, int] | None = None
         self._device = device = _device(settings)
-        with ExitStack() as undo:
+        with frame_memory(), ExitStack() as undo:
             self._reader: VideoReader = self._open(work.at.last if work.at and work.at.seeks else None)
             undo.callback(lambda: self._reader.close())
             reader = self._reader

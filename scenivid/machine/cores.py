@@ -19,9 +19,9 @@ from scenivid.machine.lazy import torch
 
 _TRIM, _PAD, _MMAP, _ARENAS = -1, -2, -3, -8
 """glibc's M_TRIM_THRESHOLD, M_TOP_PAD, M_MMAP_THRESHOLD and M_ARENA_MAX."""
-_FRAME_MEMORY = ((_MMAP, 32 << 20), (_TRIM, 64 << 20), (_PAD, 64 << 20), (_ARENAS, 2))
-"""Freed memory is kept for the next frame: handing it back and asking again costs a tenth of the time. Few
-arenas: a frame is made in one thread and freed in another, and each arena would keep its own."""
+_FRAME_MEMORY = ((_MMAP, 32 << 20), (_TRIM, 64 << 20), (_PAD, 16 << 20), (_ARENAS, 1))
+"""Freed memory is kept for the next frame: handing it back and asking again costs a tenth of the time. One
+arena: a frame is made in one thread and freed in another, and each arena would keep its own."""
 _USUAL_MEMORY = ((_MMAP, 128 << 10), (_TRIM, 128 << 10), (_PAD, 128 << 10), (_ARENAS, 0))
 _MOST_PAINTERS = 4
 """Frames painted in parallel, at most: each needs working memory of its own."""
@@ -66,13 +66,22 @@ def set_up(threads: Threads) -> Iterator[None]:
     if loaded:
         torch.set_num_threads(threads.each)
     cv2.setNumThreads(threads.filters)
-    _tune_malloc(_FRAME_MEMORY)
     try:
-        yield
+        with frame_memory():
+            yield
     finally:
         if loaded:
             torch.set_num_threads(before[0])
         cv2.setNumThreads(before[1])
+
+
+@contextlib.contextmanager
+def frame_memory() -> Iterator[None]:
+    """Tune the allocator for frames. Threads that were started before keep arenas of their own."""
+    _tune_malloc(_FRAME_MEMORY)
+    try:
+        yield
+    finally:
         _tune_malloc(_USUAL_MEMORY)
 
 

@@ -18,8 +18,8 @@ from scenivid.video.reading.pictures.profiles import clip_to_srgb
 from scenivid.video.reading.resize import AnyClip, Resizer
 from scenivid.video.tonemap import as_sdr
 
-_CLIPS_AHEAD = 2
-"""Clips decoded in advance: enough to overlap with other work, few enough to bound memory."""
+_CLIPS_AHEAD = 1
+"""Clips decoded in advance: one overlaps with other work, and the decoder's threads are ahead of that."""
 
 
 class VideoReader:
