@@ -12,7 +12,7 @@ from scenivid.styles.interface import Stylizer
 
 _DRAFT_SIDE = 360
 """Shorter side at which a draft runs the model, at most, in pixels."""
-_REUSE = {"standard": (1.9 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
+_REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
 """`Reuse.tolerance` and `Reuse.effort`; `eval/quality_levels.py` measures their effect."""
 
 

@@ -91,7 +91,7 @@ def planes(parts: Sequence[Any]) -> list[list[Pixels]]:
 @pytest.mark.parametrize("paint", ["full", 64])
 def test_bars_keep_their_bytes_and_the_picture_ends_without_a_halo(way: str, paint: int | str) -> None:
     frames = [frame()] * 3
-    source = planes([type("Part", (), {"source": clip}) for clip in clips(frames, way)])
+    source = planes([type("Part", (), {"result": clip}) for clip in clips(frames, way)])
     for before, after in zip(source, planes(made(frames, way, paint=paint)), strict=True):
         for one, other in zip(before, after, strict=True):
             bar = BAR if len(one) == HEIGHT else BAR // 2 + 1

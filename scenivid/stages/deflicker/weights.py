@@ -32,7 +32,7 @@ class Mix:
     """How the history is brought onto a frame and mixed with it."""
 
     flow: Plane | None
-    """From the frame to the previous one, (u, v) in pixels of this field, [2, h, w]; None if nothing moves."""
+    """From the frame to the previous one, (u, v) in pixels of this field, [2, h, w]; None: no motion."""
     gain: Plane
     """Factor by which the light of each area has changed, RGB, [⌈H/8⌉, ⌈W/8⌉, 3]."""
     keep: Plane

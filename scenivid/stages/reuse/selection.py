@@ -5,9 +5,10 @@ deflicker's weight of the history, and a prime for warping:
 
     lag = k · lag' + (1 − k) · (s − c')
 
-is what c lacks of the mean that running the model on every frame would give. Styles follow the source's light
-closely, so the lag both corrects the output and estimates its error. The model runs on the tiles that lag most,
-and these get extra weight for the frames that they missed.
+is what c lacks of the mean that running the model on every frame would give. Styles follow the source
+closely, so the lag is added to the output as a correction. What error remains grows with the lag, and with the
+wear of edges that are resampled in every frame. The model runs on the tiles where it is largest, and these get
+extra weight for the frames that they missed.
 """
 
 from __future__ import annotations
@@ -18,16 +19,18 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.stages.deflicker.tensors import AREA
+from scenivid.stages.deflicker.tensors import AREA, MOVING_PX
 from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
 from scenivid.stages.plane_tools import blend, cv, resized
 from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, half_size, named, planes_in
 from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid, Region
 
-_TILE, _PEAK = 2.5, 9.0
+_TILE, _PEAK = 2.5, 7.0
 """Tolerances for a tile and for one area of 8×8 pixels, divided by that for the frame."""
-_SKIN = 1.3
+_WEAR = 2.7e-4
+"""Squared error for each resampling of a slope of 1 per pixel of c; fitted to the errors on five clips."""
+_SKIN = 1.2
 """Factor on the lag of areas on or next to skin, so that faces are stylized first."""
 _CATCH_UP = 0.6
 """Share of the missed weight that a tile gets. One frame is noisier than the mean of those it stands for."""
@@ -62,11 +65,14 @@ class Selector:
         self._lag: Planes | None = None
         self._kept = np.ones(self._half, np.float32)
         """Product of k since each pixel's last inference."""
+        self._wear = np.zeros(tuple(-(-side // AREA) for side in grid.size), np.float32)
+        """Mean number of times that the history of each area has been resampled."""
 
     def begin(self, source: Planes) -> None:
         """Start a history with a frame that is stylized as a whole."""
         self._weights.begin(source)
         self._copy, self._kept = self._halved(source), np.ones_like(self._kept)
+        self._wear = np.zeros_like(self._wear)
         self._lag = Planes(*map(np.zeros_like, self._copy.held))
 
     def step(self, source: Planes, motion: PlaneMotion) -> Update | None:
@@ -85,39 +91,48 @@ class Selector:
         kept, usual = self._warper.linear(self._kept) * mix.keep, 1 - mix.keep
         weight = cv.max(usual, cv.addWeighted(kept, -_CATCH_UP, kept, 0, _CATCH_UP))
         shown = cv.max(usual, weight * np.float32(_AT_ONCE))
-        regions = self._grid.regions(self._lagging(lag, now))
+        wear, speed = self._warper.linear(self._wear), self._warper.speed(self._wear.shape)
+        wear = wear.copy() if speed is None else wear + np.minimum(speed * np.float32(AREA / MOVING_PX), 1)
+        regions = self._grid.regions(self._worst(lag, wear, now))
         correction = Planes(lag.luma.copy(), lag.chroma.copy())
         for region in (self._grid.whole,) if regions is None else regions:
             region.of(kept, 2)[:] = 1
+            worn = region.of(wear, AREA)
+            worn *= 1 - resized(region.of(weight, 2), worn.shape)
             for step, *planes in zip((2, 4), change.held, copy.held, lag.held, correction.held, strict=True):
                 added, history, rest, output = (region.of(plane, step) for plane in planes)
                 output -= added * resized(region.of(shown, 2), added.shape[-2:])
                 added *= resized(region.of(weight, 2), added.shape[-2:])
                 history += added
                 rest -= added
-        self._copy, self._lag, self._kept = copy, lag, kept
+        self._copy, self._lag, self._kept, self._wear = copy, lag, kept, wear
         return Update(mix, regions, weight, shown, correction)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""
         if self._copy is None or self._lag is None:
             return {}
-        return {**self._weights.state(), **named(self._copy), **named(self._lag, "lag "), "kept": self._kept}
+        own = named(self._copy) | named(self._lag, "lag ") | {"kept": self._kept, "wear": self._wear}
+        return {**self._weights.state(), **own}
 
     def restore(self, state: State) -> None:
         """Continue from what `state` returned."""
         self._weights.restore(state)
         self._copy, self._lag = planes_in(state), planes_in(state, "lag ")
         self._kept = np.array(state.get("kept", self._kept), np.float32)
+        self._wear = np.array(state.get("wear", self._wear), np.float32)
 
     def _halved(self, source: Planes) -> Planes:
         chroma = np.stack([resized(plane, half_size(*self._half)) for plane in source.chroma])
         return Planes(resized(source.luma, self._half), chroma)
 
-    def _lagging(self, lag: Planes, now: Planes) -> NDArray[np.bool_]:
+    def _worst(self, lag: Planes, wear: Plane, now: Planes) -> NDArray[np.bool_]:
         """For each tile, whether the model must run on it."""
-        size = tuple(-(-side // AREA) for side in self._grid.size)
+        size = wear.shape
         squares = resized(lag.luma * lag.luma, size) + resized(np.square(lag.chroma).sum(0), size)
+        if wear.any():  # the range of 3×3 pixels is about 2.5 times the slope
+            ranges = cv.morphologyEx(now.luma, cv2.MORPH_GRADIENT, None)
+            squares += wear * np.sqrt(resized(ranges * ranges, size)) * np.float32(_WEAR / 2.5)
         squares[_near_skin(*(resized(plane, size) for plane in now.chroma))] *= _SKIN**2
         tiles = self._tiled(squares) / self._tolerance**2
         means = tiles.mean((1, 3))

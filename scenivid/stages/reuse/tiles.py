@@ -1,7 +1,7 @@
 """A frame's grid of tiles, and inference on some of them with a model compiled for one small size.
 
-Neighbouring tiles of a row form a region. The regions, each with a margin of context, are laid side by side in
-one strip, which the model processes in overlapping windows.
+Neighbouring tiles of a row form a region. The regions, each with a margin of context, are laid side by side
+in one strip, which the model processes in overlapping windows.
 """
 
 from __future__ import annotations
