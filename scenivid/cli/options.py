@@ -33,9 +33,9 @@ def some_options(names: str) -> Decorator:
     return lambda function: _shared(function, {name: _STYLIZE[name] for name in names.split()})
 
 
-def declared(name: str) -> Decorator:
-    """A setting of films as an option."""
-    option, usual = OPTIONS[name], getattr(StylizeSettings, name)
+def declared(name: str, default: object = None) -> Decorator:
+    """A setting of films as an option, with the setting's own default unless one is given."""
+    option, usual = OPTIONS[name], default or getattr(StylizeSettings, name)
     flag = name.replace("_", "-")
     return click.option(
         f"--{flag}/--no-{flag}" if option.kind == "flag" and name in LOOK_OPTIONS else f"--{flag}",

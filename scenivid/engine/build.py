@@ -43,8 +43,8 @@ _BATCH_PIXELS = 2**24
 """Pixels painted at once on CUDA with `batch='auto'`: more costs memory and gains no speed."""
 _MOST = 32
 """Frames painted at once with `batch='auto'`, at most, however small they are."""
-_LARGE = 2**22
-"""Pixels in a frame above which only one frame waits between two stages, to save memory."""
+_LARGE, _LARGE_BATCHED = 2**20, 2**22
+"""Pixels in a frame above which only one frame or batch waits between two stages, to save memory."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -105,7 +105,7 @@ def build(request: Request) -> Chain:
             replace(request, settings=settings, stored=request.stored if on_cpu else None), shots
         )
     composite = _composite(request, layer)
-    if on_cpu and made is None:
+    if on_cpu and made is None and request.reader is not None:  # a live stream can't wait for later frames
         settings = with_interpolation(settings, style)
     apart = _apart(settings, style, on_cpu)
     if by_planes(replace(settings, key_frames=apart)):
@@ -116,16 +116,15 @@ def build(request: Request) -> Chain:
     usual = inference_side(settings, style.paint_size) if made is None else made.short_side
     sizes = _Sizes.of(settings, style, size, usual, device, bool(tensors))
     at = sizes.larger or sizes.small
-    painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, request.loaded)
     flow = "none" if estimator is None else estimator.name
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
-    reuse = (
-        reuse_for(settings, style, sizes.small)
-        if can and engine == "openvino" and at == sizes.small
-        else None
-    )
-    window = None if reuse is None else request.loaded.painter(style, reuse.grid.window, threads, None)
+    reuse = reuse_for(settings, style, at) if can and sizes.larger is None else None
+    loaded = request.loaded
+    painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, loaded, reuse is not None)
+    if engine != style.engine:  # a batch has agreed on another one
+        reuse = None
+    window = None if reuse is None else loaded.painter(style, reuse.grid.window, threads, None)
     plan = Plan(
         size=size,
         small=sizes.small,
@@ -154,7 +153,7 @@ def build(request: Request) -> Chain:
         "precision": style.precision,
         **_asked_for(settings, plan, planes_elsewhere=not (on_cpu or tensors)),
     }
-    waiting = 1 if size[0] * size[1] > _LARGE else DEPTH
+    waiting = 1 if size[0] * size[1] > (_LARGE_BATCHED if tensors else _LARGE) else DEPTH
     styled = Styled(painter, sizes.larger, settings.like, made, composite, window)
     common = (threads, device, settings.serial, settled, waiting)
     if tensors:

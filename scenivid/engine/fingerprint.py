@@ -90,7 +90,9 @@ class Fingerprint:
             same = self.source == now.source
             changed.append("the source has changed" if same else f"it was made from {self.source}")
         usual = {name: _plain(value) for name, value in values_of(StylizeSettings()).items()}
-        # Older records lack newer settings.
+        # Older records lack newer settings. Their results have the best quality, which satisfies the default.
+        if now.settings.get("quality") == "best":
+            usual["quality"] = "best"
         for name in sorted((self.settings.keys() | now.settings.keys()) - renamed):
             before, after = (known.settings.get(name, usual.get(name)) for known in (self, now))
             if before != after:

@@ -44,9 +44,16 @@ def painter_for(
     tile: int | None,
     device: torch.device | str,
     loaded: Loaded,
+    reused: bool = False,
 ) -> tuple[Stylizer, Threads, str]:
-    """The style made for a size of frames, how many threads it has, and the engine's name."""
+    """The style made for a size of frames, how many threads it has, and the engine's name.
+
+    Args:
+        reused: whether it will run on the changed parts of frames only.
+    """
     threads = cores.divide(style.stateless and settings.like is None)  # a palette has a state
+    if reused and cores.available() == 2:  # the other stages fill one core, and a second worker costs memory
+        threads = replace(threads, painters=1)
     painter = loaded.painter(style, size, threads, tile, device, settings.engine)
     if settings.engine == "auto" and painter.engine != "own" and str(device) == "cpu":
         agreed = agree(settings.agreed, f"engine of {settings.style} at {size[1]}x{size[0]}", painter.engine)

@@ -65,7 +65,7 @@ def on_planes(
         row.append(Fetch(plan, made))
     if plan.reuse is not None and styled.window is not None:
         tiles = StylizeTiles(plan, plan.reuse, styled.painter, styled.window, notes)
-        row += [Select(plan, plan.reuse), tiles, DeflickerTiles(plan, plan.reuse)]
+        row += [Select(plan, plan.reuse), tiles, DeflickerTiles(plan.reuse, tiles)]
     else:
         row.append(Stylize(plan, styled.stylizer(), notes))
         if plan.guard:

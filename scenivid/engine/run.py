@@ -155,10 +155,12 @@ def resolved(session: Session) -> dict[str, Any]:
 
 
 def as_begun(target: Path, settings: StylizeSettings) -> StylizeSettings:
-    """The settings, with the edition of the style that an interrupted run had begun with."""
+    """The settings, with the model version and the quality that an interrupted run began with."""
     before = begun_as(target) if settings.resume else None
     if before is None:
         return settings
+    if settings.quality == "standard" and before.settings.get("quality", "best") == "best":
+        settings = replace(settings, quality="best")  # earlier releases reused nothing
     return with_keyframes_of(before, replace(settings, style=edition_of(settings.style, before)))
 
 

@@ -16,7 +16,7 @@ from scenivid.cli.browser import open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
 from scenivid.cli.headings import FILMS
-from scenivid.cli.options import some_options
+from scenivid.cli.options import declared, some_options
 from scenivid.cli.parameters import Number, Seconds
 from scenivid.machine.names import as_stored
 
@@ -34,6 +34,7 @@ _HEADINGS = {"Viewer": "host port open", **FILMS}
     " engine paint key-frames max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
     " sky glow faces face-strength only mask"
 )
+@declared("quality", "draft")
 @click.option(
     "--rate",
     type=Number(1, 240),

@@ -6,9 +6,9 @@ deflicker's weight of the history, and a prime for warping:
     lag = k · lag' + (1 − k) · (s − c')
 
 is what c lacks of the mean that running the model on every frame would give. Styles follow the source
-closely, so the lag is added to the output as a correction. What error remains grows with the lag, and with the
-wear of edges that are resampled in every frame. The model runs on the tiles where it is largest, and these get
-extra weight for the frames that they missed.
+closely, so the lag is added to the output as a correction. The remaining error grows with the lag, and with
+the blur of edges that are resampled in every frame. The model runs on the tiles where it is largest, which
+get extra weight for the frames that they missed.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ class Selector:
         shown = cv.max(usual, weight * np.float32(_AT_ONCE))
         wear, speed = self._warper.linear(self._wear), self._warper.speed(self._wear.shape)
         wear = wear.copy() if speed is None else wear + np.minimum(speed * np.float32(AREA / MOVING_PX), 1)
-        regions = self._grid.regions(self._worst(lag, wear, now))
+        regions = self._grid.regions(*self._worst(lag, wear, now))
         correction = Planes(lag.luma.copy(), lag.chroma.copy())
         for region in (self._grid.whole,) if regions is None else regions:
             region.of(kept, 2)[:] = 1
@@ -126,8 +126,8 @@ class Selector:
         chroma = np.stack([resized(plane, half_size(*self._half)) for plane in source.chroma])
         return Planes(resized(source.luma, self._half), chroma)
 
-    def _worst(self, lag: Planes, wear: Plane, now: Planes) -> NDArray[np.bool_]:
-        """For each tile, whether the model must run on it."""
+    def _worst(self, lag: Planes, wear: Plane, now: Planes) -> tuple[NDArray[np.bool_], Plane]:
+        """For each tile, whether the model must run on it, and its estimated error."""
         size = wear.shape
         squares = resized(lag.luma * lag.luma, size) + resized(np.square(lag.chroma).sum(0), size)
         if wear.any():  # the range of 3×3 pixels is about 2.5 times the slope
@@ -141,7 +141,7 @@ class Selector:
         others = np.where(chosen, 0, means).ravel()
         order = np.argsort(others, kind="stable")
         chosen.flat[order[np.cumsum(others[order]) > means.size]] = True
-        return chosen
+        return chosen, means
 
     def _tiled(self, areas: Plane) -> Plane:
         """Values of areas as [rows, areas down a tile, columns, areas across a tile]."""

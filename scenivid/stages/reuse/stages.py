@@ -10,7 +10,7 @@ from scenivid import colour
 from scenivid.pixels import Picture, StoredClip
 from scenivid.stages.analyse.stage import chroma_at
 from scenivid.stages.deflicker.warper import Warper
-from scenivid.stages.frame import RGB_MATRIX, Frame, as_planes, matrix_of, with_state
+from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
 from scenivid.stages.plan import Plan, Reuse, failed
 from scenivid.stages.plane_tools import cv, enlarged, resized
 from scenivid.stages.planes import Planes, State, finite, named, planes_in
@@ -79,9 +79,11 @@ class StylizeTiles:
         """The model's input: the whole frame, or the strip of some regions."""
         if frame.rgb is not None:
             return frame.rgb if regions is None else self._grid.strip(frame.rgb, regions)
-        assert frame.planes is not None and isinstance(frame.source, StoredClip)
+        assert frame.planes is not None
         luma, chroma, step = frame.planes.luma, frame.planes.chroma, 2
-        if self._plan.small != self._plan.size:  # the source has finer chroma
+        if self._plan.small != self._plan.size and isinstance(
+            frame.source, StoredClip
+        ):  # it has finer chroma
             chroma, step = chroma_at(frame.source, self._plan.small), 1
         if regions is not None:
             luma, chroma = self._grid.strip(luma, regions), self._grid.strip(chroma, regions, step)
@@ -99,14 +101,19 @@ class DeflickerTiles:
 
     name, workers = "deflicker", 1
 
-    def __init__(self, plan: Plan, reuse: Reuse) -> None:
-        self._plan, self._grid, self._warper = plan, reuse.grid, Warper()
+    def __init__(self, reuse: Reuse, stylize: StylizeTiles) -> None:
+        """`stylize` is called again for the whole frame after one on which the model has failed."""
+        self._grid, self._stylize, self._warper = reuse.grid, stylize, Warper()
         self._history: Planes | None = None
         self._output: Planes | None = None
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.cut or self._history is None:
-            self._history = self._output = frame.patches[0] if frame.patches else self._stand_in(frame)
+        if self._history is None and not (frame.cut or frame.kept):
+            frame = replace(self._stylize(replace(frame, cut=True)), cut=False)
+        if frame.kept:
+            self._history = self._output = None
+        elif frame.cut or self._history is None:
+            self._history = self._output = frame.patches[0]
         elif frame.update is not None:
             self._warper.point(frame.update.mix.flow)
             self._history = self._warper.advanced(self._history, frame.update.mix.gain)
@@ -129,7 +136,7 @@ class DeflickerTiles:
             cv.scaleAdd(enlarged(lag, out.shape), _CHROMA_FOLLOWS, old, out)
         output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
         regions = (self._grid.whole,) if update.regions is None else update.regions
-        for region, patch in zip(regions, patches, strict=False):  # there are none if the model failed
+        for region, patch in zip(regions, patches, strict=True):
             weights = region.of(update.weight, 2), region.of(update.shown, 2)
             for new, *targets in zip(patch.held, history.held, output.held, strict=False):
                 step = 1 if targets[0].shape[-2:] == luma.shape else 2
@@ -139,11 +146,3 @@ class DeflickerTiles:
                 for view, weight in zip(views, weights, strict=True):
                     view += change * resized(weight, (height, width))
         return output
-
-    def _stand_in(self, frame: Frame) -> Planes:
-        """The source as the history of a shot on whose first frame the model failed."""
-        assert frame.planes is not None
-        planes = frame.planes
-        if self._plan.stored is None:
-            planes = as_planes(colour.to_rgb(planes.luma, planes.chroma, RGB_MATRIX), RGB_MATRIX, whole=True)
-        return Planes(planes.luma, planes.chroma, np.zeros_like(planes.luma))

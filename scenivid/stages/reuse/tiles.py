@@ -23,7 +23,9 @@ _STRIDE = 16
 _WINDOW_WIDTH = 384
 """Pixels that one call of the model yields along the strip. Narrower windows take longer per pixel, and wider
 ones are more often half empty."""
-_WHOLE_FROM = 0.9
+_SPARE = _WINDOW_WIDTH // TILE_WIDTH
+"""Tiles that are tried for the room that is left in the last window."""
+_WHOLE_FROM = 0.85
 """Area of the windows, as a share of the frame, from which one call on the whole frame is faster."""
 
 
@@ -76,15 +78,22 @@ class Grid:
         """Whether the frame is large enough for inference on parts of it to save time."""
         return self.size[0] >= self.window[0] and self._share(2) < _WHOLE_FROM
 
-    def regions(self, chosen: NDArray[np.bool_]) -> tuple[Region, ...] | None:
-        """Regions that cover the chosen tiles, `shape`; None if the whole frame would be faster."""
-        found: list[Region] = []
-        for row, column in np.argwhere(chosen).tolist():
-            top, left, right = row * self.row_height, column * TILE_WIDTH, (column + 1) * TILE_WIDTH
-            if found and found[-1].top == top and left - found[-1].right <= 2 * self.margin:
-                left = found.pop().left  # the gap is no wider than the two margins that it replaces
-            found.append(Region(top, top + self.row_height, left, right))
-        return None if self._share(self._windows(found)) >= _WHOLE_FROM else tuple(found)
+    def regions(self, chosen: NDArray[np.bool_], errors: Plane) -> tuple[Region, ...] | None:
+        """Regions that cover the chosen tiles; None if the whole frame would be faster.
+
+        Args:
+            chosen, errors: of each tile, `shape`. The tiles with the largest errors fill the last window.
+        """
+        found = self._covering(chosen)
+        windows = self._windows(found)
+        if self._share(windows) >= _WHOLE_FROM:
+            return None
+        for tile in np.argsort(np.where(chosen, 0, -errors), None, kind="stable")[: _SPARE if found else 0]:
+            more = chosen.copy()
+            more.flat[tile] = True
+            if self._windows(wider := self._covering(more)) <= windows:
+                chosen, found = more, wider
+        return found
 
     def strip(self, planes: Plane, regions: Sequence[Region], step: int = 1) -> Plane:
         """The regions of [..., h, w] side by side with their margins; the frame's edges are repeated.
@@ -124,6 +133,16 @@ class Grid:
             )
             at += length + 2 * margin
         return patches
+
+    def _covering(self, chosen: NDArray[np.bool_]) -> tuple[Region, ...]:
+        found: list[Region] = []
+        height = self.row_height
+        for row, column in np.argwhere(chosen).tolist():
+            top, left, right = row * height, column * TILE_WIDTH, (column + 1) * TILE_WIDTH
+            if found and found[-1].top == top and left - found[-1].right <= 2 * self.margin:
+                left = found.pop().left  # the gap is no wider than the two margins that it replaces
+            found.append(Region(top, top + height, left, right))
+        return tuple(found)
 
     def _first_row(self, region: Region) -> int:
         """Of the window around a region. It stays inside the frame where it can, as the model saw frames."""

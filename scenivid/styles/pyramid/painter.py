@@ -21,8 +21,8 @@ from scenivid.styles.pyramid.patches import patched
 from scenivid.styles.pyramid.shading import shaded
 from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
 
-_BAND = 144
-"""Rows that are finished at once, an even number."""
+_BAND = 144 * 1280
+"""Pixels that are finished at once, about."""
 _AVX2 = 11
 """OpenCV's number for it, which has no name in Python."""
 
@@ -54,7 +54,8 @@ class PyramidPainter(Stylizer):
             luma, chroma = to_planes(np.stack(colours), matrix, whole=True)
             self._plane_tables[matrix] = np.dstack([luma, *chroma, spare])
         luma, blue, red, line = self._painted(rgb, self._plane_tables[matrix])
-        return luma, np.stack([halved(blue), halved(red)]), line
+        # Views would keep the full-size chroma in memory.
+        return luma.copy(), np.stack([halved(blue), halved(red)]), line.copy()
 
     def _painted(self, rgb: Picture, table: Array) -> Array:
         """The table's three channels, and the line."""
@@ -83,8 +84,9 @@ class PyramidPainter(Stylizer):
         if self._patches:
             flat = patched(flat, self._patches)
         half, painted = cv2.merge([*flat, flat[0]]), np.empty((4, *rgb.shape[1:]), np.float32)
-        for top in range(0, height, _BAND):
-            rows = slice(top, top + _BAND)
+        step = 2 * max(1, _BAND // width // 2)
+        for top in range(0, height, step):
+            rows = slice(top, top + step)
             self._finish(painted[:, rows], rgb[:, rows], top, half, fields, table)
         return np.ascontiguousarray(painted[:, :height, :width])
 

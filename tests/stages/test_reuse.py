@@ -1,0 +1,167 @@
+"""`--quality standard` runs the model where frames change, and stays close to `best`."""
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+import pytest
+from shots_clip import check_ways, make_film
+
+from scenivid.engine import StylizeSettings, session
+from scenivid.engine.build import Request, build
+from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.stream import frames
+from scenivid.errors import InputError
+from scenivid.stages.planes import Planes
+from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid
+from scenivid.stages.shots import Pieces
+from scenivid.styles.card import ModelCard
+from scenivid.styles.interface import Stylizer
+
+SIZE = 361, 643
+"""Odd, and just large enough for reuse to pay."""
+STANDARD = StylizeSettings(device="cpu", serial=True)
+BEST = replace(STANDARD, quality="best")
+
+
+class Posterize(Stylizer):
+    """Steepens the midtones, and counts the pixels that it is given."""
+
+    card, stateless, context = ModelCard("posterize", "own"), True, 16
+
+    def __init__(self, fails_at=None):
+        self.pixels, self._fails_at = [], fails_at
+
+    def paint(self, rgb, cut, state):
+        self.pixels.append(rgb[0].size)
+        result = np.concatenate([rgb * rgb * (3 - 2 * rgb), np.zeros_like(rgb[:1])])
+        return result * np.float32(np.nan if len(self.pixels) == self._fails_at else 1), None
+
+
+def shot(count, pan_px=0.0, blink_at=None):
+    """Shapes before a moving camera; from `blink_at` on, a small dark spot is there."""
+    draw, scene = np.random.default_rng(0), np.full((SIZE[0], 2 * SIZE[1], 3), 150, np.uint8)
+    for x, y, radius, *colour in draw.integers(
+        0, (2 * SIZE[1], SIZE[0], 70, 200, 200, 200), (60, 6)
+    ).tolist():
+        cv2.circle(scene, (x, y), radius, [value + 40 for value in colour], -1, cv2.LINE_AA)
+    scene, made = cv2.GaussianBlur(scene, (0, 0), 1), []
+    for number in range(count):
+        frame = cv2.warpAffine(scene, np.array([[1, 0, -pan_px * number], [0, 1, 0]]), SIZE[::-1])
+        if blink_at is not None and number >= blink_at:
+            frame[200:206, 300:312] = 5
+        made.append((frame + draw.normal(0, 1, frame.shape)).clip(0, 255).astype(np.uint8))
+    return made
+
+
+def stylized(source, settings, stylizer=None):
+    return np.stack([frame.pixels for frame in frames(source, settings, stylizer=stylizer)]).astype(float)
+
+
+def psnr(one, other):
+    return 10 * np.log10(255**2 / np.mean(np.square(one - other)))
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_regions_cover_the_chosen_tiles_and_equal_the_whole_frame(seed):
+    draw = np.random.default_rng(seed)
+    size = tuple(draw.integers((200, 900), (800, 1400)).tolist())
+    grid, image = Grid(size, 16 * (1 + seed % 2)), draw.random((3, *size), np.float32)
+    chosen = np.zeros(grid.shape, bool)
+    chosen[0, 0] = chosen[-1, -1] = chosen.flat[draw.integers(chosen.size)] = True
+
+    def model(rgb):  # it reaches exactly as far as the margin
+        side = 2 * grid.margin + 1
+        planes = [cv2.dilate(plane, np.ones((side, side))) for plane in rgb]
+        return Planes(planes[0], np.stack(planes[1:]))
+
+    regions = grid.regions(chosen, draw.random(grid.shape, np.float32))
+    covered = np.zeros(size, bool)
+    for region, patch in zip(regions, grid.stylized(grid.strip(image, regions), regions, model), strict=True):
+        region.of(covered)[:] = True
+        for whole, part in zip(model(image).held, patch.held, strict=True):
+            wanted = region.of(whole)
+            assert np.array_equal(part[..., : wanted.shape[-2], : wanted.shape[-1]], wanted)
+    assert covered[:: grid.row_height, ::TILE_WIDTH][chosen].all()
+
+
+def test_most_tiles_mean_one_call_on_the_whole_frame():
+    grid = Grid((720, 1280), 16)
+    errors = np.zeros(grid.shape, np.float32)
+    assert grid.regions(errors == 0, errors) is None and grid.regions(errors != 0, errors) == ()
+
+
+def test_a_still_shot_is_stylized_once_and_a_small_change_at_once():
+    source, model = shot(8, blink_at=5), Posterize()
+    made, best = stylized(source, STANDARD, model), stylized(source, BEST, Posterize())
+    assert model.pixels[0] == SIZE[0] * SIZE[1] and 0 < sum(model.pixels[1:]) < model.pixels[0]
+    assert np.abs(made - best)[:, 196:210, 296:316].mean((1, 2, 3)).max() < 2
+    assert psnr(made, best) > 45
+
+
+@pytest.mark.parametrize("style", ["aozora", "cel"])
+def test_a_pan_stays_within_40_db_of_the_best_quality(style):
+    source = shot(8, pan_px=2.4)
+    made, best = (stylized(source, replace(one, style=style)) for one in (STANDARD, BEST))
+    assert np.array_equal(made[0], best[0]) and 40 < psnr(made[4:], best[4:]) < 70
+
+
+def test_a_repeated_frame_is_repeated_without_the_model():
+    source, model = shot(3, pan_px=9.0), Posterize()
+    made = stylized([*source, source[-1]], STANDARD, model)
+    calls = len(model.pixels)
+    stylized(source, STANDARD, model)
+    assert np.array_equal(made[-1], made[-2]) and len(model.pixels) == 2 * calls
+
+
+@pytest.mark.parametrize("call", [1, 2])
+def test_a_failed_call_stops_the_run_or_leaves_no_trace(call):
+    source = shot(4, blink_at=1)
+    with pytest.raises(InputError, match=f"frame {call} .*NaN"):
+        stylized(source, STANDARD, Posterize(call))
+    made = stylized(source, replace(STANDARD, on_error="keep"), Posterize(call))
+    assert np.array_equal(made[call - 1], source[call - 1])
+    assert psnr(made[call:], stylized(source, BEST, Posterize())[call:]) > 38
+
+
+def test_resumed_runs_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(10, 6))
+    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=4), StylizeSettings(device="cpu"))
+
+
+@pytest.mark.parametrize(
+    ("options", "reuses"),
+    [
+        ({}, True),
+        ({"quality": "draft"}, True),
+        ({"quality": "best"}, False),
+        ({"consistency": 0}, False),
+        ({"twos": True}, False),
+        ({"key_frames": 2}, False),
+        ({"guard": "on"}, False),
+        ({"paint": 180}, False),
+        ({"style": "cel-4"}, False),
+    ],
+)
+def test_results_are_reused_only_where_that_can_work(options, reuses):
+    chain = build(Request(replace(STANDARD, **options), (720, 1280)))
+    assert ("select" in [stage.name for stage in chain.stages]) == reuses
+
+
+def test_a_draft_runs_the_model_at_360_pixels_unless_told_otherwise():
+    draft = replace(STANDARD, quality="draft")
+    sizes = [
+        build(Request(one, (540, 960))).settled["paint"] for one in (draft, replace(draft, paint="full"))
+    ]
+    assert sizes == ["640x360", "960x540"]
+
+
+def test_results_of_earlier_releases_are_no_drafts(tmp_path):
+    (source := tmp_path / "in.mp4").write_bytes(b"video")
+    now = {
+        name: Fingerprint.of(source, replace(BEST, quality=name), None)
+        for name in ("best", "standard", "draft")
+    }
+    earlier = replace(now["best"], settings={k: v for k, v in now["best"].settings.items() if k != "quality"})
+    assert [name for name, one in now.items() if earlier.differences(one)] == ["draft"]
+    assert now["standard"].differences(now["best"])
