@@ -8,6 +8,7 @@ import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from fractions import Fraction
+from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any
@@ -15,6 +16,7 @@ from typing import Any
 from scenivid.engine.settings import OPTIONS, StylizeSettings, check
 from scenivid.errors import ConfigError
 from scenivid.stages.composite.effects import SKIES
+from scenivid.styles.places import models_dir
 from scenivid.styles.zoo import entries
 from scenivid.ui.place import UPLOAD
 
@@ -108,9 +110,7 @@ class Choices:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
-        if choices.painted is None and choices.style not in styles():
-            raise ConfigError(f"no style {choices.style!r}; available: {', '.join(styles())}")
-        own = StylizeSettings(choices.style).look.options if choices.painted is None else {}
+        own = _style_options(choices.style, _installed()) if choices.painted is None else {}
         return replace(choices, **{name: own[name] for name in _ALWAYS_SET if name in own.keys() - values})
 
     @property
@@ -175,6 +175,26 @@ class Choices:
 def styles() -> list[str]:
     """Styles by name that are on this machine, and 'none'. Files have no names: the page opens none."""
     return [*(entry.name for entry in entries() if entry.path is not None), "none"]
+
+
+def _installed() -> tuple[object, ...]:
+    """A value that changes when a style is installed, edited or removed."""
+    try:
+        return tuple((path, path.lstat().st_mtime_ns) for path in sorted(models_dir().iterdir()))
+    except OSError:
+        return ()
+
+
+@lru_cache(maxsize=64)
+def _style_options(name: str, installed: tuple[object, ...]) -> Mapping[str, Any]:
+    """The options that a style sets. Listing the styles takes longer than a thumbnail, hence the cache.
+
+    Raises:
+        ConfigError: there is no such style here.
+    """
+    if name not in styles():
+        raise ConfigError(f"no style {name!r}; available: {', '.join(styles())}")
+    return StylizeSettings(name).look.options
 
 
 def as_text(files: Files) -> dict[str, str]:

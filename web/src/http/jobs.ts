@@ -5,7 +5,7 @@ import { t } from "../ui/i18n.ts";
 import { failure, revision } from "../ui/state.ts";
 import { type ApiJob, type ApiKeyframes, type ApiProgress, get, refusal } from "./api.ts";
 
-const POLL_MS = { busy: 500, idle: 5000, lost: 2000, hidden: 10_000 };
+const POLL_MS = { ending: 250, busy: 1000, idle: 5000, lost: 2000, hidden: 10_000 };
 
 export const connectionError = signal<Failure | null>(null);
 /** The newest frame of each running job. */
@@ -30,7 +30,8 @@ export async function refreshJobs(): Promise<void> {
     if (text !== previous) listener(found.map(toJob));
     if (connectionError.value) [failure.value, revision.value] = [null, revision.value + 1]; // requests failed meanwhile
     [answered, previous, connectionError.value] = [number, text, null];
-    wait = running.length || found.some(({ state }) => state === "queued") ? POLL_MS.busy : POLL_MS.idle;
+    const ending = running.some(({ progress }) => progress && ((progress.eta_seconds ?? Infinity) < 1.5 || progress.done === progress.total));
+    wait = POLL_MS[ending ? "ending" : running.length || found.some(({ state }) => state === "queued") ? "busy" : "idle"];
   } catch (error) {
     connectionError.value = error as Failure;
   }

@@ -1,4 +1,5 @@
 /** Small pictures of the current frame. They are rendered one at a time, in the order of the page. */
+import { computed } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { useLatest } from "./async.ts";
 import type { Options, Source } from "./backend.ts";
@@ -8,8 +9,9 @@ import { restingFrame } from "./playback.ts";
 import { backend, isBusy, job, revision, source, timeOf } from "./state.ts";
 
 /** Milliseconds that thumbnails wait, so that the large picture comes first, or a short job. */
-const DELAY_MS = 300, BUSY_DELAY_MS = 20_000;
+const DELAY_MS = 300, BUSY_DELAY_MS = 30_000;
 const CAMERA_PX = 180;
+const jobRuns = computed(() => isBusy(job.value));
 let queue: Promise<unknown> = Promise.resolve();
 
 /** Runs `work` after all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
@@ -23,7 +25,7 @@ export function Thumbnail({ options = null, of, frame, label }: { options?: Opti
   const canvas = useRef<HTMLCanvasElement>(null), subject = of ?? source.value;
   const at = subject ? timeOf(frame ?? restingFrame.value, subject) : 0;
   const key = JSON.stringify([subject?.id ?? stream.value?.id, at, options, options && revision.value]);
-  const busy = isBusy(job.value);
+  const busy = jobRuns.value;
   useLatest(signal => inBackground(signal, async () => {
     const target = canvas.current!, { ready } = target.dataset;
     if (ready === key || (busy && ready) || !(subject || stream.value)) return;
