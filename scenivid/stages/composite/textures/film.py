@@ -34,7 +34,9 @@ def draw_film(canvas: Canvas, ground: Ground, film: Film) -> None:
         cv.addWeighted(soft(plane, pixel / canvas.step), 0.92 * gain, tint, 1, 0, dst=plane)
     veil = enlarged(glow[0] * halo + black[0], size)
     offset = enlarged(veil + ground.tooth("scene") * (0.02 * film.grain), canvas.size)
-    np.multiply(soft(canvas.luma, 0.3 + 0.5 * pixel), enlarged(gain - veil, canvas.size), out=canvas.luma)
+    np.multiply(
+        soft(canvas.luma, min(0.3 + 0.5 * pixel, 1.3)), enlarged(gain - veil, canvas.size), out=canvas.luma
+    )
     np.add(canvas.luma, offset, out=canvas.luma)
 
 

@@ -27,7 +27,7 @@ from scenivid.stages.plane_tools import cv, enlarged, resized
 from scenivid.stages.planes import Plane, half_size
 
 _SOFT_PIXELS = 960 * 540
-"""Largest working size with a wash or film, which have no fine detail."""
+"""Working size for frames up to 1440p with a wash or film, which have no fine detail."""
 _FLOW_SIDE = 480
 """Long side at which optical flow is estimated, in pixels. That of `Scene` is too rough to carry lines."""
 _HIGHLIGHTS = 0.62
@@ -91,7 +91,8 @@ class Medium:
         self._carry = state
 
     def _ground(self, scene: Scene, grey: Grey) -> Ground:
-        image = _reduced(scene.result, _SOFT_PIXELS if self._textures.wash or self._textures.film else PIXELS)
+        coarse = (self._textures.wash or self._textures.film) and scene.result.luma.size <= 4 * PIXELS
+        image = _reduced(scene.result, _SOFT_PIXELS if coarse else PIXELS)
         shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
         haze = min(shadows, 0.15)
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
@@ -110,8 +111,9 @@ class Medium:
                     (colourless, past.colourless),
                 )
             )
+        cast = 0.2 if self._textures.screentone else 0.1  # missed skin would be hatched or black
         # The hue of nearly black pixels is noise.
-        likeness = skin_likeness(scene.small, 0.2) * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
+        likeness = skin_likeness(scene.small, cast) * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
         history = History(
             resized(image.luma, image.chroma.shape[1:]), past.planes if past else {}, motion, self._weight
         )

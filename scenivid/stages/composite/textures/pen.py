@@ -32,10 +32,12 @@ def draw_pen(canvas: Canvas, ground: Ground, pen: Pen, opacity: float) -> None:
     limit = (_FAINTEST[0] + _FAINTEST[1] * inner) * pen.weight**0.8 + 0.55 * clutter
     lines = np.clip(cv.addWeighted(valley, 200, enlarged(limit, size), -200, 0.5), 0, 1)
     lines = ground.history.steadied("pen", soft(lines, 0.9 * sigma))
+    lines = cv.resize(lines, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
     # Thresholding after the enlargement gives sharp lines at any resolution.
+    level = 0.44 + 0.3 * (1 - ground.scale) / max(pen.weight, 1) ** 2  # fine lines would clog a small frame
     steep = 255 * 1.6 * canvas.size[0] / size[0]
     cover = np.multiply(
-        to_bytes(enlarged(lines, canvas.size), steep, 128 - 0.44 * steep),
+        to_bytes(lines, steep, 128 - level * steep),
         np.float32(opacity / 255),
         dtype=np.float32,
     )
@@ -49,7 +51,7 @@ def _borders(ground: Ground) -> Plane:
     hues = [soft(hue, 0.8 * ground.scale) for hue in ground.hues]
     slope = np.sqrt(sum(np.square(cv.Sobel(hue, -1, *axis)) for hue in hues for axis in ((1, 0), (0, 1))))
     slope = np.minimum(slope, 0.6)
-    return np.asarray(np.clip(0.13 * (slope - 1.1 * soft(slope, 1.3)), 0, 0.01), np.float32)
+    return np.asarray(np.clip(0.13 * ground.scale * (slope - 1.1 * soft(slope, 1.3)), 0, 0.01), np.float32)
 
 
 def _stroked(plane: Plane, ground: Ground) -> Plane:

@@ -65,10 +65,11 @@ def _lightness(ground: Ground, skin: Plane) -> Plane:
     small, own = resized(light, skin.shape), np.sqrt(ground.surface * exposure)
     around = blurred(small, 3.5 * scale)
     # Shadows on skin are lifted clear of black, but not eyes, brows and hair, which are darker than it.
-    lift = smoothstep(small / own, 0.62, 0.82) * smoothstep(small, 0.2, 0.28) * smoothstep(around, 0.62, 0.3)
-    change = 0.17 * lift + 0.07 * smoothstep(own, 0.66, 0.72) - 0.7 * np.maximum(small - own, 0)
+    lift = smoothstep(small / own, 0.62, 0.82) * smoothstep(small, 0.2, 0.28) * smoothstep(around, 0.6, 0.28)
+    change = 0.14 * lift + 0.07 * smoothstep(own, 0.66, 0.72) - 0.7 * np.maximum(small - own, 0)
     # A page needs solid blacks, even if the shot is hazy.
     deeper = ground.haze * np.maximum(1 - around, 0) ** 2 * 3
+    deeper += np.clip(ground.hues[0], 0, 0.14) * smoothstep(around, 0.62, 0.8)  # a blue sky gets a screen
     detail = light - enlarged(around, light.shape)
     light += enlarged(skin * change - (1 - skin) * deeper, light.shape)
     light += 2 * detail - 1.5 * np.clip(detail, -0.04, 0.05)  # small features reach black and white

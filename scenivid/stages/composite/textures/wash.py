@@ -68,9 +68,12 @@ def draw_paper(canvas: Canvas, ground: Ground, paper: Paper) -> None:
     luma = resized(canvas.luma, canvas.chroma.shape[1:])
     for plane, tint in zip(canvas.chroma, tints, strict=True):
         cv.addWeighted(plane, white, luma, tint, 0, dst=plane)
-    np.multiply(
-        canvas.luma, cv.resize(relief, canvas.size[::-1], interpolation=cv2.INTER_CUBIC), out=canvas.luma
-    )
+    relief = cv.resize(relief, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
+    if canvas.size[0] > 2.7 * ground.image.size[0]:  # without finer fibres, a large frame looks out of focus
+        fibres = ground.anchored(paper.anchor).rigid(patterns.tooth(0.6), canvas.size)
+        gain = 0.0009 * paper.tooth
+        cv.addWeighted(relief, 1, fibres, gain, -128 * gain, dst=relief, dtype=cv2.CV_32F)
+    np.multiply(canvas.luma, relief, out=canvas.luma)
 
 
 def _glazed(value: Plane, skin: Plane, scale: float) -> Plane:
