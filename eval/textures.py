@@ -1,16 +1,14 @@
-"""Measure the warping error of styles after encoding, and their processor time.
+"""Measure the warping error of styles before and after encoding with H.264.
 
-    python eval/textures.py CLIP … [--style aozora manga watercolor retro] [--codec ffv1] [--keep DIR]
+    python eval/textures.py CLIP … [--style cel manga watercolor retro] [--duration 1] [--keep DIR]
 
-Each cell is E_warp of the decoded output divided by that of the source. The value in brackets is measured at
-a width of 96 pixels, where halftone dots have merged into tones. The last column is the processor time of
-the runs, relative to that of the first style.
+Each cell is E_warp of the output divided by that of the source: lossless, then after encoding. Each clip must
+begin with one shot of that duration.
 """
 
 from __future__ import annotations
 
 import argparse
-import time
 from fractions import Fraction
 from itertools import pairwise
 from pathlib import Path
@@ -18,60 +16,52 @@ from tempfile import TemporaryDirectory
 
 import numpy as np
 
-from scenivid import StylizeSettings, stylize
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid import StylizeSettings, Window, stylize
+from scenivid.evaluation.lockstep import open_together
 from scenivid.evaluation.warping import pair_flow, warp_error
 from scenivid.flow.dis import Dis
 
 LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 
 
-def warping_error(clip: Path, output: Path, window: Window) -> float:
-    """`E_warp / source` as `scenivid eval flicker` computes it for one shot, without its slower metrics."""
+def warping_errors(clip: Path, outputs: list[Path], duration: Fraction) -> list[float]:
+    """`E_warp / source` of `scenivid eval flicker` for each output, with one optical flow for all."""
     flow, errors = Dis(), []
-    with open_together([clip, output], window) as together:
-        for before, now in pairwise(moment.frames for moment in together):
-            first, second = (
-                np.rint(255 * np.tensordot(LUMA, one[0], 1)).astype(np.uint8) for one in (before, now)
-            )
+    with open_together([clip, *outputs], Window(duration=duration)) as together:
+        for pair in pairwise(moment.frames for moment in together):
+            first, second = (np.rint(255 * np.tensordot(LUMA, one[0], 1)).astype(np.uint8) for one in pair)
             errors.append(
-                warp_error(before, now, pair_flow(flow.between(first, second), flow.between(second, first)))
+                warp_error(*pair, pair_flow(flow.between(first, second), flow.between(second, first)))
             )
-    source, styled = np.mean(errors, axis=0)
-    return float(styled / source)
+    source, *styled = np.mean(errors, axis=0).tolist()
+    return [error / source for error in styled]
 
 
 def main() -> None:
     """Print a Markdown table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("clips", type=Path, nargs="+")
-    parser.add_argument("--style", nargs="+", default=["aozora", "manga", "watercolor", "retro"])
+    parser.add_argument("--style", nargs="+", default=["cel", "manga", "watercolor", "retro"])
     parser.add_argument("--duration", type=Fraction, default=Fraction(1), help="in seconds")
-    parser.add_argument("--codec", default="h264", help="ffv1 is lossless")
     parser.add_argument("--keep", type=Path, help="an existing folder for the stylized clips")
     args = parser.parse_args()
-    print("| Style |", " | ".join(clip.stem for clip in args.clips), "| Time |")
-    print("|---|" + "--:|" * (len(args.clips) + 1))
-    seconds = dict.fromkeys(args.style, 0.0)
+    print("| Clip |", " | ".join(f"`{style}`" for style in args.style), "|")
+    print("|---|" + "--:|" * len(args.style))
     with TemporaryDirectory() as scratch:
-        for style in args.style:
-            cells = []
-            for clip in args.clips:
-                output = (args.keep or Path(scratch)) / f"{clip.stem}-{Path(style).stem}.mkv"
-                began = time.process_time()
+        for clip in args.clips:
+            outputs = []
+            for style in args.style:
+                lossless = (args.keep or Path(scratch)) / f"{clip.stem}-{Path(style).stem}.mkv"
+                outputs += [lossless, lossless.with_suffix(".mp4")]
                 stylize(
                     clip,
-                    output,
-                    StylizeSettings(style, codec=args.codec, duration=args.duration, overwrite=True),
+                    lossless,
+                    StylizeSettings(style, codec="ffv1", duration=args.duration, overwrite=True),
                 )
-                seconds[style] += time.process_time() - began
-                ratios = (
-                    warping_error(clip, output, Window(None, args.duration, None, side))
-                    for side in (None, 96)
-                )
-                cells.append("{:.2f} ({:.2f})".format(*ratios))
-            cost = seconds[style] / seconds[args.style[0]]
-            print(f"| `{style}` |", " | ".join(cells), f"| {cost:.2f} |", flush=True)
+                stylize(lossless, outputs[-1], StylizeSettings("none", codec="h264", overwrite=True))
+            ratios = warping_errors(clip, outputs, args.duration)
+            cells = (f"{one:.2f}, {other:.2f}" for one, other in zip(ratios[::2], ratios[1::2], strict=True))
+            print(f"| {clip.stem} |", " | ".join(cells), "|", flush=True)
 
 
 if __name__ == "__main__":

@@ -24,6 +24,7 @@ from scenivid.engine.sheet import contact_sheet
 
 AT = Fraction(1)
 SHOWN = ("aozora", "cel", "gouache")
+TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
@@ -59,6 +60,8 @@ def stills(clip: Path, more: list[Path], place: Path, pictures: Path) -> None:
     styles = {"source": "none"} | {name: name for name in SHOWN}
     shown = [(label, detail(image, style=style)) for image in images for label, style in styles.items()]
     save(contact_sheet(shown, DETAIL[0], len(styles)), pictures / "strip.jpg")
+    shown = [(style, detail(image, style=style)) for image in (frame, images[-1]) for style in TEXTURED]
+    save(contact_sheet(shown, DETAIL[0], len(TEXTURED)), pictures / "textures.jpg")
     for option, image, style, values in (
         ("strength", frame, "aozora", (0, 0.5, 1)),
         ("ink", images[-1], "cel", (0, 0.5, 1)),

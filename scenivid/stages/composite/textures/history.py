@@ -19,7 +19,7 @@ from scenivid.stages.planes import Plane
 
 _STILL_PX = 0.025, 0.08
 """Flow, in its own pixels, up to which it counts as noise, and from which it counts in full."""
-_MISMATCH = 0.11, 0.035
+_MISMATCH = 0.16, 0.04
 """Differences in luma from the frame, in details and in broad areas, at which the history is dropped."""
 
 
@@ -69,7 +69,7 @@ class History:
         worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
         # What moves is resampled in each frame and loses sharpness, so its history is kept shorter.
         speed = np.add(*cv.split(np.abs(self._motion.flow)))
-        limit = enlarged(weight * (1 - 0.2 * np.minimum(speed, 1)), luma.shape)
+        limit = enlarged(weight * (1 - 0.12 * np.minimum(speed / 2, 1)), luma.shape)
         self._weight = limit * np.maximum(1 - worst * worst, 0)
         self.kept["luma"] = blend(luma, before, self._weight, before)
 

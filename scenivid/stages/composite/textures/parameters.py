@@ -44,7 +44,7 @@ class Texture:
 class Posterize(Texture):
     """A limited palette of flat paints."""
 
-    tones: float = _number(7, 3, 16)
+    tones: float = _number(6, 3, 16)
     """Number of brightness steps from black to white."""
 
 
@@ -93,7 +93,7 @@ class Paper(Texture):
 class Film(Texture):
     """The image as photographed on colour film."""
 
-    halation: float = _number(0.6)
+    halation: float = _number(0.8)
     """Strength of the red glow around highlights."""
     grain: float = _number(0.3)
     fade: float = _number(0.6)

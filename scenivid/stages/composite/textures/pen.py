@@ -29,12 +29,13 @@ def draw_pen(canvas: Canvas, ground: Ground, pen: Pen, opacity: float) -> None:
     valley = _stroked(np.clip(valley, -0.02, 0.06, out=valley), ground)
     # Among many edges only the strongest are drawn, or foliage and distant streets would fill with ink.
     clutter = blurred(resized(np.abs(valley), inner.shape), 5 * ground.scale)
-    limit = (_FAINTEST[0] + _FAINTEST[1] * inner) * pen.weight**0.8 + 0.55 * clutter
+    limit = (_FAINTEST[0] + _FAINTEST[1] * inner) * pen.weight**0.65 + 0.55 * clutter
     lines = np.clip(cv.addWeighted(valley, 200, enlarged(limit, size), -200, 0.5), 0, 1)
     lines = ground.history.steadied("pen", soft(lines, 0.9 * sigma))
     lines = cv.resize(lines, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
     # Thresholding after the enlargement gives sharp lines at any resolution.
-    level = 0.44 + 0.3 * (1 - ground.scale) / max(pen.weight, 1) ** 2  # fine lines would clog a small frame
+    # A higher level gives thinner lines, which a small frame needs.
+    level = 0.22 + (0.52 - 0.3 * ground.scale) / max(pen.weight, 1) ** 1.5
     steep = 255 * 1.6 * canvas.size[0] / size[0]
     cover = np.multiply(
         to_bytes(lines, steep, 128 - level * steep),

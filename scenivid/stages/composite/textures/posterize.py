@@ -28,14 +28,9 @@ def posterized(ground: Ground, posterize: Posterize) -> Canvas:
     saturation, angle = np.sqrt(blue * blue + red * red), np.arctan2(red, blue)
     angle -= 0.9 * np.sin(_HUES[0] * (angle - _HUES[1])) / _HUES[0]
     saturation *= 1.25 * smoothstep(saturation, 0.0, 0.05)
-    shade = (
-        _SHADE
-        * (1 - ground.colourless)
-        * (1 - ground.figure * smoothstep(small, 0.4, 0.2))
-        * smoothstep(small, 1.05, 0.45)
-        * smoothstep(small, 0.0, 0.15)
-        * smoothstep(saturation, 0.35, 0.05)
-    )
+    spared = ground.figure * smoothstep(small, 0.4, 0.2)  # shadows on dark skin would turn blue
+    shade = smoothstep(small, 1.05, 0.45) * smoothstep(small, 0.0, 0.15) * smoothstep(saturation, 0.35, 0.05)
+    shade *= _SHADE * (1 - ground.colourless) * (1 - spared)
     depth = small + np.float32(0.15)
     paints = saturation * np.cos(angle) * depth + shade, saturation * np.sin(angle) * depth + 0.15 * shade
     chroma = [
@@ -53,8 +48,8 @@ def _tones(ground: Ground, count: int) -> Plane:
     detail = luma - enlarged(small, size)
     luma -= np.clip(detail, -0.04, 0.04)  # faint detail would fray the borders between tones
     shading = small - ground.surface
-    gentle = smoothstep(np.abs(shading / (ground.surface + 0.01) - 0.08), 0.45, 0.2)
-    luma -= enlarged(0.7 * skin * gentle * shading, size)  # a face has one tone, and another for its shadows
+    gentle = smoothstep(np.abs(shading / (ground.surface + 0.01) - 0.03), 0.58, 0.22)
+    luma -= enlarged(0.85 * skin * gentle * shading, size)  # a face has one tone, and another for its shadows
     # Bright details among skin, which are the whites of the eyes, take a lighter paint.
     peaks = cv.morphologyEx(
         small, cv2.MORPH_TOPHAT, np.ones((2 * round(4 * ground.scale) + 1,) * 2, np.uint8)
@@ -63,7 +58,7 @@ def _tones(ground: Ground, count: int) -> Plane:
     glints = np.clip(peaks - 0.025, 0, 0.12) * paler
     luma += enlarged(1.8 * glints * cv.erode(ground.figure, None, iterations=8), size)
     paints = ((np.arange(count) + 0.85) / count) ** 1.4 / ground.exposure**0.5
-    paints = np.concatenate([[0], paints, [1]] if ground.exposure > 1.2 else [[0], paints])
+    paints = np.concatenate([[0], paints, [1]])
     edges, level = ((paints[1:] + paints[:-1]) / 2).tolist(), to_bytes(luma)
     hard, airbrushed = (
         cv.LUT(level, stairs(edges, paints.tolist(), width)) for width in (0.012, 0.55 / count)
