@@ -13,7 +13,7 @@ get extra weight for the frames that they missed.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -26,12 +26,14 @@ from scenivid.stages.plane_tools import blend, cv, resized
 from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, half_size, named, planes_in
 from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid, Region
 
-_TILE, _PEAK = 2.5, 7.0
+_TILE, _PEAK = 2.5, 8.0
 """Tolerances for a tile and for one area of 8×8 pixels, divided by that for the frame."""
 _WEAR = 2.7e-4
 """Squared error for each resampling of a slope of 1 per pixel of c; fitted to the errors on five clips."""
-_SKIN = 1.2
-"""Factor on the lag of areas on or next to skin, so that faces are stylized first."""
+_SKIN = 2.6
+"""Both are divided by this on and next to skin, where differences are noticed first."""
+_LEAST_GAIN = 0.003
+"""Root mean square change of light below which the lag follows it, which saves a pass over the history."""
 _CATCH_UP = 0.6
 """Share of the missed weight that a tile gets. One frame is noisier than the mean of those it stands for."""
 _AT_ONCE = 0.5
@@ -80,11 +82,10 @@ class Selector:
         assert self._copy is not None and self._lag is not None
         if (mix := self._weights.step(source, motion)) is None:
             return None
-        now, copy, lag = (
-            self._halved(source),
-            self._warper.advanced(self._copy, mix.gain),
-            self._warper.advanced(self._lag),
-        )
+        if np.mean(np.square(mix.gain - 1)) < _LEAST_GAIN**2:
+            mix = replace(mix, gain=np.ones_like(mix.gain))
+        now = self._halved(source)
+        copy, lag = self._warper.advanced(self._copy, mix.gain), self._warper.advanced(self._lag)
         change = Planes(now.luma - copy.luma, now.chroma - copy.chroma)
         for new, old in zip((change.luma, *change.chroma), (lag.luma, *lag.chroma), strict=True):
             blend(new, old, resized(mix.keep, old.shape), old)
@@ -133,10 +134,11 @@ class Selector:
         if wear.any():  # the range of 3×3 pixels is about 2.5 times the slope
             ranges = cv.morphologyEx(now.luma, cv2.MORPH_GRADIENT, None)
             squares += wear * np.sqrt(resized(ranges * ranges, size)) * np.float32(_WEAR / 2.5)
-        squares[_near_skin(*(resized(plane, size) for plane in now.chroma))] *= _SKIN**2
-        tiles = self._tiled(squares) / self._tolerance**2
-        means = tiles.mean((1, 3))
-        chosen: NDArray[np.bool_] = (means > _TILE**2) | (tiles.max((1, 3)) > _PEAK**2)
+        squares /= self._tolerance**2
+        skin = _near_skin(*(resized(plane, size) for plane in now.chroma))
+        weighted = self._tiled(np.where(skin, squares * _SKIN**2, squares))
+        chosen: NDArray[np.bool_] = (weighted.mean((1, 3)) > _TILE**2) | (weighted.max((1, 3)) > _PEAK**2)
+        means = self._tiled(squares).mean((1, 3))
         # The worst of the other tiles are added until the whole frame is within the tolerance.
         others = np.where(chosen, 0, means).ravel()
         order = np.argsort(others, kind="stable")
