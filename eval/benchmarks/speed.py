@@ -17,7 +17,15 @@ from scenivid.engine.bench.yardsticks import run
 Size = tuple[int, int]
 SIZES = {(960, 540): 49, (1920, 1080): 33, (3840, 2160): 21}
 """Width and height, and the number of frames: a few seconds of work each on two cores."""
-OPTIONS = ("", "--style cel", "--style gouache", "--style anime", "--key-frames auto", "--twos")
+STYLES = ("cel", "gouache", "anime", "manga", "watercolor", "retro")
+OPTIONS = (
+    "",
+    "--quality best",
+    "--quality draft",
+    *(f"--style {name}" for name in STYLES),
+    "--key-frames auto",
+    "--twos",
+)
 
 
 @dataclass(frozen=True)

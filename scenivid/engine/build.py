@@ -119,7 +119,7 @@ def build(request: Request) -> Chain:
     flow = "none" if estimator is None else estimator.name
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
-    reuse = reuse_for(settings, style, at) if can and sizes.larger is None else None
+    reuse = reuse_for(settings, style, at, at != size) if can and sizes.larger is None else None
     loaded = request.loaded
     painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, loaded, reuse is not None)
     if engine != style.engine:  # a batch has agreed on another one

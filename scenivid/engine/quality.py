@@ -14,6 +14,8 @@ _DRAFT_SIDE = 360
 """Shorter side at which a draft runs the model, at most, in pixels."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
 """`Reuse.tolerance` and `Reuse.effort`; `eval/quality_levels.py` measures their effect."""
+_NOT_SHARPENED = 1.3
+"""Factor on the tolerance for frames that aren't upscaled, since upscaling sharpens errors with the edges."""
 
 
 def inference_side(settings: StylizeSettings, usual: int | None) -> int | None:
@@ -21,12 +23,18 @@ def inference_side(settings: StylizeSettings, usual: int | None) -> int | None:
     return min(usual or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else usual
 
 
-def reuse_for(settings: StylizeSettings, style: Stylizer, size: tuple[int, int]) -> Reuse | None:
-    """How results are reused in frames stylized at this height and width; None if they aren't."""
+def reuse_for(
+    settings: StylizeSettings, style: Stylizer, size: tuple[int, int], upscaled: bool
+) -> Reuse | None:
+    """How results are reused in frames stylized at this height and width; None if they aren't.
+
+    Args:
+        upscaled: whether the output is larger.
+    """
     if settings.quality not in _REUSE or style.context is None or not _on_tiles(settings):
         return None
-    grid = Grid(size, style.context)
-    return Reuse(grid, *_REUSE[settings.quality]) if grid.pays else None
+    grid, (tolerance, effort) = Grid(size, style.context), _REUSE[settings.quality]
+    return Reuse(grid, tolerance * (1 if upscaled else _NOT_SHARPENED), effort) if grid.pays else None
 
 
 def with_interpolation(settings: StylizeSettings, style: Stylizer) -> StylizeSettings:

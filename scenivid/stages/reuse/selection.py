@@ -32,6 +32,8 @@ _WEAR = 2.7e-4
 """Squared error for each resampling of a slope of 1 per pixel of c; fitted to the errors on five clips."""
 _SKIN = 2.6
 """Both are divided by this on and next to skin, where differences are noticed first."""
+_OLDEST = 40
+"""Resamplings that use up the tolerance by themselves: faint ripples would grow on even surfaces otherwise."""
 _LEAST_GAIN = 0.003
 """Root mean square change of light below which the lag follows it, which saves a pass over the history."""
 _CATCH_UP = 0.6
@@ -134,7 +136,7 @@ class Selector:
         if wear.any():  # the range of 3×3 pixels is about 2.5 times the slope
             ranges = cv.morphologyEx(now.luma, cv2.MORPH_GRADIENT, None)
             squares += wear * np.sqrt(resized(ranges * ranges, size)) * np.float32(_WEAR / 2.5)
-        squares /= self._tolerance**2
+        squares = squares / self._tolerance**2 + np.square(wear / _OLDEST)
         skin = _near_skin(*(resized(plane, size) for plane in now.chroma))
         weighted = self._tiled(np.where(skin, squares * _SKIN**2, squares))
         chosen: NDArray[np.bool_] = (weighted.mean((1, 3)) > _TILE**2) | (weighted.max((1, 3)) > _PEAK**2)
