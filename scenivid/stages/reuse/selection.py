@@ -33,7 +33,7 @@ _WEAR = 2.7e-4
 _SKIN = 2.6
 """Both are divided by this on and next to skin, where differences are noticed first."""
 _OLDEST = 40
-"""Resamplings that use up the tolerance by themselves: faint ripples would grow on even surfaces otherwise."""
+"""Resamplings that use up the tolerance by themselves: ripples would otherwise grow on even surfaces."""
 _LEAST_GAIN = 0.003
 """Root mean square change of light below which the lag follows it, which saves a pass over the history."""
 _CATCH_UP = 0.6
