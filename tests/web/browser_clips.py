@@ -13,7 +13,8 @@ CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "learn" / "example.mp4
 
 
 def photo():
-    return next(frames(CLIP, StylizeSettings(style="none"))).pixels
+    """320 x 168."""
+    return cv2.pyrDown(next(frames(CLIP, StylizeSettings(style="none"))).pixels)
 
 
 def pan(path, count, cut=None, size=(160, 96)):

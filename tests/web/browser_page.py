@@ -21,6 +21,7 @@ BROWSERS = "chromium", "chromium-browser", "google-chrome"
 BROWSER = os.environ.get("SCENIVID_BROWSER") or next(filter(None, map(shutil.which, BROWSERS)), None)
 FLAGS = (
     "--enable-unsafe-swiftshader",  # WebGL without a graphics card
+    "--disable-gpu-compositing",  # the page itself is drawn much faster without that emulation
     "--enable-unsafe-webgpu",
     "--use-webgpu-adapter=swiftshader",  # the app uses a software adapter only if a test hides that it is one
     "--use-fake-device-for-media-stream",
@@ -68,13 +69,19 @@ def served(folder: Path = BUILT, prelude: str | None = None) -> Iterator[str]:
         server.server_close()
 
 
+ONE_CORE = "Object.defineProperty(navigator, 'hardwareConcurrency', {value: 1})"
+"""A script for a page: idle threads of ONNX Runtime spin, which costs more than small images do."""
+QUIET = {"reduced_motion": "reduce", "viewport": {"width": 390, "height": 780}}
+"""Options for a context that draws little: a phone held upright, without animations."""
+
+
 @contextmanager
-def launched() -> Iterator[sync_api.Browser]:
+def launched(*flags: str) -> Iterator[sync_api.Browser]:
     """The browser, without a window."""
     from playwright import sync_api
 
     with sync_api.sync_playwright() as play:
-        browser = play.chromium.launch(executable_path=BROWSER, args=list(FLAGS))
+        browser = play.chromium.launch(executable_path=BROWSER, args=[*FLAGS, *flags])
         yield browser
         browser.close()
 
@@ -103,6 +110,7 @@ def finished(page: sync_api.Page, into: Path) -> float:
     with page.expect_download() as download:
         page.click(".actions a.primary")
     download.value.save_as(into)
+    page.evaluate("document.querySelector('.transport [aria-label=Pause]')?.click()")
     return seconds
 
 

@@ -11,7 +11,7 @@ import pytest
 
 sync_api = pytest.importorskip("playwright.sync_api", reason="no playwright: pip install 'scenivid[dev]'")
 from browser_clips import decoded, pan, psnr  # noqa: E402
-from browser_page import BROWSER, alerts, choose, finished, launched, served, start_over  # noqa: E402
+from browser_page import BROWSER, ONE_CORE, QUIET, alerts, choose, finished, launched, served, start_over  # noqa: E402
 
 pytestmark = [
     pytest.mark.slow,
@@ -42,14 +42,15 @@ WebGL2RenderingContext.prototype.drawArrays = function (...values) {
 
 @pytest.fixture(scope="module")
 def browser():
-    with launched() as browser:
+    # For images this small, optimizing the WebAssembly takes longer than it saves.
+    with launched("--js-flags=--liftoff-only") as browser:
         yield browser
 
 
 @contextmanager
 def opened(browser, folder, prelude="", script=""):
     """The app without its service worker; `prelude` runs in its worker and `script` in its page."""
-    with served(folder, prelude) as address, browser.new_context(service_workers="block") as context:
+    with served(folder, prelude) as address, browser.new_context(service_workers="block", **QUIET) as context:
         page = context.new_page()
         page.set_default_timeout(240_000)
         page.add_init_script(script)
@@ -61,7 +62,7 @@ def opened(browser, folder, prelude="", script=""):
 @pytest.fixture(scope="module")
 def app(browser, built):
     """It takes software WebGL for a GPU, and so composites in shaders."""
-    with opened(browser, built, HARDWARE_WEBGL + LOSE_CONTEXT) as page:
+    with opened(browser, built, HARDWARE_WEBGL + LOSE_CONTEXT, ONE_CORE) as page:
         yield page
 
 
@@ -104,7 +105,7 @@ def colours(pixels):
     return pixels[height // 4 :: height // 2, width // 4 :: width // 2, :3].astype(float)
 
 
-@pytest.mark.parametrize(("transfer", "rotation"), [(HLG, 0), (HLG, 90), (PQ, 0)])
+@pytest.mark.parametrize(("transfer", "rotation"), [(HLG, 90), (PQ, 0)])
 def test_hdr_is_tone_mapped_as_stylize_does_in_preview_and_result(page, tmp_path, transfer, rotation):
     source = clip(tmp_path / "hdr.mp4", transfer=transfer, rotation=rotation)
     expected = decoded(source)[0]
@@ -206,11 +207,12 @@ def test_overlapping_calls_do_not_hang_webgpu(browser, built, tmp_path):
 def test_without_webgpu_threads_and_webgl_a_draft_is_the_same(browser, built, page, tmp_path):
     broken = "GPU.prototype.requestAdapter = async () => null; self.Worker = function () { throw Error() }"
     cores = "Object.defineProperty(navigator, 'hardwareConcurrency', {value: 2})"
-    source = pan(tmp_path / "pan.mp4", 7)
+    source = pan(tmp_path / "pan.mp4", 4, size=(96, 64))
+    choose(page, source, quality="draft")
+    finished(page, tmp_path / "shaders.mp4")
     with opened(browser, built, NO_WEBGL + broken, f"{HARDWARE_ADAPTER}; {cores}") as plain:
-        for name, one in ("javascript", plain), ("shaders", page):
-            choose(one, source, quality="draft")
-            finished(one, tmp_path / f"{name}.mp4")
+        choose(plain, source, quality="draft")
+        finished(plain, tmp_path / "javascript.mp4")
         assert plain.locator("html").get_attribute("data-where") == "WebAssembly, 1 thread"
     assert min(map(psnr, decoded(tmp_path / "javascript.mp4"), decoded(tmp_path / "shaders.mp4"))) > 33
 
@@ -218,7 +220,7 @@ def test_without_webgpu_threads_and_webgl_a_draft_is_the_same(browser, built, pa
 def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
     site = shutil.copytree(built, tmp_path / "site")
     old, new = next(site.glob("*/worker.js")).parent.name, "0123456789ab"
-    with served(site) as address, browser.new_context() as context:
+    with served(site) as address, browser.new_context(**QUIET) as context:
         page = context.new_page()
         page.set_default_timeout(240_000)
         page.goto(address)

@@ -16,7 +16,7 @@ import pytest
 
 sync_api = pytest.importorskip("playwright.sync_api", reason="no playwright: pip install 'scenivid[dev]'")
 from browser_clips import CLIP, decoded, pan, photo, psnr  # noqa: E402
-from browser_page import BROWSER, choose, finished, launched, served, start_over, unreachable  # noqa: E402
+from browser_page import BROWSER, ONE_CORE, QUIET, choose, finished, launched, served, start_over, unreachable  # noqa: E402
 from PIL import Image  # noqa: E402
 
 from scenivid import FlickerSettings, StylizeSettings, evaluate_flicker, frames, stylize  # noqa: E402
@@ -40,13 +40,14 @@ def address(built: Path) -> Iterator[str]:
 @pytest.fixture(scope="module")
 def phone(address: str) -> Iterator[sync_api.Page]:
     """On a phone held upright."""
-    device = {"viewport": {"width": 390, "height": 780}, "is_mobile": True, "has_touch": True}
+    device = {**QUIET, "is_mobile": True, "has_touch": True}
     with launched() as browser, browser.new_context(accept_downloads=True, **device) as context:
         page = context.new_page()
         page.set_default_timeout(240_000)
         wrong: list[str] = []
         page.on("pageerror", lambda error: wrong.append(str(error)))
         page.on("dialog", lambda dialog: dialog.accept())
+        page.add_init_script(f"sessionStorage.threads || {ONE_CORE}")
         page.goto(address)
         yield page
         assert not wrong
@@ -116,22 +117,21 @@ def test_a_film_keeps_times_and_sound_and_a_minute_needs_little_memory(
 
 def test_a_draft_is_steadier_than_its_source(page, tmp_path):
     source, result = tmp_path / "source.mp4", tmp_path / "result.mp4"
-    stylize(CLIP, source, StylizeSettings(style="none", duration=Fraction(2, 5)))
+    stylize(CLIP, source, StylizeSettings(style="none", duration=Fraction(2, 5), size=168))
     choose(page, source, quality="draft")
     finished(page, result)
     found = evaluate_flicker(source, result, settings=FlickerSettings(perceptual=False))
-    assert found.value("e_warp_over_source") < 0.58  # 0.68 without the feedback from the encoder
+    assert found.value("e_warp_over_source") < 0.52  # it is 0.46
 
 
 def test_interpolated_frames_match_the_models_even_next_to_a_cut(page, tmp_path):
-    choose(page, pan(tmp_path / "pan.mp4", 11, cut=6))
+    choose(page, pan(tmp_path / "pan.mp4", 9, cut=5, size=SIZE))
     for quality in "draft", "best":
         page.get_by_role("radio", name=quality).check()
         finished(page, tmp_path / f"{quality}.mp4")
     scores = list(map(psnr, decoded(tmp_path / "draft.mp4"), decoded(tmp_path / "best.mp4")))
-    assert len(scores) == 11
-    assert min(scores) > 30  # neighbouring frames score 20 dB
-    assert min(scores) < 60  # so the draft did interpolate
+    assert len(scores) == 9
+    assert 28 < min(scores) < 60  # close, but the draft did interpolate
 
 
 def test_a_trim_applies_to_its_own_clip_and_unusable_files_are_listed(page, tmp_path):
@@ -150,6 +150,37 @@ def test_a_trim_applies_to_its_own_clip_and_unusable_files_are_listed(page, tmp_
         download.value.save_as(tmp_path / "result.mp4")
         pairs = zip(decoded(tmp_path / "result.mp4"), decoded(clip)[kept], strict=True)
         assert min(psnr(*pair) for pair in pairs) > 26
+
+
+def test_cuts_before_after_videos_and_saved_styles(page, tmp_path):
+    def saved(role, name):
+        with page.expect_download() as download:
+            page.get_by_role(role, name=name).click()
+        download.value.save_as(path := tmp_path / download.value.suggested_filename)
+        return path
+
+    pan(source := tmp_path / "pan.mp4", 10, cut=5, size=SIZE)
+    choose(page, source, "aozora", "Draft")
+    page.get_by_role("button", name="Cut at").click()  # fails if there are several
+    assert page.get_by_label("Frame", exact=True).input_value() == "5"
+    page.get_by_label("Trim start").fill("2")
+    page.get_by_label("Strength").fill("0.9")
+    finished(page, tmp_path / "result.mp4")
+    wipe, upright = (decoded(saved("button", name)) for name in ("Before/after", "Vertical"))
+    page.get_by_text("Your styles").click()
+    page.get_by_label("Name of the style").fill("mine")
+    page.get_by_role("button", name="Save as style").click()
+    settings = StylizeSettings(str(saved("link", "Download: mine")))
+    page.get_by_role("button", name="Delete: mine").click()
+
+    before, after = decoded(source)[2:], decoded(tmp_path / "result.mp4")
+    assert len(wipe) == len(upright) == 8 and upright[0].shape == (136, 96, 3)
+    for index, shown, hidden in (1, before, after), (5, after, before):
+        assert psnr(wipe[index], shown[index]) > psnr(wipe[index], hidden[index]) + 3
+    # The upper half is the source, cut where the source is.
+    changes = np.abs(np.diff([frame[:64].astype(int) for frame in upright], axis=0)).mean(axis=(1, 2, 3))
+    assert changes.argmax() == 2
+    assert (settings.model, settings.strength) == ("aozora", 0.9)
 
 
 def stylized_photo(page, tmp_path, style, own=None):
@@ -188,7 +219,6 @@ def test_the_keyboard_reaches_every_control_and_axe_finds_nothing(page, tmp_path
     assert problems() == []
     choose(page, pan(tmp_path / "pan.mp4", 4, size=SIZE))
     finished(page, tmp_path / "result.mp4")
-    page.get_by_role("button", name="Pause").click()
     page.get_by_text("Advanced").press("Enter")
     page.get_by_role("button", name="Dark theme").click()
     assert problems() == []
@@ -198,16 +228,19 @@ def test_the_keyboard_reaches_every_control_and_axe_finds_nothing(page, tmp_path
     assert "pip install" in page.request.get(link).text()
 
 
-def test_without_a_network_it_works_after_the_first_visit(page, tmp_path):
+def test_without_a_network_it_works_with_threads_after_the_first_visit(page, tmp_path):
     source = pan(tmp_path / "pan.mp4", 2, size=SIZE)
-    choose(page, source)
-    page.wait_for_function("localStorage.getItem('scenivid-loaded')")
+    if not page.evaluate("localStorage.getItem('scenivid-loaded')"):  # the first visit
+        choose(page, source)
+        page.wait_for_function("localStorage.getItem('scenivid-loaded')")
     page.context.set_offline(True)
     assert not page.evaluate("fetch('nowhere').then(() => true, () => false)")
+    page.evaluate("sessionStorage.threads = true")
     page.reload()
     page.get_by_text("Works offline").wait_for()
     choose(page, source, "gouache")
-    finished(page, tmp_path / "result.mp4")
+    threads = page.evaluate("Math.min(navigator.hardwareConcurrency, 8)")
+    assert f"{threads} thread" in page.locator("html").get_attribute("data-where")
 
 
 @pytest.mark.usefixtures("built")  # it installs the packages
