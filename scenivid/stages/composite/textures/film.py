@@ -32,7 +32,8 @@ def draw_film(canvas: Canvas, ground: Ground, film: Film) -> None:
         tint = (1.2 * glow[index] * halo + black[index] * spared) * (1 - luma) + white[index] * luma
         tint = enlarged(tint * (1 - ground.colourless), plane.shape)
         cv.addWeighted(soft(plane, pixel / canvas.step), 0.92 * gain, tint, 1, 0, dst=plane)
-    veil = enlarged(glow[0] * halo + black[0], size)
+    lifted = 1 - ground.skin * smoothstep(luma, 0.06, 0.25)
+    veil = enlarged(glow[0] * halo + black[0] * lifted, size)
     offset = enlarged(veil + ground.tooth("scene") * (0.02 * film.grain), canvas.size)
     np.multiply(
         soft(canvas.luma, min(0.3 + 0.5 * pixel, 1.3)), enlarged(gain - veil, canvas.size), out=canvas.luma
