@@ -24,6 +24,7 @@ nav:
       - Browser app: browser-app.md
   - Guides:
       - Styles: styles.md
+      - Textures: textures.md
       - Skies, faces and masks: effects.md
       - Keyframe painting: keyframe-painting.md
       - Deflickering: deflickering.md
