@@ -7,11 +7,11 @@ import { cameraFrame, stream } from "./camera.tsx";
 import { draw, sizeOf } from "./controls.tsx";
 import { restingFrame } from "./playback.ts";
 import { backend, isBusy, job, revision, source, timeOf } from "./state.ts";
+import { shown } from "./wipe.tsx";
 
-/** Milliseconds that thumbnails wait, so that the large picture comes first, or a short job. */
-const DELAY_MS = 300, BUSY_DELAY_MS = 30_000;
+/** Milliseconds that thumbnails wait: for a short job, for a clip's first picture, or else for the large one. */
+const delayMs = computed(() => (isBusy(job.value) ? 30_000 : shown.value?.of !== source.value?.id ? 3000 : 300));
 const CAMERA_PX = 180;
-const jobRuns = computed(() => isBusy(job.value));
 let queue: Promise<unknown> = Promise.resolve();
 
 /** Runs `work` after all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
@@ -25,10 +25,9 @@ export function Thumbnail({ options = null, of, frame, label }: { options?: Opti
   const canvas = useRef<HTMLCanvasElement>(null), subject = of ?? source.value;
   const at = subject ? timeOf(frame ?? restingFrame.value, subject) : 0;
   const key = JSON.stringify([subject?.id ?? stream.value?.id, at, options, options && revision.value]);
-  const busy = jobRuns.value;
   useLatest(signal => inBackground(signal, async () => {
     const target = canvas.current!, { ready } = target.dataset;
-    if (ready === key || (busy && ready) || !(subject || stream.value)) return;
+    if (ready === key || (ready && isBusy(job.value)) || !(subject || stream.value)) return;
     const image = subject ? (await backend.still(subject, at, options, "thumbnail")).image
       : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
     // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
@@ -36,6 +35,6 @@ export function Thumbnail({ options = null, of, frame, label }: { options?: Opti
     draw(target, image, sizeOf(image).map(side => Math.ceil(side * scale)), "high");
     target.dataset.ready = key;
     image.close();
-  }), [key, busy], busy ? BUSY_DELAY_MS : DELAY_MS);
+  }), [key, delayMs.value], delayMs.value);
   return <canvas key={subject?.id} class="thumbnail" ref={canvas} {...(label ? { role: "img", "aria-label": label } : { "aria-hidden": true })} />;
 }
