@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from dataclasses import replace
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from scenivid.training.style.examples import ink_of, mean_texture, read_examples
 from scenivid.training.style.filters import Array
 from scenivid.training.style.recipe import ANCHOR, Recipe, Weights
 
+_log = logging.getLogger(__name__)
 PHOTOS, EXAMPLES, PAIRS = "training-data/photos", "training-data/examples", "training-data/pairs"
 """Folders in a run, which hold its inputs at the inference size."""
 _STARTS = "aozora", "cel", "gouache"
@@ -73,7 +75,11 @@ def for_pairs(folder: Path, start: str | None) -> Recipe:
     """The recipe for aligned pairs. A start that isn't a pyramid network is replaced by `ANCHOR`."""
     network = _pyramid(start) if start else None
     recipe = replace(_BASE, pairs=folder / PAIRS, start=ANCHOR, ink=_PAIR_INK, paint=PAINTED_AT)
-    return recipe if network is None else replace(recipe, start=start, widths=network.params.widths)
+    if network is not None:
+        return replace(recipe, start=start, widths=network.params.widths)
+    if start is not None:
+        _log.warning("%s can't be fine-tuned on pairs, so training starts from %s", start, ANCHOR)
+    return recipe
 
 
 def _pyramid(style: str) -> Pyramid | None:

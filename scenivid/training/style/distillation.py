@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 import torch
@@ -17,6 +18,7 @@ from torch import Tensor, nn
 from scenivid.ink import compose
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
 from scenivid.styles.pyramid.network import Drawing, Pyramid
+from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.shape import Look
 from scenivid.training.style import examples
 from scenivid.training.style.filters import Array, Pixels, from_pixels
@@ -69,11 +71,12 @@ class Distiller(nn.Module):
         return torch.cat([mixed, anchor[:, 4:] * (0.999 / DETAIL_TARGET)], 1)
 
     def texture_loss(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
-        """How far the output's texture is from differing from the target's as the examples' does."""
+        """With examples: the distance from their texture, and the drift of colours that it may cause."""
         if self.texture_change is None:
             return {}
         error = examples.texture(output) - examples.texture(target) - self.texture_change
-        return {"texture": error.square().sum()}
+        drift = nn.functional.avg_pool2d(output[:, :3] - target[:, :3], 8)
+        return {"texture": error.square().sum(), "drift": drift.abs().mean() + drift.diff(dim=1).abs().mean()}
 
 
 def fit_finish(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> Finish:
@@ -94,17 +97,17 @@ def fit_finish(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]
         return finish
     wanted = examples.read_examples(recipe.examples, recipe.paint)
     some = photos[:: -(-len(photos) // _MEASURED)]
-    small = [_planes(pair[::4, ::4], PHOTO) for pair in some]
-    recolour = transfer(finish.grade, small, wanted, recipe.skin, recipe.run.seed)
-    finish = replace(finish, grade=composed(finish.grade, recolour))
+    learn = partial(transfer, examples=wanted, skin=recipe.skin, seed=recipe.run.seed)
     if recipe.teacher is None and recipe.pairs is None:
-        ours = [stylized(start, _planes(pair, PHOTO), recipe.ink, finish.grade) for pair in some]
+        grade = learn(finish.grade, [_planes(pair[::4, ::4], PHOTO) for pair in some])
+        ours = [stylized(start, _planes(pair, PHOTO), recipe.ink, grade) for pair in some[::2]]
     else:
+        recolour = learn(Palette(strength=0.0), [_planes(pair[::4, ::4], TARGET) for pair in some])
         for pair in photos:
             pair[..., TARGET] = (255 * recolour(_planes(pair, TARGET)) + 0.5).transpose(1, 2, 0)
-        ours = [_planes(pair, TARGET) for pair in some]
+        grade, ours = composed(finish.grade, recolour), [_planes(pair, TARGET) for pair in some]
     change = examples.texture_change(examples.mean_texture(ours), examples.mean_texture(wanted))
-    return replace(finish, texture_change=change)
+    return replace(finish, grade=grade, texture_change=change)
 
 
 @torch.no_grad()

@@ -27,7 +27,7 @@ _CELL, _CONTRAST = 16, 0.06
 """Side of a cell in pixels, and the standard deviation of brightness from which it counts fully."""
 _OUTLINED = 0.06
 """`line_amount` of images with strong outlines."""
-_CHANGE = (0.4, 0.85), (1.25, 1.3)
+_CHANGE = (0.4, 0.85), (1.2, 1.1)
 """Least and largest factors on `texture`. The network can flatten much, but can only amplify the texture that
 is there, noise included; and soft examples are more often enlarged than meant to be blurred."""
 

@@ -28,11 +28,11 @@ _SMOOTH = 1.1
 _TONE, _LEAST_SLOPE = 0.55, 0.6
 """Share of the way to the examples' lightness, and the least slope of the tone curve. Much of their lightness
 is subject rather than style: night scenes shouldn't turn all footage black."""
-_SKIN_HUES, _SKIN_CHROMA = (25.0, 75.0), (0.025, 0.13)
+_SKIN_HUES, _SKIN_CHROMA = (22.0, 75.0), (0.022, 0.13)
 """Skin of every tone in Oklab: degrees of hue, and chroma."""
 _SKIN_FALLOFF = 0.045
 """Distance from those colours, in Oklab, at which their protection ends."""
-_SKIN_LIGHT, _SKIN_TURN, _SKIN_GAIN = 0.03, 4.0, (0.75, 1.3)
+_SKIN_LIGHT, _SKIN_TURN, _SKIN_GAIN = 0.025, 1.5, (0.85, 1.25)
 """How much skin may change: in lightness, in degrees of hue, and as a factor of chroma."""
 _MONOCHROME = 0.006, 0.012
 """Distance of the examples' colours from one hue, in Oklab, below which they count as monochrome or sepia."""
@@ -56,7 +56,7 @@ def fit_grade(source: Array, target: Array) -> Lut:
 
 
 def transfer(base: Look, content: Sequence[Array], examples: Sequence[Array], skin: float, seed: int) -> Lut:
-    """A LUT that gives images in the colours of `base` the tone and palette of the examples.
+    """The grade `base`, followed by a change to the tone and palette of the examples.
 
     Args:
         content: photographs. Generic colours are added, so that the result also suits other footage.
@@ -67,10 +67,10 @@ def transfer(base: Look, content: Sequence[Array], examples: Sequence[Array], sk
     source, target = ([torch.from_numpy(one)[None] for one in side] for side in (ours, examples))
     mapping = transport_between(source, target, seed)
     nodes = _nodes()
-    before = rgb_to_oklab(nodes)
-    after = rgb_to_oklab(trilinear(mapping.cubes[1].permute(1, 2, 3, 0).numpy(), nodes))
+    before, graded = rgb_to_oklab(nodes), base(nodes)
+    after = rgb_to_oklab(trilinear(mapping.cubes[1].permute(1, 2, 3, 0).numpy(), graded))
     wanted = _pixels(examples)
-    after[0] = _tone_curve(_pixels(ours)[0], wanted[0], before[0])
+    after[0] = _tone_curve(_pixels(ours)[0], wanted[0], rgb_to_oklab(graded)[0])
     after = _as_image(_smoothed(_as_cube(after - before), _SMOOTH)) + before
     coloured = float(rise(np.array(_colour_spread(wanted)), *_MONOCHROME))
     if coloured < 1:  # smoothing the change leaves some of the original colour, which monochrome can't have

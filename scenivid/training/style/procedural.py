@@ -25,11 +25,11 @@ from scenivid.training.style.realesrgan import redrawn
 from scenivid.training.style.recipe import Brush
 
 _GAMMA = 0.75
-"""Pictures are filtered about as light as grades show them: forms in the shade count as much as others."""
+"""Images are brightened for filtering, so that shapes in shadow count as much as others."""
 _CLARITY_LIMIT = 0.06
 """Contrast beyond which none is added: strong edges would get halos."""
 _ACCENT = 0.018, 0.05
-"""How much more than its surroundings a place must have lost to begin to come back, and to be whole."""
+"""Range of lost contrast, above that of the surroundings, over which a small detail is restored."""
 _OUTLINE = 0.004, 0.014
 """Slope of the photograph across a border, per pixel, at which a line begins, and at which it is full."""
 _LENGTH = 22, 44
@@ -141,7 +141,7 @@ def _tempered(drawn: Array, photo: Array) -> Array:
 
 
 def _accents(fine: Array, patches: Array) -> Array:
-    """Where a small thing was painted over that stands alone: an eye, a wire. In gravel all is lost alike."""
+    """A mask of isolated details that flattening removed, such as eyes and wires, but not gravel."""
     lost = np.abs(luma(fine - patches))
     alone = rise(blur(lost, 1.3) - 1.25 * blur(lost, 9), *_ACCENT)
     forms = orientation(fine, 3)

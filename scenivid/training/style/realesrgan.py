@@ -1,7 +1,7 @@
 """The teacher's last step: Real-ESRGAN's network for animated videos (Wang et al. 2021).
 
-It has only ever seen drawings, and draws a small picture at four times the size. Its weights (BSD-3-Clause)
-are fetched when they are first needed.
+It was trained only on drawings, and upscales four times. Its weights (BSD-3-Clause) are downloaded on first
+use.
 """
 
 from __future__ import annotations

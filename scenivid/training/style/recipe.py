@@ -68,7 +68,8 @@ class Weights:
     shift: float = 0.9
     adversarial: float = 0.04
     texture: float = 0.25
-    """Only with `examples`."""
+    drift: float = 1.0
+    """These two only with `examples`."""
 
 
 @dataclass(frozen=True)
