@@ -36,6 +36,15 @@ _NO_DIFFERENCE = frozenset(
 _BLOCK, _BLOCKS = 2**18, 1024
 """Bytes and number of the blocks that are read for a file's digest: all of a file of up to 256 MiB, and
 evenly spread samples of a larger one, so that a run starts within seconds."""
+_RELEASED_AS = {
+    "ceb99d7e915959272198": "458c63e11390a00f566a",  # cel
+    "5ec60abc73bf80f5f785": "649fc079befbddb09233",  # cel-5
+    "d077db27ece66a7403c2": "7051f25271cfade073d3",  # aozora
+    "5d2e7dae0a51069d8852": "a5b97b92555991d8ad38",  # aozora-5
+    "82a2e1f36a80f95c2e41": "c73328a6d1fa20e23ab7",  # gouache
+    "5401c0673d52ad955989": "348e8605bbca4e17d3f7",  # gouache-5
+}
+"""Digests of built-in files whose model cards were corrected, and those that earlier runs have recorded."""
 _CHANGED = {
     "network": "the style's weights have changed",
     "grade": "the style's colour grade or LUT has changed",
@@ -109,7 +118,8 @@ def edition_of(style: str, before: Fingerprint) -> str:
 def network_of(style: str) -> str | None:
     """A digest of a style's weights; None for a style that isn't on this machine."""
     path = find_here(style)
-    return _digest(path) if path else None
+    digest = _digest(path) if path else None
+    return digest and _RELEASED_AS.get(digest, digest)
 
 
 def frames_in(folder: Path) -> list[os.DirEntry[str]]:

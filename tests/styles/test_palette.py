@@ -1,13 +1,14 @@
 """The built-in styles keep skin tones, darkness, neutral greys and highlights, and still have a palette."""
 
-import hashlib
 import itertools
+import math
 
 import cv2
 import numpy as np
 import pytest
 
 from scenivid import StylizeSettings, frames
+from scenivid.engine.fingerprint import network_of
 from scenivid.errors import ConfigError
 from scenivid.styles.colour_table import apply_to_planes, table_image, tabulate
 from scenivid.styles.legacy.grade import Grade
@@ -106,7 +107,7 @@ def test_skies_brighten_and_foliage_is_cool_in_the_shade(graded):
 )
 def test_model_version_5_is_the_released_file(style, digest):
     """Interrupted runs find their model by this digest."""
-    assert hashlib.sha256(find(f"{style}-5").read_bytes()).hexdigest()[:20] == digest
+    assert network_of(f"{style}-5") == digest
     assert isinstance(PyramidParams(**card_of(f"{style}-5").params).look, Grade)
 
 
@@ -122,3 +123,20 @@ def test_a_default_palette_changes_almost_nothing_and_strength_0_nothing():
 def test_invalid_values_are_refused(wrong):
     with pytest.raises(ConfigError, match="colour grade"):
         Palette(**wrong)
+
+
+@pytest.mark.parametrize(
+    ("style", "digest"),
+    [
+        ("cel", "458c63e11390a00f566a"),
+        ("aozora", "7051f25271cfade073d3"),
+        ("gouache", "c73328a6d1fa20e23ab7"),
+    ],
+)
+def test_a_built_in_model_keeps_its_digest_and_its_card_states_its_lineage(style, digest):
+    card = card_of(style)
+    text = find(style).with_suffix(".md").read_text(encoding="utf-8").replace("`", "")
+    count = sum(math.prod(shape) for shape in PyramidParams(**card.params).shapes().values())
+    assert network_of(style) == digest
+    assert card.recipe in text and f"{count:,} parameters" in card.notes
+    assert all(f"| {name} | {value} |" in text for name, value in card.figures.items())
