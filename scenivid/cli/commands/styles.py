@@ -123,9 +123,12 @@ def import_(file: Path, name: str | None) -> None:
         name = install_style(file, name)
         terminal.out(f"{name}: installed; use it with --style {name}")
         return
+    from scenivid.styles.places import preset_of
     from scenivid.styles.published import import_checkpoint
 
     card = import_checkpoint(file, name)
+    if (hiding := preset_of(card.name)).base != card.name:
+        terminal.say(f"{hiding.path} has the same name and takes precedence: delete it to use these weights")
     terminal.out(f"{card.name}: {card.licence}; use it with --style {card.name}")
 
 
