@@ -174,11 +174,11 @@ def test_cuts_before_after_videos_and_saved_styles(page, tmp_path):
     page.get_by_role("button", name="Delete: mine").click()
 
     before, after = decoded(source)[2:], decoded(tmp_path / "result.mp4")
-    assert len(wipe) == len(upright) == 8 and upright[0].shape == (136, 96, 3)
+    assert len(wipe) == len(upright) == 8 and upright[0].shape == (120, 96, 3)
     for index, shown, hidden in (1, before, after), (5, after, before):
         assert psnr(wipe[index], shown[index]) > psnr(wipe[index], hidden[index]) + 3
     # The upper half is the source, cut where the source is.
-    changes = np.abs(np.diff([frame[:64].astype(int) for frame in upright], axis=0)).mean(axis=(1, 2, 3))
+    changes = np.abs(np.diff([frame[:60].astype(int) for frame in upright], axis=0)).mean(axis=(1, 2, 3))
     assert changes.argmax() == 2
     assert (settings.model, settings.strength) == ("aozora", 0.9)
 
