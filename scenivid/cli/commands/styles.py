@@ -190,7 +190,7 @@ def sheet(
 
 
 _LEARN = (
-    "scenivid styles learn paintings/ --name mine --photos in.mp4",
+    "scenivid styles learn paintings/ --name mine --minutes 5",
     "scenivid styles learn --pairs before/ after/ --name mine --minutes 3",
 )
 
