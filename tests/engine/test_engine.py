@@ -169,7 +169,7 @@ def test_a_chain_goes_on_from_another_ones_state(clip: Path, style: str, tensors
         rest = list(results)
     assert [part.edges.ends for part in parts[3:6]] == [False, True, False] and not parts[3].edges.after
     for one, other in zip(parts[5:], rest, strict=True):
-        assert torch.equal(one.source.pixels, other.source.pixels)
+        assert torch.equal(one.result.pixels, other.result.pixels)
 
 
 class _Tinting(Failing):

@@ -90,7 +90,7 @@ def test_after_a_piece_that_ends_at_a_cut_a_new_chain_makes_the_same(
         again = _made(settings, rest, number, begun[number].before, tensors)
         for one, other in zip([part for part in whole if part.number >= number], again, strict=True):
             assert one.number == other.number
-            assert torch.equal(one.source.pixels, other.source.pixels)
+            assert torch.equal(one.result.pixels, other.result.pixels)
 
 
 @pytest.mark.parametrize(("style", "found"), [("", AFRESH), ("none", [10, 20])])
