@@ -18,6 +18,8 @@ import type { Range, Video } from "./video.ts";
 const SHOWN_MS = 400;
 /** Outputs of the model that are kept, so that changing the strength or the outlines needs no inference. */
 const CACHED = 5;
+/** Keyframe intervals that are timed to choose the quality. */
+const TIMED_INTERVALS = 4;
 
 export interface Progress {
   fraction: number;
@@ -209,24 +211,25 @@ async function choosePlan({ size, video }: Source, options: Options, timed: bool
   return { plan: planFor(size, quality, options), seconds: secondsWith(quality) };
 }
 
-/** Stylize the first frames as a draft. Only the second keyframe interval is timed, because the JIT compiler needs the first. */
+/** Stylize the first frames as a draft. The fastest keyframe interval counts, because the JIT compiler slows down the others. */
 async function time(video: Video, options: Options): Promise<Timing> {
   const plan = planFor(video.properties, "draft", { ...options, size: null }), { interval } = plan;
   const pipeline = new Pipeline(model, known.engine, plan, lookOf(options)), { modelMs } = pipeline;
-  const marks: { ms: number; runs: number }[] = [{ ms: performance.now(), runs: 0 }];
+  const marks = [performance.now()]; // after each frame, without the model's time
   try {
     for await (const sample of pipeline.video(video.frames({ start: 0, end: Infinity }, plan.output), async () => null)) {
       sample.close();
-      marks.push({ ms: performance.now() - modelMs.reduce((sum, ms) => sum + ms), runs: modelMs.length });
-      if (marks.length > 2 * interval + 1) break;
+      marks.push(performance.now() - modelMs.reduce((sum, ms) => sum + ms));
+      if (marks.length > TIMED_INTERVALS * interval + 1) break;
     }
   } finally {
     pipeline.close();
   }
   if (!modelMs.length) throw new Trouble("noFrame");
-  const last = marks.length - 1, first = last > 2 * interval ? last - interval : 0, frames = last - first;
-  const modelShare = Math.max(1 / interval, (marks[last].runs - marks[first].runs) / frames);
-  return { plan, model: Math.min(...modelMs), modelShare, rest: (marks[last].ms - marks[first].ms) / frames };
+  const frames = marks.length - 1, rests = [(marks[frames] - marks[0]) / frames];
+  for (let end = 1 + interval; end <= frames; end += interval) rests.push((marks[end] - marks[end - interval]) / interval);
+  const modelShare = Math.max(1 / interval, (modelMs.length - 1) / Math.max(1, frames - 1));
+  return { plan, model: Math.min(...modelMs), modelShare, rest: Math.min(...rests) };
 }
 
 /** Whether a style returns an image of the size that it was given. */
