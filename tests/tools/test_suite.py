@@ -17,7 +17,6 @@ from suite.spec import ClipSpec, StyleSpec, Suite, load_suite, only
 from suite.synthetic import Path2D
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.styles import converted
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
@@ -77,7 +76,7 @@ def test_a_suite_runs_and_its_page_says_what_was_measured(
     tmp_path: Path, style: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # Converting a small network takes longer than all that it paints here.
-    monkeypatch.setattr(converted, "find_spec", lambda name: None)
+    monkeypatch.setattr("scenivid.styles.stylizer.find_spec", lambda name: None)
     data = tmp_path / "data"
     save(data / "clip", panning(6, height=64, width=96))
     photo = (texture(120, 160)[0].permute(1, 2, 0).numpy() * 255).astype(np.uint8)
