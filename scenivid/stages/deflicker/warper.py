@@ -20,7 +20,7 @@ class Warper:
         """Set the flow for the next calls, as in `Maps.point`; None if nothing moves."""
         self._flow, self._current = flow, set()
 
-    def speed(self, size: tuple[int, int]) -> Plane | None:
+    def speed(self, size: tuple[int, ...]) -> Plane | None:
         """`Maps.speed` for planes of this height and width; None if nothing moves."""
         return None if (maps := self._maps_for(size)) is None else maps.speed
 
