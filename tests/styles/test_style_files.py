@@ -11,6 +11,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from landscapes import as_bytes, landscape
+from paintings import scene
 from PIL import Image
 
 from scenivid.cli import main
@@ -25,8 +27,6 @@ from scenivid.styles.colour_grade import grade_of
 from scenivid.styles.places import embedded_dir
 from scenivid.styles.presets import built_in
 from scenivid.styles.zoo import entries, load_style
-from tests.landscapes import as_bytes, landscape
-from tests.paintings import scene
 
 CORNERS = [(red, green, blue) for blue in (0, 1) for green in (0, 1) for red in (0, 1)]
 SWAP = "LUT_3D_SIZE 2\n" + "".join(f"{blue} {green} {red}\n" for red, green, blue in CORNERS)

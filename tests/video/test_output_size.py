@@ -8,6 +8,8 @@ import make_clips
 import numpy as np
 import pytest
 from PIL import Image
+from shots_clip import check_ways, make_film
+from small_runs import IDENTITY
 
 import scenivid
 from scenivid.cli import main
@@ -18,8 +20,6 @@ from scenivid.stages.shots import Pieces
 from scenivid.video.open import open_video
 from scenivid.video.size import Shape
 from scenivid.video.writing.encoding import encoders
-from tests.shots_clip import check_ways, make_film
-from tests.small_runs import IDENTITY
 
 WIDE = Fraction(4, 3)
 

@@ -9,9 +9,9 @@ from typing import Any
 import numpy as np
 import pytest
 import torch
-from speed.time_shared_passes import measure, naive_losses, naive_translate
+from naive_objective import naive_losses, naive_translate
 from torch import Tensor
-from toy_translator import TINY, apart, tiny
+from toy_translator import apart, tiny
 
 from scenivid.errors import ConfigError
 from scenivid.training.recipe import load_recipe
@@ -45,12 +45,6 @@ def test_shared_passes_give_the_losses_and_gradients_of_naive_ones(data: Path, g
         for name in shared:
             assert float(shared[name]) == pytest.approx(float(plain[name]), abs=1e-5), name
         assert apart(ours, theirs) < 1e-3
-
-
-def test_the_bench_measures_both_ways_at_any_size() -> None:
-    recipe = load_recipe(Recipe, None, [*TINY, "weights.temporal=0"])
-    timing = measure(recipe, steps=1)
-    assert timing.shared > 0 and timing.ratio > 0 and len(timing.seconds["naive"]) == 1
 
 
 def test_the_objective_is_the_weighted_sum_of_the_paper(data: Path) -> None:
