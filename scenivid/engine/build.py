@@ -11,7 +11,7 @@ from scenivid.engine.agreed import agree
 from scenivid.engine.chain import Chain
 from scenivid.engine.loaded import Loaded, loaded_style, painter_for
 from scenivid.engine.order import Styled, on_planes, on_tensors
-from scenivid.engine.quality import inference_side, reuse_for, with_interpolation
+from scenivid.engine.quality import inference_side, inference_size, reuse_for, with_interpolation
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.flow.estimators import FlowEstimator, open_estimator
@@ -21,7 +21,6 @@ from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.key_frames import FARTHEST
 from scenivid.stages.analyse.stage import Analyse
-from scenivid.stages.finish.planes import painting_size
 from scenivid.stages.pipeline import DEPTH, Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.shots import Pieces, Shots
@@ -105,21 +104,24 @@ def build(request: Request) -> Chain:
             replace(request, settings=settings, stored=request.stored if on_cpu else None), shots
         )
     composite = _composite(request, layer)
-    if on_cpu and made is None and request.reader is not None:  # a live stream can't wait for later frames
-        settings = with_interpolation(settings, style)
+    usual = inference_side(settings, style.paint_size) if made is None else made.short_side
+    small = inference_size(settings, size, usual)
+    reuse = reuse_for(settings, style.context, size, small)
+    live = request.reader is None  # it can't wait for later frames
+    if on_cpu and made is None and reuse is None and not live:
+        settings = with_interpolation(settings)
     apart = _apart(settings, style, on_cpu)
     if by_planes(replace(settings, key_frames=apart)):
         settings = replace(settings, flow="dis" if settings.flow == "auto" else settings.flow)
     elif tensors is None:
         tensors = not on_cpu
     estimator = _estimator(settings, device) if settings.consistency > 0 else None
-    usual = inference_side(settings, style.paint_size) if made is None else made.short_side
-    sizes = _Sizes.of(settings, style, size, usual, device, bool(tensors))
+    sizes = _Sizes.of(settings, style, size, small, device, bool(tensors))
     at = sizes.larger or sizes.small
     flow = "none" if estimator is None else estimator.name
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
-    reuse = reuse_for(settings, style, at, at != size) if can and sizes.larger is None else None
+    reuse = reuse if can and sizes.larger is None else None
     loaded = request.loaded
     painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, loaded, reuse is not None)
     if engine != style.engine:  # a batch has agreed on another one
@@ -271,12 +273,11 @@ class _Sizes:
         settings: StylizeSettings,
         style: Stylizer,
         size: tuple[int, int],
-        usual: int | None,
+        small: tuple[int, int],
         device: torch.device | str,
         tensors: bool,
     ) -> _Sizes:
-        """Those for frames of a height and width, usually painted with a shorter side of `usual`."""
-        small = painting_size(*size, _short_side(settings.paint, usual))
+        """Those for frames of a height and width that are stylized at `small`."""
         batch = _batch(settings.batch, small) if tensors else 1
         tile: int | str | None = settings.tile
         if tile == "auto":
@@ -296,12 +297,6 @@ def _asked_for(settings: StylizeSettings, plan: Plan, planes_elsewhere: bool) ->
     if planes_elsewhere:  # earlier versions had tensors there: their runs can't be resumed so
         settled["planes"] = True
     return settled
-
-
-def _short_side(wanted: int | str, usual: int | None) -> int | None:
-    if isinstance(wanted, int):
-        return wanted
-    return None if wanted == "full" else usual
 
 
 def _apart(settings: StylizeSettings, style: Stylizer, on_cpu: bool) -> int:

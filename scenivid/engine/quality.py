@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.flow.dis import Effort
+from scenivid.stages.finish.planes import painting_size
 from scenivid.stages.plan import Reuse
 from scenivid.stages.reuse.tiles import Grid
-from scenivid.styles.interface import Stylizer
 
 _DRAFT_SIDE = 360
 """Shorter side at which a draft runs the model, at most, in pixels."""
@@ -23,32 +23,31 @@ def inference_side(settings: StylizeSettings, usual: int | None) -> int | None:
     return min(usual or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else usual
 
 
+def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
+    """Height and width at which frames of this size are stylized; `auto` is from `inference_side`."""
+    paint = settings.paint
+    return painting_size(*size, paint if isinstance(paint, int) else None if paint == "full" else auto)
+
+
 def reuse_for(
-    settings: StylizeSettings, style: Stylizer, size: tuple[int, int], upscaled: bool
+    settings: StylizeSettings, context: int | None, size: tuple[int, int], small: tuple[int, int]
 ) -> Reuse | None:
-    """How results are reused in frames stylized at this height and width; None if they aren't.
+    """How a run on the CPU reuses results; None if it can't, or if that wouldn't save time.
 
     Args:
-        upscaled: whether the output is larger.
+        context: `Stylizer.context`.
+        size, small: height and width of the frames, and `inference_size`.
     """
-    if settings.quality not in _REUSE or style.context is None or not _on_tiles(settings):
+    has_history = settings.consistency > 0 and settings.flow in ("auto", "dis")
+    whole_frames = settings.like is not None or settings.guard == "on"
+    skips_frames = settings.twos or settings.key_frames != 1
+    if settings.quality not in _REUSE or context is None or not has_history or whole_frames or skips_frames:
         return None
-    grid, (tolerance, effort) = Grid(size, style.context), _REUSE[settings.quality]
-    return Reuse(grid, tolerance * (1 if upscaled else _NOT_SHARPENED), effort) if grid.pays else None
+    grid, (tolerance, effort) = Grid(small, context), _REUSE[settings.quality]
+    return Reuse(grid, tolerance * (_NOT_SHARPENED if small == size else 1), effort) if grid.pays else None
 
 
-def with_interpolation(settings: StylizeSettings, style: Stylizer) -> StylizeSettings:
-    """The settings, with frame interpolation for a draft whose model can't run on tiles."""
-    if settings.quality != "draft" or settings.key_frames != 1 or settings.twos:
-        return settings
-    return (
-        settings
-        if style.context is not None and _on_tiles(settings)
-        else replace(settings, key_frames="auto")
-    )
-
-
-def _on_tiles(settings: StylizeSettings) -> bool:
-    """Whether there is a history to reuse, and no option that needs whole frames or skips some itself."""
-    whole = settings.like is not None or settings.guard == "on" or settings.twos or settings.key_frames != 1
-    return settings.consistency > 0 and settings.flow in ("auto", "dis") and not whole
+def with_interpolation(settings: StylizeSettings) -> StylizeSettings:
+    """The settings of a run that reuses no results: a draft then interpolates frames."""
+    wanted = settings.quality == "draft" and settings.key_frames == 1 and not settings.twos
+    return replace(settings, key_frames="auto") if wanted else settings

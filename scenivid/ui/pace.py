@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.quality import inference_side
+from scenivid.engine.quality import inference_side, inference_size, reuse_for
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
-from scenivid.stages.finish.planes import painting_size
 from scenivid.styles.card import PAINTED_AT
 from scenivid.styles.families import enlarged_size
+from scenivid.styles.pyramid.shape import MULTIPLE
 from scenivid.styles.zoo import card_of
 from scenivid.ui.choices import PAINTED, Choices
 from scenivid.ui.sources import Source, probed
@@ -28,9 +28,8 @@ _BEGIN_S = 2.0
 _SOURCE_SHARE, _OUTPUT_SHARE = 0.07, 0.18
 """Time for a pixel of the source (decoding) and of the result (upscaling, encoding) relative to a painted
 one; fitted to the speeds of `aozora` at 540p, 1080p and 2160p."""
-_REUSE_SHARE, _REUSE_PIXELS = 0.6, 640 * 360
-"""Share of the painted pixels that `standard` and `draft` compute in typical footage, in frames of at least
-so many pixels."""
+_REUSE_SHARE = 0.6
+"""Share of the painted pixels that are computed in typical footage when results are reused."""
 _EFFECT_SHARE = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
 _FEWEST_FRAMES = 10
@@ -75,19 +74,22 @@ def estimate(
     }
 
 
-def painted_pixels(size: tuple[int, int], choices: Choices) -> int:
-    """Pixels that the style paints of a frame of this height and width."""
-    card = None
+def painted_pixels(size: tuple[int, int], choices: Choices, reused: bool = False) -> int:
+    """Pixels that the style paints of a frame of this height and width.
+
+    Args:
+        reused: count only those of a typical video frame, if these choices reuse results.
+    """
+    card, settings = None, _settings(choices)
     if choices.style not in (PAINTED, "none"):
         try:
             card = card_of(choices.style)
         except ScenividError:  # it was there when that job ran
             card = None
-    usual = inference_side(_settings(choices), (card and card.paint) or PAINTED_AT)
-    short = {"auto": usual, "full": None}[choices.paint] if isinstance(choices.paint, str) else choices.paint
-    small = painting_size(*size, short)
+    small = inference_size(settings, size, inference_side(settings, (card and card.paint) or PAINTED_AT))
     larger = enlarged_size(card, size) if card and choices.paint == "auto" and small == size else None
-    return prod(larger or small)
+    context = MULTIPLE if reused and card and card.architecture == "pyramid" else None
+    return round(prod(larger or small) * (_REUSE_SHARE if reuse_for(settings, context, size, small) else 1))
 
 
 def output_size(size: tuple[int, int], choices: Choices, still: bool = False) -> tuple[int, int]:
@@ -106,11 +108,8 @@ def _work(size: tuple[int, int], choices: Choices, still: bool = False) -> float
     Args:
         still: it is a preview, which keeps its size and reuses nothing.
     """
-    output, settings = size if still else output_size(size, choices), _settings(choices)
-    painted = painted_pixels(output, choices)
-    whole = still or settings.quality == "best" or settings.like or settings.twos or not settings.consistency
-    share = 1.0 if whole or painted < _REUSE_PIXELS else _REUSE_SHARE
-    return share * painted + _SOURCE_SHARE * prod(size) + _OUTPUT_SHARE * prod(output)
+    output = size if still else output_size(size, choices)
+    return painted_pixels(output, choices, not still) + _SOURCE_SHARE * prod(size) + _OUTPUT_SHARE * prod(output)
 
 
 def _settings(choices: Choices) -> StylizeSettings:
