@@ -109,7 +109,9 @@ def _work(size: tuple[int, int], choices: Choices, still: bool = False) -> float
         still: it is a preview, which keeps its size and reuses nothing.
     """
     output = size if still else output_size(size, choices)
-    return painted_pixels(output, choices, not still) + _SOURCE_SHARE * prod(size) + _OUTPUT_SHARE * prod(output)
+    return (
+        painted_pixels(output, choices, not still) + _SOURCE_SHARE * prod(size) + _OUTPUT_SHARE * prod(output)
+    )
 
 
 def _settings(choices: Choices) -> StylizeSettings:

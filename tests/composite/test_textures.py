@@ -121,6 +121,14 @@ def test_noise_in_a_still_shot_is_not_amplified_into_boiling(style):
     assert steady.std() < 0.4 * alone.std()
 
 
+@pytest.mark.parametrize("style", STYLES)
+def test_a_feature_that_vanishes_leaves_no_ghost(style):
+    with_eye, without = face(SKINS[0]), face(SKINS[0])
+    without[40:61, 80:121] = without[100, 100]
+    after, alone = textured(of(style), [with_eye] * 3 + [without] * 2)[-1], textured(of(style), [without])[0]
+    assert np.abs(after - alone)[PUPIL].max() < 0.04
+
+
 def test_nothing_is_carried_across_a_cut():
     frames = [landscape(64, 120, seed)[:, shift : shift + 96] for seed in (0, 1) for shift in (0, 3)]
     assert np.array_equal(textured(ALL, frames, cuts=(0, 2))[2:], textured(ALL, frames[2:]))
@@ -135,12 +143,13 @@ def test_ink_and_strength_fade_lines_and_textures():
     assert np.abs(half - (rgb + full) / 2).max() < 0.01
 
 
+@pytest.mark.parametrize("textures", [ALL, replace(ALL, screentone=None)])
 @pytest.mark.parametrize("size", [(1, 1), (2, 301), (33, 17), (500, 26)])
-def test_any_size_and_depth_works_and_alpha_is_kept(size):
+def test_any_size_and_depth_works_and_alpha_is_kept(size, textures):
     rng = np.random.default_rng(0)
     alpha = rng.integers(0, 2**16, (1, 1, *size), np.uint16)
     pixels = rng.integers(0, 2**16, (3, 1, 3, *size), np.uint16)
-    done = composited(ALL, [Clip(one, (Fraction(0),), alpha=alpha) for one in pixels])[-1]
+    done = composited(textures, [Clip(one, (Fraction(0),), alpha=alpha) for one in pixels])[-1]
     assert done.array.shape == pixels[0].shape and done.array.dtype == np.uint16
     assert np.array_equal(done.opacity, alpha)
 

@@ -17,6 +17,7 @@ from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid
 from scenivid.stages.shots import Pieces
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import Stylizer
+from scenivid.video.open import open_video
 
 SIZE = 361, 643
 """Odd, and just large enough for reuse to pay."""
@@ -154,6 +155,13 @@ def test_a_draft_runs_the_model_at_360_pixels_unless_told_otherwise():
         build(Request(one, (540, 960))).settled["paint"] for one in (draft, replace(draft, paint="full"))
     ]
     assert sizes == ["640x360", "960x540"]
+
+
+@pytest.mark.parametrize(("size", "stage"), [((640, 360), "select"), ((360, 360), "interpolate")])
+def test_a_draft_reuses_tiles_or_else_interpolates(tmp_path, size, stage):
+    with open_video(make_film(tmp_path / "in.mp4", size=size, shots=1)) as reader:
+        chain = build(Request(replace(STANDARD, quality="draft"), size[::-1], reader=reader))
+    assert {one.name for one in chain.stages} & {"select", "interpolate"} == {stage}
 
 
 def test_results_of_earlier_releases_are_no_drafts(tmp_path):

@@ -73,13 +73,17 @@ class History:
         self._weight = limit * np.maximum(1 - worst * worst, 0)
         self.kept["luma"] = blend(luma, before, self._weight, before)
 
-    def steadied(self, name: str, plane: Plane) -> Plane:
-        """A plane of any size, blended with its history. Neither it nor the result may be modified later."""
+    def steadied(self, name: str, plane: Plane, factor: float = 1.0) -> Plane:
+        """A plane of any size, blended with its history. Neither it nor the result may be modified later.
+
+        Args:
+            factor: on the weight of the history.
+        """
         if self._motion is not None:
             if plane.shape not in self._weights:
                 self._weights[plane.shape] = resized(self._weight, plane.shape)
             before = self._warped(self._past[name])
-            plane = blend(plane, before, self._weights[plane.shape], before)
+            plane = blend(plane, before, self._weights[plane.shape] * np.float32(factor), before)
         self.kept[name] = plane
         return plane
 

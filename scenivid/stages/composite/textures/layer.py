@@ -28,8 +28,10 @@ from scenivid.stages.planes import Plane, half_size
 
 _SOFT_PIXELS = 960 * 540
 """Working size for frames up to 1440p with a wash or film, which have no fine detail."""
-_FLOW_SIDE = 480
+_FLOW_SIDE = 720
 """Long side at which optical flow is estimated, in pixels. That of `Scene` is too rough to carry lines."""
+_FINAL_WEIGHT = 0.85
+"""Factor on the history's weight for the finished frame. More would wear down the grain where it moves."""
 _HIGHLIGHTS = 0.62
 """Luma to which `Ground.exposure` raises the brightest twentieth of a dark shot."""
 _MOST_EXPOSURE = 2.5
@@ -79,6 +81,8 @@ class Medium:
             draw_paper(canvas, ground, textures.paper)
         if textures.film:
             draw_film(canvas, ground, textures.film)
+        if textures.follow_flow:  # other patterns would be smeared
+            _steady(canvas, ground)
         np.clip(canvas.luma, 0, 1, out=canvas.luma)
         self._carry = Carry(
             ground.history.kept, grey, ground.anchor, ground.exposure, ground.haze, ground.colourless
@@ -119,6 +123,14 @@ class Medium:
         )
         skin = np.clip(history.steadied("skin", resized(likeness, image.chroma.shape[1:])), 0, 1)
         return Ground(image, skin, exposure, haze, colourless, anchor, history)
+
+
+def _steady(canvas: Canvas, ground: Ground) -> None:
+    """Blend the finished frame with its history at the working size: sharp lines amplify any jitter."""
+    planes = zip((canvas.luma, *canvas.chroma), (ground.image.luma, *ground.image.chroma), strict=True)
+    for name, (plane, small) in zip(("final Y", "final Cb", "final Cr"), planes, strict=True):
+        now = resized(plane, small.shape).copy()
+        plane += enlarged(ground.history.steadied(name, now, _FINAL_WEIGHT) - now, plane.shape)
 
 
 def _reduced(canvas: Canvas, pixels: int) -> Canvas:

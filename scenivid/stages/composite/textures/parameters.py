@@ -114,6 +114,11 @@ class Textures:
     def __bool__(self) -> bool:
         return self != Textures()
 
+    @property
+    def follow_flow(self) -> bool:
+        """Whether all patterns move with the optical flow, rather than with the camera or not at all."""
+        return not self.screentone and all(one.anchor == "scene" for one in (self.wash, self.paper) if one)
+
 
 TEXTURES: dict[str, type[Texture]] = {
     kind.__name__.lower(): kind for kind in (Posterize, Wash, Screentone, Pen, Paper, Film)
