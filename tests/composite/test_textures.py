@@ -16,7 +16,15 @@ from scenivid.stages.composite.stage import Composite
 from scenivid.stages.composite.textures import patterns
 from scenivid.stages.composite.textures.anchors import Anchor
 from scenivid.stages.composite.textures.history import Motion
-from scenivid.stages.composite.textures.parameters import TEXTURES, Paper, Pen, Screentone, Textures, Wash
+from scenivid.stages.composite.textures.parameters import (
+    TEXTURES,
+    Film,
+    Paper,
+    Pen,
+    Screentone,
+    Textures,
+    Wash,
+)
 from scenivid.stages.frame import Frame
 
 STYLES = ("manga", "watercolor", "retro")
@@ -127,6 +135,13 @@ def test_a_feature_that_vanishes_leaves_no_ghost(style):
     without[40:61, 80:121] = without[100, 100]
     after, alone = textured(of(style), [with_eye] * 3 + [without] * 2)[-1], textured(of(style), [without])[0]
     assert np.abs(after - alone)[PUPIL].max() < 0.04
+
+
+def test_halation_surrounds_a_lamp_but_does_not_redden_a_coat_on_pale_ground():
+    night, day = np.full((2, 360, 640, 3), 0.1, np.float32)
+    night[170:190, 330:350], day[:, :310], day[:, 330:] = 1, 0.85, 0.85
+    lamp, coat = (textured(Textures(film=Film(fade=0)), [rgb])[0][180, 326] for rgb in (night, day))
+    assert lamp[0] - lamp[2] > 0.15 and coat[0] - coat[2] < 0.6 * (lamp[0] - lamp[2])
 
 
 def test_nothing_is_carried_across_a_cut():

@@ -45,4 +45,6 @@ def _halo(luma: Plane, scale: float) -> Plane:
     """The light that spreads around highlights, 0..1. It saturates, so that small lamps have a halo too."""
     bright = smoothstep(luma, 0.5, 0.95)
     spread = 0.4 * blurred(bright, 3 * scale) + 0.6 * blurred(bright, 10 * scale)
-    return np.asarray(spread / (spread + 0.3) * (1 - soft(bright, 2 * scale)), np.float32)
+    # A wide, pale surface is no highlight: a dark coat in front of it would turn red.
+    share = 1 - 0.75 * smoothstep(blurred(bright, 30 * scale), 0.15, 0.45)
+    return np.asarray(share * spread / (spread + 0.3) * (1 - soft(bright, 2 * scale)), np.float32)
