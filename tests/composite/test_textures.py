@@ -138,10 +138,10 @@ def test_a_feature_that_vanishes_leaves_no_ghost(style):
 
 
 def test_halation_surrounds_a_lamp_but_does_not_redden_a_coat_on_pale_ground():
-    night, day = np.full((2, 360, 640, 3), 0.1, np.float32)
+    night, day = np.full((2, 360, 640, 3), (0.08, 0.1, 0.16), np.float32)
     night[170:190, 330:350], day[:, :310], day[:, 330:] = 1, 0.85, 0.85
     lamp, coat = (textured(Textures(film=Film(fade=0)), [rgb])[0][180, 326] for rgb in (night, day))
-    assert lamp[0] - lamp[2] > 0.15 and coat[0] - coat[2] < 0.6 * (lamp[0] - lamp[2])
+    assert lamp[0] - lamp[2] > 0.15 and coat[0] - coat[2] < 0.05
 
 
 def test_nothing_is_carried_across_a_cut():

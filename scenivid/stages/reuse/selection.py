@@ -98,7 +98,7 @@ class Selector:
         wear = wear.copy() if speed is None else wear + np.minimum(speed * np.float32(AREA / MOVING_PX), 1)
         regions = self._grid.regions(*self._worst(lag, wear, now))
         correction = Planes(lag.luma.copy(), lag.chroma.copy())
-        for region in (self._grid.whole,) if regions is None else regions:
+        for region in self._grid.or_whole(regions):
             region.of(kept, 2)[:] = 1
             worn = region.of(wear, AREA)
             worn *= 1 - resized(region.of(weight, 2), worn.shape)

@@ -81,10 +81,8 @@ class StylizeTiles:
             return frame.rgb if regions is None else self._grid.strip(frame.rgb, regions)
         assert frame.planes is not None
         luma, chroma, step = frame.planes.luma, frame.planes.chroma, 2
-        if self._plan.small != self._plan.size and isinstance(
-            frame.source, StoredClip
-        ):  # it has finer chroma
-            chroma, step = chroma_at(frame.source, self._plan.small), 1
+        if self._plan.small != self._plan.size and isinstance(frame.source, StoredClip):
+            chroma, step = chroma_at(frame.source, self._plan.small), 1  # finer than that of the planes
         if regions is not None:
             luma, chroma = self._grid.strip(luma, regions), self._grid.strip(chroma, regions, step)
         return colour.to_rgb(luma, chroma, matrix_of(self._plan), clamped=True)
@@ -135,8 +133,7 @@ class DeflickerTiles:
         for old, lag, out in zip(history.chroma, update.correction.chroma, chroma, strict=True):
             cv.scaleAdd(enlarged(lag, out.shape), _CHROMA_FOLLOWS, old, out)
         output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
-        regions = (self._grid.whole,) if update.regions is None else update.regions
-        for region, patch in zip(regions, patches, strict=True):
+        for region, patch in zip(self._grid.or_whole(update.regions), patches, strict=True):
             weights = region.of(update.weight, 2), region.of(update.shown, 2)
             for new, *targets in zip(patch.held, history.held, output.held, strict=False):
                 step = 1 if targets[0].shape[-2:] == luma.shape else 2

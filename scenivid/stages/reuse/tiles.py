@@ -69,11 +69,6 @@ class Grid:
         return self.row_height + 2 * self.margin, _WINDOW_WIDTH + 2 * self.margin
 
     @property
-    def whole(self) -> Region:
-        """The region of all tiles."""
-        return Region(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
-
-    @property
     def pays(self) -> bool:
         """Whether the frame is large enough for inference on parts of it to save time."""
         return self.size[0] >= self.window[0] and self._share(2) < _WHOLE_FROM
@@ -94,6 +89,11 @@ class Grid:
             if self._windows(wider := self._covering(more)) <= windows:
                 chosen, found = more, wider
         return found
+
+    def or_whole(self, regions: tuple[Region, ...] | None) -> tuple[Region, ...]:
+        """A result of `regions`, with the region of all tiles in place of None."""
+        whole = Region(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
+        return (whole,) if regions is None else regions
 
     def strip(self, planes: Plane, regions: Sequence[Region], step: int = 1) -> Plane:
         """The regions of [..., h, w] side by side with their margins; the frame's edges are repeated.
