@@ -92,9 +92,7 @@ def _diffusion(recipe: Table) -> None:
 
 
 def _chain(recipe: Table) -> None:
-    """A chain's last stage was `lite`. Its length and its sizes apply to `style`, which replaces it."""
-    if isinstance(shares := recipe.get("shares"), dict) and "lite" in shares:
-        shares.setdefault("style", shares["lite"])
+    """`[lite]` set a chain's last stage. Its length and its sizes apply to `[style]`, which replaces it."""
     lite, style = recipe.get("lite"), recipe.get("style", {})
     if not isinstance(lite, dict) or not isinstance(style, dict):
         return
@@ -105,9 +103,7 @@ def _chain(recipe: Table) -> None:
     if "size" in shared:
         shared["size"] = max(shared["size"] // 2 * 2, shared.get("crop", 48))
     recipe["style"] = copy.deepcopy(shared) | style
-    _log.info(
-        "recipe: the lite stage is replaced by style, which takes over: %s", ", ".join(shared) or "nothing"
-    )
+    _log.info("recipe: [lite] is replaced by [style], which takes over: %s", ", ".join(shared) or "nothing")
 
 
 def _lite(recipe: Table) -> None:

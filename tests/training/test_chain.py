@@ -20,7 +20,7 @@ from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.chain import finish
 from scenivid.training.chain import run as chain
 from scenivid.training.chain.page import curves
-from scenivid.training.chain.recipe import PROGRAMS, STAGES, Recipe, preset, stage_recipes
+from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes
 from scenivid.training.chain.run import ChainState, run
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import load_recipe
@@ -43,7 +43,7 @@ TOY = (
     "translator.contrast.width=8", "translator.batch=1", "translator.workers=0", "translator.device=cpu",
     "translator.precision=fp32", "style.size=48", "style.crop=48", "style.views=1", "style.batch=1",
     "style.heads=1",
-    *(f"{stage}.run.{key}" for stage in STAGES if stage not in PROGRAMS
+    *(f"{stage}.run.{key}" for stage in ("stylegan", "finetune", "pairs", "translator", "style")
       for key in ("steps=2", "log_every=1", "sample_every=1", "tensorboard=false")),
 )  # fmt: skip
 
@@ -75,7 +75,7 @@ def test_it_ends_with_a_style_a_clip_and_a_page_and_does_nothing_twice(
         assert (out / linked).is_file(), linked
     assert "8 of 8 pairs kept" in text and text.count("<svg") >= 5 and "The result" in text
     rows = json.loads((out / "figures.json").read_text())["sets"]
-    assert [row["name"] for row in rows][:3] == ["photographs", "translator", "style"]
+    assert [row["name"] for row in rows][:3] == ["photographs", "translator", "lite"]
     assert rows[0]["agreement"] == pytest.approx(1, abs=1e-4)
     made = {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     run(toy, out)
@@ -165,24 +165,25 @@ def test_a_damaged_diary_is_named(tmp_path: Path) -> None:
 def test_presets_are_recipes_of_the_chain(name: str) -> None:
     recipe = load_recipe(Recipe, preset(name), ["photos=p", "anime=a"])
     stages = stage_recipes(recipe, Path("out"))
-    assert tuple(stages) == (STAGES if name == "evening" else tuple(s for s in STAGES if s not in PROGRAMS))
+    assert tuple(stages) == (STAGES if name == "evening" else (*STAGES[:3], "translator", "lite"))
     assert stages["finetune"].source == stages["pairs"].stylegan.source == Path("out/stylegan/stylegan2.pt")
-    assert Path(stages["style"].teacher) == Path("out/translator/style.safetensors")
+    assert Path(stages["lite"].teacher) == Path("out/translator/style.safetensors")
 
 
-def test_the_lite_table_of_an_earlier_recipe_sets_the_style_stage() -> None:
+def test_the_lite_table_of_an_earlier_recipe_sets_the_last_stage() -> None:
     keys = ["lite.run.steps=7", "lite.crop=64", "lite.pairs.size=64", "lite.paint=none", "shares.lite=0.3"]
     recipe = load_recipe(Recipe, preset("tiny"), [*keys, "lite.network.brush=2"])
-    style = stage_recipes(recipe, Path("out"))["style"]
+    style = stage_recipes(recipe, Path("out"))["lite"]
     assert (style.run.steps, style.crop, style.size, style.paint) == (7, 64, 64, 180)
-    assert recipe.shares.style == 0.3
+    assert recipe.shares.lite == 0.3 and style.program == "style"
 
 
-def test_a_chain_that_has_begun_its_lite_stage_finishes_it(tmp_path: Path) -> None:
+@pytest.mark.parametrize("program", ["lite", "style"])
+def test_the_last_stage_is_finished_by_the_program_that_began_it(tmp_path: Path, program: str) -> None:
     (tmp_path / "lite").mkdir()
-    (tmp_path / "lite" / "checkpoint.pt").touch()
+    (tmp_path / "lite" / "recipe.toml").write_text(f'program = "{program}"')
     stages = stage_recipes(load_recipe(Recipe, preset("paper")), tmp_path)
-    assert list(stages)[-2:] == ["translator", "lite"] and stages["lite"].run.steps == 40_000
+    assert stages["lite"].program == program and stages["lite"].run.steps == 40_000
 
 
 @pytest.mark.parametrize("size", ["tiny", "paper"])

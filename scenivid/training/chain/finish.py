@@ -88,7 +88,7 @@ def finish(recipe: Recipe, out: Path, style: Path, seconds: dict[str, float]) ->
     own = {"translator": out / "translator" / STYLE}
     if recipe.compare:
         own[_PLAIN] = out / "plain" / STYLE
-    own[list(seconds)[-1]] = style
+    own["lite"] = style
     beside = {name: path for name in recipe.beside if (path := find_here(name)) is not None}
     photos, augment = recipe.heldout or recipe.photos, recipe.translator.augment
     if recipe.side is not None:

@@ -85,8 +85,10 @@ _CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
         ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
         ("src",), ("temporal", "contrast"),
     ),
-    "style": (("pixel", "gradient", "sharpness"), ("shift",), ("adversarial",)),
-    "lite": (("pixel", "edges", "colour"), ("temporal",), ("perceptual",)),
+    "lite": (
+        ("pixel", "gradient", "sharpness", "edges", "colour"), ("shift", "temporal"),
+        ("adversarial", "perceptual"),
+    ),
 }  # fmt: skip
 """Values of each stage's log that share a chart."""
 _CHARTS["plain"] = _CHARTS["translator"]
@@ -100,9 +102,8 @@ _ABOUT = {
     "redraw": "More pairs: photographs, and what a finished style makes of them.",
     "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
     "plain": "The same without StylePatchNCE, for comparison.",
-    "style": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
+    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
 }
-_ABOUT["lite"] = _ABOUT["style"]
 
 
 def write_page(

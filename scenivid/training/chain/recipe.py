@@ -8,21 +8,20 @@ from pathlib import Path
 from typing import Any, Literal
 
 from scenivid.errors import ConfigError
+from scenivid.machine.toml import read_toml
 from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.pairs import run as pairs
 from scenivid.training.recipe import harmless
-from scenivid.training.run.checkpoint import CHECKPOINT
 from scenivid.training.style import recipe as style_recipe
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.results import NETWORKS
 from scenivid.training.translator import recipe as translator_recipe
 from scenivid.training.translator.run import STYLE
 
-STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", "style")
-PROGRAMS = {"redraw": "pairs", "plain": "translator"}
-"""Which `scenivid train X` runs a stage of another name."""
+STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", "lite")
+"""Each is run by the `program` of its recipe: `lite`, the distillation, by `train style`."""
 
 
 @dataclass(frozen=True)
@@ -35,9 +34,7 @@ class Shares:
     redraw: float = harmless(0.05)
     translator: float = harmless(0.26)
     plain: float = harmless(0.26)
-    style: float = harmless(0.1)
     lite: float = harmless(0.1)
-    """Only for `Recipe.lite`."""
     page: float = harmless(0.02)
     """Share for the figures, the sheet and the clip at the end."""
 
@@ -85,8 +82,9 @@ class Recipe:
     """Whether to train the translator once more without StylePatchNCE, to see what that does."""
     translator: translator_recipe.Recipe = translator_recipe.Recipe()
     style: style_recipe.Recipe = style_recipe.Recipe(ink=0.8)
+    """Of the stage `lite`."""
     lite: lite_recipe.Recipe = lite_recipe.Recipe(network=LiteParams(line=False))
-    """The last stage of earlier releases. It replaces `style` in a chain that has begun it already."""
+    """Replaces `style` in a chain whose last stage was begun by `train lite`, in an earlier release."""
 
     def __post_init__(self) -> None:
         if self.crops < 8 or (self.side is not None and self.side < 32):
@@ -123,7 +121,7 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         "stylegan": replace(recipe.stylegan, images=recipe.photos),
         "finetune": replace(recipe.finetune, source=first, images=recipe.anime),
         "pairs": replace(recipe.pairs, pairs="stylegan", stylegan=gans),
-        "style": replace(recipe.style, photos=recipe.photos, teacher=str(out / "translator" / STYLE), **card),
+        "lite": replace(recipe.style, photos=recipe.photos, teacher=str(out / "translator" / STYLE), **card),
     }
     supervision: Path | tuple[Path, ...] = out / "pairs"
     if recipe.redraw is not None:
@@ -134,11 +132,10 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         recipe.translator, photos=recipe.photos, paintings=recipe.anime, pairs=supervision, **card
     )
     made["plain"] = replace(translator, weights=replace(translator.weights, style_nce=0.0))
-    stages = {name: made[name] for name in recipe.stages}
-    if (out / "lite" / CHECKPOINT).is_file():
-        lite = replace(recipe.lite, run=stages.pop("style").run)
-        stages["lite"] = replace(lite, photos=recipe.photos, teacher=out / "translator" / STYLE, **card)
-    return stages
+    if (begun := out / "lite" / "recipe.toml").is_file() and read_toml(begun).get("program") == "lite":
+        lite = replace(recipe.lite, run=recipe.style.run)
+        made["lite"] = replace(lite, photos=recipe.photos, teacher=out / "translator" / STYLE, **card)
+    return {name: made[name] for name in recipe.stages}
 
 
 def steps_of(recipe: Any) -> int:

@@ -1,6 +1,6 @@
 """`scenivid train chain`: the paper's stages one after the other, and a page about what came out.
 
-OUT/stylegan  OUT/finetune  OUT/pairs  OUT/translator  OUT/style    runs of the programs, each with its log
+OUT/stylegan  OUT/finetune  OUT/pairs  OUT/translator  OUT/lite     runs of the programs, each with its log
 OUT/redraw  OUT/plain                                               stages that a recipe may add
 OUT/chain.json                                                      which are done, and their times
 OUT/NAME.safetensors                                                the fast network, a style for stylize
@@ -22,7 +22,7 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import whole
 from scenivid.styles.places import find_here
 from scenivid.training.chain.finish import finish
-from scenivid.training.chain.recipe import PROGRAMS, Recipe, preset, stage_recipes, steps_of
+from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
 from scenivid.training.programs import program_of
 from scenivid.training.run.loop import Progress
 from scenivid.training.run.missing import Needed, ask_for, look_for
@@ -146,7 +146,7 @@ def run(
     if world.rank == 0:
         out.mkdir(parents=True, exist_ok=True)
     world.wait()
-    state = ChainState(out, tuple(recipes), writes=world.rank == 0)
+    state = ChainState(out, recipe.stages, writes=world.rank == 0)
     recipes |= {
         name: _going_on(name, held, out) for name, held in recipes.items() if not state.finished(name)
     }
@@ -162,7 +162,7 @@ def run(
         _log.info("stage %d of %d: %s%s", number + 1, len(recipes), stage, limit)
         state.begin()
         try:
-            _program(stage).run(
+            program_of(held.program).run(
                 held, out / stage, minutes=left, progress=_part(stage, steps, state, minutes, progress)
             )
         except BaseException:
@@ -173,7 +173,7 @@ def run(
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"
         with whole(style) as part:
-            shutil.copyfile(out / list(recipes)[-1] / style.name, part)
+            shutil.copyfile(out / "lite" / style.name, part)
         finish(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
     return out / "chain.html"
@@ -206,14 +206,10 @@ def _going_on(stage: str, recipe: Any, out: Path) -> Any:
 def weights_of(recipes: Mapping[str, Any]) -> list[Needed]:
     """Published weights that any stage needs, so that they are fetched before the first begins."""
     needed: list[Needed] = []
-    for stage, held in recipes.items():
-        found = getattr(_program(stage), "weights_of", None)
+    for held in recipes.values():
+        found = getattr(program_of(held.program), "weights_of", None)
         needed += [] if found is None else found(held)
     return needed
-
-
-def _program(stage: str) -> Any:
-    return program_of(PROGRAMS.get(stage, stage))
 
 
 def _plan(recipe: Recipe, recipes: dict[str, Any], out: Path) -> None:
@@ -223,7 +219,7 @@ def _plan(recipe: Recipe, recipes: dict[str, Any], out: Path) -> None:
     coming[out / "translator" / STYLE] = None
     for stage, held in recipes.items():
         _log.info("%s:", stage)
-        _program(stage).plan(held, coming)
+        program_of(held.program).plan(held, coming)
     if recipe.clip is not None:
         look_for("clip", lambda: True, recipe.clip)
 
