@@ -13,7 +13,7 @@ from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
 from scenivid.stages.plan import Plan, Reuse, failed
 from scenivid.stages.plane_tools import cv, enlarged, resized
-from scenivid.stages.planes import Planes, State, finite, named, planes_in
+from scenivid.stages.planes import Plane, Planes, State, finite, named, planes_in
 from scenivid.stages.reuse.selection import Selector, Update
 from scenivid.stages.reuse.tiles import Region
 from scenivid.styles.interface import Stylizer
@@ -135,11 +135,18 @@ class DeflickerTiles:
         output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
         for region, patch in zip(self._grid.or_whole(update.regions), patches, strict=True):
             weights = region.of(update.weight, 2), region.of(update.shown, 2)
-            for new, *targets in zip(patch.held, history.held, output.held, strict=False):
-                step = 1 if targets[0].shape[-2:] == luma.shape else 2
-                views = [region.of(target, step) for target in targets]
-                height, width = views[0].shape[-2:]
-                change = new[..., :height, :width] - views[0]
-                for view, weight in zip(views, weights, strict=True):
-                    view += change * resized(weight, (height, width))
+            sized: dict[tuple[int, ...], list[Plane]] = {}
+            for new, *targets in zip(_each(patch), _each(history), _each(output), strict=True):
+                views = [region.of(target, 1 if target.shape == luma.shape else 2) for target in targets]
+                size = views[0].shape
+                if size not in sized:
+                    sized[size] = [resized(weight, size) for weight in weights]
+                change = cv.subtract(new[: size[0], : size[1]], views[0])
+                for view, weight in zip(views, sized[size], strict=True):
+                    cv.accumulateProduct(change, weight, view)
         return output
+
+
+def _each(planes: Planes) -> list[Plane]:
+    """All planes, each [h, w]."""
+    return [planes.luma, *planes.chroma, *planes.held[2:]]
