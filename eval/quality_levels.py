@@ -3,7 +3,7 @@
     python eval/quality_levels.py CLIP… [--before TREE] [--side 1080] [--frames 60] [--style NAME]
 
 Each clip is scaled to a shorter side of --side. The programs run in turns, and the least processor time of
-each counts, because other work on the machine can only add to it. Start-up is measured with a one-frame clip
+each counts, because other work on the machine can only add to it. Start-up is measured with a three-frame clip
 and subtracted. PSNR (RGB) and E_warp compare `standard` with `best`, both encoded losslessly.
 TREE is a checkout of another version: `git worktree add TREE COMMIT`.
 """
@@ -32,6 +32,8 @@ from scenivid.video.open import probe
 
 HERE = Path(__file__).resolve().parents[1]
 QUALITIES = ("best", "standard", "draft")
+_START = 3
+"""Frames of the clip that measures start-up. A single one would be stylized as an image, with less set-up."""
 _MEASURED_AT = 960
 """Longer side at which E_warp is measured, in pixels."""
 
@@ -64,16 +66,18 @@ def programs(style: str, before: Path | None) -> dict[str, Program]:
     return found | {quality: Program((*ours, "--quality", quality)) for quality in QUALITIES}
 
 
-def costs(chosen: Mapping[str, Program], clip: Path, one: Path, frames: int, rounds: int) -> dict[str, Used]:
-    """Processor and wall time for each frame of `clip` beyond those of `one`, and the peak memory."""
-    runs: dict[tuple[str, Path], list[Used]] = {(name, path): [] for name in chosen for path in (one, clip)}
+def costs(
+    chosen: Mapping[str, Program], clip: Path, short: Path, frames: int, rounds: int
+) -> dict[str, Used]:
+    """Processor and wall time for each frame of `clip` beyond those of `short`, and the peak memory."""
+    runs: dict[tuple[str, Path], list[Used]] = {(name, path): [] for name in chosen for path in (short, clip)}
     for _ in range(rounds):
         for (name, path), used in runs.items():
             used.append(chosen[name].used(path))
 
     def per_frame(name: str, field: str) -> float:
-        whole, start = (min(getattr(used, field) for used in runs[name, path]) for path in (clip, one))
-        return float(whole - start) / (frames - 1)
+        whole, start = (min(getattr(used, field) for used in runs[name, path]) for path in (clip, short))
+        return float(whole - start) / (frames - _START)
 
     return {
         name: Used(
@@ -123,8 +127,8 @@ def main() -> None:
         scale = args.side / min(info.width, info.height) / 2
         size = 2 * round(info.width * scale), 2 * round(info.height * scale)
         with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
-            clip, one = (excerpt(source, Path(work, f"{n}.mp4"), size, n) for n in (args.frames, 1))
-            used = costs(chosen, clip, one, args.frames, args.rounds)
+            clip, short = (excerpt(source, Path(work, f"{n}.mp4"), size, n) for n in (args.frames, _START))
+            used = costs(chosen, clip, short, args.frames, args.rounds)
             psnr, e_warp = fidelity(clip, args.style)
         ratios.append([used[name].cpu_s / used["FFmpeg"].cpu_s for name in others])
         cells = [

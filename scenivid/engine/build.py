@@ -117,14 +117,13 @@ def build(request: Request) -> Chain:
         tensors = not on_cpu
     estimator = _estimator(settings, device) if settings.consistency > 0 else None
     sizes = _Sizes.of(settings, style, size, small, device, bool(tensors))
-    at = sizes.larger or sizes.small
     flow = "none" if estimator is None else estimator.name
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
     reuse = reuse if can and sizes.larger is None else None
-    loaded = request.loaded
+    loaded, at = request.loaded, reuse.grid.band if reuse else sizes.larger or sizes.small
     painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, loaded, reuse is not None)
-    if engine != style.engine:  # a batch has agreed on another one
+    if engine != style.engine:  # a batch has agreed on PyTorch, which takes frames of any size
         reuse = None
     window = None if reuse is None else loaded.painter(style, reuse.grid.window, threads, None)
     plan = Plan(

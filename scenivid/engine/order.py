@@ -41,7 +41,7 @@ class Styled:
     composite: Stage | None = None
     """The compositing stage, if the run has one."""
     window: Stylizer | None = None
-    """The model compiled for `Grid.window`, if results are reused."""
+    """The model compiled for `Grid.window`, if results are reused; `painter` is then for `Grid.band`."""
 
     def stylizer(self) -> Stylizer:
         """`painter` with the enlargement and the palette."""

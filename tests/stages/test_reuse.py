@@ -86,7 +86,24 @@ def test_regions_cover_the_chosen_tiles_and_equal_the_whole_frame(seed):
     assert covered[:: grid.row_height, ::TILE_WIDTH][chosen].all()
 
 
-def test_most_tiles_mean_one_call_on_the_whole_frame():
+@pytest.mark.parametrize(
+    "size", [(720, 1280), (1280, 720), (721, 1283), (540, 960), (360, 640), (1082, 1920)]
+)
+@pytest.mark.parametrize("margin", [16, 32])
+def test_bands_overlap_little_and_equal_the_whole_frame(size, margin):
+    grid, image, seen = Grid(size, margin), np.random.default_rng(0).random((3, *size), np.float32), []
+
+    def model(rgb):  # it reaches as far as the margin, less half of the cross-fade
+        seen.append(rgb.shape[1:])
+        luma, *chroma = (cv2.dilate(plane, np.ones((2 * margin - 15, 1))) for plane in rgb)
+        return Planes(luma, np.stack(chroma)[:, ::2, ::2], rgb[0])
+
+    joined = grid.stylized_whole(image, model)
+    assert set(seen) == {grid.band} and len(seen) * grid.band[0] < 1.2 * size[0]
+    assert all(map(np.array_equal, joined.held, model(image).held))
+
+
+def test_most_tiles_mean_the_whole_frame():
     grid = Grid((720, 1280), 16)
     errors = np.zeros(grid.shape, np.float32)
     assert grid.regions(errors == 0, errors) is None and grid.regions(errors != 0, errors) == ()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 
@@ -50,22 +51,22 @@ class StylizeTiles:
 
     name = "stylize"
 
-    def __init__(self, plan: Plan, reuse: Reuse, whole: Stylizer, window: Stylizer, notes: list[str]) -> None:
-        """`whole`, `window`: the model, compiled for frames and for `Grid.window`."""
+    def __init__(self, plan: Plan, reuse: Reuse, band: Stylizer, window: Stylizer, notes: list[str]) -> None:
+        """`band`, `window`: the model, compiled for `Grid.band` and for `Grid.window`."""
         self._plan, self._grid, self._notes = plan, reuse.grid, notes
-        self._whole, self._window = whole, window
+        self._band, self._window = band, window
         self.workers = plan.workers
 
     def __call__(self, frame: Frame) -> Frame:
         regions = None if frame.cut else () if frame.update is None else frame.update.regions
         patches: list[Planes] = []
         if regions is None:
-            patches = [self._run(self._whole, self._rgb(frame, None))]
+            patches = [self._grid.stylized_whole(self._rgb(frame, None), partial(self._run, self._band))]
         elif regions:
             strip = self._rgb(frame, regions)
-            patches = self._grid.stylized(strip, regions, lambda rgb: self._run(self._window, rgb))
+            patches = self._grid.stylized(strip, regions, partial(self._run, self._window))
         if not all(finite(plane) for patch in patches for plane in patch.held):
-            self._notes.append(failed(frame.source, 0, frame.number, self._whole.card.name, self._plan))
+            self._notes.append(failed(frame.source, 0, frame.number, self._band.card.name, self._plan))
             return replace(frame, kept=True, rgb=None)
         return replace(frame, patches=tuple(patches), rgb=None)
 

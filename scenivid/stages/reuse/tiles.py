@@ -1,7 +1,8 @@
 """A frame's grid of tiles, and inference on some of them with a model compiled for one small size.
 
 Neighbouring tiles of a row form a region. The regions, each with a margin of context, are laid side by side
-in one strip, which the model processes in overlapping windows.
+in one strip, which the model processes in overlapping windows. When most tiles are chosen, it processes the
+whole frame in a few overlapping bands instead.
 """
 
 from __future__ import annotations
@@ -26,7 +27,12 @@ ones are more often half empty."""
 _SPARE = _WINDOW_WIDTH // TILE_WIDTH
 """Tiles that are tried for the room that is left in the last window."""
 _WHOLE_FROM = 0.85
-"""Area of the windows, as a share of the frame, from which one call on the whole frame is faster."""
+"""Area of the windows, as a share of the frame, from which the whole frame is faster."""
+_BAND_PIXELS, _OVERLAP = 1280 * 240, 0.1
+"""Size of a band, and the share of the frame that bands may cover twice. At 720p, three bands are as fast as
+one call and need 70 MB less."""
+_FADE = 16
+"""Rows over which one band fades into the next. A hard seam would show, as it stays in place during a pan."""
 
 
 @dataclass(frozen=True)
@@ -67,6 +73,13 @@ class Grid:
     def window(self) -> tuple[int, int]:
         """Height and width of the model's input."""
         return self.row_height + 2 * self.margin, _WINDOW_WIDTH + 2 * self.margin
+
+    @property
+    def band(self) -> tuple[int, int]:
+        """Height and width of the model's input when it runs on the whole frame."""
+        (height, width), shared = self.size, self._shared
+        count = min(-(-height * width // _BAND_PIXELS), 1 + int(_OVERLAP * height / shared))
+        return height if count == 1 else _aligned(-(-(_aligned(height) - shared) // count) + shared), width
 
     @property
     def pays(self) -> bool:
@@ -134,6 +147,32 @@ class Grid:
             at += length + 2 * margin
         return patches
 
+    def stylized_whole(self, rgb: Plane, model: Callable[[Plane], Planes]) -> Planes:
+        """Run a model on the bands of an RGB frame, and cross-fade them in the middle of their overlaps."""
+        height, rows = self.band[0], _aligned(self.size[0])
+        if height == self.size[0]:
+            return model(rgb)
+        count = -(-(rows - self._shared) // (height - self._shared))
+        tops = [_aligned((rows - height) * index // (count - 1)) for index in range(count)]
+        joined: list[Plane] = []
+        for index, top in enumerate(tops):
+            band = np.empty((3, *self.band), np.float32)
+            _copy_padded(rgb, Region(top, top + height, 0, self.size[1]), 1, band)
+            for number, plane in enumerate(model(band).held):
+                step = height // plane.shape[-2]
+                if index == 0:
+                    shape = *plane.shape[:-2], -(-self.size[0] // step), plane.shape[-1]
+                    joined.append(np.zeros(shape, np.float32))
+                out = joined[number][..., top // step : (top + height) // step, :]
+                middle = (tops[index - 1] + height - top) // 2 if index else None
+                _paste(plane[..., : out.shape[-2], :], out, middle, step)
+        return Planes(*joined)
+
+    @property
+    def _shared(self) -> int:
+        """Rows that neighbouring bands have in common, at least."""
+        return max(2 * self.margin, _FADE)
+
     def _covering(self, chosen: NDArray[np.bool_]) -> tuple[Region, ...]:
         found: list[Region] = []
         height = self.row_height
@@ -146,7 +185,7 @@ class Grid:
 
     def _first_row(self, region: Region) -> int:
         """Of the window around a region. It stays inside the frame where it can, as the model saw frames."""
-        lowest = -(-self.size[0] // _STRIDE) * _STRIDE - self.window[0]
+        lowest = _aligned(self.size[0]) - self.window[0]
         return max(0, min(region.top - self.margin, lowest), region.bottom - self.window[0])
 
     def _windows(self, regions: Sequence[Region]) -> int:
@@ -155,6 +194,18 @@ class Grid:
 
     def _share(self, windows: int) -> float:
         return windows * self.window[0] * self.window[1] / (self.size[0] * self.size[1])
+
+
+def _paste(band: Plane, out: Plane, middle: int | None, step: int) -> None:
+    """Fade from `out` to `band` around a row, and copy the rows below; None copies all."""
+    first, last = (0, 0) if middle is None else ((middle - _FADE // 2) // step, (middle + _FADE // 2) // step)
+    ramp = np.linspace(0, 1, last - first + 2, dtype=np.float32)[1:-1, None]
+    out[..., first:last, :] += ramp * (band[..., first:last, :] - out[..., first:last, :])
+    out[..., last:, :] = band[..., last:, :]
+
+
+def _aligned(pixels: int) -> int:
+    return -(-pixels // _STRIDE) * _STRIDE
 
 
 def _copy_padded(planes: Plane, box: Region, step: int, out: Plane) -> None:
