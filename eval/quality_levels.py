@@ -3,8 +3,8 @@
     python eval/quality_levels.py CLIP… [--before TREE] [--side 1080] [--frames 60] [--style NAME]
 
 Each clip is scaled to a shorter side of --side. The programs run in turns, and the least processor time of
-each counts, because other work on the machine can only add to it. Start-up is measured with a three-frame clip
-and subtracted. PSNR (RGB) and E_warp compare `standard` with `best`, both encoded losslessly.
+each counts, because other work on the machine can only add to it. Start-up is measured with a three-frame
+clip and subtracted. PSNR (RGB) and E_warp compare `standard` with `best`, both encoded losslessly.
 TREE is a checkout of another version: `git worktree add TREE COMMIT`.
 """
 

@@ -89,17 +89,18 @@ def size_rows(work: Path, clip: Path) -> Iterator[list[str]]:
 
 
 def _measure(work: Path, program: Program, size: Size, frames: int) -> tuple[float, float]:
-    """Frames per second and peak megabytes. A run on one frame measures the start-up, which is subtracted."""
+    """Frames per second and peak megabytes. A short run measures the start-up, which is subtracted."""
     frames = int(min(frames, 1 + max(1, program.pixels / (size[0] * size[1]))))
+    few = 2 if frames > 4 else 1  # a single frame is stylized as an image, with less set-up
     used = []
-    for count in (1, frames):
+    for count in (few, frames):
         clip = work / f"{size[1]}p-{count}.mp4"
         if not clip.exists():
             excerpt(SAMPLE, clip, size, count)
         used.append(run([word.format(source=clip, result=work / "result.mp4") for word in program.words]))
     start, whole = used
     seconds = whole.wall_s - start.wall_s
-    return (frames - 1) / seconds if seconds > 0 else float("nan"), whole.peak_mb
+    return (frames - few) / seconds if seconds > 0 else float("nan"), whole.peak_mb
 
 
 def _rate(fps: float) -> str:

@@ -28,8 +28,8 @@ _BEGIN_S = 2.0
 _SOURCE_SHARE, _OUTPUT_SHARE = 0.07, 0.18
 """Time for a pixel of the source (decoding) and of the result (upscaling, encoding) relative to a painted
 one; fitted to the speeds of `aozora` at 540p, 1080p and 2160p."""
-_REUSE_SHARE = 0.6
-"""Share of the painted pixels that are computed in typical footage when results are reused."""
+_REUSE_SHARE = 0.8
+"""Time for a painted pixel of typical footage when results are reused, relative to that without."""
 _EFFECT_SHARE = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
 _FEWEST_FRAMES = 10
@@ -78,7 +78,7 @@ def painted_pixels(size: tuple[int, int], choices: Choices, reused: bool = False
     """Pixels that the style paints of a frame of this height and width.
 
     Args:
-        reused: count only those of a typical video frame, if these choices reuse results.
+        reused: discount them as for a typical video frame, if these choices reuse results.
     """
     card, settings = None, _settings(choices)
     if choices.style not in (PAINTED, "none"):
