@@ -121,11 +121,16 @@ def build(request: Request) -> Chain:
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
     reuse = reuse if can and sizes.larger is None else None
-    loaded, at = request.loaded, reuse.grid.band if reuse else sizes.larger or sizes.small
-    painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, loaded, reuse is not None)
-    if engine != style.engine:  # a batch has agreed on PyTorch, which takes frames of any size
-        reuse = None
-    window = None if reuse is None else loaded.painter(style, reuse.grid.window, threads, None)
+    loaded, window = request.loaded, None
+    if reuse is not None:
+        painter, threads, engine = painter_for(
+            style, settings, reuse.grid.band, sizes.tile, device, loaded, True
+        )
+        if engine == style.engine:  # else a batch has agreed on another one
+            window = loaded.painter(style, reuse.grid.window, threads, None)
+    if window is None:
+        reuse, at = None, sizes.larger or sizes.small
+        painter, threads, engine = painter_for(style, settings, at, sizes.tile, device, loaded)
     plan = Plan(
         size=size,
         small=sizes.small,

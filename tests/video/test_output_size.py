@@ -3,6 +3,7 @@
 from dataclasses import replace
 from fractions import Fraction
 
+import av
 import cv2
 import make_clips
 import numpy as np
@@ -173,3 +174,13 @@ def test_large_frames_in_slices_give_the_same_bytes_in_any_number_of_runs(tmp_pa
     assert (
         np.abs(_read(tmp_path / "whole.mp4")[1] - _read(film)[1].astype(int)).mean() < 5
     )  # coding noise is 3
+
+
+def test_the_options_for_large_frames_keep_the_header_that_earlier_pieces_need(tmp_path, monkeypatch):
+    film, headers = make_film(tmp_path / "in.mp4", size=(96, 160), shots=1), []
+    for large in (0, 10**9):
+        monkeypatch.setattr(encoders, "_LARGE", large)
+        stylize(film, tmp_path / "out.mp4", StylizeSettings("none", overwrite=True))
+        with av.open(str(tmp_path / "out.mp4")) as container:
+            headers.append(container.streams.video[0].codec_context.extradata)
+    assert headers[0] and headers[0] == headers[1]

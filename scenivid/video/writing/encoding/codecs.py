@@ -136,9 +136,9 @@ _X264 = Encoder(
     # They save a fifth of the time that painted pictures take, at the same size and 0 to 0.2 dB less.
     unasked={"x264-params": "me=dia:partitions=i8x8,i4x4"},
     # Each frame thread and each frame of lookahead holds a frame and its analysis. At 1080p, this takes
-    # 139 MB instead of 228, for a file that is 4 % smaller and 0.3 dB worse. The last three save a quarter
-    # of the remaining time, at about the same PSNR and a size up to 9 % larger.
-    large={"x264-params": "sliced-threads=1:rc-lookahead=6:subme=1:weightp=0:b-adapt=0"},
+    # 139 MB instead of 228, for a file that is 4 % smaller and 0.3 dB worse. The last two save time.
+    # None may change the stream's header, as weightp would: a resumed run keeps an earlier release's pieces.
+    large={"x264-params": "sliced-threads=1:rc-lookahead=6:subme=1:b-adapt=0"},
     threads=(2, 6),
 )
 _X265 = Encoder(
