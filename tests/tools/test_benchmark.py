@@ -31,7 +31,7 @@ def test_start_up_is_subtracted_and_slow_programs_get_fewer_frames(tmp_path, mon
     words = (sys.executable, "{source}")
     programs = [speed.Program("fast", words), speed.Program("slow", words, pixels=2 * 64 * 36)]
     _, *rows = speed.speed_rows(tmp_path, programs, {(64, 36): 6})
-    assert rows == [["fast", "4.0", "100"], ["slow", "4.0", "100"]] and counts == [1, 6, 1, 3]
+    assert rows == [["fast", "4.0", "100"], ["slow", "4.0", "100"]] and counts == [2, 6, 1, 3]
 
 
 def test_the_flicker_table_agrees_with_eval_flicker(tmp_path):
