@@ -47,4 +47,4 @@ def drawn(layer, rgb):
     """A layer's result on one unstylized image, and its notes."""
     scene = Scene(canvas(rgb), canvas(rgb))
     layer(scene)
-    return scene.result.read(), scene.notes
+    return scene.result.read(), scene.outcomes.notes

@@ -16,6 +16,7 @@ from scenivid.engine.session import Session
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
+from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.video.writing.picture.pieces import sync
 
 _PLAN = "plan.json"
@@ -171,14 +172,16 @@ def join(context: WorkerContext, film: Film, plan: Plan) -> Part:
     """Join all parts to the output."""
     pieces = []
     settled: dict[str, Any] = {}
+    outcomes = Outcomes()
     for first in plan.firsts:
         part = read_work(film.folder / film.place(first), film.made)
         assert part is not None, "every part is made"
         pieces += [replace(piece, place=film.place(first)) for piece in part.pieces]
         settled = part.settled
+        outcomes.merge(part.at.outcomes if part.at else None)
     work = Work(film.folder, film.made, pieces, settled, frames_folder=film.folder / _FRAMES)
     with atomic.writing(film.folder):
-        work.keep(plan.end, ())
+        work.keep(replace(plan.end, outcomes=outcomes.stored()), ())
     with Session(film.source, film.output, film.settings, work, loaded=context.loaded) as session:
         session.make(0)
     return _part(session, plan.end.frames)

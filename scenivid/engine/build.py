@@ -21,6 +21,7 @@ from scenivid.machine.lazy import torch
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.key_frames import FARTHEST
 from scenivid.stages.analyse.stage import Analyse
+from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.pipeline import DEPTH, Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.shots import Pieces, Shots
@@ -76,6 +77,10 @@ class Request:
     """The source's reader, if it has one: a mask's frames are matched with its frames."""
     layer_alone: bool = False
     """Whether transparent keyframes are wanted with their alpha rather than composited."""
+    pixel_aspect: float = 1.0
+    """Displayed width of one pixel of the frames divided by its height."""
+    outcomes: Outcomes = field(default_factory=Outcomes)
+    """Where compositing layers record whether they did anything."""
 
 
 def build(request: Request) -> Chain:
@@ -208,7 +213,15 @@ def _composite(request: Request, layer: Carried | None) -> Stage | None:
         mask.check(settings.start)
     overlay = None if layer is None else Overlay(layer, settings.strength, request.layer_alone)
     return Composite(
-        effects, settings.strength, request.notes, mask, overlay, settings.ink, settings.consistency
+        effects,
+        settings.strength,
+        request.notes,
+        mask,
+        overlay,
+        settings.ink,
+        settings.consistency,
+        request.pixel_aspect,
+        request.outcomes,
     )
 
 

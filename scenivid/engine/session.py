@@ -31,6 +31,7 @@ from scenivid.engine.still import still
 from scenivid.machine.cores import frame_memory, release_memory, set_up
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import States, mark_of
 from scenivid.video.grade import Grade
@@ -88,6 +89,9 @@ class Session:
         self._work, self._source = work, source
         self._reading = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._notes: list[str] = []
+        self._outcomes = Outcomes()
+        if work.at is not None:
+            self._outcomes.merge(work.at.outcomes)
         self._last = (Fraction(0), 0)
         self._size: tuple[int, int] | None = None
         self._device = device = _device(settings)
@@ -147,6 +151,8 @@ class Session:
                 notes=self._notes,
                 reader=reader,
                 layer_alone=layer_alone,
+                pixel_aspect=float(shape.sample_aspect),
+                outcomes=self._outcomes,
             )
             self._chain = build(request)
             self.settled = {
@@ -170,7 +176,8 @@ class Session:
     def notes(self) -> list[str]:
         """Remarks for the user, each once."""
         before = self._work.at.notes if self._work.at else ()
-        return list(dict.fromkeys([*before, *self._reader.notes, *self.writer.notes, *self._notes]))
+        idle = self._outcomes.notes if self._work.whole else []  # a part can't speak for the whole run
+        return list(dict.fromkeys([*before, *self._reader.notes, *self.writer.notes, *self._notes, *idle]))
 
     @property
     def lost(self) -> int:
@@ -225,7 +232,7 @@ class Session:
         time, mark = self._last
         seeks = self._reader.seeks
         notes = tuple(dict.fromkeys([*self._reader.notes, *self._notes]))
-        return Boundary(done, str(time), mark, seeks, self.writer.ticks, notes)
+        return Boundary(done, str(time), mark, seeks, self.writer.ticks, notes, self._outcomes.stored())
 
     def _end_piece(self, done: int, states: States) -> None:
         piece = self.writer.end_piece()

@@ -75,7 +75,7 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
     at = settings.at or poster_time(source, settings.look.reading)
     frame, size = first_frame(source, at, settings.look)
     pictures = [("source", _picture(frame, size))]
-    for name, styled in styled_frames(frame, settings.styles or styles_here(), settings.look):
+    for name, styled in styled_frames(frame, settings.styles or styles_here(), settings.look, size):
         pictures.append((name, _picture(styled, size)))
     image = contact_sheet(pictures, settings.width, settings.columns, settings.labels)
     kind = {".jpg": "JPEG", ".jpeg": "JPEG"}.get(output.suffix.lower(), output.suffix[1:].upper())
@@ -106,12 +106,20 @@ def first_frame(source: Path, at: Fraction, look: StylizeSettings) -> tuple[Clip
         return next(reader.sdr_clips(1)), reader.info.square_size
 
 
-def styled_frames(frame: Clip, styles: Sequence[str], look: StylizeSettings) -> Iterator[tuple[str, Clip]]:
-    """The frame in each style; one that can't be loaded is left out with a warning, unless all are."""
+def styled_frames(
+    frame: Clip, styles: Sequence[str], look: StylizeSettings, size: tuple[int, int] | None = None
+) -> Iterator[tuple[str, Clip]]:
+    """The frame in each style; one that can't be loaded is left out with a warning, unless all are.
+
+    Args:
+        size: the width and height at which the frame's pixels are square, if they aren't.
+    """
+    height, width = frame.array.shape[2:]
+    pixel_aspect = 1.0 if size is None else size[0] * height / (size[1] * width)
     left_out = 0
     for name in styles:
         try:
-            styled = stylize_frame(frame, replace(look, style=name))
+            styled = stylize_frame(frame, replace(look, style=name), pixel_aspect=pixel_aspect)
         except CheckpointError as exc:
             left_out += 1
             if left_out == len(styles):

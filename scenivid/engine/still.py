@@ -18,13 +18,18 @@ def still(settings: StylizeSettings) -> StylizeSettings:
 
 
 def stylize_frame(
-    frame: Clip, settings: StylizeSettings, loaded: Loaded | None = None, notes: list[str] | None = None
+    frame: Clip,
+    settings: StylizeSettings,
+    loaded: Loaded | None = None,
+    notes: list[str] | None = None,
+    pixel_aspect: float = 1.0,
 ) -> Clip:
     """A clip of one frame as a run paints it, 8 bits.
 
     Args:
         loaded: cache of styles, shared between calls.
         notes: messages for the user are appended to it.
+        pixel_aspect: displayed width of one pixel divided by its height.
 
     Raises:
         CheckpointError: the style can't be loaded.
@@ -32,11 +37,13 @@ def stylize_frame(
     """
     height, width = frame.array.shape[2:]
     device = device_of(settings.device)
-    request = Request(still(settings), (height, width), device, loaded=loaded or Loaded())
+    request = Request(
+        still(settings), (height, width), device, loaded=loaded or Loaded(), pixel_aspect=pixel_aspect
+    )
     chain = build(request)
     with set_up(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:
         (painted,) = [part.result for part in results]
     assert isinstance(painted, Clip)
     if notes is not None:
-        notes += request.notes
+        notes += [*request.notes, *request.outcomes.notes]
     return painted

@@ -8,6 +8,7 @@ from contextlib import ExitStack, closing
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -82,12 +83,15 @@ def frames(
         grade = Grade(reader.info, lut=settings.lut)
         shape = output_shape(settings, reader.info.shape, reader.info.frames == 1)
         reader.size = shape.height, shape.width
-        yield from _stylized(map(grade.before, reader.clips(1)), settings, stylizer, painting, reader)
+        clips = map(grade.before, reader.clips(1))
+        yield from _stylized(clips, settings, stylizer, painting, reader, float(shape.sample_aspect))
 
 
-def frames_of(clips: Iterator[Clip], settings: StylizeSettings) -> Generator[StyledFrame, None, None]:
+def frames_of(
+    clips: Iterator[Clip], settings: StylizeSettings, pixel_aspect: float = 1.0
+) -> Generator[StyledFrame, None, None]:
     """`frames` for clips of one frame each, whose times select the frames of a mask."""
-    return _stylized(_resized(clips, settings), settings, None)
+    return _stylized(_resized(clips, settings), settings, None, pixel_aspect=pixel_aspect)
 
 
 class FrameStylizer:
@@ -105,6 +109,7 @@ class FrameStylizer:
         *,
         deep: bool = False,
         stylizer: Stylizer | None = None,
+        pixel_aspect: float = 1.0,
     ) -> None:
         """Load the style.
 
@@ -114,23 +119,25 @@ class FrameStylizer:
             height: of the frames, in pixels.
             deep: frames are uint16, not uint8.
             stylizer: used in place of `settings.style`.
+            pixel_aspect: displayed width of one pixel divided by its height; effects keep their proportions.
 
         Raises:
             CheckpointError: the style or the flow weights can't be loaded.
             ConfigError: settings that don't go together.
         """
+        if not 0 < pixel_aspect < inf:
+            raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
         if settings.size is not None and output_shape(settings, Shape(width, height))[:2] != (width, height):
             raise ConfigError("frames that are stylized one by one keep their size: scale them first")
-        self.notes: list[str] = []
-        """What stages have to tell."""
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)
         device = device_of(settings.device)
         plain = replace(
             settings, serial=True, batch=1, key_frames=1, twos=False
         )  # each frame comes back at once
-        self._chain = build(
-            Request(plain, self._shape, device, _DEPTHS[self._dtype], stylizer, notes=self.notes)
+        self._request = Request(
+            plain, self._shape, device, _DEPTHS[self._dtype], stylizer, pixel_aspect=pixel_aspect
         )
+        self._chain = build(self._request)
         cores = available()
         self._threads = Threads(1, cores, max(1, cores // 2))  # there is one frame at a time
         self._blank = tuple((stage.name, stage.state()) for stage in self._chain.stages)
@@ -138,6 +145,11 @@ class FrameStylizer:
         self._next: Clip | None = None
         self._results: Iterator[Any] | None = None
         self._count, self._rate_hz = 0, Fraction(settings.fps or RATE_HZ)
+
+    @property
+    def notes(self) -> list[str]:
+        """Remarks for the user on the frames so far."""
+        return [*self._request.notes, *self._request.outcomes.notes]
 
     def __call__(self, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
         """The next frame, stylised.
@@ -203,6 +215,7 @@ def _stylized(
     stylizer: Stylizer | None,
     painting: Painting | None = None,
     reader: VideoReader | None = None,
+    pixel_aspect: float = 1.0,
 ) -> Generator[StyledFrame, None, None]:
     """Send clips of one frame through the stages."""
     with closing(_closable(clips)) as left:
@@ -212,7 +225,8 @@ def _stylized(
         device = device_of(settings.device)
         _, _, *size = first.array.shape
         depth = _DEPTHS[first.array.dtype]
-        chain = build(Request(settings, (size[0], size[1]), device, depth, stylizer, painting, reader=reader))
+        request = Request(settings, (size[0], size[1]), device, depth, stylizer, painting, reader=reader)
+        chain = build(replace(request, pixel_aspect=pixel_aspect))
         whole = _joined(first, left, chain.batch)
         with set_up(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
             for part in results:

@@ -238,7 +238,7 @@ class Stills:
     ) -> Still:
         began = time.perf_counter()
         notes: list[str] = []
-        after = stylize_frame(clip, settings, self._loaded, notes)
+        after = stylize_frame(clip, settings, self._loaded, notes, float(aspect))
         key = _pace_key(clip, settings)  # the first time has a style to load, and tells nothing
         self._took[key] = min(self._took[key], time.perf_counter() - began) if key in self._took else inf
         after = squared(_fitted(after, long_side), aspect)

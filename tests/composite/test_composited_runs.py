@@ -1,5 +1,6 @@
 """Compositing in whole runs: presets, masks, both pipelines, resume and workers."""
 
+import json
 import shutil
 from dataclasses import replace
 from fractions import Fraction
@@ -21,6 +22,8 @@ from scenivid.errors import InputError
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
+from scenivid.stages.composite.outcomes import Outcomes
+from scenivid.stages.composite.sky.layer import NO_SKY
 from scenivid.stages.composite.textures.parameters import TEXTURES
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import Pieces
@@ -95,6 +98,27 @@ def test_resume_and_workers_give_the_same_bytes(pans, tmp_path, segmenter, monke
     assert not [note for note in _assert_resume_and_workers_agree(pans, tmp_path, settings) if "sky" in note]
 
 
+@pytest.mark.parametrize("skies", [(), (0,), (1,)])
+def test_an_effect_gets_a_note_only_if_no_part_of_the_run_applied_it(tmp_path, segmenter, monkeypatch, skies):
+    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
+    shots = [as_bytes(landscape(96, 160, shot, 0.6 if shot in skies else -1)) for shot in (0, 1)]
+    source = write(tmp_path / "in.mkv", [shots[0]] * 4 + [shots[1] if skies else shots[1] // 3] * 10)
+    settings = StylizeSettings(style="none", sky="day", codec="ffv1")
+    notes = _assert_resume_and_workers_agree(source, tmp_path, settings)
+    assert notes.count(NO_SKY) == (not skies)
+    assert NO_SKY not in stylize(source, tmp_path / "auto.mkv", replace(settings, sky="auto")).notes
+
+
+def test_the_reason_with_the_highest_rank_is_given_unless_frames_are_unknown():
+    first, second = Outcomes(), Outcomes()
+    first.record("faces", (1, "too small"))
+    second.record("faces", (0, "none found"))
+    second.merge(json.loads(json.dumps(first.stored())))
+    assert second.notes == ["too small"]
+    second.merge(None)  # the journal of an earlier release
+    assert second.notes == [] and second.stored() is None
+
+
 def _assert_resume_and_workers_agree(pans, tmp_path, settings):
     whole, resumed, shared = (tmp_path / f"{name}.mkv" for name in ("whole", "resumed", "shared"))
     notes = stylize(pans, whole, settings).notes
@@ -105,8 +129,8 @@ def _assert_resume_and_workers_agree(pans, tmp_path, settings):
 
     with pytest.raises(Stop):
         stylize(pans, resumed, replace(settings, resume=True), stop)
-    stylize(pans, resumed, replace(settings, resume=True))
-    stylize_in_parts(pans, shared, settings, Alone())
+    assert stylize(pans, resumed, replace(settings, resume=True)).notes == notes
+    assert stylize_in_parts(pans, shared, settings, Alone()).notes == notes
     assert torch.equal(read(whole)[0], read(resumed)[0])
     assert torch.equal(read(whole)[0], read(shared)[0])
     return notes

@@ -26,6 +26,7 @@ from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks
+from scenivid.stages.composite.outcomes import Stored
 from scenivid.stages.shots import Pieces, States
 from scenivid.video.writing.picture.pieces import Piece, WorkPlace, read_index, sync
 
@@ -59,6 +60,8 @@ class Boundary:
     """See `WorkPlace.ticks`."""
     notes: tuple[str, ...] = ()
     """Remarks that the user was given on the frames before it."""
+    outcomes: Stored | None = None
+    """What the effects did in those frames; None in the journals of releases that didn't record it."""
 
 
 @dataclass

@@ -1,4 +1,12 @@
-"""What a compositing layer is given for each frame, and what it must implement."""
+"""What a compositing layer is given for each frame, and what it must implement.
+
+Pixels need not be square. A layer detects and draws in displayed proportions: a circle of radius `r` rows is
+`r / scene.pixel_aspect` columns wide on either side of its centre. See `Scene.display_size`.
+
+A layer that may find nothing to do calls `scene.applied` or `scene.skipped` in each frame. The user gets one
+note at the end of the run, and only if the effect was applied to no frame, whichever process or resumed run
+made it. The layer keeps no state for this.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +23,7 @@ from scenivid.flow.consistency import working_size
 from scenivid.flow.dis import Dis, Grey
 from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.composite.canvas import Canvas
+from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.plane_tools import FETCH, cv, resized
 from scenivid.stages.planes import Plane
 
@@ -46,6 +55,16 @@ class Scene:
     """`grey` of the previous composited frame; None at a cut."""
     flow: Dis | None = None
     """Estimator for `motion`."""
+    pixel_aspect: float = 1.0
+    """Displayed width of one pixel of the canvases divided by its height."""
+    outcomes: Outcomes = field(default_factory=Outcomes)
+    """What the effects did in the run so far; add to it with `applied` and `skipped`."""
+
+    @property
+    def display_size(self) -> tuple[int, int]:
+        """Height and width of the frame in square pixels; the height is that of the canvases."""
+        height, width = self.source.size
+        return height, max(1, round(width * self.pixel_aspect))
 
     @cached_property
     def reduced(self) -> Canvas:
@@ -62,8 +81,8 @@ class Scene:
 
     @cached_property
     def small(self) -> Plane:
-        """The source as RGB with a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
-        return self.reduced.read(size=working_size(*self.source.size, ANALYSIS_SIDE))
+        """The source as RGB with square pixels and a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
+        return self.reduced.read(size=working_size(*self.display_size, ANALYSIS_SIDE))
 
     @cached_property
     def grey(self) -> Grey:
@@ -92,6 +111,21 @@ class Scene:
         """Show a message to the user, once per run."""
         if text not in self.notes:
             self.notes.append(text)
+
+    def applied(self, effect: str) -> None:
+        """Record that an effect, such as 'faces', changed this frame. The run then has no note about it."""
+        self.outcomes.record(effect, None)
+
+    def skipped(self, effect: str, note: str, rank: int = 0) -> None:
+        """Record that an effect did nothing in this frame.
+
+        Args:
+            note: what the user is told if that holds for all frames: "No face was drawn: ...". It must suit
+                a photograph as well as a video.
+            rank: of several notes, the one with the highest rank is shown. Rank a reason by how far the
+                layer got: "too small" above "none was found".
+        """
+        self.outcomes.record(effect, (rank, note))
 
 
 class Layer(Protocol):

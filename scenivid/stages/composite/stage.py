@@ -14,6 +14,7 @@ from scenivid.stages.bars import Barred
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
 from scenivid.stages.composite.layers import drawing_layers, masking_layers, texture_layers
+from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.composite.scene import Layer, Scene
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.formats import as_wanted
@@ -42,6 +43,8 @@ class Composite:
         overlay: Overlay | None = None,
         ink: float | None = None,
         consistency: float = DEFAULT_CONSISTENCY,
+        pixel_aspect: float = 1.0,
+        outcomes: Outcomes | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -49,6 +52,7 @@ class Composite:
             mask: a last layer that applies `effects.mask`.
             overlay: transparent keyframes, which lie on top of all that is drawn.
             ink, consistency: the options of those names, which textures follow too.
+            pixel_aspect, outcomes: as in `Scene`.
 
         Raises:
             InputError: a sky file can't be used.
@@ -63,6 +67,7 @@ class Composite:
         self._tracks = bool(replace(effects, glow=0.0, mask=None, grade=None))
         self._reads_source = self._tracks or mask is not None or overlay is not None
         self._notes, self._overlay = notes, overlay
+        self._pixel_aspect, self._outcomes = pixel_aspect, outcomes or Outcomes()
         self._flow = Dis(Effort.ROUGH)
         self._previous: Grey | None = None
 
@@ -128,6 +133,8 @@ class Composite:
             notes=self._notes,
             previous=previous,
             flow=self._flow,
+            pixel_aspect=self._pixel_aspect,
+            outcomes=self._outcomes,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)

@@ -46,7 +46,7 @@ def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
                 source.add(clip)
                 yield _timed(clip, clip.pts[0] - info.start)
 
-        for number, frame in enumerate(frames_of(small(), settings)):
+        for number, frame in enumerate(frames_of(small(), settings, float(info.sample_aspect))):
             if number == 0:  # the time left shouldn't count what had to be loaded once
                 tell = meter.begin("preview", done=1)
             steady.add(_clip(frame, times[number]))
@@ -55,7 +55,9 @@ def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
         again = (
             _timed(clip, pts[0] - info.start) for clip, (pts, _) in zip(copy.clips(1), times, strict=True)
         )
-        for number, frame in enumerate(frames_of(again, replace(settings, consistency=0.0))):
+        for number, frame in enumerate(
+            frames_of(again, replace(settings, consistency=0.0), float(info.sample_aspect))
+        ):
             alone.add(_clip(frame, times[number]))
             tell(len(times) + number + 1, 2 * len(times))
     meter.end()

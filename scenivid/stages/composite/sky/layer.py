@@ -24,7 +24,7 @@ from scenivid.stages.composite.sky.view import View
 from scenivid.stages.plane_tools import cv, resized
 from scenivid.stages.planes import Plane
 
-NO_SKY = "--sky: where no sky could be identified with certainty, the original background was kept"
+NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
 _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
 _ADAPT_S = 3.0
@@ -65,7 +65,7 @@ class Sky:
         """
         self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
-        self._segmenter = segmenter
+        self._segmenter, self._optional = segmenter, sky == "auto"
         self._shot: Shot | None = None
 
     def __call__(self, scene: Scene) -> None:
@@ -73,8 +73,8 @@ class Sky:
         shot = self._shot = self._advanced(None if scene.cut else self._shot, scene, highlights)
         assert shot.hours is not None
         palette, opacity = palette_at(shot.hours), shot.presence.opacity
-        if not shot.presence.accepted:
-            scene.note(NO_SKY)
+        if not self._optional:
+            scene.skipped("sky", NO_SKY)  # `_replace` overrules this
         # Footage that was filmed at dusk or at night has its light already.
         relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (
             0.3 + 0.7 * float(shot.hours[0]) if self._hour == "auto" else 1.0
@@ -134,6 +134,7 @@ class Sky:
         if matte is None:
             relight(result, palette, relit)
             return
+        scene.applied("sky")
         rows = len(matte.alphas[0])
         view = View.of(shot.tracking.pose, result.size, rows)
         sky = self._backdrop.render(shot.layout, shot.hours, view, result)
