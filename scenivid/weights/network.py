@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 import os
+import re
+from collections.abc import Callable
+from typing import Any
 
+Urlopen = Callable[..., Any]
+"""`urllib.request.urlopen`, or the `open` of a custom opener."""
 _HUB = "https://huggingface.co/"
 _YES = {"1", "ON", "YES", "TRUE"}
 
@@ -17,3 +22,11 @@ def mirrored(url: str) -> str:
     """`url`, at HF_ENDPOINT if it is one of the hub's."""
     endpoint = os.environ.get("HF_ENDPOINT", "").rstrip("/")
     return f"{endpoint}/{url.removeprefix(_HUB)}" if endpoint and url.startswith(_HUB) else url
+
+
+def failure_reason(error: Exception) -> str:
+    """Why a request failed, with the remedy if a proxy wants a password."""
+    reason = str(error if hasattr(error, "code") else getattr(error, "reason", error))
+    if re.match(r"(HTTP Error|Tunnel connection failed:) 407", reason):
+        return "the proxy requires authentication, HTTP 407: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
+    return reason

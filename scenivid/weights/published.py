@@ -8,6 +8,7 @@ from __future__ import annotations
 import hashlib
 import logging
 import secrets
+import ssl
 import threading
 import urllib.error
 import urllib.request
@@ -23,7 +24,7 @@ from urllib.parse import urlsplit
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
 from scenivid.weights.entry import Published
-from scenivid.weights.network import mirrored, offline
+from scenivid.weights.network import Urlopen, failure_reason, mirrored, offline
 
 _log = logging.getLogger(__name__)
 
@@ -136,7 +137,7 @@ def _download(weights: Published) -> None:
             retrieve(weights.url, weights.path, weights.sha256)
     except (OSError, ValueError, HTTPException) as error:
         raise CheckpointError(
-            f"{weights.name} could not be downloaded ({error}); {_advice(weights)}"
+            f"{weights.name} could not be downloaded ({failure_reason(error)}); {_advice(weights)}"
         ) from error
 
 
@@ -169,19 +170,21 @@ def _sha256(path: Path) -> str:
 
 
 @cache
-def reachable(host: str) -> bool:
+def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
     """Whether anything answers at `host` within five seconds, name resolution and proxies included."""
     answered = threading.Event()
 
     def knock() -> None:
         try:
             request = urllib.request.Request(host, method="HEAD")
-            with urllib.request.urlopen(request, timeout=_REACH_S):
+            with (urlopen or urllib.request.urlopen)(request, timeout=_REACH_S):
                 answered.set()
         except urllib.error.HTTPError:
             answered.set()  # a refusal is an answer
-        except (OSError, ValueError):
-            pass
+        except (OSError, ValueError, HTTPException) as error:
+            # So are a proxy's refusal and a bad certificate, which the download itself then reports.
+            if isinstance(getattr(error, "reason", None), ssl.SSLError) or "Tunnel connection" in str(error):
+                answered.set()
 
     # A daemon: where the name server is silent, getaddrinfo blocks for long and cannot be interrupted.
     thread = threading.Thread(target=knock, name="reach", daemon=True)
@@ -196,6 +199,7 @@ def retrieve(
     sha256: str = "",
     largest: int = _LARGEST,
     progress: Callable[[int, int], None] | None = None,
+    urlopen: Urlopen | None = None,
 ) -> None:
     """Fetch a file; it appears whole and checked, or not at all.
 
@@ -206,6 +210,7 @@ def retrieve(
         sha256: what the file's SHA-256 begins with.
         largest: bytes after which to give up.
         progress: called with the bytes received and the bytes expected (0 if unknown).
+        urlopen: replaces urllib's, for another proxy or a password.
 
     Raises:
         OSError: no connection, or nowhere to write.
@@ -217,8 +222,9 @@ def retrieve(
     digest, size = hashlib.sha256(), 0
     path.parent.mkdir(parents=True, exist_ok=True)
     partial = path.with_name(f".{path.name[:200]}.{secrets.token_hex(4)}.part")
+    urlopen = urlopen or urllib.request.urlopen
     try:
-        with urllib.request.urlopen(mirrored(url), timeout=30) as answer, partial.open("xb") as file:
+        with urlopen(mirrored(url), timeout=30) as answer, partial.open("xb") as file:
             expected = int(answer.headers.get("Content-Length") or 0)
             while chunk := answer.read(_CHUNK):
                 size += len(chunk)

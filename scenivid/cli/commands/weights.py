@@ -76,7 +76,9 @@ def list_(check: bool, as_json: bool) -> None:
         terminal.out(f"{wheel.name}: {wheel.about} ({state})")
         terminal.out(f"  licence   {wheel.licence}")
         terminal.out(f"  usage     {_COMMERCIAL[wheel.commercial]}")
-        terminal.out(f"  from      the package {wheel.package}; files are verified against known checksums")
+        terminal.out(f"  from      {wheel.url}")
+        terminal.out(f"  files     {wheel.filename}")
+        terminal.out(f"  SHA-256   {wheel.sha256}")
         terminal.out(f"  to        {wheel.folder}")
     for name, some in TOGETHER.items():
         terminal.out(f"{name}: {', '.join(entry.name for entry in some)}")

@@ -1,0 +1,122 @@
+"""Downloads a wheel from where pip would, without needing pip: portable builds and uv environments lack it.
+
+https://pip.pypa.io/en/stable/topics/configuration/ defines the files and their precedence.
+"""
+
+from __future__ import annotations
+
+import configparser
+import html
+import os
+import re
+import ssl
+import sys
+import urllib.request
+from collections.abc import Callable, Mapping
+from http.client import HTTPException
+from pathlib import Path
+from urllib.parse import unquote, urljoin, urlsplit
+
+from scenivid.weights.network import Urlopen, failure_reason
+from scenivid.weights.published import reachable, retrieve
+
+_PYPI = "https://pypi.org/simple/"
+_VARIABLES = {"UV_INDEX_URL": "index-url", "UV_DEFAULT_INDEX": "index-url"} | {
+    f"PIP_{key.upper().replace('-', '_')}": key
+    for key in ("index-url", "extra-index-url", "no-index", "find-links", "proxy", "cert")
+}
+"""The option that each environment variable sets; later ones take precedence."""
+_LARGEST_PAGE = 1 << 24
+"""Bytes of a project's page that are read; the page of a large project has about a megabyte."""
+
+
+def download_wheel(filename: str, sha256: str, folder: Path, progress: Callable[[int, int], None]) -> Path:
+    """Find a wheel in the configured locations (PEP 503), and download it into `folder` unless it is local.
+
+    Raises:
+        OSError: no location has it. The message gives the reasons, without passwords or query strings.
+    """
+    options = pip_options()
+    locations = options.get("find-links", "").split()
+    if options.get("no-index", "no").lower() in ("0", "n", "no", "f", "false", "off"):
+        project = filename.partition("-")[0].replace("_", "-").lower()
+        indexes = [options.get("index-url", _PYPI), *options.get("extra-index-url", "").split()]
+        locations += [f"{index.rstrip('/')}/{project}/" for index in indexes]
+    reasons = []
+    for location in locations:
+        address = urlsplit(location)
+        if address.scheme not in ("http", "https"):
+            local = urllib.request.url2pathname(address.path) if address.scheme == "file" else location
+            if (file := Path(local, filename).expanduser()).is_file():
+                return file
+            continue
+        host = address.netloc.rpartition("@")[2]
+        try:
+            urlopen = _opener(location, options)
+            if not reachable(f"{address.scheme}://{host}", urlopen):
+                raise OSError("no connection")
+            url = _find_link(address._replace(netloc=host).geturl(), filename, urlopen)
+            retrieve(url, folder / filename, sha256, progress=progress, urlopen=urlopen)
+            return folder / filename
+        except (OSError, ValueError, HTTPException) as error:
+            reasons.append(f"{host}: {failure_reason(error)}")
+    raise OSError("; ".join(dict.fromkeys(reasons)) or "it is in none of the folders that pip is limited to")
+
+
+def pip_options() -> dict[str, str]:
+    """The options of pip's configuration files and environment variables, by their long names."""
+    parser = configparser.RawConfigParser()
+    for path in _config_files():
+        try:
+            parser.read(path)
+        except (configparser.Error, UnicodeError) as error:  # its text may quote a password
+            raise OSError(f"pip's configuration {path} is invalid") from error
+    sections = [parser[name] for name in ("global", "install", "download") if name in parser]
+    options = {key.replace("_", "-"): value for one in sections for key, value in one.items() if value}
+    return options | {key: os.environ[name] for name, key in _VARIABLES.items() if os.environ.get(name)}
+
+
+def _config_files() -> list[str]:
+    """Later files take precedence."""
+    explicit = os.environ.get("PIP_CONFIG_FILE", "")
+    if explicit == os.devnull:
+        return []
+    if sys.platform == "win32":
+        name, system, user = "pip.ini", [r"%PROGRAMDATA%\pip"], [r"~\pip", r"%APPDATA%\pip"]
+    else:
+        shared = (os.environ.get("XDG_CONFIG_DIRS") or "/etc/xdg").split(":")
+        name, system = "pip.conf", [*(f"{folder}/pip" for folder in shared), "/etc"]
+        user = ["~/.pip", f"{os.environ.get('XDG_CONFIG_HOME') or '~/.config'}/pip"]
+        if sys.platform == "darwin":
+            system.append("/Library/Application Support/pip")
+            user.append("~/Library/Application Support/pip")
+    folders = [*system, *([] if Path(explicit).is_file() else user), sys.prefix]
+    # Path.expanduser raises for a user without a home directory.
+    files = [os.path.expanduser(os.path.expandvars(Path(one, name))) for one in folders]  # noqa: PTH111
+    return [*files, explicit]
+
+
+def _opener(location: str, options: Mapping[str, str]) -> Urlopen:
+    """Open URLs through pip's proxy and certificates. The password in `location` goes only to its host."""
+    address, passwords = urlsplit(location), urllib.request.HTTPPasswordMgrWithPriorAuth()
+    if address.username:
+        root = f"{address.scheme}://{address.netloc.rpartition('@')[2]}/"
+        passwords.add_password(None, root, unquote(address.username), unquote(address.password or ""), True)
+    handlers: list[urllib.request.BaseHandler] = [urllib.request.HTTPBasicAuthHandler(passwords)]
+    if proxy := options.get("proxy"):
+        handlers.append(urllib.request.ProxyHandler({"http": proxy, "https": proxy}))
+    if cert := options.get("cert"):
+        context = ssl.create_default_context(cafile=Path(cert).expanduser())
+        handlers.append(urllib.request.HTTPSHandler(context=context))
+    return urllib.request.build_opener(*handlers).open
+
+
+def _find_link(page_url: str, filename: str, urlopen: Urlopen) -> str:
+    """The URL of a file that a page links to, with its query string, which may hold a signature."""
+    with urlopen(page_url, timeout=30) as response:
+        page, base = response.read(_LARGEST_PAGE).decode(errors="replace"), response.url
+    for _, link in re.findall(r"""href=(["'])(.*?)\1""", page):
+        address = urlsplit(urljoin(base, html.unescape(link)))
+        if address.scheme in ("http", "https") and unquote(address.path).endswith(f"/{filename}"):
+            return address._replace(fragment="").geturl()
+    raise ValueError("the file is not listed")
