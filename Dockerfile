@@ -8,7 +8,7 @@
 #   docker run --rm --gpus all --user "$(id -u):$(id -g)" -v "$PWD:/work" scenivid:cuda stylize in.mp4 out.mp4
 #   docker run --rm -p 127.0.0.1:7860:7860 -v scenivid:/data scenivid ui --host 0.0.0.0
 #
-# --user: what is made belongs to you. Weights, the engines' choices, and the window's jobs lie in the volume /data.
+# --user makes you the owner of the output. Your styles, downloads and the web UI's jobs are stored in the volume /data.
 ARG PYTHON=3.12
 
 FROM python:${PYTHON}-slim AS wheel

@@ -26,10 +26,22 @@ jobs:
           python-version: ${{ matrix.python }}
       - run: python -m pip install .
       - run: scenivid doctor
+      - run: scenivid weights fetch faces
       - run: scenivid stylize examples/clip.mp4 out.mp4 --duration 1
       - run: scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --style cel --resume
       - run: scenivid batch frames/ pictures/ --as pictures
       - run: scenivid compare examples/clip.mp4 out.mp4 beside.mp4
+
+  docker:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - run: docker build -t scenivid .
+      # Without a network: the face models are included.
+      - run: >-
+          docker run --rm --network none --user "$(id -u):$(id -g)" -v "$PWD:/work" scenivid
+          stylize examples/clip.mp4 out.mp4 --duration 1 --style anime
 
   suite:
     runs-on: ubuntu-latest

@@ -1,10 +1,20 @@
-"""The Dockerfile: it can't be built here, but what it copies exists and what it installs is declared."""
+"""The Dockerfile: what it copies exists, what it installs is declared, and its Python lines run.
+
+The GitHub workflow builds the image itself.
+"""
 
 from __future__ import annotations
 
+import hashlib
+import os
 import re
+import shutil
+import subprocess
+import sys
 import tomllib
 from pathlib import Path
+
+from scenivid.weights.wheel import FACES
 
 ROOT = Path(__file__).resolve().parents[2]
 TEXT = (ROOT / "Dockerfile").read_text()
@@ -28,3 +38,24 @@ def test_the_extras_are_known_and_the_python_is_allowed() -> None:
 def test_nothing_runs_as_root_in_the_end() -> None:
     last = TEXT[TEXT.rindex("FROM ") :]
     assert last.index("USER scenivid") < last.index("ENTRYPOINT")
+
+
+def test_its_python_line_bundles_the_face_models_into_the_package(tmp_path: Path) -> None:
+    """Runs on a copy of the package, whose checksums are those of stand-ins in the cache."""
+    ((home, code),) = re.findall(r'SCENIVID_HOME=(\S+) python -c "(.*)"', TEXT)
+    assert f"rm -r {home} " in TEXT
+    large = shutil.ignore_patterns("*.safetensors", "*.mp4", "__pycache__")
+    weights = shutil.copytree(ROOT / "scenivid", tmp_path / "scenivid", ignore=large) / "weights"
+    cached = tmp_path / "cache" / "weights" / FACES.folder.name
+    cached.mkdir(parents=True)
+    source = (weights / "wheel.py").read_text()
+    for name, digest in FACES.files.items():
+        (cached / Path(name).name).write_text(name)
+        source = source.replace(digest, hashlib.sha256(name.encode()).hexdigest())
+    (weights / "wheel.py").write_text(source)
+    environment = os.environ | {"SCENIVID_HOME": str(tmp_path / "cache"), "HF_HUB_OFFLINE": "1"}
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, env=environment, check=True)
+    shutil.rmtree(tmp_path / "cache")
+    fetch = [sys.executable, "-m", "scenivid", "weights", "fetch", "faces"]
+    found = subprocess.check_output(fetch, cwd=tmp_path, env=environment, text=True)
+    assert str(weights / "bundled") in found
