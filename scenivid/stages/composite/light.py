@@ -14,6 +14,7 @@ from scenivid.stages.planes import Plane
 
 _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
+NO_GLOW = "No glow was added: the input has no highlights"
 
 
 def skin_likeness(rgb: Plane, cast: float = 0.0) -> Plane:
@@ -50,7 +51,7 @@ class Glow:
         self._strength = strength
 
     def __call__(self, scene: Scene) -> None:
-        rgb = scene.result.read(size=working_size(*scene.result.size, _GLOW_SIDE))
+        rgb = scene.result.read(size=working_size(*scene.display_size, _GLOW_SIDE))
         side = max(rgb.shape)
         bright = rgb * smoothstep(luma_of(rgb), 0.5, 1.0)[..., None]
         bloom = 0.24 * blurred(bright, side / 110) + 0.3 * blurred(bright, side / 26)
@@ -60,6 +61,10 @@ class Glow:
         spared = 1 - 0.7 * blurred(skin_likeness(rgb), side / 240)
         light = blurred(bloom + spill, side / 240) * (self._strength * spared)[..., None]
         added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
+        if added[..., 0].max() < 0.5 / 255:
+            scene.skipped("glow", NO_GLOW)
+        else:
+            scene.applied("glow")
         for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
             plane += enlarged(part, plane.shape)
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)

@@ -38,7 +38,7 @@ class Skylight:
 
 def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skylight:
     """The light of `sky`, which covers the matte's rows; `midtone` is the ground's mean luma."""
-    height, width = size = working_size(*scene.source.size, SIDE)
+    height, width = size = working_size(*scene.display_size, SIDE)
     side, rows = max(size), max(1, round(len(matte.alphas[0]) * height / scene.source.size[0]))
     alpha, colour = np.zeros(size, np.float32), np.zeros((*size, 3), np.float32)
     alpha[:rows], colour[:rows] = resized(matte.alphas[1], (rows, width)), sky.read(size=(rows, width))
@@ -61,9 +61,15 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
     )
 
 
-def relight(canvas: Canvas, palette: Palette, amount: float, sky: Skylight | None = None) -> None:
+def relight(
+    canvas: Canvas,
+    display_size: tuple[int, int],
+    palette: Palette,
+    amount: float,
+    sky: Skylight | None = None,
+) -> None:
     """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled."""
-    rgb = canvas.read(size=working_size(*canvas.size, SIDE))
+    rgb = canvas.read(size=working_size(*display_size, SIDE))
     skin, luma = cv.blur(skin_likeness(rgb), (3, 3)), luma_of(rgb)
     lit = smoothstep(luma, 0.3, 0.85)
     shares = cv.merge([(1 - skin) * (1 - lit), (1 - skin) * lit, skin])

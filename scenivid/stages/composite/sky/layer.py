@@ -70,7 +70,9 @@ class Sky:
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
-        shot = self._shot = self._advanced(None if scene.cut else self._shot, scene, highlights)
+        shot = self._shot = self._advanced(
+            self._shot if _continues(self._shot, scene) else None, scene, highlights
+        )
         assert shot.hours is not None
         palette, opacity = palette_at(shot.hours), shot.presence.opacity
         if not self._optional:
@@ -83,7 +85,7 @@ class Sky:
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
             if self._hour in HOURS[1:]:  # so that shots with and without sky match
-                relight(without, palette, relit)
+                relight(without, scene.display_size, palette, relit)
         if opacity > 0:
             lit = max(float((shot.hours * _LIT).sum()), 0.6 * shot.exposure)
             self._replace(scene, shot, palette, relit, min(1.0, highlights / lit))
@@ -132,20 +134,27 @@ class Sky:
         result = scene.result
         matte = sky_matte(scene.source, scene.small, shot.presence.probability)
         if matte is None:
-            relight(result, palette, relit)
+            relight(result, scene.display_size, palette, relit)
             return
         scene.applied("sky")
         rows = len(matte.alphas[0])
-        view = View.of(shot.tracking.pose, result.size, rows)
+        view = View.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
         sky = self._backdrop.render(shot.layout, shot.hours, view, result)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         matte.unmix(scene.source, result)
-        relight(result, palette, relit, skylight(scene, matte, sky, shot.midtone))
+        relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, shot.midtone))
         planes = zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), (0, 1, 1), strict=True)
         for plane, new, resolution in planes:
             upper = plane[: len(new)]
             cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
+
+
+def _continues(shot: Shot | None, scene: Scene) -> bool:
+    """Whether the frame belongs to the shot. Earlier releases stored it in pixels that weren't square."""
+    if shot is None or scene.cut or shot.presence.probability.shape != scene.small.shape[:2]:
+        return False
+    return shot.tracking is None or shot.tracking.grey.shape == working_size(*scene.display_size, SIDE)
 
 
 def _only(hour: str) -> Plane:
@@ -161,6 +170,6 @@ def _inside(scene: Scene, size: tuple[int, ...], margin: int = 0) -> Grey:
 
 
 def _tracked_image(scene: Scene) -> tuple[Grey, Grey]:
-    luma = resized(scene.reduced.luma, working_size(*scene.source.size, SIDE))
+    luma = resized(scene.reduced.luma, working_size(*scene.display_size, SIDE))
     smooth = cv.GaussianBlur(luma, (5, 5), 0.8)  # aliased detail would bias the tracker
     return cv.convertScaleAbs(smooth, alpha=255), _inside(scene, luma.shape, 8)

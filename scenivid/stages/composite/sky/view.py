@@ -27,7 +27,7 @@ class View:
     size: tuple[int, int]
     """Height and width of those rows, in pixels."""
     unit: int
-    """The frame's long side, in pixels."""
+    """The frame's displayed long side, in rows."""
     across: Plane
     """Canvas x on a coarse grid that has a margin of one cell."""
     down: Plane
@@ -36,13 +36,15 @@ class View:
     """0 near the zenith, where clouds and stars fade out, else 1."""
 
     @classmethod
-    def of(cls, pose: Pose, frame: tuple[int, int], rows: int) -> View:
-        """The view of the first `rows` rows of a frame of that height and width."""
+    def of(cls, pose: Pose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> View:
+        """The view of the first `rows` rows of a frame of that height and width; see `Scene.pixel_aspect`."""
+        unit = max(frame[0], round(frame[1] * pixel_aspect))
         y, x = np.mgrid[-1 : -(-rows // _GRID) + 1, -1 : -(-frame[1] // _GRID) + 1]
         centred = np.stack([(x + 0.5) * _GRID - frame[1] / 2, (y + 0.5) * _GRID - frame[0] / 2])
-        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(*frame, 4 * _GRID))
+        centred[0] *= pixel_aspect
+        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(unit, 4 * _GRID))
         across, down, fading = (part.reshape(x.shape).astype(np.float32) for part in (*places, detail))
-        return cls(pose, (rows, frame[1]), max(frame), across, down, fading)
+        return cls(pose, (rows, frame[1]), unit, across, down, fading)
 
     @property
     def density(self) -> float:

@@ -27,7 +27,7 @@ class Ground:
     """One frame before any texture is applied. All of its arrays are read only."""
 
     image: Canvas
-    """At the working size, with chroma at half of that."""
+    """At the working size, which has square pixels, with chroma at half of that."""
     skin: Plane
     """1 where the source's colour could be skin, at the size of the chroma."""
     exposure: float

@@ -62,7 +62,7 @@ class Medium:
         self._carry: Carry | None = None
 
     def __call__(self, scene: Scene, /) -> None:
-        grey = to_bytes(resized(scene.reduced.luma, working_size(*scene.source.size, _FLOW_SIDE)))
+        grey = to_bytes(resized(scene.reduced.luma, working_size(*scene.display_size, _FLOW_SIDE)))
         textures, canvas, ground = self._textures, scene.result, self._ground(scene, grey)
         paint = ground.image
         if textures.posterize:
@@ -70,7 +70,7 @@ class Medium:
         if textures.wash:
             paint = washed(paint, ground, textures.wash)
         if textures.screentone:
-            draw_screentone(canvas, ground, textures.screentone)
+            draw_screentone(canvas, scene.display_size, ground, textures.screentone)
         elif paint is not ground.image:
             canvas.luma[:] = cv.resize(paint.luma, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
             for plane, out in zip(paint.chroma, canvas.chroma, strict=True):
@@ -78,7 +78,7 @@ class Medium:
         if textures.pen and self._ink > 0:
             draw_pen(canvas, ground, textures.pen, self._ink)
         if textures.paper:
-            draw_paper(canvas, ground, textures.paper)
+            draw_paper(canvas, scene.display_size, ground, textures.paper)
         if textures.film:
             draw_film(canvas, ground, textures.film)
         if textures.follow_flow:  # other patterns would be smeared
@@ -95,15 +95,17 @@ class Medium:
         self._carry = state
 
     def _ground(self, scene: Scene, grey: Grey) -> Ground:
-        coarse = (self._textures.wash or self._textures.film) and scene.result.luma.size <= 4 * PIXELS
-        image = _reduced(scene.result, _SOFT_PIXELS if coarse else PIXELS)
+        coarse = (self._textures.wash or self._textures.film) and math.prod(scene.display_size) <= 4 * PIXELS
+        image = _reduced(scene.result, scene.display_size, _SOFT_PIXELS if coarse else PIXELS)
         shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
         haze = min(shadows, 0.15)
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
         colours = np.abs(image.chroma[:, ::4, ::4]).sum(0)
         colourless = float(smoothstep(np.quantile(colours, 0.99), 0.03, 0.012))
         past, motion, anchor = self._carry, None, Anchor()
-        if past is not None and not scene.cut:
+        # Earlier releases stored the state of a stopped run in pixels that weren't square.
+        fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, image.chroma.shape[1:])
+        if past is not None and fits and not scene.cut:
             motion = Motion.between(grey, past.grey, self._flow)
             anchor = past.anchor.moved(motion)
             # All fall quickly, so that a shot that fades in from black soon looks right.
@@ -133,9 +135,9 @@ def _steady(canvas: Canvas, ground: Ground) -> None:
         plane += enlarged(ground.history.steadied(name, now, _FINAL_WEIGHT) - now, plane.shape)
 
 
-def _reduced(canvas: Canvas, pixels: int) -> Canvas:
-    """A copy of at most about that many pixels, with chroma at half its size."""
-    factor = min(1.0, math.sqrt(pixels / canvas.luma.size))
-    size = [max(1, round(side * factor)) for side in canvas.size]
+def _reduced(canvas: Canvas, display_size: tuple[int, int], pixels: int) -> Canvas:
+    """A copy of at most about that many square pixels, with chroma at half its size."""
+    factor = min(1.0, math.sqrt(pixels / math.prod(display_size)))
+    size = [max(1, round(side * factor)) for side in display_size]
     chroma = np.stack([resized(plane, half_size(*size)) for plane in canvas.chroma])
     return Canvas(np.clip(resized(canvas.luma, tuple(size)), 0, 1), chroma, canvas.matrix)

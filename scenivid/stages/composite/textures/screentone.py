@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 
+import cv2
 import numpy as np
 
 from scenivid.flow.dis import Grey
@@ -24,11 +25,11 @@ _EDGE = 0.02
 """The range of lightness over which one tone fades into the next."""
 
 
-def draw_screentone(canvas: Canvas, ground: Ground, tone: Screentone) -> None:
-    """Replace the frame with ink on white."""
-    size, anchor = canvas.size, ground.anchored(tone.anchor)
+def draw_screentone(canvas: Canvas, size: tuple[int, int], ground: Ground, tone: Screentone) -> None:
+    """Replace the frame with ink on white; `size` is its height and width in square pixels."""
+    anchor = ground.anchored(tone.anchor)
     # A whole number of pixels, so that the screen doesn't beat against the pixel grid.
-    period = max(5, round(tone.size * math.sqrt(canvas.luma.size) / 150))
+    period = max(5, round(tone.size * math.sqrt(math.prod(size)) / 150))
     skin = np.maximum(ground.skin, np.float32(ground.colourless))
     light = enlarged(ground.history.steadied("tone", _lightness(ground, skin)), size)
 
@@ -51,7 +52,10 @@ def draw_screentone(canvas: Canvas, ground: Ground, tone: Screentone) -> None:
         steep = 0.3 * period + 0.5
         lines = cv.max(cv.addWeighted(strokes, steep, width, -steep, 128), plain)
         cv.min(cv.max(page, ~plain), lines, dst=page)  # hatching over dots would make moiré
-    np.multiply(cv.min(page, above(_BLACK)), np.float32(1 / 255), out=canvas.luma)
+    page = cv.min(page, above(_BLACK))
+    if size != canvas.size:
+        page = cv.resize(page, canvas.size[::-1], interpolation=cv2.INTER_AREA)
+    np.multiply(page, np.float32(1 / 255), out=canvas.luma)
     canvas.chroma[:] = 0
 
 

@@ -53,7 +53,7 @@ def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
     return Canvas(painted, np.stack(chroma), image.matrix)
 
 
-def draw_paper(canvas: Canvas, ground: Ground, paper: Paper) -> None:
+def draw_paper(canvas: Canvas, display_size: tuple[int, int], ground: Ground, paper: Paper) -> None:
     """Multiply the frame by a sheet of paper that is lit from the upper left."""
     white, *tints = canvas.planes_of(paper.color)
     slope = np.array([[-1, -1, 0], [-1, 0, 1], [0, 1, 1]], np.float32) * (0.01 * paper.tooth)
@@ -63,7 +63,7 @@ def draw_paper(canvas: Canvas, ground: Ground, paper: Paper) -> None:
         cv.addWeighted(plane, white, luma, tint, 0, dst=plane)
     relief = cv.resize(relief, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
     if canvas.size[0] > 2.7 * ground.image.size[0]:  # without finer fibres, a large frame looks out of focus
-        fibres = ground.anchored(paper.anchor).rigid(patterns.tooth(0.6), canvas.size)
+        fibres = resized(ground.anchored(paper.anchor).rigid(patterns.tooth(0.6), display_size), canvas.size)
         gain = 0.0009 * paper.tooth
         cv.addWeighted(relief, 1, fibres, gain, -128 * gain, dst=relief, dtype=cv2.CV_32F)
     np.multiply(canvas.luma, relief, out=canvas.luma)
