@@ -26,7 +26,7 @@ from scenivid.machine.atomic import whole
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.offered import check_name, spelled
-from scenivid.styles.places import models_dir
+from scenivid.styles.places import installed_file, models_dir
 from scenivid.styles.zoo import entries
 from scenivid.training.data.images import Entry
 from scenivid.training.run.log import save_png
@@ -246,10 +246,10 @@ def install(style: Path, name: str) -> None:
     Raises:
         ConfigError: what is there wasn't learnt.
     """
-    target = models_dir() / f"{name}.safetensors"
-    if target.is_file() and not read_card(target).recipe.startswith("scenivid styles learn"):
-        raise ConfigError(f"{target} was not created by `styles learn`: choose another --name")
-    with whole(target) as part:
+    present = installed_file(f"{name}.safetensors")
+    if present.is_file() and not read_card(present).recipe.startswith("scenivid styles learn"):
+        raise ConfigError(f"{present} was not created by `styles learn`: choose another --name")
+    with whole(models_dir() / present.name) as part:
         shutil.copyfile(style, part)
 
 

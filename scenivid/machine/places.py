@@ -1,4 +1,4 @@
-"""Folders for caches, state and the user's settings."""
+"""Folders for caches, state, and the user's data and settings."""
 
 from __future__ import annotations
 
@@ -17,12 +17,20 @@ _DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNO
 
 
 def cache_dir() -> Path:
-    """Models, and what engines remember: `$SCENIVID_HOME`, or the system's place for caches.
+    """Downloads, and what can be computed again: `$SCENIVID_HOME`, or the system's place for caches.
 
     That is `$XDG_CACHE_HOME/scenivid` or `~/.cache/scenivid` on Linux, `~/Library/Caches/scenivid` on macOS,
     and a folder of `%LOCALAPPDATA%` on Windows.
     """
     return _home() or platformdirs.user_cache_path(_NAME, appauthor=False)
+
+
+def data_dir() -> Path:
+    """What can't be recreated, such as learned styles: `$SCENIVID_HOME`, or the system's place for user data.
+
+    That is `$XDG_DATA_HOME/scenivid` or `~/.local/share/scenivid` on Linux.
+    """
+    return _home() or platformdirs.user_data_path(_NAME, appauthor=False)
 
 
 def config_file() -> Path:
@@ -34,7 +42,7 @@ def config_file() -> Path:
 
 
 def misnamed_config(path: Path) -> str | None:
-    """Advice if the defaults at `path` were saved under another suffix, which Explorer hides."""
+    """Advice if the TOML file at `path` was saved under another suffix, which Explorer hides."""
     for other in (f"{path}.txt", f"{path}.toml", f"{path}.rtf", str(path.with_suffix(".txt"))):
         if os.access(other, os.F_OK):
             return f"{other} is not read: save it as plain text with the name {path.name}"

@@ -8,7 +8,7 @@ from pathlib import Path
 from scenivid.errors import ConfigError
 from scenivid.machine.names import as_stored
 from scenivid.machine.places import is_device
-from scenivid.styles.places import earlier_dir, embedded_dir, models_dir, style_files
+from scenivid.styles.places import earlier_dir, embedded_dir, installed_file, model_dirs, style_files
 from scenivid.weights.catalogue import SHINKAI
 from scenivid.weights.entry import Published
 
@@ -26,7 +26,7 @@ def spelled(name_or_path: str) -> str:
         return name_or_path
     if (path := as_stored(Path(name_or_path))).is_file():
         return name_or_path if name_or_path.islower() and path == Path(name_or_path) else str(path)
-    folders = (embedded_dir(), earlier_dir(), models_dir())
+    folders = (embedded_dir(), earlier_dir(), *model_dirs())
     known = ["none", *(path.stem for folder in folders for path in folder.glob("*.safetensors"))]
     known += [*style_files(), *(entry.name for entry in PUBLISHED)]
     same = [name for name in known if name.lower() == name_or_path.lower()]
@@ -35,14 +35,14 @@ def spelled(name_or_path: str) -> str:
 
 def kept_at(entry: Published) -> Path:
     """Where a file of the catalogue belongs, also if it is downloaded by hand."""
-    return models_dir() / entry.file if entry in PUBLISHED else entry.path
+    return installed_file(entry.file) if entry in PUBLISHED else entry.path
 
 
 def is_here(entry: Published) -> bool:
     """Whether an entry's file is on this machine already."""
     if entry not in PUBLISHED:
         return entry.here
-    return kept_at(entry).is_file() or (models_dir() / f"{entry.name}.safetensors").is_file()
+    return kept_at(entry).is_file() or installed_file(f"{entry.name}.safetensors").is_file()
 
 
 def check_name(name: str) -> str:

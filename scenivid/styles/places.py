@@ -11,8 +11,28 @@ from scenivid.styles.style_file import StyleFile, is_style_file, read_style
 
 
 def models_dir() -> Path:
-    """Where imported and downloaded models are kept."""
-    return places.cache_dir() / "models"
+    """Where learned, imported and downloaded styles are written."""
+    return places.data_dir() / "models"
+
+
+def model_dirs() -> list[Path]:
+    """The folders of installed styles, by precedence. Earlier releases installed them in the cache."""
+    return list(dict.fromkeys([models_dir(), places.cache_dir() / "models"]))
+
+
+def installed_file(filename: str) -> Path:
+    """An installed file, or where it belongs if there is none."""
+    paths = [folder / filename for folder in model_dirs()]
+    return next((path for path in paths if path.is_file()), paths[0])
+
+
+def installed_files(suffix: str) -> list[Path]:
+    """The installed files with this suffix, without those that a file of the same name hides."""
+    found: list[Path] = []
+    for folder in model_dirs():
+        taken = {file.name.lower() for file in found}
+        found += [file for file in sorted(folder.glob(f"*{suffix}")) if file.name.lower() not in taken]
+    return found
 
 
 def embedded_dir() -> Path:
@@ -66,26 +86,26 @@ def preset_of(style: str) -> StyleFile:
     files = _files_named(style)
     if not files or Path(style).is_file():
         return StyleFile(style)
-    if files[0].parent != models_dir() and _own_file(style) not in (None, _embedded(style)):
+    if files[0].parent not in model_dirs() and _own_file(style) not in (None, _embedded(style)):
         return StyleFile(style)  # the folder of a training run
     return read_style(files[0], _files_named)
 
 
 def style_files() -> dict[str, Path]:
     """The style file of every built-in or installed style that has one, by name."""
-    names = [*built_in(), *(file.stem for file in sorted(models_dir().glob("*.toml")))]
+    names = [*built_in(), *(file.stem for file in installed_files(".toml"))]
     return {name: files[0] for name in names if (files := _files_named(name))}
 
 
 def _files_named(name: str) -> list[Path]:
     """The style files of a name in any case. Installed styles hide built-in ones, except the models."""
-    own = [file for file in sorted(models_dir().glob("*.toml")) if file.stem.lower() == name.lower()]
+    own = [file for file in installed_files(".toml") if file.stem.lower() == name.lower()]
     ours = [file for stem, file in built_in().items() if stem == name.lower()]
     if name.lower() == "none" or not (own or ours):
         return []
     if _embedded(name.lower()).is_file():
         return ours
-    return own if (models_dir() / f"{name}.safetensors").is_file() else own + ours
+    return own if installed_file(f"{name}.safetensors").is_file() else own + ours
 
 
 def _embedded(name: str) -> Path:
@@ -93,7 +113,7 @@ def _embedded(name: str) -> Path:
 
 
 def _own_file(name_or_path: str) -> Path | None:
-    folders = (embedded_dir(), earlier_dir(), models_dir())
+    folders = (embedded_dir(), earlier_dir(), *model_dirs())
     paths = (Path(name_or_path), *(folder / f"{name_or_path}.safetensors" for folder in folders))
     return next((path for path in paths if path.is_file()), None) or in_run(Path(name_or_path))
 

@@ -28,8 +28,8 @@ from scenivid.styles.checkpoint import (
     read_tensors,
     save_checkpoint,
 )
-from scenivid.styles.offered import PUBLISHED, check_name
-from scenivid.styles.places import models_dir
+from scenivid.styles.offered import PUBLISHED, check_name, kept_at
+from scenivid.styles.places import installed_file, models_dir
 from scenivid.styles.training_run import style_of_run
 from scenivid.styles.translator.network import Translator
 from scenivid.weights.catalogue import NON_COMMERCIAL
@@ -81,11 +81,11 @@ def fetch(entry: Published, dest_dir: Path | None = None, again: bool = False) -
     Raises:
         CheckpointError: No connection, or not the expected file; says what to fetch and where to put it.
     """
-    folder = dest_dir or models_dir()
-    target = folder / f"{entry.name}.safetensors"
+    filename = f"{entry.name}.safetensors"
+    target = dest_dir / filename if dest_dir else installed_file(filename)
     with alone(target):
         if again or not _sound(target):
-            _fetch(entry, folder)
+            _fetch(entry, dest_dir / entry.file if dest_dir else kept_at(entry), target.parent)
     return target
 
 
@@ -100,8 +100,7 @@ def _sound(target: Path) -> bool:
     return True
 
 
-def _fetch(entry: Published, folder: Path) -> None:
-    local = folder / entry.file
+def _fetch(entry: Published, local: Path, folder: Path) -> None:
     if local.is_file():
         import_checkpoint(local, entry.name, folder)
         return

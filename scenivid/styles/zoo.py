@@ -20,7 +20,8 @@ from scenivid.styles.places import (
     embedded_dir,
     find_here,
     in_run,
-    models_dir,
+    installed_files,
+    model_dirs,
     preset_of,
     style_files,
 )
@@ -64,7 +65,7 @@ def entries() -> list[Entry]:
             _log.warning("%s", exc)
             continue
         place = (
-            found[name].place if name in found else "installed" if file.parent == models_dir() else "preset"
+            found[name].place if name in found else "installed" if file.parent in model_dirs() else "preset"
         )
         found[name] = Entry(name, place, card, file if style.base == "none" else find_here(name))
     return [*found.values(), *(entry for name, entry in models.items() if name not in found)]
@@ -73,8 +74,9 @@ def entries() -> list[Entry]:
 def _models() -> dict[str, Entry]:
     """The weights that are known by name."""
     found: dict[str, Entry] = {}
-    for place, folder in (("embedded", embedded_dir()), ("installed", models_dir())):
-        for path in sorted(folder.glob("*.safetensors")):
+    ours = sorted(embedded_dir().glob("*.safetensors"))
+    for place, paths in (("embedded", ours), ("installed", installed_files(".safetensors"))):
+        for path in paths:
             try:
                 card = read_card(path)
             except CheckpointError as exc:
@@ -295,7 +297,7 @@ def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     try:
         return load_checkpoint(path)
     except CheckpointError as exc:
-        if published is None or path.parent != models_dir():
+        if published is None or path.parent not in model_dirs():
             raise
         _log.warning("%s; downloading it again", exc)
     return load_checkpoint(fetch(published, again=True))

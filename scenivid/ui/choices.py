@@ -16,7 +16,7 @@ from typing import Any
 from scenivid.engine.settings import OPTIONS, StylizeSettings, check
 from scenivid.errors import ConfigError
 from scenivid.stages.composite.effects import SKIES
-from scenivid.styles.places import models_dir
+from scenivid.styles.places import installed_files
 from scenivid.styles.zoo import entries
 from scenivid.ui.place import UPLOAD
 
@@ -180,7 +180,7 @@ def styles() -> list[str]:
 def _installed() -> tuple[object, ...]:
     """A value that changes when a style is installed, edited or removed."""
     try:
-        return tuple((path, path.lstat().st_mtime_ns) for path in sorted(models_dir().iterdir()))
+        return tuple((path, path.lstat().st_mtime_ns) for path in installed_files(""))
     except OSError:
         return ()
 

@@ -21,6 +21,7 @@ from scenivid.learn.run import LearnSettings, learn_style
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import read_card
 from scenivid.styles.legacy.lite.network import LiteParams
+from scenivid.styles.places import models_dir
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 
 
@@ -61,7 +62,7 @@ def test_a_style_is_learnt_and_kept_and_goes_on_until_ctrl_c(
     assert "nothing more was learnt" in caplog.text and step_of(settings) == 1
     with pytest.raises(ConfigError, match="other images or options"):
         learn_style(pictures[:1], settings)
-    (zoo.models_dir() / "mine.safetensors").unlink()
+    (models_dir() / "mine.safetensors").unlink()
     asked: list[float] = []
 
     def ctrl_c(done: float, total: float) -> None:

@@ -6,6 +6,7 @@ import dataclasses
 import io
 import logging
 import shutil
+import sys
 import urllib.error
 from pathlib import Path
 from typing import Any
@@ -14,12 +15,13 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
+from scenivid.engine.style_files import install_style
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.styles.places import find_here
-from scenivid.styles.published import fetch, import_checkpoint, models_dir
+from scenivid.styles.places import find_here, models_dir, preset_of
+from scenivid.styles.published import fetch, import_checkpoint
 from scenivid.styles.stylizer import LiteStylizer
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.translator.stylizer import TranslatorStylizer
@@ -200,3 +202,25 @@ def test_a_training_is_named_by_its_folder(tmp_path: Path) -> None:
     shutil.copy(style, style.with_stem("other"))
     with pytest.raises(ConfigError, match="unknown style"):
         zoo.find(str(style.parent))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems have other folders")
+def test_styles_are_installed_as_user_data_and_still_found_in_the_cache(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cache = tmp_path / "cache" / "scenivid" / "models"
+    save_checkpoint(cache / "old.safetensors", Lite(PARAMS), CARD)
+    (cache / "anime.toml").write_text('base = "old"\nglow = 0.1')
+    monkeypatch.delenv("SCENIVID_HOME")
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "data"))
+    assert zoo.installed() == ["old", "anime"] and zoo.find("ANIME") == cache / "old.safetensors"
+
+    (tmp_path / "anime.toml").write_text('base = "old"\nglow = 0.9')
+    install_style(tmp_path / "anime.toml")
+    import_checkpoint(cache / "old.safetensors")
+    data = tmp_path / "data" / "scenivid" / "models"
+    for _ in ("with the cache", "after it was emptied"):
+        assert zoo.installed() == ["old", "anime"] and preset_of("anime").glow == 0.9
+        assert zoo.find("anime") == data / "old.safetensors"
+        shutil.rmtree(cache, ignore_errors=True)
