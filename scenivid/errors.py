@@ -57,6 +57,11 @@ class Cancelled(ScenividError):
         self.status = status
 
 
+def counted(number: int, noun: str) -> str:
+    """'1 frame' or '2 frames', for a noun whose plural ends in s."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
 def listed(names: Sequence[str], most: int) -> str:
     """The first `most` of some names, and how many there are beyond them."""
     more = f" and {len(names) - most} more" if len(names) > most else ""

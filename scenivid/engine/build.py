@@ -75,6 +75,8 @@ class Request:
     """Remarks for the user, to which stages append."""
     reader: VideoReader | None = None
     """The source's reader, if it has one: a mask's frames are matched with its frames."""
+    origin: VideoReader | None = None
+    """In place of `reader` for a preview, whose times count from the source's first frame; may be closed."""
     layer_alone: bool = False
     """Whether transparent keyframes are wanted with their alpha rather than composited."""
     pixel_aspect: float = 1.0
@@ -209,8 +211,11 @@ def _composite(request: Request, layer: Carried | None) -> Stage | None:
 
     mask = None
     if effects.mask is not None:
-        mask = UserMask(effects.mask, request.size, request.reader, settings.fps or RATE_HZ)
-        mask.check(settings.start)
+        source, preview = request.origin or request.reader, request.origin is not None
+        mask = UserMask(effects.mask, request.size, source, settings.fps or RATE_HZ, rebased=preview)
+        if not preview:
+            mask.check(settings.start)
+        request.notes.extend(mask.notes)
     overlay = None if layer is None else Overlay(layer, settings.strength, request.layer_alone)
     return Composite(
         effects,

@@ -208,7 +208,7 @@ class StylizeSettings:
     only: str | None = option(None, "Style", words=("people", "background"),
         help="Stylize only this part and leave the rest as filmed.")
     mask: Path | None = option(None, "Style", "path", metavar="FILE|DIR",
-        help="Matte as an image, image sequence or video; white is stylized and black stays as filmed.")
+        help="Matte as an image, image sequence or video; white, opaque or any class but 0 is stylized.")
     quality: str = option("standard", "Time and size", words=("draft", "standard", "best"),
         help="draft is fastest and at most 540p; standard reuses what has not changed; best reuses nothing.")
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",

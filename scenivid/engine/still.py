@@ -10,6 +10,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.cores import set_up
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
+from scenivid.video.reading.reader import VideoReader
 
 
 def still(settings: StylizeSettings) -> StylizeSettings:
@@ -23,13 +24,14 @@ def stylize_frame(
     loaded: Loaded | None = None,
     notes: list[str] | None = None,
     pixel_aspect: float = 1.0,
+    origin: VideoReader | None = None,
 ) -> Clip:
     """A clip of one frame as a run paints it, 8 bits.
 
     Args:
         loaded: cache of styles, shared between calls.
         notes: messages for the user are appended to it.
-        pixel_aspect: displayed width of one pixel divided by its height.
+        pixel_aspect, origin: as in `Request`.
 
     Raises:
         CheckpointError: the style can't be loaded.
@@ -38,7 +40,12 @@ def stylize_frame(
     height, width = frame.array.shape[2:]
     device = device_of(settings.device)
     request = Request(
-        still(settings), (height, width), device, loaded=loaded or Loaded(), pixel_aspect=pixel_aspect
+        still(settings),
+        (height, width),
+        device,
+        loaded=loaded or Loaded(),
+        pixel_aspect=pixel_aspect,
+        origin=origin,
     )
     chain = build(request)
     with set_up(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:

@@ -88,10 +88,13 @@ def frames(
 
 
 def frames_of(
-    clips: Iterator[Clip], settings: StylizeSettings, pixel_aspect: float = 1.0
+    clips: Iterator[Clip],
+    settings: StylizeSettings,
+    pixel_aspect: float = 1.0,
+    origin: VideoReader | None = None,
 ) -> Generator[StyledFrame, None, None]:
-    """`frames` for clips of one frame each, whose times select the frames of a mask."""
-    return _stylized(_resized(clips, settings), settings, None, pixel_aspect=pixel_aspect)
+    """`frames` for clips of one frame each, whose times select the frames of a mask; see `Request`."""
+    return _stylized(_resized(clips, settings), settings, None, pixel_aspect=pixel_aspect, origin=origin)
 
 
 class FrameStylizer:
@@ -216,6 +219,7 @@ def _stylized(
     painting: Painting | None = None,
     reader: VideoReader | None = None,
     pixel_aspect: float = 1.0,
+    origin: VideoReader | None = None,
 ) -> Generator[StyledFrame, None, None]:
     """Send clips of one frame through the stages."""
     with closing(_closable(clips)) as left:
@@ -226,7 +230,7 @@ def _stylized(
         _, _, *size = first.array.shape
         depth = _DEPTHS[first.array.dtype]
         request = Request(settings, (size[0], size[1]), device, depth, stylizer, painting, reader=reader)
-        chain = build(replace(request, pixel_aspect=pixel_aspect))
+        chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin))
         whole = _joined(first, left, chain.batch)
         with set_up(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
             for part in results:

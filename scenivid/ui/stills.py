@@ -9,7 +9,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
@@ -159,12 +159,14 @@ class Stills:
 
         def make() -> Still:
             clip = _remember(self._frames, frame_key, lambda: _frame(source, at, long_side), _FRAMES)
-            return self._paint(
-                _small(clip) if thumbnail or small else clip,
-                settings,
-                _WHOLE_LONG_SIDE if whole else LONG_SIDE,
-                probed(source.path).sample_aspect,
-            )
+            with open_at(source, None) if settings.effects.mask else nullcontext() as origin:
+                return self._paint(
+                    _small(clip) if thumbnail or small else clip,
+                    settings,
+                    _WHOLE_LONG_SIDE if whole else LONG_SIDE,
+                    probed(source.path).sample_aspect,
+                    origin,
+                )
 
         key = user, frame_key, look, thumbnail or small, settings.carried
         with self._alone(thumbnail), _without_folders(files):
@@ -235,10 +237,11 @@ class Stills:
         settings: StylizeSettings,
         long_side: int = LONG_SIDE,
         aspect: Fraction = Fraction(1),
+        origin: VideoReader | None = None,
     ) -> Still:
         began = time.perf_counter()
         notes: list[str] = []
-        after = stylize_frame(clip, settings, self._loaded, notes, float(aspect))
+        after = stylize_frame(clip, settings, self._loaded, notes, float(aspect), origin)
         key = _pace_key(clip, settings)  # the first time has a style to load, and tells nothing
         self._took[key] = min(self._took[key], time.perf_counter() - began) if key in self._took else inf
         after = squared(_fitted(after, long_side), aspect)

@@ -37,6 +37,7 @@ def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
     tell, times = meter.begin("preview"), []
     with open_video(Path(values["source"]), start=part[0], duration=part[1]) as reader, ExitStack() as films:
         info, total = smaller_info(reader.info, SHORT_SIDE), reader.frames
+        aspect = float(info.sample_aspect)
         source, steady = (films.enter_context(_Film(folder, way, info, part)) for way in WAYS[:2])
 
         def small() -> Generator[Clip, None, None]:
@@ -46,7 +47,7 @@ def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
                 source.add(clip)
                 yield _timed(clip, clip.pts[0] - info.start)
 
-        for number, frame in enumerate(frames_of(small(), settings, float(info.sample_aspect))):
+        for number, frame in enumerate(frames_of(small(), settings, aspect, reader)):
             if number == 0:  # the time left shouldn't count what had to be loaded once
                 tell = meter.begin("preview", done=1)
             steady.add(_clip(frame, times[number]))
@@ -55,9 +56,7 @@ def make_moving(values: Mapping[str, Any], meter: Meter) -> None:
         again = (
             _timed(clip, pts[0] - info.start) for clip, (pts, _) in zip(copy.clips(1), times, strict=True)
         )
-        for number, frame in enumerate(
-            frames_of(again, replace(settings, consistency=0.0), float(info.sample_aspect))
-        ):
+        for number, frame in enumerate(frames_of(again, replace(settings, consistency=0.0), aspect, reader)):
             alone.add(_clip(frame, times[number]))
             tell(len(times) + number + 1, 2 * len(times))
     meter.end()
