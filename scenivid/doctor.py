@@ -18,6 +18,8 @@ from importlib.util import find_spec
 from itertools import islice
 from pathlib import Path
 
+from scenivid.errors import counted
+
 _MODULES = {
     "decord2": "decord",
     "ffmpeg-python": "ffmpeg",
@@ -168,7 +170,7 @@ def _cuda(thorough: bool) -> tuple[bool, str]:
     if not torch.cuda.is_available():
         if cards is not None and (reason := cards.idle(torch.version.cuda)):
             return False, f"{', '.join(cards.names)}: not used, because {reason}"
-        return True, f"no device: everything runs on the CPU, {torch.get_num_threads()} threads"
+        return True, f"no device: everything runs on the CPU, {counted(torch.get_num_threads(), 'thread')}"
     from scenivid.machine.devices import why_idle
 
     seen = [(torch.cuda.get_device_name(i), why_idle(i)) for i in range(torch.cuda.device_count())]
@@ -211,9 +213,11 @@ def _gpu_encoders() -> tuple[bool, str]:
 
 
 def _styles() -> tuple[bool, str]:
+    from scenivid.styles.presets import presets
     from scenivid.styles.zoo import embedded
 
-    styles = embedded()
+    models = embedded()
+    styles = [*models, *(name for name in presets() if name not in models)] if models else []
     return bool(styles), ", ".join(styles) or "none: reinstall scenivid"
 
 

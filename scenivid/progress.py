@@ -15,6 +15,8 @@ from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from scenivid.errors import counted
+
 _WINDOW_S = 15.0
 """Seconds over which the rate is measured: long enough to be steady, short enough to notice a change."""
 _WAITS = 3
@@ -58,7 +60,10 @@ class State:
         """For a log: `[2/3] clip.mp4: 120 of 240 frames, 8.0 frames/s, 0:15 left, 1:02 in all`."""
         place = f"[{self.file}/{self.files}] " if self.files > 1 else ""
         total = f" of {self.total}" if self.total is not None else ""
-        parts = [f"{place}{self.name}: {self.done}{total} {self.unit}"]
+        one = (self.done if self.total is None else self.total) == 1 and self.unit != "s"
+        parts = [
+            f"{place}{self.name}: {self.done}{total} {self.unit.removesuffix('s') if one else self.unit}"
+        ]
         if self.rate is not None and self.unit != "s" and self.total != 1:  # seconds take a second each
             parts.append(f"{self.rate:.{1 if self.rate >= 1 else 3}f} {self.unit}/s")
         if self.finished:
@@ -219,7 +224,7 @@ def spoken(seconds: float) -> str:
     """A span as people say it: "40 seconds", "4 minutes", "2.5 hours"."""
     if seconds < 95:
         count = round(seconds, -1) if seconds >= 15 else max(1, round(seconds))
-        return f"{count:.0f} second{'s' if count != 1 else ''}"
+        return counted(round(count), "second")
     if seconds < 95 * 60:
         return f"{seconds / 60:.0f} minutes"
     return f"{round(seconds / 1800) / 2:g} hours"

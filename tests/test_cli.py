@@ -194,10 +194,11 @@ def test_a_command_that_is_almost_right_is_suggested(capsys: pytest.CaptureFixtu
 
 
 def test_the_clip_of_the_examples_can_be_had_anywhere_and_stylized_without_a_command(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
     assert _status("demo") == 0 == _status("demo")
+    assert capsys.readouterr().err.count("was not written") == 1
     clip = tmp_path / "examples" / "clip.mp4"
     assert clip.read_bytes() == (ROOT / "examples" / "clip.mp4").read_bytes()
     assert (

@@ -28,8 +28,6 @@ class Command(click.Command):
         headings: of its options, each with the names below it; without any, they are one list.
         common: names of the options that --help explains, separated by spaces. It only names the others,
             which --help-all explains. If empty, --help explains every option.
-        obsolete: hidden options that have no effect. The last line of the help names them, so that readers
-            of old scripts can look them up.
     """
 
     def __init__(
@@ -38,14 +36,11 @@ class Command(click.Command):
         examples: tuple[str, ...] = (),
         headings: Mapping[str, str] | None = None,
         common: str = "",
-        obsolete: str = "",
         **kwargs: Any,
     ) -> None:
         self.examples = examples
         self.headings = headings or {}
         self.common = common.split()
-        if obsolete:
-            kwargs["epilog"] = f"Obsolete and ignored: {obsolete}"
         super().__init__(*args, **kwargs)
         self.params.append(_flag("--verbose", "-v", help="Print more details on stderr."))
         self.params.append(_flag("--debug", help="Show the traceback of an error."))

@@ -13,12 +13,13 @@ from scenivid.cli import terminal
 from scenivid.cli.progress import shown
 from scenivid.cli.stopping import NOTHING_LEFT, keeping
 from scenivid.cli.workers import workers_for
+from scenivid.errors import counted
 
 if TYPE_CHECKING:
     from scenivid.engine import StylizeSettings
     from scenivid.engine.run import Report
 
-_FASTER = "--key-frames auto can make this faster"
+_FASTER = "--quality draft can make this faster, at a lower resolution"
 
 
 def make_film(
@@ -51,19 +52,18 @@ def make_film(
         workers_for(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         shown(source.name) as shows,
     ):
-        paints_all = (
-            settings.key_frames == 1
-            and not settings.twos
-            and settings.consistency > 0
-            and not settings.carried
+        has_draft = (
+            settings.paints
+            and settings.quality != "draft"
+            and not (settings.carried or settings.painted_film)
         )
-        advice = _FASTER if paints_all and is_cpu(settings.device) else None
+        advice = _FASTER if has_draft and is_cpu(settings.device) else None
         tell = shows if as_json else foretold(shows, source, settings.reading, advice=advice)
         report = stylize_film(source, output, settings, tell, pool=pool)
     for note in report.notes:
         terminal.say(note)
     place = "standard output" if str(output) == "-" else report.output
-    frames = f"{report.frames} frame{'s' if report.frames != 1 else ''}"
+    frames = counted(report.frames, "frame")
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
     size = f" at {resized}" if (resized := report.settings.get("output_size")) else ""
     draft = "; a draft is at most 540p unless you pass --size" if size and settings.size is None else ""
@@ -122,4 +122,4 @@ def _kept(output: Path, resume: bool) -> str:
     frames = kept_frames(output.resolve() if output.is_symlink() else output)
     if not frames:
         return "no segment was finished yet: the same command starts from the beginning"
-    return f"{frames} frames are kept; run the same command to resume"
+    return f"{counted(frames, 'frame')} {'is' if frames == 1 else 'are'} kept; run the same command to resume"

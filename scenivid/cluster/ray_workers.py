@@ -19,7 +19,7 @@ from typing import Any, Literal
 from scenivid.cluster.pool import Worker
 from scenivid.cluster.processes import automatic
 from scenivid.cluster.ray_actor import Actor, Candidate, size_of
-from scenivid.errors import Cancelled, ConfigError, DependencyError, ScenividError
+from scenivid.errors import Cancelled, ConfigError, DependencyError, ScenividError, counted
 from scenivid.machine import cores
 
 _PAUSE_S = 0.3
@@ -148,7 +148,8 @@ class RayPlace:
             size = gpus or (automatic("cpu") if address == "local" else len(nodes) or 1)
         if size > room or (gpus and size > gpus):
             raise ConfigError(
-                f"the cluster has {room} cores and {gpus} GPUs, which is not enough for {size} workers"
+                f"the cluster has {counted(room, 'core')} and {counted(gpus, 'GPU')}, which is not "
+                f"enough for {counted(size, 'worker')}"
             )
         self.size = size
         each_node = -(-size // len(nodes))

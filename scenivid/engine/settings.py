@@ -188,7 +188,7 @@ class StylizeSettings:
     carried: Path | None = None
     """Painted frames of this film, whose strokes are carried into those around them."""
     key_frames: int | Literal["auto"] = option(1, "Performance", "whole", 1, 4, ("auto",), "auto|1..4",
-        help="Frame interpolation: run the model on about every Nth frame only, which is faster.")
+        help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
     twos: bool = option(False, "Style", "flag",
         help="Animate on twos: hold each drawing for two or three frames while the camera moves smoothly.")
     encoder: str = option("auto", "Performance", words=ENCODERS,

@@ -11,7 +11,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.errors import DataError
+from scenivid.errors import DataError, counted
 from scenivid.evaluation.warping import Frames
 from scenivid.pixels import Clip
 from scenivid.video.open import open_video
@@ -133,7 +133,7 @@ def _check_lengths(readers: Sequence[VideoReader], most: int | None) -> None:
 
 def _ended(path: Path, count: int, other: str) -> DataError:
     return DataError(
-        f"{path} ends after {count} frame{'s' if count != 1 else ''} but {other}: "
+        f"{path} ends after {counted(count, 'frame')} but {other}: "
         "they don't show the same frames; for a part of the source give --start and --duration"
     )
 

@@ -35,6 +35,11 @@ class Row:
     scale: float = 1.0
     """Factor by which values are multiplied for display; the label says so."""
 
+    @property
+    def measured(self) -> bool:
+        """Whether any column has a value."""
+        return any(value is not None for value in self.values.values())
+
     def shown(self, column: str, missing: str = "") -> str:
         """The value as people read it: '12.3', or `missing`, or '–'."""
         value = self.values.get(column)
@@ -100,6 +105,14 @@ class FlickerReport:
             )
             for row in rows
         ]
+
+    def omissions(self) -> list[str]:
+        """The metrics without any value, in one line for each reason."""
+        labels: dict[str, list[str]] = {}
+        for row in self.rows:
+            if not row.measured:
+                labels.setdefault(row.note.removeprefix("n/a"), []).append(row.label)
+        return [f"not measured{reason}: {'; '.join(names)}" for reason, names in labels.items()]
 
     def to_dict(self) -> dict[str, Any]:
         """Plain values. The output's metrics stand at the top level by key, every column under `metrics`."""

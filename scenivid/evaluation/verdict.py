@@ -16,13 +16,15 @@ def verdict(report: FlickerReport) -> str:
     """Whether the output is as steady as the source, and as sharp as what it is compared with."""
     error, own = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
     steady = error <= max(_AS_STEADY * own, _UNSEEN)
-    if steady:
-        first = "The result is as steady as the source"
+    if own >= _UNSEEN and error < own / _AS_STEADY:
+        first = f"The result is more stable than the source ({error / own:.2f} times its warping error)"
+    elif steady:
+        first = "The result is as stable as the source"
     elif own < _UNSEEN:
         first = "The result flickers where the source doesn't"
     elif error <= _NEARLY * own:
         first = (
-            f"The result is a little less steady than the source ({error / own:.1f} times its warping error)"
+            f"The result is a little less stable than the source ({error / own:.1f} times its warping error)"
         )
     else:
         first = f"The result flickers: {error / own:.1f} times the source's warping error"

@@ -27,9 +27,9 @@ from scenivid.ui.sources import Sources
 _MOST = 100
 """Looks that a user can keep."""
 _LONGEST = 60
-"""Characters of a preset's name; the rest is cut off."""
+"""Characters of a saved style's name; the rest is cut off."""
 _FILE_OPTIONS = ("sky", "like")
-"""The options of a preset that can be uploads."""
+"""The options of a saved style that can be uploads."""
 
 
 @dataclass(frozen=True)
@@ -65,12 +65,12 @@ def keep(place: Place, user: str, name: str, choices: Choices, picture: bytes) -
         ConfigError: there are too many, or the name is none.
     """
     if choices.painted:
-        raise ConfigError("painted keyframes belong to one video and can't be saved as a preset")
+        raise ConfigError("painted keyframes belong to one video and can't be saved in a style")
     name = " ".join(name.split())[:_LONGEST] or choices.style
     if not name.isprintable():
-        raise ConfigError("a preset's name must be printable")
+        raise ConfigError("a saved style's name must be printable")
     if len(everything(place, user)) >= _MOST:
-        raise ConfigError(f"{_MOST} presets are saved already: delete some first")
+        raise ConfigError(f"{_MOST} styles are saved already: delete some first")
     look = Look(new_id(), name, choices, _files(place, user, choices))
     file = place.looks(user) / f"{look.id}.toml"
     file.with_suffix(".jpg").write_bytes(picture)
@@ -101,15 +101,15 @@ def file_of(place: Place, user: str, number: str, suffix: str) -> Path:
     """
     file = place.looks(user) / f"{number}{suffix}"
     if not is_id(number) or not file.is_file():
-        raise InputError(f"no preset {number!r}")
+        raise InputError(f"no saved style {number!r}")
     return file
 
 
 def style_download(place: Place, user: str, number: str) -> tuple[str, bytes]:
-    """The name and content of a preset as a style file, or as a ZIP archive if it needs other files.
+    """The name and content of a saved style as a style file, or as a ZIP archive if it needs other files.
 
     Raises:
-        InputError: no such preset.
+        InputError: no such saved style.
         ConfigError: its style is no longer installed.
     """
     look = _read(place, user, file_of(place, user, number, ".toml"))

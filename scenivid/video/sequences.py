@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from pathlib import Path
 
-from scenivid.errors import InputError, listed
+from scenivid.errors import InputError, counted, listed
 
 _DIGITS = re.compile(r"([0-9]+)")
 _MOST_VARIANTS = 6
@@ -54,7 +54,7 @@ def one_sequence(folder: Path, names: Sequence[str]) -> list[str]:
 
 def described(sequences: Sequence[Sequence[str]]) -> str:
     """Several sequences in words, each by a pattern that selects it."""
-    names = [f"{_pattern(one)} ({len(one)} images)" for one in sequences]
+    names = [f"{_pattern(one)} ({counted(len(one), 'image')})" for one in sequences]
     return f"{len(sequences)} image sequences, {listed(names, _NAMED)}"
 
 

@@ -109,7 +109,8 @@ def test_a_track_with_a_hostile_language_is_probed(
         frame.sample_rate = 8000
         file.mux(sound.encode(frame))
     assert _status("probe", path) == 0
-    assert "[/a]" in capsys.readouterr().out
+    said = capsys.readouterr().out
+    assert "pcm_s16le, 2 channels, 8000 Hz, [/a]" in said and "{" not in said
 
 
 def test_a_card_with_markup_is_listed_and_shown(

@@ -244,7 +244,7 @@ def test_frames_are_matched_by_order_or_by_time() -> None:
     half = match(source, 0, 240, frames(120, 12))
     assert (half.painted == np.arange(240) // 2).all() and "by time" in half.notes[0]
     few = match(source, 0, 240, frames(237, 24))
-    assert few.painted[-4:].tolist() == [236] * 4 and "3 frames more at the end" in few.notes[0]
+    assert few.painted[-4:].tolist() == [236] * 4 and "3 more frames at the end" in few.notes[0]
     more = match(source, 0, 240, frames(243, 24))
     assert (more.painted == np.arange(240)).all() and "3 painted frames left out" in more.notes[0]
     faster = match(source, 0, 240, frames(300, 30)).painted / 30

@@ -177,9 +177,10 @@ def test_the_verdict_says_whether_it_is_steady_and_sharp(tmp_path: Path) -> None
     a, flickering = save(tmp_path / "a", source), save(tmp_path / "b", _flickering(source))
     blurred = save(tmp_path / "c", torch.nn.functional.avg_pool2d(source, 7, 1, 3))
     assert verdict(evaluate_flicker(a, a, a, QUICK)) == (
-        "The result is as steady as the source, and as sharp as the same style frame by frame."
+        "The result is as stable as the source, and as sharp as the same style frame by frame."
     )
     assert "The result flickers" in verdict(evaluate_flicker(a, flickering, None, QUICK))
+    assert "more stable than the source (0." in verdict(evaluate_flicker(flickering, a, None, QUICK))
     assert "less sharp than the source" in verdict(evaluate_flicker(a, blurred, None, QUICK))
 
 

@@ -37,7 +37,7 @@ def test_a_look_belongs_to_who_keeps_it_and_can_be_forgotten(place: Place) -> No
     kept = looks.keep(place, "me", "", Choices(), b"")
     assert looks.everything(place, "me")[0].name == "aozora" and looks.everything(place, "other") == []
     for user, number in (("other", kept.id), ("me", "../looks"), ("me", "0" * 16)):
-        with pytest.raises(InputError, match="no preset"):
+        with pytest.raises(InputError, match="no saved style"):
             looks.forget(place, user, number)
     looks.forget(place, "me", kept.id)
     assert looks.everything(place, "me") == [] and not list(place.looks("me").iterdir())

@@ -20,6 +20,7 @@ from scenivid.cli.parameters import Name, Number
 from scenivid.cli.progress import crowded, metered
 from scenivid.cli.stopping import keeping
 from scenivid.cli.workers import crew_options, workers_for
+from scenivid.errors import counted
 
 if TYPE_CHECKING:
     from scenivid.batch.jobs import Job, Result
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from scenivid.progress import Crowd, Meter
 
 EXAMPLES = ("scenivid batch examples/ stylized/ --style none",)
-_COMMON = "style strength ink sky faces consistency as crf workers shard overwrite"
+_COMMON = "style strength ink sky faces consistency as quality crf workers shard overwrite"
 _COLOURS = {"done": "green", "skipped": "yellow", "failed": "red"}
 _ALIKE = 20
 """Files with the same outcome that get a line each; more share one."""
@@ -89,7 +90,9 @@ def command(
     results: list[Result] = []
 
     def kept() -> str:
-        finished = f"{sum(one.status != 'failed' for one in results)} of {len(jobs)} sources are finished"
+        finished = (
+            f"{sum(one.status != 'failed' for one in results)} of {counted(len(jobs), 'source')} finished"
+        )
         return finished if settings.overwrite else f"{finished}; run the same command to process the rest"
 
     try:
@@ -169,7 +172,7 @@ def _print_summary(results: list[Result], jobs: int, passed_over: list[PassedOve
     left = jobs - len(results)
     words = [f"{count} {status}" for status, count in totals.items()]
     words += [f"{left} not finished"] if left else []
-    terminal.say(f"{jobs} sources: {', '.join(words)}", "done")
+    terminal.say(f"{counted(jobs, 'source')}: {', '.join(words)}", "done")
     if as_json:
         others = [{"path": str(one.path), "why": one.why} for one in passed_over]
         summary = {**totals, "jobs": [result.as_json() for result in results], "passed_over": others}

@@ -27,7 +27,9 @@ from scenivid.cli.parameters import Name, Seconds
 @click.option("--stacked", is_flag=True, help="Place A above B.")
 @click.option("--wipe", is_flag=True, help="Show one image with a wipe that moves between A and B.")
 @click.option(
-    "--upright", is_flag=True, help="Crop to 4:5 for phones, with A above B unless --wipe is given."
+    "--upright",
+    is_flag=True,
+    help="Crop to 4:5 for phones. Without --wipe, A is above B, or beside it if A is a portrait video.",
 )
 @click.option("--duration", type=Seconds(), help="Stop after this duration.")
 @declared("overwrite")

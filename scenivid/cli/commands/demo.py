@@ -23,7 +23,9 @@ def command(output: Path) -> None:
     """
     if output.is_dir():
         output /= "clip.mp4"
-    if not output.exists():
+    if output.exists():
+        terminal.say(f"{output} already exists, so the sample clip was not written")
+    else:
         with writing(output):
             output.parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(Path(scenivid.__file__).with_name("clip.mp4"), output)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -91,7 +92,10 @@ def flicker(
     with shown("measuring") as tell:
         measured = evaluate_flicker(source, styled, per_frame, settings, tell)
     terminal.say(verdict(measured), "verdict")
-    terminal.table(("metric", "source", "per-frame", "output", "better"), measured.table(), err=True)
+    shown_rows = replace(measured, rows=tuple(row for row in measured.rows if row.measured))
+    terminal.table(("metric", "source", "per-frame", "output", "better"), shown_rows.table(), err=True)
+    for line in measured.omissions():
+        terminal.say(line)
     for warning in measured.warnings:
         terminal.say(warning)
     if report is not None:

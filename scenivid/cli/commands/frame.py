@@ -13,6 +13,7 @@ from scenivid.cli.command import Command
 from scenivid.cli.options import declared, progress_options
 from scenivid.cli.parameters import Count, Name, Seconds
 from scenivid.cli.progress import shown
+from scenivid.errors import counted
 
 EXAMPLES = (
     "scenivid frame examples/clip.mp4 --at 0:00.5 frame.png",
@@ -69,18 +70,13 @@ def command(
         with shown(source.name) as tell:
             found = suggested(source, suggest, output or Path(f"{source.stem}-frames"), look, tell)
         rows = list(zip(found.files, found.times, strict=True))
-        of, all_shots = len(set(found.shots)), found.shot_count
+        used, shots = len(set(found.shots)), found.shot_count
+        origin = f" from {used} of {shots} shots" if shots > 1 else ""
         terminal.say(
-            f"{counted(len(rows), 'frame')} from {of} of the video's {counted(all_shots, 'shot')}, covering "
-            f"{100 * found.shown:.0f} % of its content"
+            f"{counted(len(rows), 'frame')}{origin}, covering {100 * found.shown:.0f} % of the content"
         )
     if as_json:
         click.echo(json.dumps({"frames": [{"file": str(path), "time": float(time)} for path, time in rows]}))
         return
     for path, _ in rows:
         terminal.out(str(path))
-
-
-def counted(number: int, thing: str) -> str:
-    """1 frame, 2 frames."""
-    return f"{number} {thing}{'s' if number != 1 else ''}"

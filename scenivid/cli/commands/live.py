@@ -18,6 +18,7 @@ from scenivid.cli.commands.stylize import settings_from
 from scenivid.cli.headings import FILMS
 from scenivid.cli.options import declared, some_options
 from scenivid.cli.parameters import Number, Seconds
+from scenivid.errors import counted
 from scenivid.machine.names import as_stored
 
 EXAMPLES = ("scenivid live examples/clip.mp4 --no-open",)
@@ -99,8 +100,8 @@ def command(
             open_browser(server.address)
         status = watch(source, settings, live, server, changed, dials=dials)
     terminal.say(
-        f"{status.shown} frames shown, {status.dropped} dropped, last {status.size} at {status.fps:.1f} "
-        f"frames per second, {status.delay_ms:.0f} ms latency",
+        f"{counted(status.shown, 'frame')} shown, {status.dropped} dropped, last {status.size} at "
+        f"{status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency",
         "done",
     )
     if as_json:

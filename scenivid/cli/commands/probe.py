@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Iterator
 from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -15,7 +16,11 @@ from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.options import declared
 from scenivid.cli.parameters import Name
+from scenivid.errors import counted
 from scenivid.video.reading.settings import ReadSettings
+
+if TYPE_CHECKING:
+    from scenivid.video.info import VideoInfo
 
 
 @click.command("probe", cls=Command, examples=("scenivid probe examples/clip.mp4",))
@@ -26,24 +31,59 @@ def command(file: Path, max_pixels: int, as_json: bool) -> None:
     """Show the size, timing, colour properties and tracks of a video, an image or an image sequence."""
     from scenivid.video.open import probe
 
-    how = ReadSettings(max_pixels=max_pixels)
-    values = {key: _plain(value) for key, value in asdict(probe(file, how)).items() if key not in _OF_RUNS}
-    del values["color"]["kept"]
+    info = probe(file, ReadSettings(max_pixels=max_pixels))
     if as_json:
+        values = {key: _plain(value) for key, value in asdict(info).items() if key not in _OF_RUNS}
+        del values["color"]["kept"]
         click.echo(json.dumps(values))
-        return
-    rows = [
-        (key.replace("_", " "), json.dumps(value) if isinstance(value, dict | list) else str(value))
-        for key, value in values.items()
-        if values["frames"] != 1 or key not in _OF_FILMS
-    ]
-    terminal.table(("property", "value"), rows)
+    else:
+        terminal.table(("property", "value"), _rows(info))
 
 
 _OF_RUNS = {"names", "profiles"}
 """Fields that only runs need: they aren't printed."""
-_OF_FILMS = {"rate_hz", "duration", "start", "time_base", "plays"}
-"""Fields that mean nothing for a single picture."""
+
+
+def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
+    """The properties that the file has, for people."""
+    from scenivid.video.side_data import SideData
+
+    colour, aspect, sampling = info.color, info.sample_aspect, info.chroma
+    yield "file", _plain(info.path)
+    yield "format", info.codec if info.names else f"{info.codec} in {info.container}"
+    yield "size", f"{info.width}x{info.height}"
+    if aspect != 1:
+        yield "pixel aspect ratio", f"{aspect.numerator}:{aspect.denominator}"
+    if info.rotation:
+        yield "rotation", f"{info.rotation} degrees clockwise"
+    if info.frames != 1:
+        yield "frames", "unknown" if info.frames is None else str(info.frames)
+        yield "frame rate", f"{float(info.rate_hz):.5g} fps"
+        yield "duration", "unknown" if info.duration is None else f"{float(info.duration):.3f} s"
+        yield "start time", f"{float(info.start):.3f} s"
+        yield "time base", f"{info.time_base} s"
+    if info.plays:
+        yield "loop count", str(info.plays)
+    sampling = ":".join(sampling) if sampling.isdecimal() else sampling
+    yield "pixel format", f"{sampling}, {info.bit_depth} bits{', with alpha' if info.alpha else ''}"
+    yield "colour matrix", f"{colour.matrix}{'' if colour.tagged else ' (assumed)'}"
+    yield "colour range", "full" if colour.full_range else "limited"
+    yield "colour primaries", colour.primaries
+    yield "transfer function", f"{colour.transfer}{' (HDR)' if colour.hdr else ''}"
+    yield from (("colour note", remark) for remark in colour.remarks)
+    if levels := info.side_data.levels:
+        (darkest, brightest), (most, mean) = levels.luminance, levels.content
+        yield "HDR10", f"mastered for {darkest:g} to {brightest:g} cd/m2, MaxCLL {most}, MaxFALL {mean}"
+    if metadata := info.side_data.without(SideData(levels)):
+        yield "other metadata", ", ".join(metadata)
+    for track in info.audio:
+        language = f", {track.language}" if track.language else ""
+        yield (
+            "audio",
+            f"{track.codec}, {counted(track.channels, 'channel')}, {track.sample_rate_hz} Hz{language}",
+        )
+    if info.subtitles:
+        yield "subtitles", counted(info.subtitles, "track")
 
 
 def _plain(value: Any) -> Any:

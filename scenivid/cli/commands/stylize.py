@@ -23,13 +23,12 @@ EXAMPLES = (
     "scenivid stylize examples/clip.mp4 cel.mp4 --style cel --start 0.5",
     "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
 )
-_COMMON = """style strength ink sky glow faces only consistency painted start duration size codec crf
-    key-frames resume overwrite"""
+_COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
+    crf resume overwrite"""
+_HEADINGS = FILMS | {"Accepted for existing scripts": "minutes"}
 
 
-@click.command(
-    "stylize", cls=Command, examples=EXAMPLES, headings=FILMS, common=_COMMON, obsolete="--minutes"
-)
+@click.command("stylize", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
 @click.argument("source", metavar="INPUT", type=Name())
 @click.argument("output", metavar="[OUTPUT]", type=Name(), required=False)
 @stylize_options
@@ -43,7 +42,7 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
     " name is read as the frame number. Transparent areas show the source, or the style if you pass --style;"
     " otherwise ProRes and PNG output holds only your paint, with alpha.",
 )
-@click.option("--minutes", type=Number(0, min_open=True), default=3.0, hidden=True)  # has no effect
+@click.option("--minutes", type=Number(0, min_open=True), default=3.0, help="Has no effect.")
 @declared("start")
 @declared("duration")
 @declared("stream")

@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.errors import InputError
+from scenivid.errors import InputError, counted
 from scenivid.video.reading.times.timeline import milliseconds
 
 FEW = 8
@@ -145,13 +145,13 @@ def _notes_on(
     left_out += len(painted.seconds) - 1 - int(found[-1]) if to_the_end else 0
     said = []
     if again:
-        said.append(f"{_frames(again)} of the source without a stylized frame")
+        said.append(f"{counted(again, 'frame')} of the source without a stylized frame")
     if late.any():
         said.append(
-            f"the last stylized frame is reused for {_frames(np.count_nonzero(late))} more at the end"
+            f"the last stylized frame is reused for {counted(int(late.sum()), 'more frame')} at the end"
         )
     if left_out:
-        said.append(f"{_frames(left_out, 'painted frame')} left out")
+        said.append(f"{counted(left_out, 'painted frame')} left out")
     rates = [len(film.seconds) / max(film.length, 1e-3) for film in (source, painted)]
     differ = painted.timed and abs(rates[1] / rates[0] - 1) > _RATES
     if not said and not differ:
@@ -161,13 +161,9 @@ def _notes_on(
     return [f"{painted.name} is matched {how}{pace}" + "".join(f"; {text}" for text in said)]
 
 
-def _frames(count: int | np.integer[Any], what: str = "frame") -> str:
-    return f"{count} {what}{'' if count == 1 else 's'}"
-
-
 def _too_short(part: Frames, painted: Frames, there: int) -> InputError:
     """The painting ends with frame `there` of the part."""
-    has, wanted = _frames(len(painted.seconds)), str(len(part.seconds))
+    has, wanted = counted(len(painted.seconds), "frame"), str(len(part.seconds))
     if painted.timed:
         has, wanted = f"{has} in {painted.length:.3f} s", f"{wanted} in {part.length:.3f} s"
     until = (

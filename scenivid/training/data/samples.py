@@ -24,7 +24,7 @@ from PIL import Image
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
-from scenivid.errors import DataError
+from scenivid.errors import DataError, counted
 from scenivid.training.data.augment import Augment, draw, place
 from scenivid.training.data.images import Entry, decode, scan
 from scenivid.training.run.random_state import generator
@@ -126,7 +126,12 @@ def find_pairs(folder: Path, smallest: int = 32) -> tuple[tuple[Entry, Entry], .
             "names, or shards with KEY.source.png and KEY.target.png"
         )
     if alone:
-        _log.warning("%s: %d pairs used, %d images without a partner skipped", folder, len(keys), alone)
+        _log.warning(
+            "%s: %s used, %s without a partner skipped",
+            folder,
+            counted(len(keys), "pair"),
+            counted(alone, "image"),
+        )
     return tuple((sources[key], targets[key]) for key in keys)
 
 

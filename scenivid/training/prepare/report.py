@@ -11,7 +11,7 @@ from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import DependencyError
+from scenivid.errors import DependencyError, counted
 from scenivid.machine.atomic import whole
 from scenivid.training.prepare.judge import REASONS
 from scenivid.training.prepare.store import Row, Store
@@ -42,9 +42,10 @@ class Counts:
     def lines(self) -> list[str]:
         """The counts as lines of text."""
         said = [
-            f"{self.films} videos ({self.frames} frames) and {self.photographs} photographs: "
+            f"{counted(self.films, 'video')} ({counted(self.frames, 'frame')}) and "
+            f"{counted(self.photographs, 'photograph')}: "
             f"{self.kept + sum(self.dropped.values())} shots and photographs, {self.kept} kept, "
-            f"{self.pictures} images"
+            f"{counted(self.pictures, 'image')}"
         ]
         width = max((len(reason) for reason in self.dropped), default=0)
         said += [

@@ -22,7 +22,7 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
     """Add the routes below /looks."""
     place = studio.place
 
-    @router.get("/looks", summary="List your presets")
+    @router.get("/looks", summary="List your saved styles")
     def everything(request: Request) -> list[dict[str, Any]]:
         return [look.as_json() for look in looks.everything(place, user_of(request))]
 
@@ -30,7 +30,7 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
         "/looks",
         status_code=201,
         openapi_extra=body({"source": SOURCE}, {"at": SECONDS, "name": TEXT, **DIALS}),
-        summary="Save a preset: a name, options, and the frame for its thumbnail",
+        summary="Save a style: a name, options, and the frame for its thumbnail",
     )
     async def keep(request: Request) -> dict[str, Any]:
         own, choices = wanted(await json_of(request), ("source", "at", "name"))
@@ -44,16 +44,17 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
         name = str(own.get("name") or "")
         return (await run_in_threadpool(looks.keep, place, user, name, choices, still.after)).as_json()
 
-    @router.delete("/looks/{number}", status_code=204, summary="Delete a preset")
+    @router.delete("/looks/{number}", status_code=204, summary="Delete a saved style")
     def forget(number: str, request: Request) -> None:
         looks.forget(place, user_of(request), number)
 
-    @router.get("/looks/{number}/picture", summary="Get the thumbnail of a preset")
+    @router.get("/looks/{number}/picture", summary="Get the thumbnail of a saved style")
     def picture(number: str, request: Request) -> Response:
         return inline(looks.file_of(place, user_of(request), number, ".jpg"))
 
     @router.get(
-        "/looks/{number}/file", summary="Download a preset as TOML, with the option names of the command line"
+        "/looks/{number}/file",
+        summary="Download a saved style as TOML, with the option names of the command line",
     )
     def file(number: str, request: Request) -> Response:
         user = user_of(request)
@@ -65,7 +66,7 @@ def add_looks(router: APIRouter, studio: Studio) -> None:
 
     @router.get(
         "/looks/{number}/style",
-        summary="Download a preset as a style file for --style; a ZIP archive if it includes images",
+        summary="Download a saved style for --style; a ZIP archive if it includes images",
     )
     def style(number: str, request: Request) -> Response:
         name, content = looks.style_download(place, user_of(request), number)

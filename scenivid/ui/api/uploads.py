@@ -87,7 +87,9 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
         except InputError:
             part = sources.find(user, f"{UPLOAD}{number}").path
             if part in in_use(place, studio.queue):
-                raise ConfigError(f"{part.name} is used by a job or a preset: delete that first") from None
+                raise ConfigError(
+                    f"{part.name} is used by a job or a saved style: delete that first"
+                ) from None
         turns[number] += 1
         sources.drop_upload(part)
 

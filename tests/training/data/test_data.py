@@ -143,7 +143,7 @@ def test_both_sides_of_a_pair_get_the_same_crop_and_flip(
 ) -> None:
     make_pairs(tmp_path)
     pairs = find_pairs(tmp_path)
-    assert len(pairs) == 3 and "1 images without a partner" in caplog.text
+    assert len(pairs) == 3 and "1 image without a partner" in caplog.text
     items = PairSet(pairs, Augment(size=24, zoom_max=2.0), seed=0)
     for index in range(8):
         item = items[index]

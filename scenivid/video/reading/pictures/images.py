@@ -179,7 +179,7 @@ def missing_numbers(names: Sequence[str]) -> str:
         return ""  # numbers that don't count frames
     spans = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)
-    return f"{total} number{'s' if total > 1 else ''} missing from the image sequence: {spans}"
+    return f"{counted(total, 'number')} missing from the image sequence: {spans}"
 
 
 def is_animated(path: Path) -> bool:

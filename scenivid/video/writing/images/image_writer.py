@@ -10,7 +10,7 @@ from types import TracebackType
 import cv2
 import numpy as np
 
-from scenivid.errors import OutputError
+from scenivid.errors import OutputError, counted
 from scenivid.machine import atomic
 from scenivid.pixels import Clip, Pixels, StoredClip, interleaved
 from scenivid.video.formats import JPEG
@@ -125,9 +125,7 @@ class FolderWriter(VideoWriter):
                 atomic.publish(self._part, self._target, self._overwrite)
                 others = len(_visible(self._target)) - self._count
                 if others > 0:
-                    self.notes.append(
-                        f"{others} other file{'s' if others > 1 else ''} in {self._target} left unchanged"
-                    )
+                    self.notes.append(f"{counted(others, 'other file')} in {self._target} left unchanged")
         finally:
             if self._own:
                 atomic.discard(self._part)  # there no more once published

@@ -16,6 +16,7 @@ from av.stream import Disposition, Stream
 from av.subtitles.stream import SubtitleStream
 from av.video.stream import VideoStream
 
+from scenivid.errors import counted
 from scenivid.video.container import open_container, packets_of
 from scenivid.video.formats import Container
 from scenivid.video.info import VideoInfo
@@ -111,7 +112,7 @@ def choose(
     }
     for kind, names in left_out.items():
         noun = kind if kind in {"attachment", "cover"} else f"{kind} track"
-        tracks = f"{len(names)} {noun}{'s' if len(names) > 1 else ''} ({', '.join(names)})"
+        tracks = f"{counted(len(names), noun)} ({', '.join(names)})"
         why = reasons.get(kind, f"can't be stored in {container.suffix}")
         choice.notes.append(f"{tracks} omitted: {why}")
     return choice

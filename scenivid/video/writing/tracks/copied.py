@@ -16,6 +16,7 @@ from av.error import FFmpegError
 from av.packet import Packet
 from av.stream import Stream
 
+from scenivid.errors import counted
 from scenivid.video.container import TEXT_ERRORS, plain_text
 from scenivid.video.writing.tracks.window import Window
 
@@ -148,11 +149,7 @@ class CopiedTrack(Track):
             (self.repeated, "duplicated and dropped"),
             (self.retimed, "with non-increasing timestamps, shifted forward"),
         )
-        return [
-            f"{self._label}: {count} packet{'s' if count > 1 else ''} {what}"
-            for count, what in kinds
-            if count
-        ]
+        return [f"{self._label}: {counted(count, 'packet')} {what}" for count, what in kinds if count]
 
     def close(self) -> None:
         """Release the trial."""

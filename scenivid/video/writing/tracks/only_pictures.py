@@ -6,6 +6,7 @@ from collections import Counter
 
 from av.stream import Disposition
 
+from scenivid.errors import counted
 from scenivid.video.container import open_container
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.times.clock import Clock
@@ -16,11 +17,11 @@ from scenivid.video.writing.tracks.captions import captions_of
 def left_out(info: VideoInfo, why: str) -> list[str]:
     """Sentences about all that the source carries beside its pictures, each with the reason."""
     notes = [
-        f"{count} {kind} track{'s' if count > 1 else ''} omitted: {why}"
+        f"{counted(count, f'{kind} track')} omitted: {why}"
         for count, kind in ((len(info.audio), "audio"), (info.subtitles, "subtitle"))
         if count
     ]
-    others = [f"{count} {name}{'s' if count > 1 else ''}" for name, count in _others(info).items()]
+    others = [counted(count, name) for name, count in _others(info).items()]
     others += info.side_data.without(SideData())
     return notes + ([f"{', '.join(others)} omitted: {why}"] if others else [])
 

@@ -16,6 +16,7 @@ from av.error import FFmpegError
 from av.packet import Packet
 from av.stream import Stream
 
+from scenivid.errors import counted
 from scenivid.video.container import open_container, packets_of, plain_text
 from scenivid.video.formats import Container
 from scenivid.video.info import VideoInfo
@@ -248,7 +249,9 @@ class Tracks:
                     return
                 reading = continuous(packets_of(self._source, streams), self._clock)
         if failures:
-            self._choice.notes.append(f"{self._info.path}: {failures} errors in the audio or subtitles")
+            self._choice.notes.append(
+                f"{self._info.path}: {counted(failures, 'error')} in the audio or subtitles"
+            )
 
     def _timed(self, packet: Packet[Any]) -> bool:
         """Give the packet both its times; False for one without any."""
