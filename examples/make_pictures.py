@@ -21,6 +21,7 @@ from steady_any_network import Restless
 
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet
+from scenivid.painted.film import painted_settings
 
 AT = Fraction(1)
 SHOWN = ("aozora", "cel", "gouache")
@@ -40,6 +41,7 @@ def main() -> None:
         place = Path(scratch)
         stills(clip, more, place, pictures)
         skies(clip, place, pictures)
+        keyframe(clip, place, pictures)
         before_after(clip, place, pictures)
         flicker(clip, place, pictures)
 
@@ -50,15 +52,17 @@ def stills(clip: Path, more: list[Path], place: Path, pictures: Path) -> None:
     stylize(clip, frame, StylizeSettings(style="none", start=AT, duration=Fraction(1, 100)))
     images = [frame, *more]
 
-    def detail(image: Path, **options: Any) -> Image.Image:
+    def detail(image: Path, zoom: int = 1, **options: Any) -> Image.Image:
         stylize(image, place / "result.png", StylizeSettings(overwrite=True, **options))
         whole = Image.open(place / "result.png").convert("RGB")
         left = (whole.width - DETAIL[0]) // 2
         top = round((whole.height - DETAIL[1]) * (0.8 if whole.width > whole.height else 0.05))
-        return whole.crop((left, top, left + DETAIL[0], top + DETAIL[1]))
+        width, height = (side // zoom for side in DETAIL)
+        left, top = left + (DETAIL[0] - width) // 2, top + DETAIL[1] - height
+        return whole.crop((left, top, left + width, top + height))
 
     styles = {"source": "none"} | {name: name for name in SHOWN}
-    shown = [(label, detail(image, style=style)) for image in images for label, style in styles.items()]
+    shown = [(label, detail(image, 2, style=style)) for image in images for label, style in styles.items()]
     save(contact_sheet(shown, DETAIL[0], len(styles)), pictures / "strip.jpg")
     shown = [(style, detail(image, style=style)) for image in (frame, images[-1]) for style in TEXTURED]
     save(contact_sheet(shown, DETAIL[0], len(TEXTURED)), pictures / "textures.jpg")
@@ -67,7 +71,8 @@ def stills(clip: Path, more: list[Path], place: Path, pictures: Path) -> None:
         ("ink", images[-1], "cel", (0, 0.5, 1)),
         ("paint", frame, "aozora", (360, 540, 720)),
     ):
-        shown = [(f"--{option} {value}", detail(image, style=style, **{option: value})) for value in values]
+        zoom = 2 if option == "ink" else 1  # lines are only one or two pixels wide
+        shown = [(f"--{option} {one}", detail(image, zoom, style=style, **{option: one})) for one in values]
         save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{option}.jpg")
 
 
@@ -85,6 +90,28 @@ def skies(clip: Path, place: Path, pictures: Path) -> None:
         for number, (label, settings) in enumerate(variants.items())
     ]
     save(contact_sheet(shown, 800, 2), pictures / "skies.jpg")
+
+
+def keyframe(clip: Path, place: Path, pictures: Path) -> None:
+    """A keyframe and a later frame. A watercolour with added balloons stands in for a painter's work."""
+    short, key = place / "short.mkv", place / "00000.png"
+    stylize(clip, short, replace(MOVING, style="none", size="540p", codec="ffv1"))
+    stylize(short, key, StylizeSettings(style="watercolor", sky="dusk", duration=Fraction(1, 100)))
+    painting = Image.open(key).convert("RGB")
+    pen = ImageDraw.Draw(painting)
+    for x, y, colour in ((250, 330, "#e8476f"), (520, 300, "#ffd34d"), (700, 350, "#4db8ff")):
+        pen.line([(x, y), (x + 6, y + 75)], "#3a2a30", 2)
+        pen.ellipse((x - 20, y - 26, x + 20, y + 26), colour, "#3a2a30", 2)
+    painting.save(key)
+    source = frames(short, place / "unpainted", StylizeSettings(style="none"))
+    result = frames(short, place / "propagated", painted_settings(short, key, StylizeSettings()))
+    shown = [
+        ("first frame", source[0]),
+        ("painted keyframe", painting),
+        ("1.5 s later", source[-1]),
+        ("propagated result", result[-1]),
+    ]
+    save(contact_sheet(shown, 640, 2), pictures / "painted.jpg")
 
 
 def before_after(clip: Path, place: Path, pictures: Path) -> None:
