@@ -1,5 +1,5 @@
 site_name: scenivid
-site_description: Turn real footage into anime-style footage that does not flicker.
+site_description: Turn real footage into anime-style video, with deflickering.
 docs_dir: docs
 site_dir: build/site
 theme:

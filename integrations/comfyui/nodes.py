@@ -50,7 +50,7 @@ class ScenividStylizeFrames:
     FUNCTION = "stylize"
     RETURN_TYPES = ("IMAGE",)
     RETURN_NAMES = ("images",)
-    DESCRIPTION = "Stylizes the frames of one video, in order, without flicker."
+    DESCRIPTION = "Stylizes and deflickers the frames of one video, in order."
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:

@@ -24,7 +24,7 @@ _MISSING = 8
 
 
 class ScenividSteadyPainted:
-    """The frames of a video, and the same painted one by one, in; the painted ones without flicker out."""
+    """Deflickers frames that were stylized one by one, given the frames of their source."""
 
     CATEGORY = "scenivid"
     FUNCTION = "steady"
