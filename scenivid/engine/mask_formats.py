@@ -92,7 +92,7 @@ def _has_class_numbers(grey: Pixels) -> bool:
     steps = np.abs(np.concatenate([np.diff(classes, axis=axis).ravel() for axis in (0, 1)]))
     borders = np.count_nonzero(steps)
     is_gradient = len(np.unique(classes)) > 4 and np.count_nonzero(steps == 1) > 0.9 * borders
-    return borders < 0.5 * area and not is_gradient
+    return bool(borders < 0.5 * area and not is_gradient)
 
 
 def _is_flat(rgb: Plane) -> bool:

@@ -63,7 +63,8 @@ def draw_paper(canvas: Canvas, display_size: tuple[int, int], ground: Ground, pa
         cv.addWeighted(plane, white, luma, tint, 0, dst=plane)
     relief = cv.resize(relief, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
     if canvas.size[0] > 2.7 * ground.image.size[0]:  # without finer fibres, a large frame looks out of focus
-        fibres = resized(ground.anchored(paper.anchor).rigid(patterns.tooth(0.6), display_size), canvas.size)
+        fibres = ground.anchored(paper.anchor).rigid(patterns.tooth(0.6), display_size)
+        fibres = cv.resize(fibres, canvas.size[::-1], interpolation=cv2.INTER_AREA)
         gain = 0.0009 * paper.tooth
         cv.addWeighted(relief, 1, fibres, gain, -128 * gain, dst=relief, dtype=cv2.CV_32F)
     np.multiply(canvas.luma, relief, out=canvas.luma)

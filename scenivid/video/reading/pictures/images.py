@@ -173,9 +173,9 @@ def missing_numbers(names: Sequence[str]) -> str:
     if len(names) < 2 or not all(numbers):
         return ""
     rests = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
-    counted = [int(found[-1]) for found in numbers]
-    jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(counted) if b - a > 1]
-    if len(rests) > 1 or not jumps or counted[-1] - counted[0] > 4 * len(names):
+    indices = [int(found[-1]) for found in numbers]
+    jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(indices) if b - a > 1]
+    if len(rests) > 1 or not jumps or indices[-1] - indices[0] > 4 * len(names):
         return ""  # numbers that don't count frames
     spans = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)
