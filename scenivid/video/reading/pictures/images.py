@@ -15,7 +15,7 @@ import numpy as np
 import numpy.typing as npt
 from PIL import Image
 
-from scenivid.errors import InputError, listed
+from scenivid.errors import InputError, counted, listed
 from scenivid.machine import cloud
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large
