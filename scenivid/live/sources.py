@@ -31,6 +31,7 @@ from scenivid.video.container import (
     video_stream,
 )
 from scenivid.video.describe import describe
+from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.reading.clips import clips_of
 from scenivid.video.reading.decoding import decode
@@ -115,7 +116,7 @@ def _camera(name: str) -> Generator[Shot, None, None]:
 def _file(path: Path, how: ReadSettings) -> Generator[Shot, None, None]:
     live = is_pipe(path)
     with open_video(path, how=how) as reader:
-        yield from _shots(reader.sdr_clips(1), reader.info.start, live)
+        yield from _shots(reader.sdr_clips(1), reader.info, live)
 
 
 def _address(url: str, how: ReadSettings) -> Generator[Shot, None, None]:
@@ -166,7 +167,7 @@ def _contained(container: InputContainer, name: Path, how: ReadSettings) -> Iter
             yield _stamped(frame, number)
 
     clips = clips_of(timed(), info, 1, Findings(name))
-    yield from _shots((as_sdr(clip, info) for clip in clips), info.start, live)
+    yield from _shots((as_sdr(clip, info) for clip in clips), info, live)
 
 
 def _stamped(frame: VideoFrame, number: int) -> VideoFrame:
@@ -175,7 +176,10 @@ def _stamped(frame: VideoFrame, number: int) -> VideoFrame:
     return frame
 
 
-def _shots(clips: Iterator[Clip], start: Fraction, live: bool) -> Iterator[Shot]:
+def _shots(clips: Iterator[Clip], info: VideoInfo, live: bool) -> Iterator[Shot]:
+    """The frames with square pixels, which the viewer and the effects assume."""
     for clip in clips:
         pixels = interleaved(of_depth(clip.array[0], np.uint8))
-        yield Shot(pixels, None if live else max(Fraction(0), clip.pts[0] - start))
+        if info.sample_aspect != 1:
+            pixels = np.asarray(cv2.resize(pixels, info.square_size), np.uint8)
+        yield Shot(pixels, None if live else max(Fraction(0), clip.pts[0] - info.start))

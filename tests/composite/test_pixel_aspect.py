@@ -9,11 +9,13 @@ import pytest
 from landscapes import as_bytes, by_colour, canvas, drawn, landscape
 
 import scenivid
+from scenivid.live import sources
 from scenivid.stages.composite.light import NO_GLOW, Glow
 from scenivid.stages.composite.scene import Scene
 from scenivid.stages.composite.sky.layer import Sky
 from scenivid.stages.composite.textures.layer import Medium
 from scenivid.stages.composite.textures.parameters import Film, Paper, Pen, Screentone, Textures, Wash
+from scenivid.video.reading.settings import ReadSettings
 
 HILLS = cv2.GaussianBlur(landscape(216, 384), (0, 0), 1.5)
 HILLS[150:190, 100:140], HILLS[150:200, 200:300] = (0.9, 0.9, 0.4), 0.4
@@ -76,6 +78,7 @@ def test_the_engine_gives_layers_the_pixel_aspect_of_the_output(tmp_path, monkey
     scenivid.stylize(source, tmp_path / "out.mp4", settings)
     list(scenivid.frames(source, settings))
     assert seen == {aspect}
+    assert {shot.pixels.shape for shot in sources._file(source, ReadSettings())} == {(216, 384, 3)}  # live
 
 
 def test_glow_without_highlights_gets_a_note():
