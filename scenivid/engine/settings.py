@@ -10,6 +10,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, field, fields, replace
 from fractions import Fraction
+from inspect import signature
 from math import inf
 from numbers import Real
 from pathlib import Path
@@ -227,9 +228,22 @@ class StylizeSettings:
         vars(settings)["_passed"] = {*kwargs, *(one.name for one in fields(cls)[: len(args)])}
         return settings
 
+    def __init_subclass__(cls, **options: Any) -> None:
+        """Let a subclass define `__post_init__(self)`, although `__init__` passes `look` to it."""
+        super().__init_subclass__(**options)
+        own = cls.__post_init__
+
+        def post_init(self: Self, *values: Any) -> None:
+            if values and isinstance(values[0], Look):
+                self._inherit(values[0])
+                values = values[1:]
+            own(self, *values)
+
+        if "look" not in signature(own).parameters:
+            cls.__post_init__ = post_init  # type: ignore[method-assign,assignment]
+
     def __post_init__(self, look: Look = _UNREAD) -> None:  # noqa: RUF033 (mypy sees no InitVar)
-        object.__setattr__(self, "style", spelled(os.fspath(self.style)))
-        self._inherit(look)
+        self._inherit(self.look if look is _UNREAD else look)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
@@ -245,14 +259,15 @@ class StylizeSettings:
         _ = self.reading
 
     def _inherit(self, before: Look) -> None:
-        """Fill in the options that are left to the style."""
-        passed = vars(self).pop("_passed")
+        """Fill in the options that are left to the style. A subclass's own defaults count as passed."""
+        object.__setattr__(self, "style", spelled(os.fspath(self.style)))
+        passed = vars(self).pop("_passed", LOOK_OPTIONS)
         look = before if before.style == self.style else look_of(self.style, _check_in_file)
         inherited = {}
         for name in LOOK_OPTIONS:
             value, default = getattr(self, name), getattr(StylizeSettings, name)
             carried = name in before.inherited and value == before.inherited[name]
-            if name not in passed or value is None is default or carried:
+            if (name not in passed and value == default) or value is None is default or carried:
                 inherited[name] = look.options.get(name, default)
         vars(self).update(inherited, look=replace(look, inherited=inherited))
 
