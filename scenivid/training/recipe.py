@@ -20,6 +20,7 @@ TOML knows no null: write "none" for an optional value.
 from __future__ import annotations
 
 import dataclasses
+import logging
 import math
 import reprlib
 import tomllib
@@ -35,6 +36,7 @@ from scenivid.machine.names import as_stored
 from scenivid.machine.toml import read_toml
 from scenivid.training.former_keys import translate
 
+_log = logging.getLogger(__name__)
 R = TypeVar("R")
 _HUGE = 2**63 - 1
 """Upper limit where there is none: TOML's largest integer."""
@@ -113,6 +115,10 @@ def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) 
             raise ConfigError(f"recipe {path} can't be read: {exc}") from exc
     own = getattr(cls, "program", None)
     if own is not None and values.get("program", own) != own:
+        # train/recipes/aozora.toml was a recipe of `train lite`, which is now lite-aozora.toml.
+        if own == "lite" and path is not None and (renamed := path.with_name(f"lite-{path.name}")).is_file():
+            _log.warning("%s is a recipe of `scenivid train %s`: using %s", path, values["program"], renamed)
+            return load_recipe(cls, renamed, overrides)
         raise ConfigError(f"{path} is a recipe of `scenivid train {values['program']}`, not of {own}")
     translate(own, values)
     given: dict[str, Any] = {}
