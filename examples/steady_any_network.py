@@ -3,6 +3,7 @@
     python examples/steady_any_network.py examples/clip.mp4 flickering.mp4 steady.mp4
 
 A model is a `Stylizer` with a card and one method; the engine does the rest.
+This example needs the `torch` extra.
 """
 
 from __future__ import annotations

@@ -8,13 +8,12 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-import torch
+import numpy as np
 
 from scenivid import Clip, WriterSettings, open_video, open_writer
-from scenivid.pixels import to_float, to_pixels
 
 
-def poster(image: torch.Tensor) -> torch.Tensor:
+def poster(image: np.ndarray) -> np.ndarray:
     """Six levels a channel. [N, 3, H, W] in [0, 1]."""
     return (image * 5).round() / 5
 
@@ -25,6 +24,7 @@ with (
     open_writer(output, reader.info, WriterSettings(overwrite=True)) as writer,
 ):
     for clip in reader.clips(batch=8):
-        styled = to_pixels(poster(to_float(clip.pixels)), writer.dtype)
+        white = np.iinfo(clip.array.dtype).max  # 255, or 65535 for more than 8 bits
+        styled = (poster(clip.array / white) * white).round().astype(clip.array.dtype)
         writer.write(Clip(styled, clip.pts, clip.durations))
 print(f"{output}: {reader.info.width}x{reader.info.height}, decoded by {reader.decoder}")

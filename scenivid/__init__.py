@@ -52,6 +52,7 @@ if TYPE_CHECKING:
     from scenivid.flow.consistency import Motion, estimate_motion
     from scenivid.flow.estimators import FlowEstimator, open_estimator
     from scenivid.machine.cores import Threads
+    from scenivid.painted.film import painted_settings
     from scenivid.pixels import Clip, Layout, StoredClip
     from scenivid.stages.composite.effects import Effects
     from scenivid.stages.composite.textures.parameters import (
@@ -65,7 +66,8 @@ if TYPE_CHECKING:
     )
     from scenivid.stages.deflicker.tensors import Memory, steady
     from scenivid.stages.stylize.keyframes import Doubt, Keyframe, Keyframes
-    from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
+    from scenivid.styles.card import ModelCard, read_card
+    from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
     from scenivid.styles.interface import Stylizer
     from scenivid.styles.onnx.options import OnnxOptions
     from scenivid.styles.zoo import load_style
@@ -93,12 +95,14 @@ _NAMES = {
     "batch.jobs": "Job Result find_jobs run_jobs",
     "batch.sources": "PassedOver",
     "machine.cores": "Threads",
+    "painted.film": "painted_settings",
     "pixels": "Clip Layout StoredClip",
     "stages.composite.effects": "Effects",
     "stages.composite.textures.parameters": "Film Paper Pen Posterize Screentone Textures Wash",
     "stages.stylize.keyframes": "Doubt Keyframe Keyframes",
     "stages.deflicker.tensors": "Memory steady",
-    "styles.checkpoint": "ModelCard load_checkpoint read_card save_checkpoint",
+    "styles.card": "ModelCard read_card",
+    "styles.checkpoint": "load_checkpoint save_checkpoint",
     "styles.onnx.options": "OnnxOptions",
     "styles.interface": "Stylizer",
     "styles.zoo": "load_style",
@@ -180,6 +184,7 @@ __all__ = [
     "open_estimator",
     "open_video",
     "open_writer",
+    "painted_settings",
     "probe",
     "read_card",
     "run_jobs",
@@ -198,7 +203,7 @@ def __getattr__(name: str) -> Any:
     except ModuleNotFoundError as error:
         from scenivid.machine.lazy import understood
 
-        raise understood(error) from error
+        raise understood(error, "eval" if _HOME[name] == "evaluation.images" else "torch") from error
 
 
 def __dir__() -> list[str]:

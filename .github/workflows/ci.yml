@@ -27,6 +27,7 @@ jobs:
       - run: python -m pip install .
       - run: scenivid doctor
       - run: scenivid weights fetch faces
+      - run: scenivid stylize examples/clip.mp4 anime.mp4 --duration 0.2 --style anime
       - run: scenivid stylize examples/clip.mp4 out.mp4 --duration 1
       - run: scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --style cel --resume
       - run: scenivid batch frames/ pictures/ --as pictures

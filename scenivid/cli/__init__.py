@@ -95,7 +95,7 @@ def cli() -> None:
     """
 
 
-_EXTRAS = {"train": "train", "learn": "train", "eval": "eval"}
+_EXTRAS = {"train": "train", "learn": "train", "eval": "eval", "export": "onnx"}
 """The extra that installs what each of these commands needs."""
 
 

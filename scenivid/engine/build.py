@@ -30,7 +30,7 @@ from scenivid.stages.stylize.like import Untouched
 from scenivid.stages.unchanged import Count, PassOn
 from scenivid.styles.families import enlarged_size
 from scenivid.styles.interface import Stylizer, as_stylizer
-from scenivid.styles.onnx.options import OnnxOptions
+from scenivid.styles.onnx.options import OnnxOptions, no_style_wanted
 from scenivid.styles.tiling import auto_tile
 from scenivid.video.reading.pictures.images import RATE_HZ
 
@@ -257,8 +257,6 @@ def _refuse(request: Request) -> None:
     """Raise ConfigError for settings that don't go together."""
     settings = request.settings
     if settings.model == "none" and (settings.style_image or settings.style_predictor):
-        from scenivid.styles.onnx.style_inputs import no_style_wanted
-
         raise no_style_wanted("none")
     network = settings.model.lower().endswith(".onnx")
     if request.stylizer is None and settings.onnx != OnnxOptions() and not network:

@@ -13,6 +13,7 @@ from scenivid.engine.look import LOOK_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
+from scenivid.styles.card import check_kind
 from scenivid.styles.offered import check_name
 from scenivid.styles.places import embedded_dir, models_dir, preset_of
 from scenivid.styles.style_file import OPTION_KEYS, REMOVABLE, as_toml, is_style_file
@@ -101,6 +102,8 @@ def _values(settings: StylizeSettings, description: str) -> dict[str, Any]:
         base = Path(model) if model.lower().endswith(".onnx") else find(model)
         if not base.is_file():
             raise ConfigError(f"{model}: no such file")
+        if base.suffix.lower() != ".onnx":
+            check_kind(base)
     values = _overlaid(model_values(model), look.file.values) | {"base": base}
     for key, name in zip(OPTION_KEYS, LOOK_OPTIONS, strict=True):
         value = getattr(settings, name)

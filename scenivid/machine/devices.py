@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import re
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
@@ -14,7 +15,9 @@ from scenivid.machine.lazy import torch
 
 def is_cpu(name: str) -> bool:
     """Whether `name` stands for the CPU, without loading torch if the name is enough."""
-    return name == "cpu" or (name == "auto" and (find_spec("torch") is None or not _may_have_cuda()))
+    return name in ("cpu", "cpu:0") or (
+        name == "auto" and (find_spec("torch") is None or not _may_have_cuda())
+    )
 
 
 def resolve_device(name: str) -> torch.device:
@@ -27,12 +30,9 @@ def resolve_device(name: str) -> torch.device:
     """
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() and not why_idle(0) else "cpu")
-    try:
-        device = torch.device(name)
-    except RuntimeError as exc:
-        raise ConfigError(f"unknown device {name!r}: use {_KNOWN}") from exc
-    if device.type not in _COUNTS:
-        raise ConfigError(f"device {name!r} is not supported: use {_KNOWN}")
+    if not re.fullmatch(rf"({'|'.join(_COUNTS)})(:(0|[1-9][0-9]?))?", name):  # before torch is asked for
+        raise ConfigError(f"unknown device {name!r}: use {_KNOWN}")
+    device = torch.device(name)
     count = _COUNTS[device.type]()
     if (device.index or 0) >= count:
         kind = device.type.upper()
@@ -87,9 +87,15 @@ def choose_dtype(precision: str, device: torch.device) -> torch.dtype:
         )
     if precision not in known:
         raise ConfigError(f"unknown precision {precision!r}; expected auto, {', '.join(known)}")
-    if precision == "fp16" and device.type == "cpu":
-        raise ConfigError("fp16 is not supported on CPUs; use --precision bf16 or fp32")
+    if device.type == "cpu":
+        check_cpu_precision(precision)
     return known[precision]
+
+
+def check_cpu_precision(precision: str) -> None:
+    """Raise a ConfigError for a precision that only GPUs have."""
+    if precision == "fp16":
+        raise ConfigError("fp16 is not supported on CPUs; use --precision bf16 or fp32")
 
 
 def multiplies_bfloat16(device: torch.device) -> bool:

@@ -71,8 +71,8 @@ class Placed:
 
 
 def painted_settings(
-    source: Path,
-    painted: Path,
+    source: Path | str,
+    painted: Path | str,
     settings: StylizeSettings,
     minutes: float = MINUTES,
     shown: Shown = _silent,
@@ -96,7 +96,7 @@ def painted_settings(
         InputError: the video can't be read.
         ConfigError: it is a pipe.
     """
-    paths = sorted(pictures_in(painted), key=_saved)
+    source, paths = Path(source), sorted(pictures_in(Path(painted)), key=_saved)
     index = cache.file_for(
         source, settings, [part for path in paths for part in (path.name, path.read_bytes())]
     )

@@ -12,6 +12,7 @@ from typing import Any
 from safetensors import SafetensorError, safe_open
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
 KEY = "scenivid"
 """Key of the card in the file's header."""
@@ -94,6 +95,11 @@ def read_card(path: Path | str) -> ModelCard:
     return _parse_card(path, metadata[KEY])
 
 
+def header_of(card: ModelCard) -> dict[str, str]:
+    """The metadata of a safetensors file that has this card."""
+    return {"format": "pt", KEY: json.dumps({"version": VERSION, **asdict(card)}, ensure_ascii=False)}
+
+
 def check_kind(path: Path) -> None:
     """Tell safetensors from what people pass by mistake, by the first bytes.
 
@@ -114,7 +120,7 @@ def check_kind(path: Path) -> None:
         )
     length = int.from_bytes(head[:8], "little")
     if size < 10 or head[8:9] != b"{" or length > _LONGEST_HEADER:
-        raise CheckpointError(f"{path} is not a safetensors file ({size} bytes)")
+        raise CheckpointError(f"{path} {_mistaken_for(path) or f'is not a safetensors file ({size} bytes)'}")
     if size < 8 + length:
         raise CheckpointError(f"{path} is incomplete ({size} bytes); copy or download it again")
 
@@ -126,6 +132,25 @@ def is_pickle(head: bytes) -> bool:
     """
     pickled = head[:1] == b"\x80" and head[1:2] in (b"\x02", b"\x03", b"\x04", b"\x05")
     return head[:4] == b"PK\x03\x04" or (pickled and head[8:9] != b"{")
+
+
+def _mistaken_for(path: Path) -> str | None:
+    """What a file is that was passed in place of a style, and what to do; None if it is named as weights."""
+    suffix = path.suffix.lower()
+    if suffix in (".safetensors", ".pth", ".pt", ".ckpt", ".bin"):
+        return None
+    if suffix in (".txt", ".rtf", ""):
+        name = f"{path.stem.removesuffix('.toml')}.toml"
+        return f"is not read as a style file: rename it to {name}, and save it as plain text"
+    if suffix == ".cube":
+        return f'is a LUT, not a style: pass it with --lut, or write lut = "{path.name}" in a style file'
+    if suffix in (*STILL_SUFFIXES, ".heic", ".avif", ".gif"):
+        return "is an image, not a style: pass it with --like to use its colours"
+    if suffix in VIDEO_SUFFIXES:
+        return "is a video, not a style: save a frame with `scenivid frame`, and pass that with --like"
+    if suffix == ".onnx":
+        return "is an ONNX model, which has no model card and isn't installed: pass it with --style"
+    return "is not a style: expected a .toml, .safetensors or .onnx file"
 
 
 def _parse_card(path: Path, text: str) -> ModelCard:

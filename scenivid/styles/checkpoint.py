@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import json
 import math
 from collections.abc import Callable, Mapping
-from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -18,7 +16,7 @@ from torch.overrides import TorchFunctionMode
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.atomic import whole
-from scenivid.styles.card import KEY, UNKNOWN_LICENCE, VERSION, ModelCard, check_kind, is_pickle, read_card
+from scenivid.styles.card import UNKNOWN_LICENCE, ModelCard, check_kind, header_of, is_pickle, read_card
 from scenivid.styles.families import families, family_of
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 
@@ -83,8 +81,7 @@ def save_checkpoint(
 
 def write_tensors(path: Path, tensors: Mapping[str, Tensor], card: ModelCard) -> None:
     """Write a state dict unchanged; see `save_checkpoint`."""
-    header = {"format": "pt", KEY: json.dumps({"version": VERSION, **asdict(card)}, ensure_ascii=False)}
-    blob = save(dict(tensors), metadata=header)
+    blob = save(dict(tensors), metadata=header_of(card))
     with whole(path) as part:
         part.write_bytes(blob)
 

@@ -6,36 +6,26 @@ pickled state dict; it is read with `weights_only=True`, checked key by key, and
 
 from __future__ import annotations
 
-import hashlib
 import logging
 import re
 import tempfile
-from collections.abc import Mapping
 from dataclasses import replace
 from http.client import HTTPException
+from importlib.util import find_spec
 from pathlib import Path
 
-from torch import nn
+from safetensors.numpy import save
 
 from scenivid.errors import CheckpointError
-from scenivid.styles.checkpoint import (
-    ModelCard,
-    check_kind,
-    is_pickle,
-    load_checkpoint,
-    load_strictly,
-    read_card,
-    read_tensors,
-    save_checkpoint,
-)
-from scenivid.styles.offered import PUBLISHED, check_name, kept_at
+from scenivid.machine.atomic import whole
+from scenivid.styles.card import ModelCard, check_kind, header_of, is_pickle, read_card
+from scenivid.styles.graph_style import graph_style
+from scenivid.styles.graph_weights import read_arrays
+from scenivid.styles.offered import PUBLISHED, check_name, is_here, kept_at
 from scenivid.styles.places import installed_file, models_dir
-from scenivid.styles.training_run import style_of_run
-from scenivid.styles.translator.network import Translator
-from scenivid.weights.catalogue import NON_COMMERCIAL
 from scenivid.weights.entry import Published
+from scenivid.weights.network import failure_reason
 from scenivid.weights.published import alone, fetch_published, retrieve
-from scenivid.weights.torch_file import read_state, read_torch
 
 _LARGEST = 200_000_000
 """Bytes after which a download is given up, as it can't be the generator."""
@@ -60,12 +50,17 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
         if not _is_pickled(path):
             raise
         card = None
-    if card is not None:
-        network, card = load_checkpoint(path)
+    if card is not None and find_spec("torch") is None and graph_style(path, "fp32", 1.0) is not None:
         card = replace(card, name=name)
+        with whole(target) as part:
+            part.write_bytes(save(read_arrays(path), header_of(card)))
     else:
-        network, card = _foreign(path, name)
-    save_checkpoint(target, network, card)
+        from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
+        from scenivid.styles.training_run import read_foreign
+
+        network, card = load_checkpoint(path) if card else read_foreign(path, name, _is_pickled(path))
+        card = replace(card, name=name)
+        save_checkpoint(target, network, card)
     _log.info("%s kept as %s (%s)", path, target, card.licence)
     return card
 
@@ -104,61 +99,35 @@ def _fetch(entry: Published, local: Path, folder: Path) -> None:
     if local.is_file():
         import_checkpoint(local, entry.name, folder)
         return
-    _log.warning("downloading %s (%s)", entry.url, entry.licence)
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
-        fetched = Path(scratch) / entry.file
-        try:
-            retrieve(entry.url, fetched, largest=_LARGEST)
-        except (HTTPException, OSError, ValueError) as exc:
-            reason = getattr(exc, "reason", None) or exc
-            raise CheckpointError(
-                f"can't download {entry.url} ({reason}); download {entry.file} manually and put it at {local}"
-            ) from exc
+        _download(entry, fetched := Path(scratch) / entry.file, local)
         import_checkpoint(fetched, entry.name, folder)
 
 
+def _download(entry: Published, path: Path, local: Path) -> None:
+    _log.warning("downloading %s (%s)", entry.url, entry.licence)
+    try:
+        retrieve(entry.url, path, largest=_LARGEST)
+    except (HTTPException, OSError, ValueError) as exc:
+        raise CheckpointError(
+            f"can't download {entry.url} ({failure_reason(exc)}); download {entry.file} manually and put it "
+            f"at {local}"
+        ) from exc
+
+
 def obtain(entry: Published) -> Path:
-    """Any file of the catalogue, downloaded unless it is here; a style is converted as well.
+    """Any file of the catalogue, downloaded unless it is here. Without torch, a style is converted later.
 
     Raises:
         CheckpointError: It can't be had; says what to fetch and where to put it.
     """
-    return fetch(entry) if entry in PUBLISHED else fetch_published(entry)
-
-
-def _foreign(path: Path, name: str) -> tuple[nn.Module, ModelCard]:
-    """Without a card of ours: a checkpoint of our training, or the official generator."""
-    if _is_pickled(path):
-        held = read_torch(path)
-        if isinstance(held, Mapping) and {"recipe", "state"} <= held.keys():
-            return style_of_run(path, name, held)
-        if isinstance(held, Mapping) and {"g_ema", "g"} & held.keys():
-            raise CheckpointError(
-                f"{path} is a StyleGAN2: it generates images and can't stylize them; `scenivid train pairs` "
-                "and `train translator` make a style with it"
-            )
-    return _official(path, name)
-
-
-def _official(path: Path, name: str) -> tuple[Translator, ModelCard]:
-    if _is_pickled(path):  # saved from a parallel wrapper, its names begin with "module."
-        tensors = {key.removeprefix("module."): value for key, value in read_state(path).items()}
-    else:
-        tensors = read_tensors(path)
-    network = Translator()
-    load_strictly(network, tensors, str(path))
-    digest = hashlib.sha256(path.read_bytes()).hexdigest()
-    card = ModelCard(
-        name=name,
-        architecture="translator",
-        description="Generator of Scenimefy (Jiang et al., ICCV 2023), converted from the user's own copy",
-        licence=f"{NON_COMMERCIAL}; if the file is not theirs, its own",
-        commercial_use=False,
-        data=("real: LHQ landscapes", "anime: frames of nine films by Makoto Shinkai"),
-        recipe="published weights",
-        notes=f"converted from {path.name}, sha256 {digest}",
-    )
-    return network, card
+    if entry not in PUBLISHED:
+        return fetch_published(entry)
+    if find_spec("torch") is not None or installed_file(f"{entry.name}.safetensors").is_file():
+        return fetch(entry)
+    if not is_here(entry):
+        _download(entry, kept_at(entry), kept_at(entry))
+    return kept_at(entry)
 
 
 def _is_pickled(path: Path) -> bool:

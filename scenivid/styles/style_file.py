@@ -24,6 +24,7 @@ from typing import Any
 
 from scenivid.errors import ConfigError
 from scenivid.machine.names import as_stored
+from scenivid.machine.places import misnamed_config
 from scenivid.machine.toml import read_toml
 
 OPTION_KEYS = (
@@ -146,7 +147,7 @@ def _keys(path: Path) -> dict[str, Any]:
     """The keys of one file, spelled as in `KEYS`."""
     try:
         if not path.is_file():
-            raise ConfigError(f"{path}: no such style file")
+            raise ConfigError("; ".join(filter(None, (f"{path}: no such style file", misnamed_config(path)))))
         if path.stat().st_size > _LARGEST:
             raise ConfigError(f"{path} is not a style file: it is larger than {_LARGEST // 1024} KB")
         values = read_toml(path)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -9,8 +10,11 @@ from typing import Any
 from torch import nn
 
 from scenivid.errors import CheckpointError
-from scenivid.styles.checkpoint import ModelCard, architectures, load_strictly
+from scenivid.styles.checkpoint import ModelCard, architectures, load_strictly, read_tensors
 from scenivid.styles.terms import non_commercial, terms
+from scenivid.styles.translator.network import Translator
+from scenivid.weights.catalogue import NON_COMMERCIAL
+from scenivid.weights.torch_file import read_state, read_torch
 
 
 def style_of_run(path: Path, name: str, held: Mapping[str, Any]) -> tuple[nn.Module, ModelCard]:
@@ -53,3 +57,38 @@ def style_of_run(path: Path, name: str, held: Mapping[str, Any]) -> tuple[nn.Mod
         data=recipe.get("data", ()),
         recipe=f"scenivid train {program}, {held.get('step')} steps",
     )
+
+
+def read_foreign(path: Path, name: str, pickled: bool) -> tuple[nn.Module, ModelCard]:
+    """The network in a file without a card: a checkpoint of our training, or the official generator."""
+    if pickled:
+        held = read_torch(path)
+        if isinstance(held, Mapping) and {"recipe", "state"} <= held.keys():
+            return style_of_run(path, name, held)
+        if isinstance(held, Mapping) and {"g_ema", "g"} & held.keys():
+            raise CheckpointError(
+                f"{path} is a StyleGAN2: it generates images and can't stylize them; `scenivid train pairs` "
+                "and `train translator` make a style with it"
+            )
+    return _official(path, name, pickled)
+
+
+def _official(path: Path, name: str, pickled: bool) -> tuple[Translator, ModelCard]:
+    if pickled:  # saved from a parallel wrapper, its names begin with "module."
+        tensors = {key.removeprefix("module."): value for key, value in read_state(path).items()}
+    else:
+        tensors = read_tensors(path)
+    network = Translator()
+    load_strictly(network, tensors, str(path))
+    digest = hashlib.sha256(path.read_bytes()).hexdigest()
+    card = ModelCard(
+        name=name,
+        architecture="translator",
+        description="Generator of Scenimefy (Jiang et al., ICCV 2023), converted from the user's own copy",
+        licence=f"{NON_COMMERCIAL}; if the file is not theirs, its own",
+        commercial_use=False,
+        data=("real: LHQ landscapes", "anime: frames of nine films by Makoto Shinkai"),
+        recipe="published weights",
+        notes=f"converted from {path.name}, sha256 {digest}",
+    )
+    return network, card

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import difflib
 import logging
+import re
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.lazy import torch
+from scenivid.machine.devices import check_cpu_precision
+from scenivid.machine.lazy import torch, understood
 from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.families import families, family_of
 from scenivid.styles.offered import PUBLISHED, spelled
-from scenivid.styles.onnx.options import OnnxOptions
+from scenivid.styles.onnx.options import OnnxOptions, no_style_wanted
 from scenivid.styles.places import (
     earlier_dir,
     earlier_editions,
@@ -25,6 +27,7 @@ from scenivid.styles.places import (
     preset_of,
     style_files,
 )
+from scenivid.styles.presets import built_in
 from scenivid.styles.style_file import StyleFile
 
 if TYPE_CHECKING:
@@ -78,7 +81,7 @@ def _models() -> dict[str, Entry]:
     for place, paths in (("embedded", ours), ("installed", installed_files(".safetensors"))):
         for path in paths:
             try:
-                card = read_card(path)
+                card = _card(path)
             except CheckpointError as exc:
                 _log.warning("%s", exc)
                 continue
@@ -96,14 +99,38 @@ def _models() -> dict[str, Entry]:
     return found
 
 
+def _card(path: Path) -> ModelCard:
+    """The card of a weights file. A built-in model's text is in the .md file next to it.
+
+    The text in the header can't be corrected, because stored runs identify a model by its file's bytes.
+    """
+    card, page = read_card(path), path.with_suffix(".md")
+    ours = card.architecture in STYLES and path.parent in (embedded_dir(), earlier_dir())
+    if not ours or not page.is_file():
+        return card
+    text = page.read_text(encoding="utf-8").replace("`", "")
+    items = dict(re.findall(r"^- \*\*(\w+)\*\*: (.*)", text, re.MULTILINE))
+    recipe, limits = items.get("Training", card.recipe), items.get("Limitations", card.limits)
+    return replace(card, name=path.stem, description=text.split("\n\n")[1], recipe=recipe, limits=limits)
+
+
 def _card_with(style: StyleFile, name: str, models: dict[str, Entry]) -> ModelCard:
-    """The card of a style file's model, with the file's name, description and ink."""
+    """The card of a style file's model, with the file's name, description and ink.
+
+    The model's measurements and limitations are left out, since the file's effects change them.
+    """
     if style.base == "none":
         card = ModelCard(name, "none", licence="no model", commercial_use=True)
     elif style.base.lower().endswith(".onnx"):
         card = ModelCard(name, "onnx")
     else:
-        card = models[style.base].card if style.base in models else read_card(_weights(style.base))
+        card = models[style.base].card if style.base in models else _card(_weights(style.base))
+    if card.architecture in STYLES and style.path != built_in().get(style.base):
+        limits = f"See `scenivid styles info {style.base}` for the limitations and measurements of its model."
+        if "screentone" in style.values.get("textures", ()):
+            limits = f"The screentone dots flicker much more than the source where objects move. {limits}"
+        notes = f"The licence, training data and architecture are those of {card.name}. {card.notes}"
+        card = replace(card, figures=dict.fromkeys(card.figures), limits=limits, notes=notes.strip())
     ink = style.values.get("ink")
     usable = isinstance(ink, int | float) and 0 <= ink <= 1  # a run says what is wrong with it
     description = style.description or (card.description if style.base == name else f"Based on {card.name}.")
@@ -188,7 +215,7 @@ def card_of(name_or_path: str) -> ModelCard:
     style, models = preset_of(name_or_path), _models()
     if style.path is not None:
         return _card_with(style, style.path.stem, models)
-    return models[name_or_path].card if name_or_path in models else read_card(_weights(name_or_path))
+    return models[name_or_path].card if name_or_path in models else _card(_weights(name_or_path))
 
 
 def load_style(
@@ -252,19 +279,22 @@ def _load_model(
 ) -> Stylizer:
     path = Path(name_or_path)
     if path.suffix.lower() == ".onnx":
-        device = torch.device(device or "cpu")
-        from scenivid.styles.onnx.opening import open_onnx
-
-        return open_onnx(path, device, onnx or OnnxOptions(), style_image, style_predictor)
+        try:
+            from scenivid.styles.onnx.opening import open_onnx
+        except ModuleNotFoundError as error:
+            raise understood(error, "onnx") from error
+        return open_onnx(
+            path, torch.device(device or "cpu"), onnx or OnnxOptions(), style_image, style_predictor
+        )
     if style_image is not None or style_predictor is not None:
-        from scenivid.styles.onnx.style_inputs import no_style_wanted
-
         raise no_style_wanted(name_or_path)
     if path.suffix.lower() in (".pth", ".pt", ".ckpt", ".bin"):
         raise ConfigError(f"{path} is not a style file; try `scenivid styles import {path}` first")
+    if device is None:
+        check_cpu_precision(precision)
     if (file := find_here(name_or_path)) is None:
         card_of(name_or_path)  # report a wrong name rather than that PyTorch is missing
-    elif file.suffix == ".safetensors" and (style := _without_torch(file, device, precision, strength)):
+    elif style := _without_torch(file, device, precision, strength):
         return style
     device = torch.device(device or "cpu")
     from scenivid.styles.stylizer import stylizer_for
@@ -282,6 +312,8 @@ def _without_torch(path: Path, device: object, precision: str, strength: float) 
         if path.stem in (entry.name for entry in PUBLISHED):  # `_load` downloads it again
             return None
         raise
+    if card.architecture not in families():
+        raise CheckpointError(f"{path} contains a {card.architecture!r} network, not a style")
     family = family_of(card.architecture)
     if family.without_torch is None or (device is not None and family.network is not None):
         return None

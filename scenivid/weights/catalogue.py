@@ -146,5 +146,7 @@ def entry(name: str) -> Published:
     for weights in CATALOGUE:
         if weights.name == name:
             return weights
-    known = ", ".join([*(weights.name for weights in CATALOGUE), *TOGETHER])
+    from scenivid.weights.wheel import WHEELS  # slow to import
+
+    known = ", ".join([*(weights.name for weights in CATALOGUE), *TOGETHER, *(one.name for one in WHEELS)])
     raise ConfigError(f"unknown weights {name!r}; available: {known}")

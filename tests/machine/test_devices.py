@@ -37,7 +37,7 @@ def test_apples_and_intels_gpus_are_accepted_where_torch_has_them(monkeypatch: p
 @pytest.mark.parametrize(
     ("name", "says"),
     [("mps", "0 MPS devices"), ("xpu", "0 XPU devices"), ("cuda:99", "CUDA devices"),
-     ("meta", "not supported"), ("gpu", "unknown device")],
+     ("meta", "unknown device"), ("gpu", "unknown device")],
 )  # fmt: skip
 def test_a_device_that_is_not_here_is_one_line(name: str, says: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(torch.backends.mps, "is_available", lambda: False)

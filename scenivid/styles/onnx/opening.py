@@ -20,9 +20,9 @@ from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.resampling import resize_area
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.onnx.arrays import aligned, decode, encode, sides_of
-from scenivid.styles.onnx.options import RANGES, OnnxOptions
+from scenivid.styles.onnx.options import RANGES, OnnxOptions, no_style_wanted
 from scenivid.styles.onnx.session import OPENING_S, check_growth, open_session, report, run_session
-from scenivid.styles.onnx.style_inputs import TYPES, no_style_wanted, read_style_image, style_inputs
+from scenivid.styles.onnx.style_inputs import TYPES, read_style_image, style_inputs
 from scenivid.styles.onnx.stylizer import OnnxStylizer
 
 _PROBE = 256

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from scenivid.errors import ConfigError
 
@@ -36,3 +37,11 @@ class OnnxOptions:
                 raise ConfigError(f"onnx {name} {getattr(self, name)!r}; expected one of: {', '.join(known)}")
         if self.multiple < 1:
             raise ConfigError(f"onnx multiple must be at least 1, got {self.multiple}")
+
+
+def no_style_wanted(path: str | Path) -> ConfigError:
+    """The error for a style picture given to a network that takes none."""
+    return ConfigError(
+        "--style-image and --style-predictor apply only to ONNX networks that take a style image, and "
+        f"{path} doesn't; --like gives any style the palette and tone of an image"
+    )

@@ -20,7 +20,7 @@ import torch.nn.functional as F
 from numpy.typing import NDArray
 from torch import Tensor
 
-from scenivid.errors import CheckpointError, ConfigError
+from scenivid.errors import CheckpointError
 from scenivid.pixels import to_float
 from scenivid.styles.onnx.session import OPENING_S, open_session, run_session
 from scenivid.video.reading.pictures.images import read_image
@@ -146,14 +146,6 @@ def read_style_image(path: Path) -> Tensor:
         InputError: it can't be read.
     """
     return to_float(torch.from_numpy(read_image(path)).permute(2, 0, 1)[None])
-
-
-def no_style_wanted(path: str | Path) -> ConfigError:
-    """The error for a style picture given to a network that takes none."""
-    return ConfigError(
-        "--style-image and --style-predictor apply only to ONNX networks that take a style image, and "
-        f"{path} doesn't; --like gives any style the palette and tone of an image"
-    )
 
 
 def _predictor(path: Path, device: torch.device, given: Path | None, length: int) -> Any:

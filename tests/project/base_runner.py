@@ -1,0 +1,61 @@
+"""Runs commands in one process of a base installation, and prints the status and stderr of each as JSON.
+
+Standard input is a JSON list of [folder, kind, text]. The kind is "scenivid", "python" or "script".
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import runpy
+import shlex
+import sys
+import traceback
+from contextlib import redirect_stderr, redirect_stdout
+from dataclasses import replace
+from pathlib import Path
+from unittest.mock import patch
+
+from scenivid.cli import main
+from scenivid.ui.server import ServerSettings, serve
+
+
+def serve_locally(settings: ServerSettings, ready: object) -> None:
+    """Start the web UI on a free local port, and stop at once."""
+    with patch("uvicorn.Server.run"):
+        serve(replace(settings, host="127.0.0.1", port=0), lambda address: None)
+
+
+def run(kind: str, text: str) -> int:
+    """The exit status of a command line, a piece of Python, or a script with its arguments."""
+    try:
+        if kind == "scenivid":
+            main(
+                [str(Path(word).expanduser()) if word.startswith("~") else word for word in shlex.split(text)]
+            )
+        elif kind == "python":
+            exec(text, {})
+        else:
+            with patch("sys.argv", text.split()):
+                runpy.run_path(sys.argv[0], run_name="__main__")
+    except SystemExit as stop:
+        return int(stop.code or 0)
+    except Exception:
+        traceback.print_exc()
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    results = []
+    with (
+        patch("scenivid.ui.server.serve", serve_locally),
+        patch("scenivid.engine.bench.measure.SIZES", ((64, 96),)),
+        patch("scenivid.engine.bench.yardsticks._SIDE", 64),
+    ):
+        for folder, kind, text in json.load(sys.stdin):
+            os.chdir(folder)
+            with redirect_stderr(io.StringIO()) as errors, redirect_stdout(io.TextIOWrapper(io.BytesIO())):
+                results.append((run(kind, text), errors.getvalue().strip()))
+    json.dump(results, sys.stdout)
