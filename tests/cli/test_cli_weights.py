@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -12,6 +13,8 @@ import pytest
 import torch
 
 from scenivid.cli import main
+from scenivid.styles.places import earlier_editions, preset_of
+from scenivid.styles.presets import presets
 from scenivid.weights.catalogue import CATALOGUE
 
 
@@ -144,3 +147,36 @@ def test_fetching_needs_a_name_or_all(capsys: pytest.CaptureFixture[str]) -> Non
 
 def test_models_is_another_word_for_styles(capsys: pytest.CaptureFixture[str]) -> None:
     assert _run(capsys, "models", "list", "--json") == _run(capsys, "styles", "list", "--json")
+
+
+@pytest.mark.parametrize("name", ["aozora", "cel", "gouache", "manga"])
+def test_the_json_of_a_style_keeps_its_earlier_keys(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    listed = {card["name"]: card for card in json.loads(_run(capsys, "styles", "list", "--json")[1])}
+    for card in listed[name], json.loads(_run(capsys, "styles", "info", name, "--json")[1]):
+        for key in "held_out", "e_warp_over_source", "noise_response", "ms_per_frame":
+            assert card["figures"][key] is None
+        assert card["params"]["look"]["tint_a"] is card["params"]["look"]["tint_b"] is None
+
+
+@pytest.mark.parametrize("name", [*presets(), "cel.toml"])
+def test_a_derived_style_does_not_claim_its_models_figures_or_limitations(
+    name: str, capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("cel.toml").write_text('base = "cel"\nsky = "day"')
+    base = preset_of(name).base
+    assert "E_warp" in _run(capsys, "styles", "info", base)[1]
+    text = " ".join(_run(capsys, "styles", "info", name)[1].split())
+    assert "E_warp" not in text and "clouds" not in text and f"styles info {base}" in text
+    assert ("flicker" in text) == (name == "manga")
+    figures = json.loads(_run(capsys, "styles", "info", name, "--json")[1])["figures"]
+    assert "E_warp method" in figures and set(figures.values()) == {None}
+
+
+@pytest.mark.parametrize("name", earlier_editions())
+def test_an_earlier_model_says_which_version_it_is(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    card = json.loads(_run(capsys, "styles", "info", name, "--json")[1])
+    assert card["name"] == name and card["description"].startswith(f"Model version {name[-1]} of ")
+    assert "default" not in card["description"]
+    for file, removed in re.findall(r"(train/[\w/-]+\.\w+)( \(removed in commit)?", card["recipe"]):
+        assert (Path(__file__).parents[2] / file).is_file() != bool(removed)

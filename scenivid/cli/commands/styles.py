@@ -44,7 +44,9 @@ def list_(as_json: bool) -> None:
     found = entries()
     if as_json:
         click.echo(
-            json.dumps([{**asdict(entry.card), "name": entry.name, "place": entry.place} for entry in found])
+            json.dumps(
+                [{**_as_json(entry.card), "name": entry.name, "place": entry.place} for entry in found]
+            )
         )
         return
     terminal.table(("name", "about"), [(entry.name, _about(entry)) for entry in found])
@@ -80,11 +82,11 @@ def info(name: str, as_json: bool) -> None:
     """Show a style's model card: licence, limitations, training data, metrics and architecture."""
     from scenivid.styles.zoo import card_of
 
-    card = asdict(card_of(name))
+    card = card_of(name)
     if as_json:
-        click.echo(json.dumps(card))
+        click.echo(json.dumps(_as_json(card)))
         return
-    rows = [(key.replace("_", " "), _told(card[key])) for key in _ASKED]
+    rows = [(_LABELS.get(key, key), _told(getattr(card, key))) for key in _ASKED]
     terminal.table(("field", "value"), [row for row in rows if row[1]])
 
 
@@ -93,6 +95,18 @@ _ASKED = (
     "figures", "architecture",
 )  # fmt: skip
 """Fields of a card in the order in which people ask for them; only --json has the network's `params`."""
+_LABELS = {"commercial_use": "commercial use", "paint": "inference size"}
+
+
+def _as_json(card: ModelCard) -> dict[str, Any]:
+    """A card, with null for the keys that scripts know from earlier versions of the built-in models."""
+    values = asdict(card)
+    if card.architecture == "pyramid":
+        figures = ("held_out", "e_warp_over_source", "noise_response", "ms_per_frame")
+        values["figures"] = dict.fromkeys(figures) | values["figures"]
+        if isinstance(look := values["params"].get("look"), dict):
+            values["params"]["look"] = {"tint_a": None, "tint_b": None} | look
+    return values
 
 
 def _briefly(card: ModelCard) -> str:
@@ -101,12 +115,17 @@ def _briefly(card: ModelCard) -> str:
     return name if card.commercial_use else f"{name}, non-commercial"
 
 
+def _as_text(value: object) -> str:
+    return value if isinstance(value, str) else json.dumps(value)
+
+
 def _told(value: object) -> str:
     """A field of a card as lines."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, dict):
-        return "\n".join(f"{key}: {json.dumps(each)}" for key, each in value.items())
+        texts = {key: _as_text(each) for key, each in value.items() if each is not None}
+        return "\n".join(f"{key}: {text}" for key, text in texts.items())
     if isinstance(value, list | tuple):
         return "\n".join(map(str, value))
     return "" if value is None else str(value)
