@@ -84,7 +84,7 @@ class _Lazy(click.Group):
 @click.group(cls=_Lazy, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="scenivid")
 def cli() -> None:
-    """Turn real footage into anime-style footage that does not flicker.
+    """Turn real footage into anime-style video, with deflickering.
 
     \b
     Example:

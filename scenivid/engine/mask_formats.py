@@ -20,7 +20,7 @@ _COLOUR_DISTANCE = 0.08, 0.24
 """Distance from the background at which a class colour begins to count, and counts in full. The darkest
 colours of the DAVIS and Pascal VOC palette are 0.25 from black."""
 _VIRIDIS = np.array([68, 1, 84], np.float32)[:, None, None] / 255
-"""The colour that Matplotlib's `imsave` gives to 0."""
+"""The colour that Matplotlib gives to 0 when it saves an array as an image."""
 
 
 class Format(IntEnum):
