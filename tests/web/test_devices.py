@@ -228,8 +228,13 @@ def test_a_page_never_loads_files_of_another_release(browser, built, tmp_path):
         (site / old).rename(site / new)
         page.set_input_files("#file", clip(tmp_path / "clip.mp4"))
         sync_api.expect(page.get_by_role("alert")).to_contain_text("A new version", timeout=60_000)
-        for file in site / "index.html", site / "offline.js", site / new / "page.js":
-            file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
-        start_over(page)
-        page.evaluate("void navigator.serviceWorker.ready.then(worker => worker.update())")
+        page.evaluate("navigator.serviceWorker.oncontrollerchange = () => self.updated = true; null")
+        # The browser also checks for updates by itself, so the service worker is replaced last, and at once.
+        for file in site / "index.html", site / new / "page.js", site / "offline.js":
+            (tmp_path / "part").write_text(file.read_text("utf-8").replace(old, new), "utf-8")
+            (tmp_path / "part").replace(file)
+        update = "navigator.serviceWorker.ready.then(worker => worker.update()).catch(() => {})"
+        page.wait_for_function(f"self.updated || void {update}", polling=500)
+        assert page.locator(f"script[src='{old}/page.js']").count()  # a page in use is not reloaded
+        page.get_by_role("button", name="from the list").click()
         page.locator(f"script[src='{new}/page.js']").wait_for(state="attached")

@@ -103,4 +103,5 @@ function inTurn<Result>(call: (worker: Client) => Promise<Result>): Promise<Resu
 }
 
 void mount(browser);
-void isolate(() => !clips.value.length && !shownJobs.value.length && !cameraOpen.value && !ownStyles);
+let cameraUsed = false; // stays set, because a recording can arrive after the camera is closed
+void isolate(() => !(cameraUsed ||= cameraOpen.value) && !clips.value.length && !shownJobs.value.length && !ownStyles);

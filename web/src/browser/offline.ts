@@ -1,4 +1,5 @@
 /** The service worker: it gives WebAssembly its threads, and keeps the page for days without a network. */
+import { effect, signal } from "@preact/signals";
 import { fileSize } from "../ui/i18n.ts";
 import { load, store } from "../ui/storage.ts";
 import { files } from "./files.ts";
@@ -19,7 +20,10 @@ export function downloadNote(): string {
 export async function isolate(untouched: () => boolean): Promise<void> {
   const workers = navigator.serviceWorker;
   if (!workers) return;
-  if (workers.controller) workers.addEventListener("controllerchange", () => untouched() && location.reload()); // a new release
+  // A new release may take over at any time. If the page is in use then, it is reloaded once it is `untouched` again.
+  const outdated = signal(false);
+  if (workers.controller) workers.addEventListener("controllerchange", () => (outdated.value = true));
+  effect(() => void (untouched() && outdated.value && location.reload()));
   await workers.register("offline.js").catch(() => null);
   await workers.ready;
   if (self.crossOriginIsolated || sessionStorage.getItem("isolated") || !untouched()) return;
