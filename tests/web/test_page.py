@@ -55,6 +55,7 @@ def phone(address: str) -> Iterator[sync_api.Page]:
 
 @pytest.fixture
 def page(phone):
+    phone.wait_for_function("self.crossOriginIsolated")  # the first visit reloads the page
     yield phone
     start_over(phone)
 
