@@ -1,4 +1,4 @@
-"""Makes a style from the checkpoint of a training run, even while it runs."""
+"""Makes a style from a file without a card: the checkpoint of a training run, or the official generator."""
 
 from __future__ import annotations
 

@@ -127,7 +127,7 @@ def _card_with(style: StyleFile, name: str, models: dict[str, Entry]) -> ModelCa
         card = models[style.base].card if style.base in models else _card(_weights(style.base))
     if card.architecture in STYLES and style.path != built_in().get(style.base):
         limits = f"See `scenivid styles info {style.base}` for the limitations and measurements of its model."
-        if "screentone" in style.values.get("textures", ()):
+        if isinstance(textures := style.values.get("textures"), dict) and "screentone" in textures:
             limits = f"The screentone dots flicker much more than the source where objects move. {limits}"
         notes = f"The licence, training data and architecture are those of {card.name}. {card.notes}"
         card = replace(card, figures=dict.fromkeys(card.figures), limits=limits, notes=notes.strip())
