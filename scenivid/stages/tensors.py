@@ -193,7 +193,7 @@ class Deflicker:
             motion = batch.motion.at(index)
             frame, self._memory = steady(batch.rgb[one], batch.styled[one], memory, motion, self._consistency)
             frames.append(frame)
-        return _with_state(replace(batch, styled=torch.cat(frames), motion=None), self)
+        return _with_state(replace(batch, styled=torch.cat(frames)), self)
 
     def state(self) -> object:
         return self._memory
@@ -233,7 +233,15 @@ class Finish:
         elif pixels.device.type != "cpu":
             pixels = pixels.cpu()
         done = finished(rgb_of(batch.source), pixels.numpy(), depth)
-        result = Batch(batch.source, batch.number, batch.edges, batch.barred, cuts=batch.cuts, result=done)
+        result = Batch(
+            batch.source,
+            batch.number,
+            batch.edges,
+            batch.barred,
+            cuts=batch.cuts,
+            motion=batch.motion,
+            result=done,
+        )
         return _with_state(result, self)
 
     def state(self) -> object:

@@ -14,7 +14,6 @@ _WORDS = {
     " (scenivid frame)": "",
     "what `scenivid frame` has written": "a frame that you saved here",
 }
-_FACE_MODELS = re.compile(r"'faces' models can't be downloaded.*?(?P<option>, or [^/\\]* --\w.*|$)")
 _MEMORY = "out of memory"
 _SMALLER_PAINT = 360
 """Painting size, in pixels, offered when memory ran out: two thirds of the usual one, for less than half of
@@ -52,7 +51,4 @@ def mending(error: str, start: float | None = None) -> Mending:
     if error.startswith(_MEMORY):
         label = f"Stylize at {_SMALLER_PAINT}p"
         return Mending(_MEMORY, ({"label": label, "settings": {"paint": _SMALLER_PAINT}},))
-    if found := _FACE_MODELS.search(error):
-        offer = {"label": "Continue without them", "settings": {"faces": "keep", "only": None}}
-        return Mending(error[: found.start("option")], (offer,))
     return Mending(error)

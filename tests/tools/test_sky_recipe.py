@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 import struct
+from dataclasses import replace
+from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
-import torch
 from open_data.qt_resources import resources
-from sky import samples, train
+from sky import samples
 from sky.corrections import Corrections, is_held_out
 from sky.dataset import Photo, read_photos
-from sky.network import SkyNetwork
 from sky_segmenter import Result, summary
 
-from scenivid.perception.efficientnet import load_efficientnet
-from scenivid.perception.sky import SkySegmenter
-from scenivid.perception.sky_network import encode, locate, refine
+from scenivid.perception.sky import WEIGHTS
+from scenivid.training.recipe import load_recipe
+from scenivid.training.segmenter.run import Recipe, run
 
 
 def landscape(rng, horizon):
@@ -65,27 +65,11 @@ def test_samples_are_seeded_and_come_with_and_without_sky(sampler):
     np.testing.assert_array_equal(drawn[7], sampler(np.random.default_rng(7), (96, 128)))
 
 
-def test_a_stopped_run_resumes_and_its_export_computes_what_torch_does(
-    sampler, tmp_path, monkeypatch, capsys
-):
-    monkeypatch.setattr(train, "SIZES", ((64, 96),))
-    train.train(sampler, tmp_path, frozen=2, tuned=0)
-    train.train(sampler, tmp_path, frozen=2, tuned=1)
-    assert [line.split(":")[0] for line in capsys.readouterr().out.splitlines()] == ["step 2", "step 3"]
-
-    network = SkyNetwork(load_efficientnet()).eval()
-    pretrained = network.encoder["stem"].weight.clone()
-    network.load_state_dict(torch.load(tmp_path / "checkpoint.pt", weights_only=True)[1])
-    assert not torch.equal(network.encoder["stem"].weight, pretrained)
-    rgb = cv2.resize(np.random.default_rng(0).random((12, 22, 3), np.float32), (352, 192))
-    with torch.no_grad():
-        image = torch.from_numpy(rgb).permute(2, 0, 1)[None] * 2 - 1
-        maps, half = encode(network, image), network.halve(image)
-        logits = refine(network, *locate(network, maps, half)[:2], maps[0], half)
-        expected = network.double(logits).sigmoid()[0, 0].numpy()
-    # The tolerance allows for the int8 weights.
-    assert np.abs(SkySegmenter(tmp_path / "sky_segmenter.safetensors")(rgb) - expected).max() < 0.03
-    assert np.ptp(expected) > 0.1
+def test_the_written_samples_suit_the_recipe(sampler, tmp_path):
+    samples.write_samples(sampler, tmp_path / "samples", 4)
+    recipe = load_recipe(Recipe, Path(samples.__file__).parents[1] / "recipes" / "sky.toml")
+    recipe = replace(recipe, sources=(replace(recipe.sources[0], folder=tmp_path / "samples"),), batch=2)
+    assert run(recipe, tmp_path / "run", dry_run=True).name == WEIGHTS.name
 
 
 def test_a_rejected_sky_counts_as_zero_and_an_accepted_wall_is_named():

@@ -98,7 +98,7 @@ def test_face_models_are_downloaded_on_request_and_a_failure_breaks_nothing(page
     state["now"] = "failed"
     expect(page.get_by_role("alert")).to_contain_text("could not be downloaded")  # and no other error
     shot(page, "models")
-    page.get_by_role("button", name="Continue without them").click()
+    page.get_by_role("button", name="Turn off anime faces").click()
     expect(page.get_by_role("checkbox", name="Anime faces")).not_to_be_checked()
     expect(page.get_by_role("alert")).to_be_hidden()
 

@@ -14,11 +14,9 @@ from fastapi.testclient import TestClient
 from PIL import Image
 from pretended_children import wait_until
 
-from scenivid.errors import CheckpointError
 from scenivid.progress import Meter
 from scenivid.ui import face_models
 from scenivid.ui.choices import Choices
-from scenivid.ui.mending import mending
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work.jobs import RECORD
 from scenivid.ui.work.moving import make_moving
@@ -159,16 +157,8 @@ def test_a_download_of_the_face_models_blocks_no_preview_and_its_failure_is_repo
     release.set()
     wait_until(lambda: client.get("/api/models/faces").json()["state"] == "failed")
     assert "can't be downloaded" in client.get("/api/models/faces").json()["error"]
-    answer = client.post("/api/stills", json={"source": video, "only": "people"}).json()
-    assert answer["offers"][0]["settings"] == {"faces": "keep", "only": None}
-
-
-@pytest.mark.usefixtures("no_models")
-def test_the_hint_for_the_command_line_becomes_a_button():
-    with pytest.raises(CheckpointError) as error:
-        wheel.fetch_wheel(wheel.FACES, "pass --faces keep")
-    found = mending(str(error.value))
-    assert found.offers and found.text.endswith(str(wheel.FACES.folder))
+    for effect in ({"only": "people"}, {"faces": "anime"}):
+        assert client.post("/api/stills", json={"source": video, **effect}).status_code == 200
 
 
 def test_results_have_no_location_and_images_are_not_resumed(client, video, children):

@@ -196,8 +196,8 @@ def test_a_damaged_file_is_fetched_again(indexed):
 
 def test_the_offline_advice_works(indexed, tmp_path, monkeypatch):
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
-    with pytest.raises(CheckpointError, match=r"get some_weights-1\.0-py3-none-any\.whl .*, or do without$"):
-        fetch_wheel(indexed, "do without")
+    with pytest.raises(CheckpointError, match=r"get some_weights-1\.0-py3-none-any\.whl .* put it into "):
+        fetch_wheel(indexed)
     indexed.folder.mkdir(parents=True)
     (tmp_path / indexed.filename).rename(indexed.folder / indexed.filename)
     assert (fetch_wheel(indexed) / "model.bin").read_bytes() == CONTENT

@@ -1,9 +1,9 @@
 """Collect the sky segmenter's training images. Files that are already there are kept.
 
-    PYTHONPATH=train python -m sky.prepare data/sky --portraits DIR --things DIR --person-model FILE
+    PYTHONPATH=train python -m sky.prepare data/sky --portraits DIR --things DIR
 
 Writes OUT/photos, OUT/cutouts/KIND and OUT/LICENCES.md. scenivid/weights/sky_segmenter.md says where the
-portraits, the things and the person model come from.
+portraits and the things come from.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from open_data.qt_resources import resources
 from open_data.sources import Source
 from PIL import Image, ImageOps
 
+from scenivid.perception.people_parser import BACKGROUND, people_parser
 from sky.sources import CUTOUTS, NPM_PANORAMAS, PANORAMAS, PHOTOS
 
 MAX_SIDE = 640
@@ -127,14 +128,13 @@ def views(exr: bytes) -> Iterator[np.ndarray]:
         yield (exposed**0.5 * 255).astype(np.uint8)
 
 
-def save_heads(portraits: list[Path], person_model: Path, folder: Path) -> None:
-    """Cut the people out of portraits with MediaPipe's selfie segmenter."""
+def save_heads(portraits: list[Path], folder: Path) -> None:
+    """Cut the people out of portraits with the people parser."""
     folder.mkdir(parents=True, exist_ok=True)
-    network = cv2.dnn.readNetFromTFLite(str(person_model))
     for path in portraits:
         image = cv2.resize(cv2.imread(str(path)), (256, 256), interpolation=cv2.INTER_AREA)
-        network.setInput(cv2.dnn.blobFromImage(image, 1 / 255, swapRB=True))
-        alpha = np.clip(network.forward().reshape(256, 256) * 2.5 - 1.4, 0, 1)
+        background = cv2.resize(people_parser()(image[..., ::-1] / np.float32(255))[BACKGROUND], (256, 256))
+        alpha = np.clip(1.3 - 2.5 * background, 0, 1)
         cv2.imwrite(str(folder / f"portraits-{path.stem}.png"), np.dstack([image, np.uint8(alpha * 255)]))
 
 
@@ -148,7 +148,6 @@ def main() -> None:
     parser.add_argument("out", type=Path, help="folder to fill")
     parser.add_argument("--portraits", type=Path, required=True, help="folder of SFHQ portraits")
     parser.add_argument("--things", type=Path, required=True, help="folder of DreamBooth photographs")
-    parser.add_argument("--person-model", type=Path, required=True, help="selfie_segmentation.tflite")
     args = parser.parse_args()
     photos, cutouts = args.out / "photos", args.out / "cutouts"
     for folder in (photos, args.out / "debs", args.out / "unpacked"):
@@ -171,7 +170,7 @@ def main() -> None:
         for path in sorted(folder.glob("*.jpg")):
             save_photo(path, photos / f"{group}-{path.name}")
             kept.append(Kept("photos", f"{group}-{path.name}", group, path.name, licence, holder))
-    save_heads(sorted(args.portraits.glob("*.jpg")), args.person_model, cutouts / "heads")
+    save_heads(sorted(args.portraits.glob("*.jpg")), cutouts / "heads")
     write_licences(kept, args.out)
     print(f"{len(list(photos.iterdir()))} photographs, {len(list(cutouts.rglob('*.png')))} cutouts")
 

@@ -1,11 +1,14 @@
 """Training samples: crops of photographs, and composites whose labels are exact.
 
+    PYTHONPATH=train python -m sky.samples data/sky
+
 A sample is uint8 RGBA whose alpha is 0 in the sky. The same foregrounds are pasted over skies, walls and
 photographs without sky, so that neither a foreground nor a pasted edge predicts the label.
 """
 
 from __future__ import annotations
 
+import argparse
 import re
 from collections.abc import Sequence
 from pathlib import Path
@@ -16,11 +19,13 @@ import numpy as np
 from numpy.random import Generator
 
 from sky import drawing
-from sky.dataset import Photo, read_cutouts
+from sky.corrections import Corrections, is_held_out
+from sky.dataset import Photo, read_cutouts, read_photos
 from sky.drawing import Size
 
 T = TypeVar("T")
 _TREES = 60
+_SIZE = 224, 288
 _NATURE = re.compile("_animals-|scratch-(Nature|Outdoors)|tuxpaint-data|scenetext0")
 """Names of photographs that were taken outdoors."""
 
@@ -67,10 +72,7 @@ class Sampler:
             _title: 0.01,
         }
         rgba = list(shares)[rng.choice(len(shares), p=list(shares.values()))](rng, size)
-        if rng.random() < 0.03:  # black bars
-            bar = rng.integers(2, size[0] // 7)
-            rgba[:bar] = rgba[-bar:] = 0, 0, 0, 255
-        return _photographed(rng, rgba)
+        return rgba
 
     def _outdoor(self, rng: Generator, size: Size) -> np.ndarray:
         rgba = _crop(rng, _pick(rng, self._outdoors), size)
@@ -232,22 +234,25 @@ def _over(back: np.ndarray, front: np.ndarray) -> np.ndarray:
     return cv2.blendLinear(opaque, back, alpha, 1 - alpha)
 
 
-def _photographed(rng: Generator, rgba: np.ndarray) -> np.ndarray:
-    """With another exposure, white balance, contrast and saturation, and a camera's blur, noise and JPEG."""
-    rgb = cv2.cvtColor(rgba, cv2.COLOR_RGBA2RGB)
-    saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.45)
-    mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
-    rgb = cv2.transform(rgb, mixing * np.exp(rng.normal(0, 0.14) + rng.normal(0, 0.035, (3, 1))))
-    ramp = np.linspace(0, 1, 256) ** np.exp(rng.normal(0, 0.2))
-    curve = ramp + rng.uniform(-0.3, 0.7) * (ramp * ramp * (3 - 2 * ramp) - ramp)
-    rgb = cv2.LUT(rgb, np.rint(curve * min(rng.uniform(215, 300), 255)).astype(np.uint8))
-    if rng.random() < 0.4:  # blurs, or sharpens
-        amount = rng.uniform(-1, 1)
-        rgb = cv2.addWeighted(rgb, 1 - amount, cv2.GaussianBlur(rgb, (3, 3), 0), amount, 0)
-    if rng.random() < 0.35:
-        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.7, 2.7) ** 2
-        rgb = (rgb + grain).clip(0, 255).astype(np.uint8)
-    if rng.random() < 0.2:
-        quality = [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(50, 95))]
-        rgb = cv2.imdecode(cv2.imencode(".jpg", rgb, quality)[1], cv2.IMREAD_COLOR)
-    return np.dstack([rgb, rgba[..., 3]])
+def write_samples(sampler: Sampler, folder: Path, count: int) -> None:
+    """Write samples as `scenivid train segmenter` reads them. Those that exist are kept."""
+    folder.mkdir(parents=True, exist_ok=True)
+    for index in range(count):
+        if not (image := folder / f"{index:05}.jpg").exists():
+            rgba = sampler(np.random.default_rng(index), _SIZE)
+            cv2.imwrite(str(image.with_suffix(".png")), np.uint8(rgba[..., 3] < 128))
+            cv2.imwrite(str(image), rgba[..., 2::-1])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("data", type=Path, help="folder filled by sky.prepare and sky.teacher")
+    parser.add_argument("--count", type=int, default=12_000)
+    args = parser.parse_args()
+    photos = read_photos(args.data / "photos", args.data / "teacher", Corrections.read())
+    kept = [photo for photo in photos if not is_held_out(photo.name)]
+    write_samples(Sampler(kept, args.data / "cutouts"), args.data / "samples", args.count)
+
+
+if __name__ == "__main__":
+    main()

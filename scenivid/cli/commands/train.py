@@ -26,6 +26,7 @@ PROGRAMS = {
     "style": "Train a fast style from any teacher.",
     "lite": "Train the first generation of fast styles.",
     "flow": "Train raft-small on synthetic motion.",
+    "segmenter": "Train the people parser or the sky segmenter on labelled images.",
 }
 _SHORT = {
     "inputs": {"data": "inputs"},
@@ -111,8 +112,8 @@ def command(
 
     `data` builds a data set from INPUTS (videos, images and folders). `stylegan`, `finetune`, `pairs` and
     `translator` are the stages of the Scenimefy paper; `chain` runs them all and distils the result into a
-    fast model. `style` trains such a model from any teacher, `lite` trains its first generation, and `flow`
-    trains the optical flow model.
+    fast model. `style` trains such a model from any teacher, `lite` trains its first generation, `flow`
+    trains the optical flow model, and `segmenter` the people parser or the sky segmenter.
     """
     from scenivid.errors import ConfigError
     from scenivid.training.programs import program_of

@@ -28,6 +28,7 @@ from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks
 from scenivid.stages.composite.outcomes import Stored
 from scenivid.stages.shots import Pieces, States
+from scenivid.video.open import probe
 from scenivid.video.writing.picture.pieces import Piece, WorkPlace, read_index, sync
 
 _SECONDS = 5
@@ -41,6 +42,8 @@ LOOK = "look"
 _JOURNAL = "journal.json"
 _VERSION = 3
 """Version of the journal; a run that another version began can't be resumed."""
+_DRAWING = 2
+"""Version of the code that draws effects. Journals without one are of version 1."""
 _log = logging.getLogger(__name__)
 
 
@@ -156,6 +159,7 @@ class Work:
         """Write the journal."""
         values = {
             "version": _VERSION,
+            "drawing": _DRAWING,
             "made": vars(self.made),
             "settled": self.settled,
             "pieces": [asdict(piece) for piece in self.pieces],
@@ -196,13 +200,13 @@ def open_work(target: Path, made: Fingerprint, resume: bool) -> Iterator[Work]:
         with atomic.writing(target):
             if not stack.enter_context(locks.hold(folder.with_suffix(".lock"))):
                 raise OutputError(f"another run is writing {target}: wait for it, or choose another name")
-            before = begun_as(target) if resume else None
-            outdated = before is not None and cannot_continue(before, made)
+            outdated = _outdated(target, made) if resume else None
             if outdated:
                 _log.warning(
-                    "%s was started by an earlier release, which propagated keyframes differently: "
+                    "%s was started by an earlier release, which %s differently: "
                     "rendering again from the start, so that it has one consistent look",
                     target.name,
+                    outdated,
                 )
             work = read_work(folder, made) if resume and not outdated else None
             if work is None:
@@ -222,6 +226,25 @@ def open_work(target: Path, made: Fingerprint, resume: bool) -> Iterator[Work]:
         finally:
             if not keep:
                 atomic.discard(folder)
+
+
+def _outdated(target: Path, made: Fingerprint) -> str | None:
+    """What the release that began an interrupted run did in a way that this one can't continue."""
+    if (before := begun_as(target)) is None:
+        return None
+    if cannot_continue(before, made):
+        return "propagated keyframes"
+    journal = json.loads((work_folder(target) / _JOURNAL).read_text(encoding="utf-8"))
+    if journal.get("drawing") == _DRAWING:
+        return None
+    used = {
+        name
+        for name in ("faces", "only", "sky", "textures")
+        if before.settings.get(name) and made.settings.get(name)
+    }
+    if used & {"faces", "only"}:
+        return "found and drew people"
+    return "drew on non-square pixels" if used and probe(made.source).sample_aspect != 1 else None
 
 
 def work_folder(target: Path) -> Path:

@@ -88,10 +88,10 @@ class Canvas:
             size: height and width to which the region is resized; None keeps its size.
         """
         left, top, right, bottom = box or (0, 0, self.size[1], self.size[0])
-        x0, y0, x1, y1 = aligned = self._aligned((left, top, right, bottom))
+        x0, y0, x1, y1 = whole = self.aligned((left, top, right, bottom))
         luma, step = self.luma[top:bottom, left:right], self.step
         chroma = list(self.chroma[:, y0 // step : y1 // step, x0 // step : x1 // step])
-        if aligned != (left, top, right, bottom):
+        if whole != (left, top, right, bottom):
             inner = slice(top - y0, bottom - y0), slice(left - x0, right - x0)
             chroma = [resized(plane, (y1 - y0, x1 - x0))[inner] for plane in chroma]
         planes = cv.merge([resized(plane, size or luma.shape) for plane in (luma, *chroma)])
@@ -106,7 +106,7 @@ class Canvas:
             alpha: float32 in 0..1, [h, w].
         """
         left, top, right, bottom = box
-        x0, y0, x1, y1 = self._aligned(box)
+        x0, y0, x1, y1 = self.aligned(box)
         luma, *chroma = cv.split(cv.transform(rgb, self.from_rgb))
         region = self.luma[top:bottom, left:right]
         region += alpha * (luma - region)
@@ -133,7 +133,7 @@ class Canvas:
             weight = resized(weight, plane.shape)
             plane[:] = blend(plane, target, weight)
 
-    def _aligned(self, box: Box) -> Box:
+    def aligned(self, box: Box) -> Box:
         """The smallest box that contains `box` and consists of whole chroma pixels."""
         left, top, right, bottom = box
         step = self.step

@@ -49,12 +49,12 @@ class Scene:
     """Counted from the first frame of the run. With `--twos`, held frames are not composited."""
     bars: Bars = Bars()
     """Letterbox bars; both canvases have the image mirrored into them."""
-    notes: list[str] = field(default_factory=list)
-    """Messages for the user; add to it with `note`."""
     previous: Grey | None = None
     """`grey` of the previous composited frame; None at a cut."""
     flow: Dis | None = None
     """Estimator for `motion`."""
+    analysed: Plane | None = None
+    """The flow of the Analyse stage, in the format of `motion`; None if it has none for this frame."""
     pixel_aspect: float = 1.0
     """Displayed width of one pixel of the canvases divided by its height."""
     outcomes: Outcomes = field(default_factory=Outcomes)
@@ -65,6 +65,21 @@ class Scene:
         """Height and width of the frame in square pixels; the height is that of the canvases."""
         height, width = self.source.size
         return height, max(1, round(width * self.pixel_aspect))
+
+    @cached_property
+    def displayed(self) -> Canvas:
+        """The source with square pixels."""
+        if self.display_size == self.source.size:
+            return self.source
+        luma, *chroma = (
+            resized(plane, self.display_size) for plane in (self.source.luma, *self.source.chroma)
+        )
+        return Canvas(luma, np.stack(chroma), self.source.matrix)
+
+    @property
+    def best_motion(self) -> Plane | None:
+        """`analysed` if there is one, otherwise `motion`."""
+        return self.motion if self.analysed is None or self.cut else self.analysed
 
     @cached_property
     def reduced(self) -> Canvas:
@@ -106,11 +121,6 @@ class Scene:
         shift = [resized(part * np.float32(scale), image.shape[:2]) for part, scale in parts]
         moved: Plane = cv.remap(image, *shift, FETCH, borderMode=cv2.BORDER_REPLICATE)
         return moved
-
-    def note(self, text: str) -> None:
-        """Show a message to the user, once per run."""
-        if text not in self.notes:
-            self.notes.append(text)
 
     def applied(self, effect: str) -> None:
         """Record that an effect, such as 'faces', changed this frame. The run then has no note about it."""

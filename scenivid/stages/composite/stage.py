@@ -20,6 +20,7 @@ from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.formats import as_wanted
 from scenivid.stages.frame import Frame
 from scenivid.stages.pipeline import Closing
+from scenivid.stages.planes import Plane
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch
@@ -58,7 +59,7 @@ class Composite:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        self._drawing, self._masking = drawing_layers(effects), masking_layers(effects)
+        self._drawing, self._masking = drawing_layers(effects, notes), masking_layers(effects)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:
             self._masking.append(mask)
@@ -66,7 +67,7 @@ class Composite:
         # Glow, the overlay and the user's mask need no motion, and glow doesn't need the source either.
         self._tracks = bool(replace(effects, glow=0.0, mask=None, grade=None))
         self._reads_source = self._tracks or mask is not None or overlay is not None
-        self._notes, self._overlay = notes, overlay
+        self._overlay = overlay
         self._pixel_aspect, self._outcomes = pixel_aspect, outcomes or Outcomes()
         self._flow = Dis(Effort.ROUGH)
         self._previous: Grey | None = None
@@ -76,7 +77,8 @@ class Composite:
             return part
         if isinstance(part, Frame):
             assert part.result is not None
-            done = self._frame(part.source, part.result, part.cut, part.number, *part.barred)
+            flow = None if part.motion is None else part.motion.flow
+            done = self._frame(part.source, part.result, part.cut, part.number, flow, *part.barred)
             part = replace(part, result=done)
         else:
             part = replace(part, result=self._batch(part))
@@ -102,9 +104,14 @@ class Composite:
         if batch.ready is not None:
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
         pixels, opacities = np.empty_like(result.array), []
+        flows = (
+            [None] * len(pixels)
+            if batch.motion is None or not self._tracks
+            else batch.motion.flow.float().cpu().permute(0, 2, 3, 1).numpy()
+        )
         for index, (cut, barred) in enumerate(zip(batch.cuts, batch.barred, strict=True)):
             source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
-            done = self._frame(source, styled, cut, batch.number + index, barred)
+            done = self._frame(source, styled, cut, batch.number + index, flows[index], barred)
             assert isinstance(done, Clip)
             pixels[index] = done.array[0]
             if done.opacity is not None:
@@ -117,6 +124,7 @@ class Composite:
         styled: Clip | StoredClip,
         cut: bool,
         number: int,
+        flow: Plane | None,
         barred: Barred | None = None,
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
@@ -130,9 +138,9 @@ class Composite:
             time_s=source.pts[0],
             number=number,
             bars=barred.bars if barred else Bars(),
-            notes=self._notes,
             previous=previous,
             flow=self._flow,
+            analysed=flow,
             pixel_aspect=self._pixel_aspect,
             outcomes=self._outcomes,
         )

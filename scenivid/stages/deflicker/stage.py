@@ -35,7 +35,7 @@ class Deflicker:
         self._afresh = False
         styled = planes_of(frame, self._plan)
         steadied = self._steady.step(frame.planes, styled, None if cut else frame.motion, cut)
-        done = replace(frame, motion=None, planes=None, painted=None, styled=None, steadied=steadied)
+        done = replace(frame, planes=None, painted=None, styled=None, steadied=steadied)
         return with_state(done, self)
 
     def state(self) -> object:

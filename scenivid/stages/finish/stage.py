@@ -41,6 +41,7 @@ class Finish:
             frame.edges,
             frame.barred,
             cut=frame.cut,
+            motion=frame.motion,
             sought=frame.sought,
             result=done,
         )

@@ -36,7 +36,8 @@ class Interpolate:
         painted = None if frame.steadied is None else (frame.sought.frame, frame.steadied)
         done = self._drawn(None if frame.cut else painted)
         self._before = painted
-        return [*done, with_state(replace(frame, sought=None), self)]
+        # Motion between key frames is of no use to the stages that follow, which see every frame.
+        return [*done, with_state(replace(frame, sought=None, motion=None), self)]
 
     def rest(self) -> list[Frame]:
         """The frames still held back, once no more come."""
@@ -66,5 +67,7 @@ class Interpolate:
             match = self._matcher.match(frame.sought.frame, after[0])
             neighbours.append(Neighbour(match, after[1], place))
         if not neighbours:
-            return replace(frame, sought=None, kept=True)
-        return replace(frame, sought=None, steadied=self._drawing.draw(frame.sought.frame, neighbours))
+            return replace(frame, sought=None, motion=None, kept=True)
+        return replace(
+            frame, sought=None, motion=None, steadied=self._drawing.draw(frame.sought.frame, neighbours)
+        )

@@ -37,7 +37,7 @@ class Select:
             self._selector.begin(frame.planes)
             return with_state(replace(frame, cut=True), self)
         update = self._selector.step(frame.planes, frame.motion)
-        return with_state(replace(frame, update=update, motion=None), self)
+        return with_state(replace(frame, update=update), self)
 
     def state(self) -> object:
         return self._selector.state()

@@ -1,11 +1,12 @@
-"""A `--painted` run that an earlier release began finishes in one look."""
+"""A run that an earlier release began finishes in one look."""
 
+import json
 from dataclasses import replace
 
 import pytest
 
 from scenivid.engine.run import as_begun, fingerprint_of
-from scenivid.engine.segments.work import open_work
+from scenivid.engine.segments.work import open_work, work_folder
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 
@@ -55,3 +56,18 @@ def test_other_keyframes_or_none_are_refused_and_cost_no_work(tmp_path):
         with pytest.raises(ConfigError, match="resumed"):
             _continues(tmp_path, other)
     assert _continues(tmp_path, begun)
+
+
+@pytest.mark.parametrize("effect", [{"faces": "anime"}, {"only": "people"}, {"glow": 0.5}])
+@pytest.mark.parametrize("earlier", [False, True])
+def test_people_that_an_earlier_release_drew_are_rendered_again(tmp_path, caplog, effect, earlier):
+    settings = StylizeSettings(resume=True, **effect)
+    _stop(tmp_path, settings)
+    journal = work_folder(tmp_path / "out.mp4") / "journal.json"
+    if earlier:
+        journal.write_text(
+            json.dumps({k: v for k, v in json.loads(journal.read_text()).items() if k != "drawing"})
+        )
+    again = earlier and "glow" not in effect
+    assert _continues(tmp_path, settings) != again
+    assert ("rendering again from the start" in caplog.text) == again

@@ -1,4 +1,4 @@
-/** The face models are downloaded when an effect first needs them. Until then, previews go without those effects. */
+/** The face models are downloaded when anime faces are first chosen. Until then, previews go without them. */
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { sleep } from "../ui/async.ts";
@@ -12,10 +12,10 @@ const POLL_MS = 700;
 
 type Status = { state: "missing" | "downloading" | "failed" | "ready"; error?: string };
 const status = signal<Status>({ state: "missing" });
-const needsModels = (wanted: Options) => resolved(wanted).faces === "anime" || Boolean(resolved(wanted).only);
+const needsModels = (wanted: Options) => resolved(wanted).faces === "anime";
 
 /** A preview never starts the download: the tiles show styles that the user hasn't chosen. */
-export const previewable = (wanted: Options): Options => (status.value.state !== "ready" && needsModels(wanted) ? { ...wanted, faces: "keep", only: null } : wanted);
+export const previewable = (wanted: Options): Options => (status.value.state !== "ready" && needsModels(wanted) ? { ...wanted, faces: "keep" } : wanted);
 
 export async function checkModels(): Promise<void> {
   if ((await get<Status>("models/faces")).state === "ready") status.value = { state: "ready" };
@@ -37,7 +37,7 @@ export function FaceModels() {
     <div class="alert" role="alert">
       <span>{t("error_models")}</span>
       <Button onClick={download}>{t("try_again")}</Button>
-      <Button onClick={() => setOptions({ faces: "keep", only: null })}>{t("offer_faces")}</Button>
+      <Button onClick={() => setOptions({ faces: "keep" })}>{t("offer_faces")}</Button>
       <details><summary>{t("details")}</summary><small lang="en">{error}</small></details>
     </div>
   );

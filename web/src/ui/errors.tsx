@@ -7,7 +7,6 @@ import { setOptions } from "./state.ts";
 
 /** Messages of the back ends are English. The first pattern that matches names the translation of that kind of error. */
 const KINDS: [RegExp, Key][] = [
-  [/'faces' models/, "error_models"],
   [/out of memory/, "error_memory"],
   [/disk space|no space|storage space|disk is full/i, "error_disk"],
   [/matches no frame|keyframe|painted/, "error_keyframe"],
@@ -18,7 +17,7 @@ const KINDS: [RegExp, Key][] = [
   [/no longer exists|no such file|no upload/, "error_missing"],
 ];
 /** The translation of an offer, by the option that it changes. */
-const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "offer_skip", paint: "offer_paint", faces: "offer_faces" };
+const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "offer_skip", paint: "offer_paint" };
 
 /** In other languages than English, the kind of error comes first and the original message follows. */
 export function Explanation({ error: { message, translated }, without = "" }: { error: Failure; without?: string }) {

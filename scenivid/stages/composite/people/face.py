@@ -43,9 +43,9 @@ _SILHOUETTES = [[156, 143, 116, 123, 147, 192, 135, 169, 170], [383, 372, 345, 3
 
 UNIT = 44
 """Pixels of the head grid per unit of head coordinates."""
-GRID = np.array([[1 / UNIT, 0, -2.75], [0, 1 / UNIT, -2.9]])
-"""Affine map from the head grid to head coordinates; the grid holds the hair, the head and the neck."""
-GRID_SIZE = (288, 240)
+GRID = np.array([[1 / UNIT, 0, -1.5], [0, 1 / UNIT, -1.25]])
+"""Affine map from the head grid, which holds the face, to head coordinates."""
+GRID_SIZE = (152, 132)
 TO_GRID = inverted(GRID)
 
 

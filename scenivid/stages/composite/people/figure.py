@@ -1,145 +1,192 @@
-"""The rest of a person: flat skin on hands and arms, and one outline around the figure."""
+"""Drawing the figures of a frame: clothes, skin, facial hair and hair, back to front."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
-from scenivid.stages.composite.canvas import Box, Canvas
-from scenivid.stages.composite.people.face import Face
+from scenivid.stages.composite.people.cel import Cel, Mask, stroke
+from scenivid.stages.composite.people.face import JAW, LIP_BOTTOM, LIP_TOP, Face
 from scenivid.stages.composite.people.geometry import (
     Array,
+    Patch,
     View,
+    blur_within,
     blurred,
     bounds,
-    chained,
-    ellipse,
-    gradient,
+    curve,
     inverted,
     mapped,
     ramps,
-    translation,
-    warped,
 )
-from scenivid.stages.composite.people.matte import Matte
-from scenivid.stages.composite.people.regions import relative_tones
-from scenivid.stages.composite.scene import Scene
+from scenivid.stages.composite.people.palette import SKIN_INK, SKIN_SHADOW
+from scenivid.stages.composite.people.parsing import Parts
+from scenivid.stages.composite.people.shapes import Region, Shapes
 from scenivid.stages.plane_tools import cv, resized
 
-_JAW_REACH = 2.0
-"""Head units on each side of the chin that `shape_jaw` moves."""
-_SKIN_SPREAD = np.array([[0.55, 0.085, 0.1]], np.float32) ** -2
-"""How far `relative_tones` of a hand may lie from the face's, as weights of their squares."""
-_BAND = 48
-"""Rows of the matte that are drawn at a time, so that only the pixels near what is drawn are touched."""
+_CLOTH_SHADOW, _HAIR_SHADOW, _INK = (0.77, 0.76, 0.84), (0.66, 0.63, 0.72), (0.3, 0.26, 0.32)
+"""Filters for `Cel.multiply`; shadows are a little bluer than the paint."""
+_INNER_FACE = [70, 9, 300, 265, 425, 0, 205, 35]
+"""Mesh points around the eyes and the nose, which are skin under the drawn features."""
+_JAW_REACH = 1.7
+"""Half the width of the region that `shape_jaw` warps, in head units."""
+Faces = list[tuple[Face, float]]
+"""The faces that get features, each with its opacity."""
 
 
-def draw_outline(result: Canvas, matte: Matte, unit: float, opacity: float) -> None:
-    """Draw the outline; `unit` is the size of the largest head. It fades out where the matte is vague."""
-    zoom = result.size[1] / matte.values.shape[1]
-    window = matte.window()
-    smooth = blurred(matte.values[window], float(np.clip(0.022 * unit / zoom, 0.7, 2.4)))
-    slope = gradient(smooth)
-    distance = (smooth - 0.5) * zoom / (slope + 1e-3)
-    sure = ramps(slope * max(0.03 * unit / zoom, 1), 0.06, 0.14) * (0.66 * opacity)
-    half = float(np.clip(0.013 * unit, 0.55, 1.4 * zoom))
-    both = cv.merge([distance.clip(-6 * zoom, 6 * zoom), sure, sure])
-    for box, matrix in _patches((abs(distance) < half + zoom) & (sure > 0), window, matte, result.size):
-        luma, chroma = _planes(result, box)
-        distance, sure, _ = cv.split(warped(both, matrix, luma.shape))
-        # Ink darkens what is there, which keeps it in the scene's light and the style's colours.
-        kept = 1 - ramps(abs(distance), half + 0.5, half - 0.5) * sure
-        luma *= kept
-        chroma *= resized(kept, chroma.shape[1:])
+@dataclass(frozen=True, eq=False)
+class Figures:
+    """The people of one frame, ready to be drawn."""
+
+    frame: Cel
+    """In square pixels of the frame."""
+    parts: Parts
+    shapes: Shapes
+
+    def draw(self, faces: Faces) -> tuple[Mask, Mask]:
+        """Draw everything but the features of faces, to which the filmed lines give way.
+
+        Returns:
+            The coverage of the visible skin, and of that with the facial hair.
+        """
+        self._clear_wisps()
+        self._draw_clothes()
+        lower_face = self._draw_skin(faces)
+        beard, _ = self._draw_hair(self.shapes.beard)
+        _, hair = self._draw_hair(self.shapes.hair)
+        # Anime draws the eyes over the tips of a fringe, but not over hair that really hides them.
+        lower_face.erase(hair.inside(-0.05 * self.shapes.unit))
+        skin = Mask(lower_face.left, lower_face.top, lower_face.values.copy())
+        skin.erase(beard)
+        return skin, lower_face
+
+    @property
+    def _pen(self) -> float:
+        """The width of an outline in pixels."""
+        return max(min(0.021 * self.shapes.unit, min(self.frame.canvas.size) / 240), 1.0)
+
+    def _distance(self, patch: Patch, like: Mask | None = None) -> Mask:
+        """A shape's signed distance in the current frame, in its pixels."""
+        cel, warp = self.frame.through(self.parts.current_grid.matrix), self.parts.warp
+        return cel.image(patch if warp is None else warp.move(patch), 1 / cel.pixel, like)
+
+    def _cover(self, patch: Patch, within: Mask) -> Mask:
+        return self._distance(patch, within).inside() * within
+
+    def _paint(self, mask: Mask, colour: Array) -> None:
+        """`colour` is RGB, or an RGB image that covers the grid."""
+        size = (colour.shape[0], colour.shape[1]) if colour.ndim > 1 else (1, 1)
+        self.frame.through(View.over(self.parts.grid.extent, size).matrix).paint(mask, colour)
+
+    def _clear_wisps(self) -> None:
+        """Paint the background over the filmed hair that would show outside the outline."""
+        grid, warp = self.parts.current_grid, self.parts.warp
+        patch = self.shapes.wisps if warp is None else warp.move(self.shapes.wisps)
+        if min(height := len(patch.values), width := patch.values.shape[1]) < 8:
+            return
+        left, top = max(patch.left - 12, 0), max(patch.top - 12, 0)
+        clear = self.parts.current(self.shapes.backdrop)[
+            top : patch.top + height + 12, left : patch.left + width + 12
+        ]
+        corners = np.array([(left, top), np.add((left, top), clear.shape[::-1])])
+        view = View.over(mapped(grid.matrix, corners - 0.5) + 0.5, (len(clear) // 4, clear.shape[1] // 4))
+        weight, sigma = resized(clear, view.size) + 1e-4, max(0.15 * self.shapes.unit / view.scale, 1.5)
+        colours = cv.merge([blur_within(plane, weight, sigma) for plane in cv.split(self.frame.read(view))])
+        self.frame.through(view.matrix).paint(self.frame.through(grid.matrix).image(patch), colours)
+
+    def _draw_clothes(self) -> None:
+        region = self.shapes.clothes
+        edge = self._distance(region.edge)
+        cover, ink = edge.inside(self._pen / 2), edge.border(1.1 * self._pen)
+        self._paint(cover, region.colour)
+        for patch, colour in region.overlays:
+            self._paint(self._cover(patch, cover), colour)
+        self.frame.multiply(self._cover(region.shadow, cover), _CLOTH_SHADOW)
+        ink.add(self._cover(self.shapes.lines, cover), 0.85)
+        self.frame.multiply(ink, _INK)
+
+    def _draw_skin(self, faces: Faces) -> Mask:
+        region = self.shapes.skin
+        edge = self._distance(region.edge)
+        cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
+        lines, shade = (
+            self._cover(self.shapes.lines, cover),
+            Mask(cover.left, cover.top, np.zeros_like(cover.values)),
+        )
+        shade.add(self._cover(region.shadow, cover))
+        rims, lenses = (
+            self._distance(self.shapes.glasses).border(1.3 * self._pen),
+            self._cover(self.shapes.lenses, cover),
+        )
+        for face, opacity in faces:
+            head, jaw = self.frame.through(face.matrix), face.outline[: len(JAW)]
+            lips = face.mesh[LIP_TOP + LIP_BOTTOM[::-1]]
+            inner = head.shape(curve(face.mesh[_INNER_FACE], closed=True), 1.2 * lips - 0.2 * lips.mean(0))
+            oval = head.shape(curve(face.outline, closed=True))
+            cover.add(inner, opacity)
+            ink.erase(inner, opacity)
+            lines.erase(head.shape(curve(1.05 * face.outline, closed=True)), opacity)
+            if rims.values.size:
+                for mask in (rims, lenses):
+                    mask.erase(head.shape([(-1.7, -0.8), (1.7, -0.8), (1.7, 0.9), (-1.7, 0.9)]), opacity)
+            drop = np.interp(np.linspace(-1, 1, len(jaw)), [-1, -0.55, 0, 0.55, 1], [0, 0.3, 0.42, 0.3, 0])
+            under = head.shape(curve(jaw * (0.97, 1) + drop[:, None] * (0, 1))) * cover
+            under.erase(oval)
+            shade.add(under, opacity)
+            # The jaw gets its line where it lies before the neck; elsewhere it has the outline of the skin.
+            line = head.shape(
+                stroke(curve(jaw[2:-2]), [0.1, 0.9, 1.1, 0.8, 1.1, 0.9, 0.1], self._pen * head.pixel)
+            )
+            ink.add(line * Mask(edge.left, edge.top, ramps(edge.values, self._pen, 2.5 * self._pen)), opacity)
+        ink.add(lines, 0.85)
+        ink.add(rims)
+        self._paint(cover, region.colour)
+        self.frame.multiply(shade, SKIN_SHADOW)
+        self.frame.paint(lenses, self.shapes.lens_colour)
+        self.frame.multiply(ink, SKIN_INK)
+        return cover
+
+    def _draw_hair(self, region: Region) -> tuple[Mask, Mask]:
+        """Returns its coverage and its signed distance."""
+        edge = self._distance(region.edge)
+        cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
+        self._paint(cover, region.colour)
+        self.frame.multiply(self._cover(region.shadow, cover), _HAIR_SHADOW, region.ink)
+        for patch, colour in region.overlays:
+            self._paint(self._cover(patch, cover), colour)
+        ink.add(self._cover(self.shapes.lines, cover), 0.8)
+        self.frame.multiply(ink, _INK, region.ink)
+        return cover, edge
 
 
-def flatten_skin(scene: Scene, matte: Matte, faces: list[Face], skin: Array, opacity: float) -> None:
-    """Reduce the skin of hands and arms to two tones. Edges and lines stay those of the stylized frame.
-
-    Args:
-        skin: the colour of a face in the source.
-    """
-    size, (rows, columns) = scene.result.size, (window := matte.window())
-    person = matte.values[window]
-    to_frame = chained(inverted(matte.to_values(size)), translation(columns.start, rows.start))
-    to_frame = chained(to_frame, np.array([[2, 0, 0.5], [0, 2, 0.5]]))
-    view = View(to_frame, ((len(person) + 1) // 2, (person.shape[1] + 1) // 2))
-    distance = cv.transform(relative_tones(view.read(scene.source), skin) ** 2, _SKIN_SPREAD)
-    found = ramps(distance, 4, 1.5) * person[::2, ::2]
-    for face in faces:
-        head = mapped(chained(inverted(to_frame), face.matrix), ellipse((0, -0.2), 2.1, 2.7))
-        cv.fillPoly(found, [head.astype(np.int32)], 0)
-    found = ramps(blurred(found, 1.0), 0.35, 0.7)
-    if found.sum() < 4:
-        return
-    luma = warped(scene.result.luma, to_frame, view.size)
-    level = float((luma * found).sum() / found.sum())
-    # A tone curve with two plateaus, as the change that it makes to each of 256 levels.
-    places = np.array([0.5, 0.62, 0.85, 0.89, 1.3, 1.5]) * level
-    change = np.interp(
-        np.linspace(0, 1, 256), places, np.array([0.5, 0.78, 0.78, 1.05, 1.05, 1.5]) * level - places
-    )
-    table = (change * 0.9 * opacity).astype(np.float32)
-    weight = resized(found, person.shape) * person
-    for box, matrix in _patches(weight > 0.05, window, matte, size):
-        luma, _ = _planes(scene.result, box)
-        luma += cv.LUT(cv.convertScaleAbs(luma, alpha=255), table) * warped(weight, matrix, luma.shape)
-
-
-def shape_jaw(result: Canvas, face: Face, amount: float) -> None:
+def shape_jaw(head: Cel, face: Face, amount: float) -> None:
     """Narrow the jaw and shorten the chin a little, as character designs do, by warping what has been drawn.
 
     Every face changes by the same few percent, so that faces differ as much as before.
     """
-    mesh = face.mesh
+    mesh, canvas = face.mesh, head.canvas
     middle, chin = float(mesh[[172, 397, 152], 0].mean()), float(mesh[152, 1])
     corners = np.array([(x + middle, y) for x in (-_JAW_REACH, _JAW_REACH) for y in (0.1, chin + 1.1)])
-    box = bounds(mapped(face.matrix, corners), result.size)
-    if box is None:
+    if (box := bounds(mapped(head.matrix, corners), canvas.size)) is None:
         return
-    box = box[0] & ~1, box[1] & ~1, box[2] & ~1, box[3] & ~1
-    luma, chroma = _planes(result, box)
-    if not chroma.size:
-        return
+    left, top, right, bottom = canvas.aligned(box)
     cells = (np.mgrid[:32, :32][::-1].transpose(1, 2, 0) + 0.5) / 32
-    x, y = mapped(inverted(face.matrix), box[:2] + cells * luma.shape[::-1]).transpose(2, 0, 1)
-    near = np.interp(abs(x - middle), [0, 1.0, _JAW_REACH - 0.1], [1, 1, 0])
+    x, y = mapped(inverted(head.matrix), (left, top) + cells * (right - left, bottom - top)).transpose(
+        2, 0, 1
+    )
+    near = np.interp(abs(x - middle), [0, 0.95, _JAW_REACH - 0.05], [1, 1, 0])
     narrower = (x - middle) * near * np.interp(y, [0.2, 1.2, chin, chin + 1.0], [0, 0.085, 0.13, 0])
     shorter = near * np.interp(y, [0.2, 0.8, chin, chin + 1.0], [0, 0.035, 0.13, 0])
-    shift = blurred((np.dstack([narrower, shorter]) @ face.matrix[:, :2].T * amount).astype(np.float32), 0.9)
-    for planes, step, how in (([luma], 1, cv2.INTER_CUBIC), (list(chroma), result.step, cv2.INTER_LINEAR)):
-        field = cv.resize(shift / step, planes[0].shape[::-1])
+    shift = blurred((np.dstack([narrower, shorter]) @ head.matrix[:, :2].T * amount).astype(np.float32), 0.9)
+    for planes, step, how in (
+        ([canvas.luma], 1, cv2.INTER_CUBIC),
+        (canvas.chroma, canvas.step, cv2.INTER_LINEAR),
+    ):
+        field = cv.resize(shift / step, ((right - left) // step, (bottom - top) // step))
         for plane in planes:
-            plane[:] = cv.remap(
-                plane, field, None, how | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE
+            region = plane[top // step : bottom // step, left // step : right // step]
+            region[:] = cv.remap(
+                region, field, None, how | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE
             )
-
-
-def _planes(canvas: Canvas, box: Box) -> tuple[Array, Array]:
-    """Views of the luma and the chroma in a box with even sides."""
-    left, top, right, bottom = box
-    step = canvas.step
-    return canvas.luma[top:bottom, left:right], canvas.chroma[
-        :, top // step : bottom // step, left // step : right // step
-    ]
-
-
-def _patches(
-    where: Array, window: tuple[slice, slice], matte: Matte, size: tuple[int, int]
-) -> Iterator[tuple[Box, Array]]:
-    """Disjoint boxes of the frame that cover `where`, a window of the matte, each with its map to `where`."""
-    rows, columns = window[0].start, window[1].start
-    to_where = chained(translation(-columns, -rows), matte.to_values(size))
-    scale = np.array(size[::-1]) / matte.values.shape[::-1]
-    bands = np.logical_or.reduceat(where, np.arange(0, len(where), _BAND)).astype(np.uint8)
-    used = cv.morphologyEx(
-        cv.dilate(bands, np.ones((1, 3), np.uint8)), cv2.MORPH_CLOSE, np.ones((1, 15), np.uint8)
-    )
-    for (band, left), (_, right) in np.argwhere(np.diff(used, prepend=0, append=0)).reshape(-1, 2, 2):
-        corners = np.array([(left, band * _BAND), (right, min((band + 1) * _BAND, len(where)))])
-        corners = np.rint((corners + np.array([columns, rows])) * scale / 2) * 2
-        x0, y0, x1, y1 = np.minimum(corners, size[::-1]).astype(int).ravel().tolist()
-        if x0 < x1 and y0 < y1:
-            yield (x0, y0, x1, y1), chained(to_where, translation(x0, y0))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any
 
@@ -11,7 +12,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from scenivid.stages.composite.canvas import Box, Canvas
-from scenivid.stages.plane_tools import cv
+from scenivid.stages.plane_tools import cv, resized
 
 Array = NDArray[Any]
 
@@ -31,6 +32,18 @@ class View:
         linear = rotation(roll) * side / pixels * [-1 if mirror else 1, 1]
         return cls(np.column_stack([linear, centre - linear.sum(1) * (pixels - 1) / 2]), (pixels, pixels))
 
+    @classmethod
+    def over(cls, box: ArrayLike, size: tuple[int, int]) -> View:
+        """An upright grid of this height and width that covers a box exactly."""
+        corner, end = np.asarray(box, float).reshape(2, 2)
+        steps = (end - corner) / size[::-1]
+        return cls(np.column_stack([np.diag(steps), corner + steps / 2 - 0.5]), size)
+
+    @property
+    def extent(self) -> Array:
+        """The box that an upright grid covers, as `over` takes it."""
+        return np.asarray(self.to_frame(np.array([[0, 0], [1, 1]])).ravel() + 0.5)
+
     @property
     def scale(self) -> float:
         """Frame pixels per grid pixel."""
@@ -46,17 +59,55 @@ class View:
 
     def read(self, canvas: Canvas, border: int = cv2.BORDER_REPLICATE) -> Array:
         """The frame sampled on the grid without aliasing, float32 RGB."""
-        box = self.box(canvas.size)
-        if box is None:
-            return np.zeros((*self.size, 3), np.float32)
+        return self._sample(canvas.read, canvas.size, border, (*self.size, 3))
+
+    def read_luma(self, canvas: Canvas) -> Array:
+        """The frame's luma, sampled as by `read`."""
+
+        def region(box: Box, size: tuple[int, int]) -> Array:
+            return resized(canvas.luma[box[1] : box[3], box[0] : box[2]], size)
+
+        return self._sample(region, canvas.size, cv2.BORDER_REPLICATE, self.size).clip(0, 1)
+
+    def _sample(
+        self,
+        region: Callable[[Box, tuple[int, int]], Array],
+        frame: tuple[int, int],
+        border: int,
+        shape: tuple[int, ...],
+    ) -> Array:
+        if (box := self.box(frame)) is None:
+            return np.zeros(shape, np.float32)
         # Reducing by a whole factor, from a multiple of it, is fast and doesn't shimmer when the box moves.
         factor = max(1, min(int(self.scale + 0.3), box[2] - box[0], box[3] - box[1]))
+        factor -= factor % 2 * (factor > 2)  # halving is much faster than other factors
         left, top = box[0] - box[0] % factor, box[1] - box[1] % factor
         width, height = (box[2] - left) // factor, (box[3] - top) // factor
-        image = canvas.read((left, top, left + width * factor, top + height * factor), (height, width))
+        image = region((left, top, left + width * factor, top + height * factor), (height, width))
         matrix = self.matrix / factor
         matrix[:, 2] += (0.5 - np.array([left, top])) / factor - 0.5
         return warped(image, matrix, self.size, border)
+
+
+@dataclass(frozen=True, eq=False)
+class Patch:
+    """A rectangular part of a float32 image."""
+
+    left: int = 0
+    top: int = 0
+    values: Array = field(default_factory=lambda: np.zeros((0, 0), np.float32))
+
+    @classmethod
+    def around(cls, values: Array, where: Array) -> Patch:
+        """The part of an image that holds the true pixels of `where`, with a margin."""
+        window = window_of(where, 5)
+        return cls() if window is None else cls(window[1].start, window[0].start, values[window])
+
+    @classmethod
+    def edge(cls, values: Array, where: Array | bool = True) -> Patch:
+        """The signed distance to the border of the shape in which a field is positive."""
+        patch = cls.around(values, (values > 0) & where)
+        return replace(patch, values=distance(patch.values)) if patch.values.size else patch
 
 
 def warped(image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE) -> Array:
@@ -158,3 +209,22 @@ def sampled(image: Array, points: Array) -> Array:
     places = np.asarray(points, np.float32).reshape(-1, points.shape[-2], 2)
     values = cv.remap(image, places, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     return np.asarray(values).reshape(*points.shape[:-1], *image.shape[2:])
+
+
+def distance(field: Array) -> Array:
+    """The signed distance to a smooth field's zero crossing, in pixels, from -6 to 6."""
+    return np.asarray((field / (gradient(field) + 1e-4)).clip(-6, 6))
+
+
+def window_of(where: Array, margin: int = 0) -> tuple[slice, slice] | None:
+    """The rows and columns around the true pixels of an image; None if there are none."""
+    x, y, width, height = cv.boundingRect(np.ascontiguousarray(where).view(np.uint8))
+    if not width:
+        return None
+    rows = slice(max(y - margin, 0), min(y + height + margin, where.shape[0]))
+    return rows, slice(max(x - margin, 0), min(x + width + margin, where.shape[1]))
+
+
+def blur_within(image: Array, weight: Array, sigma: float) -> Array:
+    """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
+    return np.asarray(blurred(image * weight, sigma) / (blurred(weight, sigma) + 1e-5))

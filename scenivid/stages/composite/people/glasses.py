@@ -1,165 +1,125 @@
-"""Glasses: found in the plane in front of the eyes, fitted as two mirrored lenses, and redrawn whole."""
+"""Glasses: measured from the parser's region in the plane in front of the eyes, and drawn whole."""
 
+# a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
-from itertools import product
 
 import numpy as np
 
-from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.people.face import BROW_BOTTOMS, BROW_TOPS, EYE_CORNERS, Face
-from scenivid.stages.composite.people.geometry import (
-    Array,
-    View,
-    blurred,
-    chained,
-    inverted,
-    mapped,
-    ramp,
-    sampled,
-)
-from scenivid.stages.plane_tools import cv
+from scenivid.perception.people_parser import GLASSES
+from scenivid.stages.composite.filters import LUMA
+from scenivid.stages.composite.people.cel import Cel, stroke
+from scenivid.stages.composite.people.face import EYE_CORNERS, Face
+from scenivid.stages.composite.people.geometry import Array, chained, curve, ellipse, inverted, mapped, ramp
+from scenivid.stages.composite.people.head import Head
+from scenivid.stages.composite.people.paints import mix, saturated
+from scenivid.stages.composite.people.palette import Palette
 
-_UNIT = 48
-"""Pixels of the rectified image per head unit."""
-_SIZE = (80, 128)
-_GRID = np.array([[1 / _UNIT, 0, -63.5 / _UNIT], [0, 1 / _UNIT, -36 / _UNIT]])
-"""Affine map from the rectified image to the plane of the lenses."""
-_POINTS = 40
-_DIRECTIONS = 8
-_LEAST_EVIDENCE = 0.0055
-"""Between the faintest wire rims and the deepest wrinkles of the portraits that eval/faces.py uses."""
-_XS, _YS = np.arange(20, 34), np.arange(-3, 9)
-"""Centres of a lens that are tried, in pixels from the middle between the eyes."""
+_RAYS = ellipse((0, 0), 1, 1)
+"""Directions from the centre of the lens on the image's right: towards the temple, then downwards."""
+_MIRROR = np.array([[-1, 1], [1, 1]])
+_STEP = 0.0125
 
 
 @dataclass(frozen=True, eq=False)
 class Glasses:
-    """The best fit of a pair of glasses, whether or not the person wears one."""
+    """Two mirrored lenses. Lengths are in head units, and colours are divided by the skin's."""
 
-    rims: Array
-    """Outline of each lens in the plane of the lenses, [2, 40, 2]; from the temple, downwards first."""
-    bridge: float
-    """Height of the bridge in that plane."""
+    centres: Array
+    """In the plane of the lenses, [2, 2]."""
+    radii: Array
+    """Of the rim's outer edge along `_RAYS`."""
     thickness: float
-    """Of the rim, in head units."""
     colour: Array
-    """Of the rim in the source, RGB."""
-    evidence: float
-    """How clearly rims and a bridge were seen; 1 is the threshold."""
+    tint: Array
+    """What is seen through the lower half of a lens."""
 
     @property
-    def worn(self) -> bool:
-        """Whether the person wears glasses."""
-        return self.evidence > 1
+    def darkness(self) -> float:
+        """1 for sunglasses that hide the eyes, 0 for clear lenses."""
+        return max(ramp(self.tint @ LUMA, 0.48, 0.36), ramp(np.ptp(np.log(self.tint + 0.05)), 0.55, 0.75))
 
 
-def lens_plane(face: Face) -> Array:
-    """Affine map from the plane in which lenses sit to the frame; its unit is the head's."""
+def wears_glasses(head: Head) -> float:
+    """The parser's probability of glasses around the eyes."""
+    eyes = head.face.lids[:, :16].mean(1)
+    return float(head.probability(GLASSES, eyes[:, None] + ellipse((0, 0.05), 0.22, 0.12)).mean(1).max())
+
+
+def _lens_plane(face: Face) -> Array:
+    """Affine map from the plane in which lenses sit to head coordinates."""
     right, down, back = face.axes * face.unit
     origin = face.points[np.ravel(EYE_CORNERS)].mean(0) - 0.27 * back
-    return np.column_stack([right[:2], down[:2], origin[:2]])
+    return chained(inverted(face.matrix), np.column_stack([right[:2], down[:2], origin[:2]]))
 
 
-def rectified(source: Canvas, face: Face) -> Array:
-    """The region of the eyes as seen from the front, RGB."""
-    return View(chained(lens_plane(face), _GRID), _SIZE).read(source)
-
-
-def fit_glasses(image: Array, face: Face) -> Glasses:
-    """Search `rectified` for the pair of mirrored outlines that lie best on thin lines."""
-    fine, coarse = _ridges(np.log(image + 0.06))
-    ridges = np.maximum(fine * 1.5, coarse)
-    usable = _usable(face)
-    capped = np.sqrt(np.minimum(ridges, 0.35)) * usable
-    outlines, places = _candidates()
-    offsets = (_YS[:, None] * _SIZE[1] + _XS).ravel()
-    sides = np.array(
-        [side.ravel()[places[..., None] + offsets].mean(1) for side in (_mirrored(capped), capped)]
+def measure_glasses(head: Head) -> Glasses:
+    """The glasses that one frame suggests."""
+    plane = _lens_plane(head.face)
+    cells = np.dstack(np.meshgrid(np.linspace(0.1, 1.0, 24), np.linspace(-0.5, 0.7, 32)))
+    steps = np.arange(0.5, 50) * _STEP
+    centres, radii, rims, tints = [], [], [], []
+    for mirror in _MIRROR:
+        region = (head.probability(GLASSES, mapped(plane, cells * mirror)) > 0.5) + 1e-3
+        centre = np.tensordot(region, cells * mirror, 2) / region.sum()
+        rays = mapped(plane, centre + (_RAYS * mirror)[:, None] * steps[:, None])
+        inside = np.minimum.accumulate(np.clip(4 * head.probability(GLASSES, rays) - 1.5, 0, 1), axis=1)
+        # The median removes the bridge and the temple.
+        radius = np.median([np.roll(inside.sum(1) * _STEP, shift) for shift in range(-3, 4)], axis=0)
+        across = radius[:, None] - np.arange(-1, 12) * _STEP
+        rims.append(
+            head.at(head.source, mapped(plane, centre + (_RAYS * mirror)[:, None] * across[..., None]))
+        )
+        tints.append(head.at(head.source, mapped(plane, centre + _RAYS[3:18] * 0.55 * radius[3:18, None])))
+        centres.append(centre)
+        radii.append(radius)
+    nearer = ramp(head.face.yaw, 0.5, -0.5)
+    radius = mix(radii[0], radii[1], nearer).clip(0.16)
+    radius = (np.roll(radius, 1) + 2 * radius + np.roll(radius, -1)) / 4
+    colours = (np.vstack(rims) + 0.02) / (head.skin + 0.02)
+    unlike = np.linalg.norm(np.log(colours / colours[:, -2:].mean(1, keepdims=True)), axis=2)
+    peaks = unlike.argmax(1)
+    widths = (unlike > 0.55 * unlike.max(1, keepdims=True)).sum(1) * _STEP
+    bold = ramp(np.median(unlike.max(1)), 0.6, 1.5)
+    return Glasses(
+        np.array(centres),
+        radius,
+        float(mix(0.024, np.clip(np.median(widths), 0.024, 0.085), bold)),
+        np.median(colours[np.arange(len(peaks)), peaks], axis=0).astype(float),
+        (np.median(np.vstack(tints), axis=0).astype(float) + 0.02) / (head.skin + 0.02),
     )
-    sides = sides.reshape(2, len(outlines), len(_YS), len(_XS))
-    # Perspective and crooked glasses shift one lens against the other.
-    slack = np.ones((3, 3 + 2 * int(abs(face.yaw) * 8)), np.uint8)
-    totals = sides[0] + np.array([cv.dilate(scores, slack) for scores in sides[1]])
-    inner, bottom = outlines[..., 0].min(1) * _UNIT, outlines[..., 1].max(1) * _UNIT
-    totals *= (inner[:, None, None] + _XS > 2.5) & (bottom[:, None, None] + _YS[:, None] > 0.31 * _UNIT)
-    shape, y, x = np.unravel_index(totals.argmax(), totals.shape)
-    near = (abs(np.arange(len(_YS)) - y)[:, None] <= 1) & (
-        abs(np.arange(len(_XS)) - x) <= slack.shape[1] // 2
-    )
-    y2, x2 = np.unravel_index((sides[1, shape] * near).argmax(), near.shape)
-    centres = np.array([[_XS[x], _YS[y]], [_XS[x2], _YS[y2]]]) / _UNIT
-    rims = (outlines[shape] + centres[:, None]) * np.array([[[-1, 1]], [[1, 1]]])
-
-    on_rims = places[shape] + np.array([[_YS[y] * _SIZE[1] + _XS[x]], [_YS[y2] * _SIZE[1] + _XS[x2]]])
-    sharp, broad = (_along(one, on_rims) for one in (fine, coarse))
-    rows = np.sort(fine[_DIRECTIONS // 2, 22:42, 60:68], axis=1)[:, 2:6].mean(1)
-    bridge = float(mapped(_GRID, [0, 22 + rows.argmax()])[1])
-    # A thick rim is a much stronger ridge at the coarse scale than at the fine one.
-    bold = ramp(np.median(broad) / (np.median(sharp) + 1e-3), 1.3, 2.6) * ramp(np.median(broad), 0.15, 0.45)
-    # Bags under the eyes pass for small lenses, but they come without a bridge.
-    size = 0.45 + 0.55 * ramp(rims[..., 1].max(), 0.33, 0.39)
-    evidence = float(np.percentile(sharp[:, 2:19], 40) * np.sqrt(rows.max()) * size / _LEAST_EVIDENCE)
-    on_image = sampled(image, mapped(inverted(_GRID), rims))
-    colour = np.median(on_image[broad + sharp >= np.median(broad + sharp)], axis=0)
-    return Glasses(rims, bridge, 0.022 + 0.06 * bold, colour, evidence)
 
 
-def _along(ridges: Array, places: Array) -> Array:
-    """The strongest ridge within a pixel or two of each point of the two rims, [2, 40]."""
-    near = np.array([cv.dilate(one, np.ones((3, 3), np.uint8)) for one in ridges])
-    return np.array([_mirrored(near).ravel()[places[0]], near.ravel()[places[1]]])
-
-
-def _mirrored(ridges: Array) -> Array:
-    return ridges[-np.arange(_DIRECTIONS) % _DIRECTIONS, :, ::-1]
-
-
-def _ridges(log: Array) -> Array:
-    """Contrast of lines that differ from both their sides, thin and thick, by their normal: [2, 8, h, w]."""
-    found = np.zeros((2, _DIRECTIONS, *_SIZE), np.float32)
-    smooth = blurred(log, 0.5)
-    grid = np.indices(_SIZE, np.float32)[::-1].transpose(1, 2, 0)
-    for index in range(_DIRECTIONS):
-        angle = index * np.pi / _DIRECTIONS
-        normal = np.array([np.cos(angle), np.sin(angle)], np.float32)
-        tangent = 1.5 * normal[::-1] * np.array([-1, 1], np.float32)
-        along = (smooth + sampled(smooth, grid + tangent) + sampled(smooth, grid - tangent)) / 3
-        for reach, out in zip((1.5, 4.0), found[:, index], strict=True):
-            one, other = (sampled(along, grid + sign * reach * normal) - along for sign in (1, -1))
-            dark, light = np.minimum(one, other), -np.maximum(one, other)
-            for channel in cv.split(np.maximum(dark, 0.7 * light)):
-                np.maximum(out, channel, out=out)
-    return found
-
-
-def _usable(face: Face) -> Array:
-    """How far a line counts as a rim: eyelids and brows are lines too."""
-    to_image = inverted(chained(lens_plane(face), _GRID))
-    usable = np.ones(_SIZE, np.float32)
-    for eye, top, bottom in zip(face.eyes, BROW_TOPS, BROW_BOTTOMS, strict=True):
-        cv.fillPoly(usable, [mapped(to_image, face.points[top + bottom[::-1], :2]).astype(np.int32)], 0.55)
-        hull = cv.convexHull(np.rint(mapped(to_image, eye)).astype(np.int32))
-        cv.fillPoly(usable, [hull], 0.2)
-        cv.polylines(usable, [hull], True, 0.2, 7)
-    return usable
-
-
-@cache
-def _candidates() -> tuple[Array, Array]:
-    """Superellipses from round to square, [n, 40, 2], and their points as indices into `_ridges`."""
-    angles = np.arange(_POINTS) * 2 * np.pi / _POINTS
-    circle = np.column_stack([np.cos(angles), np.sin(angles)])
-    outlines = []
-    for width, aspect, (power, taper) in product(
-        np.arange(0.34, 0.52, 0.028), (0.56, 0.64, 0.72, 0.8, 0.88, 0.96), ((2, 0), (2.4, 0.1), (3.2, 0.1))
+def draw_glasses(cel: Cel, face: Face, glasses: Glasses, palette: Palette) -> None:
+    """Rims, bridge and temples, with a reflection on each lens."""
+    plane, width = _lens_plane(face), max(glasses.thickness, 1.1 * cel.pixel)
+    outline = _RAYS * (glasses.radii - width / 2)[:, None]
+    # Drawn eyes are taller than real ones, so a narrow lens grows to hold them.
+    outline[:, 1] *= max(0.5 / np.ptp(outline[:, 1]), 1)
+    rims = mapped(plane, glasses.centres[:, None] + outline * _MIRROR[:, None])
+    ends = rims[:, 23]
+    paths = [curve([ends[0], ends.mean(0) - (0, 0.05), ends[1]])]
+    dark = np.minimum(palette.of(glasses.tint) * 0.9 + 0.06 * palette.white, 1)
+    for rim, ear, outwards in zip(rims, face.mesh[[127, 356]], (-1, 1), strict=True):
+        lens = cel.shape(rim)
+        cel.paint(lens, dark, glasses.darkness)
+        cel.paint(lens, palette.white, 0.07)
+        streak = rim.mean(0) + np.array([(0.42, -0.2), (0.52, -0.2), (0.16, 0.5), (0.06, 0.5)])
+        cel.fill(streak, palette.white, 0.22, lens)
+        hinge = rim[37]
+        reach = max((ear[0] - hinge[0]) * outwards, 0.05)
+        paths.append(
+            np.linspace(hinge, (hinge[0] + outwards * reach, mix(hinge[1], ear[1], min(reach * 2, 0.8))), 4)
+        )
+        closed = np.vstack([rim[-2:], rim, rim[:2]])
+        paths += [closed[:24], closed[21:]]  # a closed stroke would cancel itself
+    colour = saturated(palette.of(glasses.colour), 1.1)
+    pale = ramp(colour @ LUMA / (palette.skin @ LUMA + 1e-3), 0.45, 0.7) * ramp(width, 0.03, 0.045)
+    for paint, extra, opacity in (
+        (palette.line, max(0.024, cel.pixel), pale),
+        (colour * (0.6 + 0.5 * pale), 0, 1),
     ):
-        x, y = (circle / (abs(circle) ** power).sum(1, keepdims=True) ** (1 / power)).T
-        outlines.append(np.column_stack([x * (1 - taper * y) + 0.4 * taper * y, y * aspect]) * width)
-    shapes = np.array(outlines)
-    tangents = np.roll(shapes, -1, 1) - np.roll(shapes, 1, 1)
-    directions = np.rint(np.arctan2(-tangents[..., 0], tangents[..., 1]) / np.pi * _DIRECTIONS) % _DIRECTIONS
-    pixels = np.rint(mapped(inverted(_GRID), shapes))
-    return shapes, ((directions * _SIZE[0] + pixels[..., 1]) * _SIZE[1] + pixels[..., 0]).astype(np.int32)
+        cel.paint(
+            cel.shape(*(stroke(path, [1, 1], width + extra) for path in paths)), np.minimum(paint, 1), opacity
+        )

@@ -2,70 +2,66 @@
 
 from __future__ import annotations
 
-from functools import cache
-
 import cv2
 import numpy as np
 
 from scenivid.perception.people import EYE_SIDE, FACE_SIDE, MESH_SIDE, PeopleModels
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.people.face import EYE_CORNERS, RIGID, Face
-from scenivid.stages.composite.people.geometry import Array, View
+from scenivid.stages.composite.people.geometry import Array, View, ramps
+from scenivid.stages.composite.people.parsing import Update
 
-_SMALLEST_TILE = 720
-"""Tiles get no smaller than half of this, in pixels. The detector sees faces of a twentieth of a tile."""
-_LEVELS = 3
-"""Sizes of tiles at most; it bounds the search in very large frames."""
-
-
-@cache
-def search_tiles(size: tuple[int, int], pixels: int = FACE_SIDE, levels: int = _LEVELS) -> tuple[View, ...]:
-    """The whole frame, then overlapping squares of decreasing size."""
-    height, width = size
-    side = float(max(size))
-    tiles = [View.square(np.array([width - 1, height - 1]) / 2, side, pixels)]
-    for level in range(1, levels):
-        if side <= (_SMALLEST_TILE if level > 1 else _SMALLEST_TILE / 2):
-            break
-        side *= 0.58
-        xs, ys = (_tile_centres(length, side) for length in (width, height))
-        tiles += [View.square(np.array([x, y]), side, pixels) for y in ys for x in xs]
-    return tuple(tiles)
+_TILE_UNITS = 9.0
+"""Side of the square that is searched around a head, in head units."""
+_SKULL = [6, 168, 197, 5, 4, 98, 327, 33, 133, 263, 362, 9, 105, 334, 117, 346, 50, 280]
+"""Mesh points at which the flow is that of the skull."""
 
 
-def tiles_due(size: tuple[int, int], frames: int) -> list[View]:
-    """The tiles to search `frames` frames into a shot: all at first, then one in every third frame."""
-    whole, *parts = search_tiles(size)
-    if frames == 0:
-        return [whole, *parts]
-    if frames % 3:
-        return []
-    turn, kind = divmod(frames // 3, 3)
-    return [parts[(2 * turn + kind) % len(parts)] if kind and parts else whole]
+def tiles_due(heads: list[tuple[Array, float]], faces: list[Face], grid: View, turn: int) -> list[View]:
+    """Where to look for faces in this turn: everywhere in turn 0, then at one head at a time.
+
+    The detector finds faces within about 45° of upright, so a head without a face is also looked at turned.
+
+    Args:
+        heads: the centre and the unit of each.
+        faces: those that are already tracked.
+        grid: covers all people.
+    """
+    left, top, right, bottom = grid.extent
+    places = [
+        *heads,
+        (np.array([left + right, top + bottom]) / 2, 1.4 * max(right - left, bottom - top) / _TILE_UNITS),
+    ]
+    tiles = []
+    for centre, unit in places if turn == 0 else [places[turn % len(places)]]:
+        known = any(np.linalg.norm(face.matrix[:, 2] - centre) < _TILE_UNITS / 2 * unit for face in faces)
+        quarters = range(4) if turn == 0 else [0] if known else [0, 1 + turn // len(places) % 3]
+        tiles += [
+            View.square(centre, _TILE_UNITS * unit, FACE_SIDE, quarter * np.pi / 2) for quarter in quarters
+        ]
+    return tiles
 
 
-def _tile_centres(length: int, side: float) -> Array:
-    count = int(np.ceil((length - 1.05 * side) / (0.85 * side))) + 1
-    return np.linspace(side / 2, length - side / 2, count) if count > 1 else np.array([length / 2])
-
-
-def detect(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[tuple[View, float]]:
-    """For each face in the tiles, the view that the mesh model wants and the detector's score; best first."""
+def detect(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[View]:
+    """For each face in the tiles, the view that the mesh model wants; best first."""
     found = []
     for tile in tiles:
         for x, y, width, roll, score in models.faces(tile.read(source, cv2.BORDER_CONSTANT)):
-            found.append((score, tile.to_frame(np.array([x, y])), width * tile.scale * FACE_SIDE, roll))
+            turned = np.arctan2(tile.matrix[1, 0], tile.matrix[0, 0])
+            centre = tile.to_frame(np.array([x, y]))
+            # An upright face is far more likely than the same score in a turned tile.
+            found.append((score - 0.08 * abs(turned), centre, width * tile.scale * FACE_SIDE, roll + turned))
     kept: list[tuple[float, Array, float, float]] = []
     for one in sorted(found, key=lambda one: -one[0]):
         if all(np.linalg.norm(one[1] - other[1]) > 0.5 * max(one[2], other[2]) for other in kept):
             kept.append(one)
-    return [(View.square(centre, 1.5 * width, MESH_SIDE, roll), score) for score, centre, width, roll in kept]
+    return [View.square(centre, 1.5 * width, MESH_SIDE, roll) for _, centre, width, roll in kept]
 
 
-def mesh_view(face: Face, shift: Array | float = 0.0) -> View:
-    """The view that the mesh model wants, for a face that has moved by `shift` pixels since."""
+def mesh_view(face: Face) -> View:
+    """The view that the mesh model wants."""
     low, high = face.mesh.min(0), face.mesh.max(0)
-    centre = face.matrix @ [*(low + high) / 2, 1] + shift
+    centre = face.matrix @ [*(low + high) / 2, 1]
     return View.square(centre, 1.5 * face.unit * (high - low).max(), MESH_SIDE, face.roll)
 
 
@@ -86,12 +82,26 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
     return Face(points, np.array(eyes))
 
 
+def advance(face: Face, update: Update) -> Face:
+    """The face of the previous frame, moved along the optical flow."""
+    points, centre = face.points[:, :2], face.points[_SKULL, :2].mean(0)
+    # At the silhouette, the flow is mixed with that of the background.
+    inner = (
+        points
+        + 0.1 * (centre - points) * ramps(np.linalg.norm(face.mesh - (0, 0.6), axis=1), 0.7, 1.1)[:, None]
+    )
+    shifts = update.advance(inner) - inner
+    spread = [np.linalg.norm(one - one.mean(0)) for one in (points[_SKULL], (points + shifts)[_SKULL])]
+    moved = np.column_stack([points + shifts, face.points[:, 2] * spread[1] / spread[0]])
+    return Face(moved, face.eyes + shifts[EYE_CORNERS].mean(1, keepdims=True))
+
+
 def steadied_mesh(before: Face, points: Array) -> Array:
-    """Filter a mesh: changes as small as the model's noise are damped, and larger ones pass without lag.
+    """Filter a mesh against its prediction: differences as small as the model's noise are damped.
 
     The head's rigid motion is filtered first, from many points, so that it doesn't count as expression.
     """
-    noise = 0.012 * before.unit + 0.25
+    noise = 0.028 * before.unit + 0.25
     old, new = before.points[RIGID], points[RIGID]
     old_centre, new_centre = old.mean(0), new.mean(0)
     left, stretch, right = np.linalg.svd((old - old_centre).T @ (new - new_centre))
@@ -105,7 +115,7 @@ def steadied_mesh(before: Face, points: Array) -> Array:
     weights = np.maximum(1 - squares[:, None] - squares + 2 * near @ near.T, 0)
     changed = np.sqrt(weights @ (expression[:, :2] ** 2).sum(1).astype(np.float32) / weights.sum(1))
     return np.asarray(
-        before.points + motion * gain(travelled, noise) + expression * gain(changed, noise)[:, None]
+        before.points + motion * gain(travelled, 1.5 * noise) + expression * gain(changed, noise)[:, None]
     )
 
 

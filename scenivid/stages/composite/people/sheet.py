@@ -7,12 +7,12 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import (
     BROW_BOTTOMS,
     BROW_TOPS,
-    CHEEKS,
     LIP_BOTTOM,
     LIP_TOP,
     MOUTH_BOTTOM,
@@ -20,18 +20,12 @@ from scenivid.stages.composite.people.face import (
     Face,
 )
 from scenivid.stages.composite.people.geometry import Array, View, blurred, chained, curve, ramp
-from scenivid.stages.composite.people.regions import Head
+from scenivid.stages.composite.people.head import Head
 
 FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
 """Mesh points along the lines from the nose to the corners of the mouth."""
 BAGS = [[232, 231, 230, 229], [452, 451, 450, 449]]
 """Along the lines under the eyes."""
-_BEARD_ZONES = (
-    ([167, 165, 92], [393, 391, 322]),
-    ([199, 208, 32, 211], [199, 428, 262, 431]),
-    ([192, 135, 214, 210], [416, 364, 434, 430]),
-)
-"""Upper lip, chin and jaw, on each side."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,9 +53,6 @@ class Sheet:
     lips: Array
     lines: Array
     """Depth of the smile lines, the lines under the eyes and those on the forehead, 0..1 each."""
-    beard: Array
-    """Density on the upper lip, the chin and the jaw, 0..1 each."""
-    beard_colour: Array
 
     @property
     def age(self) -> float:
@@ -69,12 +60,11 @@ class Sheet:
         return min(float(self.lines @ [0.45, 0.55, 0.4]), 1.0)
 
 
-def measure(head: Head, sharp: Array, skin: Array, glasses: bool) -> Sheet:
+def measure(head: Head, sharp: Array, glasses: bool) -> Sheet:
     """The sheet that one frame suggests.
 
     Args:
         sharp: the source around the eyes as `eye_patches` gives it.
-        skin: the probability of skin on the head grid.
         glasses: whether the person wears them.
     """
     lids, widths = head.face.lids, head.face.eye_widths
@@ -83,13 +73,13 @@ def measure(head: Head, sharp: Array, skin: Array, glasses: bool) -> Sheet:
     brow, weight, shift = _brows(head)
     mesh = head.face.mesh
     lips = np.vstack([mesh[LIP_TOP] + mesh[MOUTH_TOP], mesh[LIP_BOTTOM] + mesh[MOUTH_BOTTOM]]) / 2
-    beard, beard_colour = _beard(head)
+    beard = head.probability(FACIAL_HAIR, mesh[[167, 393, 199, 32, 262]]).max()
     return Sheet(
         eye_opening=float(head.face.openings.max()),
         eye_tilt=float(((lids[:, 8, 1] - lids[:, 0, 1]) / widths).mean()),
         eye_apex=float(heights @ np.linspace(0.38, -0.38, 7) / heights.sum()),
         # Deep-set eyes under heavy brows are dark too.
-        lashes=lashes * ramp(beard.max(), 0.5, 0.1) * ramp(weight, 0.135, 0.095),
+        lashes=lashes * ramp(beard, 0.5, 0.1) * ramp(weight, 0.135, 0.095),
         crease=crease,
         iris=iris,
         sclera=sclera,
@@ -99,9 +89,7 @@ def measure(head: Head, sharp: Array, skin: Array, glasses: bool) -> Sheet:
         lips=_relative(
             head, np.median(head.at(head.source, lips[[3, 4, 6, 7, 13, 14, 15, 16, 17, 18, 19]]), 0)
         ),
-        lines=_lines(head, skin, glasses),
-        beard=beard,
-        beard_colour=beard_colour,
+        lines=_lines(head, glasses),
     )
 
 
@@ -165,7 +153,7 @@ def _brows(head: Head) -> tuple[Array, float, float]:
     return _relative(head, profile[darkest]), float(weight), float(steps[inside].mean().clip(-0.05, 0.05))
 
 
-def _lines(head: Head, skin: Array, glasses: bool) -> Array:
+def _lines(head: Head, glasses: bool) -> Array:
     mesh = head.face.mesh
     valleys = blurred(head.brightness, 2.0) - blurred(head.brightness, 0.6)
 
@@ -175,7 +163,7 @@ def _lines(head: Head, skin: Array, glasses: bool) -> Array:
         return float(np.mean([head.at(valleys, curve(path) + shifts).mean(1).max() for path in paths]))
 
     forehead = mesh[[108, 151, 337]] + (0, 0.03)
-    bare = ramp(head.at(skin, mesh[[108, 151, 337, 10, 69, 299]]).min(), 0.4, 0.8)
+    bare = ramp(head.probability(SKIN, mesh[[108, 151, 337, 10, 69, 299]]).min(), 0.4, 0.8)
     folds = depth([mesh[one] for one in FOLDS], (0.09, 0))
     # Rims pass for lines under the eyes.
     bags = folds if glasses else depth([mesh[one] + (0, 0.04) for one in BAGS], (0, 0.06))
@@ -184,31 +172,3 @@ def _lines(head: Head, skin: Array, glasses: bool) -> Array:
     depths = [ramp(folds, 0.025, 0.08), ramp(bags + 0.3 * folds, 0.04, 0.09)]
     depths.append(bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028))
     return np.array([weathered * one for one in depths])
-
-
-def _beard(head: Head) -> tuple[Array, Array]:
-    """Hair is darker or greyer than the cheek above it, on both sides of the face, and it is grainy."""
-    mesh = head.face.mesh
-    cheeks = [np.median(head.at(head.relative, mesh[side]), 0) for side in CHEEKS]
-    smooth = head.grain
-    wrinkled = max(1.25 * smooth, 2.8 * smooth - 0.012)
-    densities: list[float] = []
-    colours, grains = [], []
-    for zone, shaded in zip(_BEARD_ZONES, (0.04, 0.0, 0.15), strict=True):
-        points = [curve(mesh[side]) for side in zone]
-        change = np.array([np.median(head.at(head.relative, one), 0) for one in points]) - cheeks
-        grain = min(np.median(head.at(head.texture, one)) for one in points)
-        dark, grey = -change[:, 0].max() - shaded, -change[:, 1].max()
-        grains.append(ramp(grain - wrinkled + 0.02 * max(dark - 0.65, 0), 0.0025, 0.009))
-        brown = ramp(dark, 0.0, 0.24) * grains[-1]
-        white = ramp(grey, 0.07, 0.14) * ramp(dark, 0.15, 0.0) * ramp(grain / (smooth + 1e-3), 0.9, 1.4)
-        white = min([white, *densities[:1]])  # without a moustache it is a collar or a scarf
-        densities.append(max(brown, white))
-        found = head.at(head.source, np.vstack(points))
-        order = np.argsort(found @ LUMA, kind="stable")
-        colours.append(found[order[len(order) // 2 :] if white > brown else order[: len(order) // 3]].mean(0))
-    densities[1] = max(densities[1], 0.6 * grains[1] * densities[2])
-    densities[2] = min(densities[2], 1.5 * densities[1])  # by itself it is hair that hangs beside the face
-    densities[1] = min(densities[1], 0.25 + 2 * max(densities[0], densities[2]))
-    weights = np.array(densities) ** 2 + 1e-3
-    return np.array(densities), _relative(head, weights @ np.array(colours) / weights.sum())

@@ -1,4 +1,4 @@
-"""Whether a tracked face can be drawn. The mesh model places landmarks on hands, masks and sunglasses too.
+"""Whether a tracked face can be drawn. The mesh model places landmarks on hands and masks too.
 
 So each feature must show in the image where its landmarks are, and the face must look as it did before.
 Contrasts are differences of log brightness, which makes them the same for every skin tone.
@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.perception.people_parser import FACIAL_HAIR
 from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.stages.composite.people.geometry import Array, ramp
-from scenivid.stages.composite.people.regions import Head
+from scenivid.stages.composite.people.glasses import wears_glasses
+from scenivid.stages.composite.people.head import Head
 
-_SMALLEST_UNIT = 16.0
+SMALLEST_UNIT = 16.0
 """Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
-_LARGEST_YAW, _LARGEST_PITCH = 0.68, 0.62
+_LARGEST_YAW, _LARGEST_PITCH = 1.05, 0.7
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
 _LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
@@ -27,7 +29,7 @@ _LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
 _ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
 
 
-def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | None]:
+def judge(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | None]:
     """Whether the face is in full view, and what to pass as `usual` in the next frame.
 
     Args:
@@ -36,12 +38,12 @@ def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | 
     """
     face, slack = head.face, _LENIENCE if drawn else 1.0
     turned = max(abs(face.yaw) / _LARGEST_YAW, abs(face.pitch) / _LARGEST_PITCH)
-    if max(turned, _SMALLEST_UNIT / face.unit) > (1.12 if drawn else 1.0):
+    if max(turned, SMALLEST_UNIT / face.unit) > (1.12 if drawn else 1.0):
         return False, usual
     contrasts = _contrasts(head)
     # Dim and small faces lose contrast.
     luma = float(head.skin @ LUMA)
-    expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, _SMALLEST_UNIT, 50))
+    expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, SMALLEST_UNIT, 50))
     least = _LEAST_CONTRAST * expected * slack
     if drawn:  # closed lids and a wide-open mouth show less
         least[:2] *= np.where(face.openings < 0.18, 0.5, 1)
@@ -49,7 +51,12 @@ def judged(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | 
         least[:2] = max(least[0], 0.25 * contrasts[:2].max())
     if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
         least[3] = -np.inf
-    if (contrasts < least).any() or (not drawn and _sunglasses(head)):  # putting them on shows as a change
+    if wears_glasses(head) > 0.3:  # dark lenses hide the eyes, and are drawn instead
+        contrasts[:2] = 1
+    elif abs(face.yaw) > 0.4:  # the far eye may be hidden
+        contrasts[:2] = contrasts[int(face.yaw < 0)]
+    contrasts[2] = max(contrasts[2], head.probability(FACIAL_HAIR, face.mesh[_AROUND_LIPS]).max())
+    if (contrasts < least).any():
         return False, usual
     now = np.concatenate([contrasts, head.at(head.relative, face.mesh[_PROBES]).ravel()])
     if usual is None:
@@ -82,18 +89,3 @@ def _contrasts(head: Head) -> Array:
     valley *= ramp(max(lips, around), -0.2, -0.12)  # either may be greyer than skin, but only a cup is both
     nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
     return np.array([*eyes, valley, head.at(brightness, mesh[[4, 45, 275]]).mean() - nostrils])
-
-
-def _sunglasses(head: Head) -> bool:
-    """Whether the eyes show no white, and are dark or have something else than skin below them."""
-    lids = head.face.lids
-    whites = np.ptp(head.at(head.brightness, (lids[:, 1:8] + lids[:, 9:16]) / 2), axis=1)
-    if whites.min() > 0.9:
-        return False
-    below = lids[:, 2:7, None] + np.array([(0, 0.1), (0, 0.16)])
-    tones = np.median(head.at(head.relative, below.reshape(2, -1, 2)), axis=1)
-    tones[:, 0] = np.minimum(tones[:, 0], 0)
-    around = head.at(head.brightness, (lids[:, :16, None] + 0.075 * _ACROSS[::4, 0]).reshape(2, -1, 2))
-    darkest = -0.45 if whites.max() < 0.5 and head.face.openings.min() > 0.18 else -0.8
-    foreign = np.linalg.norm(tones / (0.9, 0.55, 0.4), axis=1).min() > 1
-    return bool(foreign or np.percentile(around, 75, axis=1).max() < darkest)

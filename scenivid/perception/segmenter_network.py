@@ -1,8 +1,10 @@
-"""The sky segmenter's architecture, written once for OpenVINO (inference) and torch (training).
+"""The architecture of the sky segmenter and the people parser, written once for OpenVINO and torch.
 
 The encoder is EfficientNet-Lite0 (Tan & Le 2019) without its last stage. The decoder is a feature pyramid
 with two kinds of context: pooled features of the whole image, which tell a wall from a sky of the same
-colour, and each pixel's distance from the sky's mean colour, which finds the gaps between branches.
+colour, and each pixel's distance from the mean colour of class 1 (sky, or skin), which finds the gaps between
+branches and between fingers. Class 0 is the background. Its logit is fixed at 0, so K classes have K - 1
+logits. Widths and kernel sizes are those of the weights.
 """
 
 from __future__ import annotations
@@ -27,8 +29,8 @@ class Operations(Protocol):
     def relu6(self, x: Any) -> Any:
         """Clamp to 0..6."""
 
-    def sigmoid(self, x: Any) -> Any:
-        """The logistic function."""
+    def first_class(self, logits: Any) -> Any:
+        """The probability of class 1, [N, 1, H, W]."""
 
     def concatenate(self, parts: Sequence[Any]) -> Any:
         """Join along the channels."""
@@ -39,7 +41,7 @@ class Operations(Protocol):
     def halve(self, x: Any) -> Any:
         """Mean of each 2×2 block."""
 
-    def double(self, x: Any) -> Any:
+    def upsample(self, x: Any) -> Any:
         """Bilinear upsampling by 2."""
 
     def offset(self, x: Any, value: float) -> Any:
@@ -69,7 +71,7 @@ def encode(op: Operations, image: Any) -> list[Any]:
 
 
 def locate(op: Operations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, Any]:
-    """The decoder's features and sky logits at stride 8, and the logit that there is any sky.
+    """The decoder's features and logits at stride 8, and the logit that there is any foreground.
 
     Args:
         maps: the result of `encode`.
@@ -81,21 +83,23 @@ def locate(op: Operations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, An
     scene = _layer(op, "scene", op.mean(x32), op.mean(x16))
     x32 = op.relu6(op.convolve("reduce32", x32) + op.convolve("context32", scene))
     x32 = x32 + _layer(op, "mix32", x32)
-    x16 = _layer(op, "mix16", x16 + op.double(x32))
-    x8 = _layer(op, "mix8", op.double(op.convolve("reduce16", x16)) + _layer(op, "lateral8", maps[1], eighth))
+    x16 = _layer(op, "mix16", x16 + op.upsample(x32))
+    x8 = _layer(
+        op, "mix8", op.upsample(op.convolve("reduce16", x16)) + _layer(op, "lateral8", maps[1], eighth)
+    )
     return x8, op.convolve("coarse", x8), op.convolve("presence", scene)
 
 
 def refine(op: Operations, x8: Any, coarse: Any, map4: Any, half: Any) -> Any:
-    """Sky logits at stride 2, from the results of `locate`, the encoder's first map and the image."""
-    quarter, weight = op.halve(half), op.sigmoid(coarse)
+    """Logits at stride 2, from the results of `locate`, the encoder's first map and the image."""
+    quarter, weight = op.halve(half), op.first_class(coarse)
     colour = op.mean(weight * op.halve(quarter)) / op.offset(op.mean(weight), 1e-3)
     difference = half - colour
     contrast = difference * difference
-    x4 = op.double(op.convolve("reduce8", x8)) + _layer(op, "lateral4", map4, quarter, op.halve(contrast))
-    x2 = op.double(op.convolve("reduce4", _layer(op, "mix4", x4)))
+    x4 = op.upsample(op.convolve("reduce8", x8)) + _layer(op, "lateral4", map4, quarter, op.halve(contrast))
+    x2 = op.upsample(op.convolve("reduce4", _layer(op, "mix4", x4)))
     x2 = op.relu6(x2 + op.convolve("lateral2", op.concatenate([half, contrast])))
-    return op.convolve("fine", x2) + op.double(op.double(coarse))
+    return op.convolve("fine", x2) + op.upsample(op.upsample(coarse))
 
 
 def _layer(op: Operations, name: str, *parts: Any) -> Any:

@@ -1,0 +1,135 @@
+"""Inference with OpenVINO for the weights that `scenivid train segmenter` writes."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from safetensors import SafetensorError
+from safetensors.numpy import load_file
+
+from scenivid.errors import CheckpointError, DependencyError
+from scenivid.machine.cores import Threads
+from scenivid.machine.openvino_import import core, cpu_settings, openvino_lean
+from scenivid.perception.segmenter_network import encode, locate, refine
+
+Image = NDArray[np.float32]
+
+
+class Segmenter:
+    """A segmentation network. Deterministic, float32, one thread per call; calls may be concurrent.
+
+    Args:
+        purpose: what the user asked for, as the subject of an error message.
+
+    Raises:
+        DependencyError: OpenVINO isn't installed or doesn't load.
+        CheckpointError: the weights are missing or damaged.
+    """
+
+    def __init__(self, weights: Path, purpose: str) -> None:
+        try:
+            core()
+        except (ImportError, OSError, RuntimeError) as exc:
+            raise DependencyError(f"{purpose} needs OpenVINO ({exc}): pip install openvino") from exc
+        self._arrays = read_weights(weights)
+        self._networks: dict[tuple[int, int], Any] = {}
+        self._lock = threading.Lock()
+
+    def __call__(self, rgb: Image) -> Image:
+        """Probabilities: [K, h/2, w/2] for K classes, or [1, h, w] of class 1 if there are only two.
+
+        Args:
+            rgb: sRGB in 0..1, [h, w, 3] with multiples of `STRIDE`. Each size is compiled once and kept.
+        """
+        size = rgb.shape[0], rgb.shape[1]
+        with self._lock:
+            if size not in self._networks:
+                self._networks[size] = Graph(self._arrays).compile(size).create_infer_request()
+            probabilities: Image = self._networks[size].infer([rgb.clip(0, 1)[None] * 2 - 1])[0][0]
+        return probabilities
+
+
+def read_weights(path: Path) -> dict[str, Image]:
+    """The float32 arrays `NAME.weight` and `NAME.bias`. An int8 weight is stored with its `NAME.scale`.
+
+    Raises:
+        CheckpointError: the file is missing or damaged.
+    """
+    try:
+        arrays = {name: array.astype(np.float32) for name, array in load_file(path).items()}
+    except (OSError, SafetensorError) as exc:
+        raise CheckpointError(f"Can't read the weights {path}: reinstall scenivid") from exc
+    for name in [name for name in arrays if name.endswith(".scale")]:
+        arrays[name.replace(".scale", ".weight")] *= arrays.pop(name)
+    return arrays
+
+
+class Graph:
+    """`segmenter_network.Operations` on OpenVINO nodes, for a batch of one."""
+
+    def __init__(self, arrays: Mapping[str, Image]) -> None:
+        self._arrays = arrays
+        self._op = openvino_lean().opset13
+
+    def compile(self, size: tuple[int, int]) -> Any:
+        """A model from RGB in -1..1, [1, H, W, 3], to `probabilities`, in float32 on one thread."""
+        pixels = self._op.parameter([1, *size, 3], np.float32)
+        image = self._op.transpose(pixels, np.array([0, 3, 1, 2]))
+        maps, half = encode(self, image), self.halve(image)
+        features, coarse, _ = locate(self, maps, half)
+        model = openvino_lean().Model(
+            [self.probabilities(refine(self, features, coarse, maps[0], half))], [pixels], "segmenter"
+        )
+        return core().compile_model(model, "CPU", cpu_settings(bf16=False, threads=Threads(1, 1, 1)))
+
+    def probabilities(self, logits: Any) -> Any:
+        """Of every class; with two classes, of class 1 alone and at twice the resolution."""
+        if logits.shape[1] == 1:
+            return self._op.sigmoid(self.upsample(logits))
+        background = self._op.constant(np.zeros((1, 1, logits.shape[2], logits.shape[3]), np.float32))
+        return self._op.softmax(self.concatenate([background, logits]), 1)
+
+    def convolve(self, name: str, x: Any, stride: int = 1) -> Any:
+        weight, bias = self._arrays[f"{name}.weight"], self._arrays[f"{name}.bias"]
+        padding = [weight.shape[2] // 2] * 2
+        geometry = [stride] * 2, padding, padding, [1, 1]
+        if weight.shape[1] == 1:
+            x = self._op.group_convolution(x, self._op.constant(weight[:, None]), *geometry)
+        else:
+            x = self._op.convolution(x, self._op.constant(weight), *geometry)
+        return x + self._op.constant(bias.reshape(1, -1, 1, 1))
+
+    def relu6(self, x: Any) -> Any:
+        return self._op.clamp(x, 0.0, 6.0)
+
+    def first_class(self, logits: Any) -> Any:
+        if logits.shape[1] == 1:
+            return self._op.sigmoid(logits)
+        return self._op.gather(self.probabilities(logits), np.array([1]), 1)
+
+    def concatenate(self, parts: Sequence[Any]) -> Any:
+        return self._op.concat(list(parts), 1) if len(parts) > 1 else parts[0]
+
+    def mean(self, x: Any) -> Any:
+        return self._op.reduce_mean(x, np.array([2, 3]), keep_dims=True)
+
+    def halve(self, x: Any) -> Any:
+        return self._op.avg_pool(x, [2, 2], [0, 0], [0, 0], [2, 2], exclude_pad=True)
+
+    def upsample(self, x: Any) -> Any:
+        return self._op.interpolate(
+            x, np.full(2, 2, np.float32), "linear_onnx", "scales", axes=np.array([2, 3])
+        )
+
+    def rows(self, x: Any) -> Any:
+        height, width = x.shape[2], x.shape[3]
+        ramp = np.linspace(-1, 1, height, dtype=np.float32)
+        return self._op.constant(np.tile(ramp[:, None], (1, 1, 1, width)))
+
+    def offset(self, x: Any, value: float) -> Any:
+        return x + self._op.constant(np.float32(value))

@@ -1,0 +1,211 @@
+"""The people of a shot: where each head is, and the paints of their skin, hair and clothes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+import cv2
+import numpy as np
+
+from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
+from scenivid.stages.composite.people.face import Face
+from scenivid.stages.composite.people.geometry import Array, View, blurred, gradient, mapped, ramp
+from scenivid.stages.composite.people.paints import (
+    PAINT_STEPS,
+    Paint,
+    centre_of,
+    material_colour,
+    measure,
+    measure_clothes,
+    mix,
+    saturated,
+    skin_colour,
+)
+from scenivid.stages.composite.people.parsing import Parts, Update
+from scenivid.stages.plane_tools import cv, resized
+
+MOST_PEOPLE = 12
+"""People who get paints of their own; the largest are chosen."""
+_MATERIALS = {SKIN: 0.58, HAIR: 0.45, FACIAL_HAIR: 0.25}
+"""The classes for which each person has a paint, and the fraction of their pixels that is not lit."""
+_STEP = 3
+"""Colours are measured at every third pixel of the grid."""
+
+
+@dataclass(frozen=True, eq=False)
+class Person:
+    """One head, with or without a visible face."""
+
+    centre: Array
+    """In the frame; between the eyes if there is a face."""
+    unit: float
+    """Pixels per unit of head coordinates."""
+    down: Array
+    """Unit vector towards the chin."""
+    paints: dict[int, Paint] = field(default_factory=dict)
+    """By class of the parser."""
+
+    @property
+    def beard_density(self) -> float:
+        """0 for stubble, which is nearly the colour of the skin, and 1 for a full beard."""
+        if not {SKIN, FACIAL_HAIR} <= self.paints.keys():
+            return 0.0
+        difference = centre_of(self.paints[FACIAL_HAIR]) - centre_of(self.paints[SKIN])
+        return ramp(float(np.linalg.norm(difference)), 1.0, 1.7)
+
+    def colour(self, part: int, white: float) -> Array:
+        """The RGB in which one of the classes in `paints` is drawn; `white` is that of `Cast`."""
+        if part == SKIN:
+            return skin_colour(self.paints[SKIN])
+        colour = material_colour(self.paints[part], white)
+        if part == FACIAL_HAIR and SKIN in self.paints:
+            stubble = saturated(skin_colour(self.paints[SKIN]), 0.8) * 0.86
+            return mix(stubble, colour, self.beard_density)
+        return colour
+
+    def coordinates(self, grid: View) -> tuple[Array, Array]:
+        """The head coordinates x and y of a grid's pixels, [h, w] each."""
+        steps = (np.arange(side, dtype=np.float32) for side in grid.size[::-1])
+        x, y = (
+            (one * grid.matrix[axis, axis] + (grid.matrix[axis, 2] - self.centre[axis])) / self.unit
+            for axis, one in enumerate(steps)
+        )
+        (sin, cos), x, y = self.down.tolist(), x.astype(np.float32), y.astype(np.float32)[:, None]
+        return x * cos - y * sin, x * sin + y * cos
+
+
+@dataclass(frozen=True, eq=False)
+class Cast:
+    """Everyone in a frame, largest first. They share one set of paints for their clothes."""
+
+    people: tuple[Person, ...] = ()
+    clothes: tuple[Paint, ...] = ()
+    white: float = 1.0
+    """The level of the brightest things in the stylized frame."""
+    saturation: float = 1.0
+    """1, or less where the style removes colour."""
+
+
+def locate_people(
+    update: Update, faces: list[Face], heads: list[Person], before: tuple[Person, ...]
+) -> tuple[Person, ...]:
+    """A person for each face and for each other head, with the paints of whoever was there before."""
+    if before and update.before is not None and update.warp is not None:
+        centres = update.warp.advance(np.array([person.centre for person in before]))
+        before = tuple(replace(person, centre=centre) for person, centre in zip(before, centres, strict=True))
+    found = [Person(face.matrix[:, 2], face.unit, face.matrix[:, 1] / face.unit) for face in faces]
+    for head in heads:
+        if all(np.linalg.norm(head.centre - one.centre) > 3.2 * max(one.unit, head.unit) for one in found):
+            found.append(head)
+    people, free = [], list(before)
+    for index, person in enumerate(found[:MOST_PEOPLE]):
+        distances = [np.linalg.norm(one.centre - person.centre) / max(one.unit, person.unit) for one in free]
+        if distances and (min(distances) < 3 or len(before) == len(found) == 1):
+            old = free.pop(int(np.argmin(distances)))
+            share = 0.5 if index < len(faces) else 0.15
+            down = old.down + share * (person.down - old.down) + (0, 1e-3)
+            person = Person(
+                old.centre + share * (person.centre - old.centre),
+                old.unit + 0.4 * share * (person.unit - old.unit),
+                down / np.linalg.norm(down),
+                old.paints,
+            )
+        people.append(person)
+    return tuple(sorted(people, key=lambda person: -person.unit))
+
+
+def find_heads(parts: Parts) -> list[Person]:
+    """Heads as the parser sees them, largest first. A figure without hair or hat gets one at its top."""
+    size = max(parts.grid.size[0] // _STEP, 1), max(parts.grid.size[1] // _STEP, 1)
+    view = View.over(parts.grid.extent, size)
+    person, covered = (
+        resized(plane, size)
+        for plane in (
+            parts.person * parts.opacity,
+            parts.probabilities[[HAIR, HAT]].sum(0),
+        )
+    )
+    silhouette = (person > 0.1).view(np.uint8)
+    count, figures, boxes, _ = cv.connectedComponentsWithStats(silhouette)
+    depth = cv.distanceTransform(np.pad(silhouette, 1), cv2.DIST_L2, 3)[1:-1, 1:-1]
+    heads, crowned = [], {0}
+    _, blobs, stats, _ = cv.connectedComponentsWithStats(
+        ((blurred(covered, 1.0) > 0.4) & (person > 0.1)).view(np.uint8)
+    )
+    for index, (left, top, width, height, area) in enumerate(stats[1:], 1):
+        figure = int(figures[blobs == index][0])
+        thickness = depth[figures == figure].max()
+        if area > 0.12 * thickness**2:
+            unit = max(min(width, 1.6 * height) / 3.0, 0.25 * thickness)
+            heads.append((left + width / 2, top + 1.7 * unit, unit))
+            crowned.add(figure)
+    for figure in set(range(count)) - crowned:
+        left, top, width, _, area = boxes[figure]
+        if area > 0.2 * boxes[1:, 4].max():
+            unit = depth[figures == figure].max() / 2.3
+            crown = np.flatnonzero(figures[min(top + int(unit), size[0] - 1)] == figure)
+            heads.append((crown.mean() if len(crown) else left + width / 2, top + 1.7 * unit, unit))
+    return [
+        Person(mapped(view.matrix, (x - 0.5, y - 0.5)), float(unit * view.scale), np.array([0.0, 1.0]))
+        for x, y, unit in sorted(heads, key=lambda head: -head[2])
+    ]
+
+
+def ownership(people: tuple[Person, ...], grid: View, tones: Array | None = None, part: int = SKIN) -> Array:
+    """How far each pixel of a grid belongs to each person, [n, h, w].
+
+    Args:
+        tones: of the source, [h, w, 3]. With them, a hand goes to the person whose skin it resembles.
+    """
+    costs = []
+    for person in people:
+        x, y = person.coordinates(grid)
+        cost = np.sqrt(x * x + (y * np.where(y > 0, 0.25, 1).astype(np.float32)) ** 2)
+        if tones is not None and part in person.paints:
+            unlike = np.linalg.norm(tones / PAINT_STEPS - centre_of(person.paints[part]), axis=2)
+            cost += 2.5 * unlike * np.minimum(np.hypot(x, y) / 3, 1) ** 2
+        costs.append(cost + 50 * (tones is not None and part not in person.paints))
+    weights = np.exp(4 * (np.min(costs, 0) - np.array(costs)))
+    return np.asarray(weights / weights.sum(0), np.float32)
+
+
+def measure_cast(
+    before: Cast | None, people: tuple[Person, ...], update: Update, rgb: Array, tones: Array, styled: Array
+) -> Cast:
+    """The cast after a frame that was observed.
+
+    Args:
+        rgb, tones: the source on the grid, [h, w, 3], and its `plain_tones`, [3, h, w].
+        styled: the stylized frame over the grid's extent, RGB of any smaller size.
+    """
+    parts, size = update.parts, (styled.shape[0], styled.shape[1])
+    view, filmed = View.over(parts.grid.extent, size), resized(rgb, size)
+    shown = resized(parts.opacity, size) > 0
+    owners = ownership(people, view).argmax(0)
+    sure = {part: shown & (resized(parts.probabilities[part], size) > 0.7) for part in _MATERIALS}
+    measured = []
+    for index, person in enumerate(people):
+        near, paints = np.hypot(*person.coordinates(view)) < 2.3, {}
+        for part, low in _MATERIALS.items():
+            own = sure[part] & (owners == index)
+            own = own & near if part == SKIN and (own & near).sum() > 0.1 * near.sum() else own
+            if paint := measure(person.paints.get(part), filmed[own], styled[own], update.exposure, low):
+                paints[part] = paint
+        measured.append(replace(person, paints=paints))
+    small = np.dstack([resized(plane, size) for plane in tones])
+    clothed = shown & (resized(parts.probabilities[CLOTHES] + parts.probabilities[HAT], size) > 0.85)
+    slopes = resized(gradient(tones[0]), size)
+    flat = clothed & (slopes <= max(0.03, np.percentile(slopes[clothed], 60) if clothed.any() else 0))
+    clothes = measure_clothes(
+        before.clothes if before else (), small[flat], filmed[flat], styled[flat], update.exposure
+    )
+
+    chroma = [float(np.ptp(image[::2, ::2], axis=2).mean()) + 0.004 for image in (styled, filmed)]
+    white, saturation = (
+        float(np.percentile(styled[::2, ::2].max(2), 98)),
+        ramp(chroma[0] / chroma[1], 0.15, 0.6),
+    )
+    if before is not None:
+        white = before.white + (white - before.white) * 0.4 * ramp(abs(white - before.white), 0.1, 0.3)
+        saturation = before.saturation + 0.1 * (saturation - before.saturation)
+    return Cast(tuple(measured), clothes, white, saturation)

@@ -1,0 +1,189 @@
+"""The continuous fields from which a figure is drawn. They are filtered in time before any threshold."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
+from scenivid.stages.composite.people.cast import Cast, Person, ownership
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    View,
+    blur_within,
+    blurred,
+    gradient,
+    ramps,
+    window_of,
+)
+from scenivid.stages.composite.people.hair import hair_fields
+from scenivid.stages.composite.people.history import filter_into
+from scenivid.stages.composite.people.paints import FLOOR, PAINT_STEPS, Paint, centre_of, tones_of
+from scenivid.stages.composite.people.parsing import Parts, Update
+from scenivid.stages.composite.people.strokes import Direction, smooth_along, structure, tangents, valleys
+from scenivid.stages.plane_tools import cv, resized
+
+TONES = slice(0, 3)
+"""`tones_of` the source without its fine texture."""
+LINES, SHADOW, HAIR_SHAPE, BEARD_SHAPE, HAIR_SHADOW, HAIR_SHINE = range(3, 9)
+"""Lines are drawn from 1 upwards, and the others from 0."""
+_HAIR_UNIT = 40
+"""Most pixels per head unit at which hair is analysed."""
+
+
+def carry_fields(before: Array, update: Update) -> Array:
+    """The previous frame's fields, [9, h, w], moved onto this frame and into its light."""
+    assert update.warp is not None
+    fields = update.warp.carry(before)
+    if update.exposure != 1:
+        fields[0] = np.log(np.maximum(np.exp(fields[0]) - FLOOR, 0) * update.exposure + FLOOR)
+    return fields
+
+
+def plain_tones(raw: list[Array], unit: float) -> Array:
+    """Tones without weave, pores and noise, but with edges, stripes and lettering: Lee's filter (1980)."""
+    sigma = max(0.05 * unit, 1.6)
+    tones = [blurred(plane, max(0.009 * unit, 0.5)) for plane in raw]
+    for _ in range(2):
+        means = [blurred(plane, sigma) for plane in tones]
+        details = [plane - mean for plane, mean in zip(tones, means, strict=True)]
+        contrast = blurred(
+            np.sum([(one / step) ** 2 for one, step in zip(details, PAINT_STEPS, strict=True)], 0),
+            0.7 * sigma,
+        )
+        kept = contrast**2 / (contrast**2 + 0.07**2)
+        tones = [mean + kept * detail for mean, detail in zip(means, details, strict=True)]
+    return np.array(tones)
+
+
+def memberships(paints: tuple[Paint, ...], tones: Array, clothes: Array, sigma: float) -> Array:
+    """How far each pixel belongs to each paint, [k, h, w]; all are near 0 away from the clothes."""
+    places = [plane / step for plane, step in zip(tones, PAINT_STEPS, strict=True)]
+    # The squared distances, apart from a term that all paints share.
+    scores = np.array(
+        [
+            cv.scaleAdd(
+                places[2],
+                8 * c,
+                cv.addWeighted(places[0], 8 * a, places[1], 8 * b, -4 * (a * a + b * b + c * c)),
+            )
+            for a, b, c in (centre_of(paint).tolist() for paint in paints)
+        ]
+    )
+    shares = np.exp(np.maximum(scores - scores.max(0), -20))
+    # The pixels of an edge between two paints may resemble a third, so they count less.
+    votes = clothes / (shares.sum(0) * (1 + (gradient(places[0]) / 0.2) ** 2))
+    shares = np.array([blurred(share * votes, sigma) for share in shares])
+    # Along the silhouette, pixels are mixed with the background, and take the paint from further in.
+    shares += np.array([0.12 * blurred(share, 3 * sigma + 1) for share in shares])
+    return np.asarray(shares / (shares.sum(0) + 1e-4))
+
+
+def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) -> Array:
+    """The fields from `LINES` on, as one frame suggests them.
+
+    Args:
+        brightness: the first of `tones_of` the source.
+        tones: `plain_tones`.
+    """
+    grid, probabilities = parts.grid, parts.probabilities
+    unit = cast.people[0].unit / grid.scale
+    skin, clothes = probabilities[SKIN], probabilities[CLOTHES] + probabilities[HAT]
+    half = max(grid.size[0] // 2, 2), max(grid.size[1] // 2, 2)
+    view = View.over(grid.extent, half)
+    owners = ownership(cast.people, view)
+    on_face = resized(
+        np.max(
+            [
+                ramps(np.hypot(x, 0.75 * (y - 0.35)), 1.25, 1.0)
+                for x, y in (one.coordinates(view) for one in cast.people)
+            ],
+            0,
+        ),
+        grid.size,
+    )
+
+    fine = blurred(brightness, max(0.012 * unit, 0.55))
+    _, *terms = structure(resized(fine, half), 1.0, max(0.03 * unit, 1.0))
+    folds = tangents(*(resized(term, grid.size) for term in terms))
+    lines = _lines(fine, folds, max(0.05 * unit, 1.8), skin)
+    # Broad creases, which the weave hides at full resolution.
+    coarse = _lines(
+        blurred(resized(brightness, half), 0.025 * unit + 0.3), tangents(*terms), max(0.06 * unit, 1.5), 0.0
+    )
+    coarse = cv.resize(coarse, grid.size[::-1], interpolation=cv2.INTER_CUBIC)
+    ridge = ramps(coarse - cv.dilate(coarse, np.ones((5, 5), np.uint8)), -0.5, 0.0)
+    lines = np.maximum(lines, np.minimum(coarse * ridge, 1.7) * clothes)
+
+    shadow = _skin_shadow(
+        cast, resized(skin, half), resized(tones[0], half), owners, resized(on_face, half), unit / 2
+    )
+    shadow = resized(shadow, grid.size) * skin
+    if cast.clothes:
+        small = np.array([resized(plane, half) for plane in tones])
+        weight = ramps(resized(clothes, half), 0.5, 0.9)
+        shares = memberships(cast.clothes, small, weight, 0.6)
+        lit = np.tensordot(
+            np.array([tones_of(paint.filmed)[0] for paint in cast.clothes], np.float32), shares, 1
+        )
+        darker = blur_within(
+            (lit - small[0]).clip(-0.15, 0.35), weight * shares.max(0) ** 4, max(0.05 * unit, 1.0)
+        )
+        darker = smooth_along(
+            darker, tangents(*(blurred(term, 0.05 * unit + 0.5) for term in terms)), 0.2 * unit
+        )
+        shadow += (resized(darker, grid.size) + 0.03 * np.minimum(coarse, 2) - 0.135) * clothes
+
+    shapes = np.zeros((6, *grid.size), np.float32)
+    shapes[0], shapes[1], shapes[2:] = np.minimum(lines, 3), shadow, -0.5
+    for person, own in zip(cast.people, owners, strict=True):
+        _add_hair(shapes, parts, person, resized(own, grid.size), brightness)
+    return shapes
+
+
+def _lines(brightness: Array, folds: Direction, reach: float, skin: Array | float) -> Array:
+    """Dark valleys, scaled so that those above 1 are worth a line."""
+    depth = smooth_along(valleys(brightness, folds, reach), folds, 2.5 * reach)
+    # Knitwear and prints have valleys everywhere; only those that stand out from their surroundings count.
+    return np.asarray(
+        np.maximum(depth, 0) / (0.032 - 0.008 * skin + blurred(abs(depth), 4 * reach) * (1.9 - 1.2 * skin))
+    )
+
+
+def _skin_shadow(
+    cast: Cast, skin: Array, brightness: Array, owners: Array, on_face: Array, unit: float
+) -> Array:
+    """Positive where skin is much darker than its lit side; on a face, only under a hard side light."""
+    weight = ramps(skin, 0.6, 0.95)
+    near, wide = (blur_within(brightness, weight, max(width * unit, 0.8)) for width in (0.07, 0.3))
+    levels = [tones_of(one.paints[SKIN].filmed)[0] if SKIN in one.paints else -9 for one in cast.people]
+    lit = np.tensordot(np.array(levels, np.float32), owners, 1)
+    body = 0.5 * (lit + wide) - near - 0.17
+    return np.asarray(body + on_face * (lit - wide - 0.36 - body))
+
+
+def _add_hair(shapes: Array, parts: Parts, person: Person, own: Array, brightness: Array) -> None:
+    """Write one person's hair into the fields, at a resolution that depends on the size of the head."""
+    hair, beard, unit = (
+        parts.probabilities[HAIR],
+        parts.probabilities[FACIAL_HAIR],
+        person.unit / parts.grid.scale,
+    )
+    window = window_of((hair + beard) * own > 0.4, round(0.45 * unit) + 3)
+    if window is None:
+        return
+    size = hair[window].shape
+    small = (
+        max(round(size[0] * min(_HAIR_UNIT / unit, 1)), 4),
+        max(round(size[1] * min(_HAIR_UNIT / unit, 1)), 4),
+    )
+    corners = np.array([(window[1].start, window[0].start), (window[1].stop, window[0].stop)])
+    view = View.over(parts.grid.to_frame(corners / parts.grid.size[::-1]) + 0.5, small)
+    inputs = [resized(plane[window], small) for plane in (hair, beard, parts.person, brightness)]
+    found = hair_fields(
+        inputs[0], inputs[1], inputs[2], inputs[3], *person.coordinates(view), person.unit / view.scale
+    )
+    *planes, lines = (cv.resize(plane, size[::-1], interpolation=cv2.INTER_CUBIC) for plane in found)
+    filter_into(shapes[2:, window[0], window[1]], np.array(planes), own[window])
+    covered = ramps(np.maximum(planes[0], planes[1]), -0.08, -0.02) * own[window]
+    filter_into(shapes[:1, window[0], window[1]], lines[None], covered)

@@ -1,0 +1,1 @@
+"""`scenivid train segmenter`: the sky segmenter, the people parser, and networks like them."""

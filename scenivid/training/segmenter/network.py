@@ -1,0 +1,138 @@
+"""The segmentation network in torch, and its export to the file that scenivid reads."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+from torch.nn.utils.fusion import fuse_conv_bn_eval
+
+from scenivid.perception.efficientnet import EfficientNetLite0
+from scenivid.perception.segmenter_network import blocks, encode, locate, refine
+from scenivid.styles.checkpoint import ModelCard, write_tensors
+
+_NORMALISED = ("lateral32", "lateral16", "lateral8", "lateral4", "mix32", "mix16", "mix8")
+"""Layers with batch normalisation, which the export folds into the convolution."""
+_INT8_FROM = 20_000
+"""Pointwise encoder weights with this many values are stored as int8; that keeps the file below 4 MB."""
+
+
+class Network(nn.Module):
+    """The weights, and `segmenter_network.Operations` on torch tensors.
+
+    Args:
+        backbone: the encoder's initial weights.
+        classes: their number, the background included.
+        widths: the decoder's channels at strides 32, 16, 8, 4 and 2.
+    """
+
+    def __init__(self, backbone: EfficientNetLite0, classes: int, widths: Sequence[int]) -> None:
+        super().__init__()
+        self.encoder = nn.ModuleDict({"stem": backbone.stem[0]})
+        for stage, index, _ in blocks():
+            layers = [
+                layer
+                for layer in backbone.stages.get_submodule(f"{stage}.{index}").modules()
+                if isinstance(layer, nn.Conv2d)
+            ]
+            for role, layer in zip(("project", "depthwise", "expand"), reversed(layers), strict=False):
+                self.encoder[f"block{stage}{index}_{role}"] = layer
+        shapes = _decoder_shapes(classes, widths)
+        self.decoder = nn.ModuleDict({name: nn.Conv2d(*shape) for name, shape in shapes.items()})
+        self.norms = nn.ModuleDict({name: nn.BatchNorm2d(shapes[name][1]) for name in _NORMALISED})
+        self.requires_grad_().to(memory_format=torch.channels_last)
+
+    def forward(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+        """Logits at strides 2 and 8, and the logit that there is any foreground, of RGB in -1..1."""
+        maps, half = encode(self, image), self.halve(image)
+        features, coarse, presence = locate(self, maps, half)
+        return refine(self, features, coarse, maps[0], half), coarse, presence
+
+    def export(self, path: Path, card: ModelCard) -> None:
+        """Write the weights as float16, and the largest as int8 with a scale for each output channel."""
+        training, stored = self.training, {}
+        self.eval()
+        for name, layer in (*self.encoder.items(), *self.decoder.items()):
+            folded: Any = fuse_conv_bn_eval(layer, self.norms[name]) if name in self.norms else layer  # type: ignore[type-var, arg-type]
+            weight = folded.weight.detach().cpu().contiguous()
+            stored[f"{name}.bias"], stored[f"{name}.weight"] = (
+                folded.bias.detach().cpu().half(),
+                weight.half(),
+            )
+            if name.startswith("block") and weight.numel() >= _INT8_FROM and weight.shape[2] == 1:
+                scale = weight.abs().amax((1, 2, 3), keepdim=True).clamp(1e-12) / 127
+                stored[f"{name}.weight"], stored[f"{name}.scale"] = (
+                    (weight / scale).round().to(torch.int8),
+                    scale,
+                )
+        self.train(training)
+        write_tensors(path, stored, card)
+
+    def convolve(self, name: str, x: Tensor, stride: int = 1) -> Tensor:
+        layer: Any = self.encoder[name] if name in self.encoder else self.decoder[name]
+        padding = layer.kernel_size[0] // 2
+        # A dilation leaves a pointwise kernel unchanged, but makes torch choose oneDNN, which is faster.
+        x = functional.conv2d(x, layer.weight, layer.bias, stride, padding, 1 if padding else 2, layer.groups)
+        return self.norms[name](x) if name in self.norms else x
+
+    def relu6(self, x: Tensor) -> Tensor:
+        return functional.relu6(x, inplace=True)
+
+    def first_class(self, logits: Tensor) -> Tensor:
+        # The class's mean colour is a statistic; no gradient flows through it.
+        return log_probabilities(logits.detach())[:, None, :, :, 1].exp()
+
+    def concatenate(self, parts: Sequence[Tensor]) -> Tensor:
+        if len(parts) == 1:
+            return parts[0]
+        return torch.cat([part.permute(0, 2, 3, 1) for part in parts], 3).permute(0, 3, 1, 2)
+
+    def mean(self, x: Tensor) -> Tensor:
+        return x.mean((2, 3), keepdim=True)
+
+    def halve(self, x: Tensor) -> Tensor:
+        return functional.avg_pool2d(x, 2)
+
+    def upsample(self, x: Tensor) -> Tensor:
+        return functional.interpolate(x, scale_factor=2, mode="bilinear")
+
+    def offset(self, x: Tensor, value: float) -> Tensor:
+        return x + value
+
+    def rows(self, x: Tensor) -> Tensor:
+        n, _, h, w = x.shape
+        return torch.linspace(-1, 1, h, device=x.device)[:, None].expand(n, 1, h, w)
+
+
+def _decoder_shapes(classes: int, widths: Sequence[int]) -> dict[str, tuple[int, int, int]]:
+    """Input channels, output channels and kernel size of each convolution."""
+    c32, c16, c8, c4, c2 = widths
+    return {
+        "lateral32": (193, 2 * c32, 1),
+        "lateral16": (116, c32, 1),
+        "scene": (3 * c32, c32, 1),
+        "reduce32": (2 * c32, c32, 1),
+        "context32": (c32, c32, 1),
+        "mix32": (c32, c32, 3),
+        "mix16": (c32, c16, 3),
+        "reduce16": (c16, c8, 1),
+        "lateral8": (43, c8, 1),
+        "mix8": (c8, c8, 3),
+        "reduce8": (c8, c4, 1),
+        "lateral4": (30, c4, 1),
+        "mix4": (c4, c4, 3),
+        "reduce4": (c4, c2, 1),
+        "lateral2": (6, c2, 3),
+        "fine": (c2, classes - 1, 1),
+        "coarse": (c8, classes - 1, 1),
+        "presence": (c32, 1, 1),
+    }
+
+
+def log_probabilities(logits: Tensor) -> Tensor:
+    """[N, H, W, K] from the network's K - 1 logits, [N, K - 1, H, W]."""
+    return functional.pad(logits.permute(0, 2, 3, 1), (1, 0)).float().log_softmax(3)

@@ -1,0 +1,220 @@
+"""Training samples for segmentation: crops and composites of labelled images, as a camera might film them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+from numpy.typing import NDArray
+from PIL import Image
+
+from scenivid.errors import ConfigError, DataError
+from scenivid.stages.plane_tools import cv
+
+Pixels = NDArray[Any]
+Size = tuple[int, int]
+UNKNOWN = 255
+"""The label of pixels that don't count."""
+
+
+@dataclass(frozen=True)
+class Source:
+    """A folder of labelled images, and how it is sampled. One folder may be listed several times."""
+
+    folder: Path = Path("data/segmenter")
+    """Holds NAME.jpg and NAME.png, whose grey levels or palette indices are label numbers."""
+    share: float = 1.0
+    """Relative frequency among the sources."""
+    zoom: tuple[float, ...] = (0.6, 1.0)
+    """Range of the crop's size divided by the image's. Beyond 1, the image is mirrored."""
+    focus: tuple[str, ...] = ()
+    """Classes near which the crop is centred, if the image has any."""
+    paste: float = 0.0
+    """Fraction of the samples in which the foregrounds of one to three images are pasted onto a backdrop."""
+
+    def __post_init__(self) -> None:
+        if len(self.zoom) != 2 or not 0 < self.zoom[0] <= self.zoom[1]:
+            raise ConfigError(f"zoom must be [smallest, largest] and above 0, got {list(self.zoom)}")
+        if self.share <= 0 or not 0 <= self.paste <= 1:
+            raise ConfigError("a source's share must be above 0, and its paste between 0 and 1")
+
+
+@dataclass(frozen=True)
+class Augmentation:
+    """Random changes that apply to all sources."""
+
+    roll_degrees: float = 8.0
+    """Standard deviation of the rotation."""
+    any_roll: float = 0.0
+    """Fraction of the samples that are rotated by any angle."""
+    backdrops: Path | None = None
+    """Folder of labelled images without foreground, for `paste`."""
+    darken: tuple[str, ...] = ()
+    """Classes that are sometimes made darker and browner, for skin tones that the data lacks."""
+    recolour: tuple[str, ...] = ()
+    """Classes that sometimes get another colour."""
+
+
+class Samples:
+    """Sample i is a function of (seed, i): uint8 RGB [H, W, 3], and its label numbers at stride 2.
+
+    Args:
+        classes: the names of label numbers 0, 1, ...
+        labels: how many label numbers there are, unions included.
+        sizes, batch: consecutive batches have these heights and widths in turns.
+
+    Raises:
+        DataError: a folder has no labelled image, or an image has no label.
+    """
+
+    def __init__(
+        self,
+        sources: Sequence[Source],
+        augmentation: Augmentation,
+        classes: Sequence[str],
+        labels: int,
+        sizes: Sequence[Size],
+        batch: int,
+        seed: int,
+    ) -> None:
+        self._sources, self._augmentation, self._classes = sources, augmentation, list(classes)
+        self._labels, self._sizes, self._batch, self._seed = labels, sizes, batch, seed
+        folders = {source.folder for source in sources} | {augmentation.backdrops}
+        self.files = {folder: _labelled_images(folder) for folder in folders if folder is not None}
+
+    def __getitem__(self, index: int) -> tuple[Pixels, Pixels]:
+        rng = np.random.default_rng((self._seed, index))
+        size = self._sizes[index // self._batch % len(self._sizes)]
+        shares = np.array([source.share for source in self._sources])
+        source = self._sources[rng.choice(len(shares), p=shares / shares.sum())]
+        if rng.random() < source.paste:
+            rgb, label = self._composite(rng, source, size)
+        else:
+            rgb, label = self._crop(rng, source, size)
+        if rng.random() < 0.04:  # black bars
+            bar = rng.integers(2, size[0] // 7)
+            rgb[:bar] = rgb[-bar:] = label[:bar] = label[-bar:] = 0
+        # Taking the same corner of every 2×2 block would shift the labels by half a pixel.
+        halved = label[::2, ::2].copy()
+        halved[::2, ::2], halved[1::2, 1::2] = label[1::4, 1::4], label[3::4, 3::4]
+        return _film(rng, rgb), halved
+
+    def _crop(
+        self, rng: Generator, source: Source, size: Size, border: int = cv2.BORDER_REFLECT, spread: float = 0
+    ) -> tuple[Pixels, Pixels]:
+        """A random view of a random image. `spread` moves it sideways by up to that much of its width."""
+        files = self.files[source.folder]
+        rgb, label = _read(files[rng.integers(len(files))], self._labels)
+        extent = np.array(label.shape[::-1], float)
+        step = np.exp(rng.uniform(*np.log(source.zoom))) * np.sqrt(label.size / (size[0] * size[1]))
+        reach = np.array(size[::-1]) * step / 2
+        centre = rng.uniform(0, extent)
+        places = np.argwhere(np.isin(label[::4, ::4], self._numbers(source.focus)))
+        if len(places):
+            centre = places[rng.integers(len(places)), ::-1] * 4 + rng.normal(0, 0.35, 2) * reach
+        # The crop stays inside the image where it fits, and otherwise stands on its lower edge.
+        centre = np.minimum(np.maximum(centre, reach), np.maximum(extent - reach, (extent[0] / 2, -np.inf)))
+        centre[0] += rng.uniform(-2, 2) * spread * reach[0]
+        any_roll = rng.random() < self._augmentation.any_roll
+        roll = rng.uniform(-180, 180) if any_roll else rng.normal(0, self._augmentation.roll_degrees)
+        linear = cv.getRotationMatrix2D((0, 0), roll, step)[:, :2]
+        linear *= rng.choice((-1, 1)) * np.exp(rng.normal(0, 0.06)), 1
+        matrix = np.column_stack([linear, centre - 0.5 - linear @ (np.array(size[::-1]) - 1) / 2])
+        if step > 1.3:
+            rgb = cv.GaussianBlur(rgb, (0, 0), 0.38 * step)
+        rgb, label = (
+            cv.warpAffine(image, matrix, size[::-1], flags=flags | cv2.WARP_INVERSE_MAP, borderMode=mode)
+            for image, flags, mode in (
+                (rgb, cv2.INTER_LINEAR, cv2.BORDER_REFLECT),
+                (label, cv2.INTER_NEAREST, border),
+            )
+        )
+        return self._repaint(rng, rgb, label), label
+
+    def _composite(self, rng: Generator, source: Source, size: Size) -> tuple[Pixels, Pixels]:
+        assert self._augmentation.backdrops is not None
+        backdrops = Source(self._augmentation.backdrops, zoom=(0.25, 1.0))
+        rgb, label = self._crop(rng, backdrops, size)
+        if rng.random() < 0.3:  # shallow depth of field, or a plain wall
+            rgb = cv.blur(rgb, (int(rng.choice((3, 5, 9, 61))),) * 2)
+        count = rng.choice((1, 2, 3), p=(0.5, 0.35, 0.15))
+        for _ in range(count):
+            front, front_label = self._crop(rng, source, size, cv2.BORDER_CONSTANT, 0.15 * count)
+            inside = (front_label > 0) & (front_label != UNKNOWN)
+            rgb, label = _blend(rgb, front, inside), np.where(inside, front_label, label)
+        if rng.random() < 0.3:  # An occluder, so that a pasted edge doesn't predict the label.
+            front, front_label = self._crop(rng, backdrops, size)
+            inside = cv.resize(rng.standard_normal((4, 4)), size[::-1], interpolation=cv2.INTER_CUBIC) > 0.9
+            rgb, label = _blend(rgb, front, inside), np.where(inside, front_label, label)
+        return rgb, label
+
+    def _repaint(self, rng: Generator, rgb: Pixels, label: Pixels) -> Pixels:
+        if self._augmentation.darken and rng.random() < 0.25:
+            inside = np.isin(label, self._numbers(self._augmentation.darken))
+            gains = rng.uniform(0.35, 0.85) ** np.array([1, 1.17, 1.22])
+            rgb = _blend(rgb, cv.transform(rgb, np.diag(gains)), inside)
+        if self._augmentation.recolour and rng.random() < 0.25:
+            inside = np.isin(label, self._numbers(self._augmentation.recolour))
+            mixing = np.eye(3)[rng.permutation(3)] * np.exp(rng.normal(0, 0.25, (3, 1)))
+            rgb = _blend(rgb, cv.transform(rgb, np.column_stack([mixing, rng.uniform(0, 35, 3)])), inside)
+        return rgb
+
+    def _numbers(self, names: Sequence[str]) -> list[int]:
+        return [self._classes.index(name) for name in names]
+
+
+def _labelled_images(folder: Path) -> list[Path]:
+    images = sorted(folder.glob("*.jpg"))
+    if not images:
+        raise DataError(f"{folder} contains no labelled image: expected NAME.jpg with its label NAME.png")
+    for image in images:
+        if not image.with_suffix(".png").is_file():
+            raise DataError(f"{image} has no label: add {image.stem}.png, or remove the image")
+    return images
+
+
+def _read(path: Path, labels: int) -> tuple[Pixels, Pixels]:
+    try:
+        with Image.open(path) as image, Image.open(path.with_suffix(".png")) as numbers:
+            rgb, label = np.asarray(image.convert("RGB")), np.asarray(numbers, np.uint8)
+    except (OSError, ValueError) as exc:
+        raise DataError(f"{path} or its label can't be read ({exc}): remove both") from exc
+    if label.shape != rgb.shape[:2] or (label + np.uint8(1)).max() > labels:  # UNKNOWN wraps around to 0
+        raise DataError(
+            f"{path.with_suffix('.png')} must have its image's size and one channel, with numbers from 0 to "
+            f"{labels - 1}, or {UNKNOWN} for unknown"
+        )
+    return rgb, label
+
+
+def _blend(back: Pixels, front: Pixels, inside: Pixels) -> Pixels:
+    alpha = cv.GaussianBlur(inside.astype(np.float32), (3, 3), 0.7)
+    return np.asarray(cv.blendLinear(front, back, alpha, 1 - alpha))
+
+
+def _film(rng: Generator, rgb: Pixels) -> Pixels:
+    """Change exposure, white balance, contrast and saturation, and add a camera's blur, noise and JPEG."""
+    saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.35)
+    mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
+    exposure = rng.uniform(0.25, 0.6) if rng.random() < 0.08 else np.exp(rng.normal(0.03, 0.16))
+    rgb = cv.transform(rgb, mixing * exposure * np.exp(rng.normal(0, 0.05, (3, 1))))
+    ramp = np.linspace(0, 1, 256) ** np.exp(rng.normal(-0.08, 0.2))
+    curve = ramp + rng.uniform(-0.4, 0.5) * (ramp * ramp * (3 - 2 * ramp) - ramp)
+    rgb = cv.LUT(rgb, np.rint(curve * min(rng.uniform(215, 320), 255)).astype(np.uint8))
+    if rng.random() < 0.08:  # motion blur
+        rgb = cv.blur(rgb, tuple(rng.permutation([1, int(rng.choice((3, 5, 7)))]).tolist()))
+    if rng.random() < 0.4:  # blurs, or sharpens
+        amount = rng.uniform(-1, 1)
+        rgb = cv.addWeighted(rgb, 1 - amount, cv.GaussianBlur(rgb, (3, 3), 0), amount, 0)
+    if rng.random() < 0.25:
+        grain = rng.standard_normal((*rgb.shape[:2], 1), np.float32) * rng.uniform(0.7, 2.5) ** 2
+        rgb = (rgb + grain).clip(0, 255).astype(np.uint8)
+    if rng.random() < 0.2:
+        quality = [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(45, 95))]
+        rgb = cv.imdecode(cv.imencode(".jpg", rgb, quality)[1], cv2.IMREAD_COLOR)
+    return np.asarray(rgb)
