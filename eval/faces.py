@@ -96,7 +96,7 @@ def sheets(folder: Path, out: Path, step: int) -> None:
         tiles.append(tile_of(photo, result, path.stem))
         if layer.drawing and (measured := lit_skin(photo, result, layer.drawing)) is not None:
             tones.append(measured)
-        if not (layer.drawing and any(track.opacity for track in layer.drawing.tracks)):
+        if not (layer.drawing and any(track.opacity[0] for track in layer.drawing.tracks)):
             faceless.append(path.stem)
     print(f"features drawn on {len(tiles) - len(faceless)} of {len(tiles)}; not on:", *faceless)
     ordered = np.array(sorted(tones, key=lambda pair: pair[0, 0]))
@@ -125,7 +125,7 @@ def blinks(folder: Path) -> None:
             previous, track = scene.grey, next(iter(layer.drawing.tracks if layer.drawing else ()), None)
             shut.append(
                 int((track.character.eyes[:2] <= SHUT).sum())
-                if track and track.character and track.clear
+                if track and track.character and track.clear[0]
                 else -1
             )
         timely = sum(max(shut[first - 1 : first + 2]) > 0 and shut[first - 2] < 1 for first, _ in spans)

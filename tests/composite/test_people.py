@@ -143,13 +143,13 @@ def test_a_beard_stays_and_nobody_else_gets_one(studio, skin):
 
 
 @pytest.mark.parametrize("wears", ["mask", "hand"])
-def test_a_hidden_face_fades_out_and_returns_as_the_same_character(studio, wears):
+def test_a_covered_mouth_fades_out_and_returns_while_the_eyes_stay(studio, wears):
     layer, opacities = people(studio), []
     for actor in [Actor()] + [Actor(wears=wears)] * 3 + [Actor()] * 2:
         drawn(layer, studio, actor)
-        opacities.append(layer.drawing.tracks[0].opacity)
+        opacities.append(layer.drawing.tracks[0].opacity[1])
     assert opacities == pytest.approx([1, 0.66, 0.32, 0, 0.25, 0.5])
-    assert layer.drawing.tracks[0].character.evidence == pytest.approx(3)
+    assert layer.drawing.tracks[0].character.evidence >= 3 and layer.drawing.tracks[0].opacity[0] == 1
 
 
 def test_without_people_nothing_changes_and_a_cut_forgets_them(studio):

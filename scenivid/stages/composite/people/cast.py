@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
 from scenivid.stages.composite.people.face import Face
-from scenivid.stages.composite.people.geometry import Array, View, blurred, gradient, mapped, ramp
+from scenivid.stages.composite.people.geometry import Array, View, blurred, gradient, mapped, ramp, ramps
 from scenivid.stages.composite.people.paints import (
     PAINT_STEPS,
     Paint,
@@ -26,7 +26,7 @@ from scenivid.stages.plane_tools import cv, resized
 
 MOST_PEOPLE = 12
 """People who get paints of their own; the largest are chosen."""
-_MATERIALS = {SKIN: 0.58, HAIR: 0.45, FACIAL_HAIR: 0.25}
+_MATERIALS = {SKIN: 0.52, HAIR: 0.45, FACIAL_HAIR: 0.25}
 """The classes for which each person has a paint, and the fraction of their pixels that is not lit."""
 _STEP = 3
 """Colours are measured at every third pixel of the grid."""
@@ -51,7 +51,7 @@ class Person:
         if not {SKIN, FACIAL_HAIR} <= self.paints.keys():
             return 0.0
         difference = centre_of(self.paints[FACIAL_HAIR]) - centre_of(self.paints[SKIN])
-        return ramp(float(np.linalg.norm(difference)), 1.0, 1.7)
+        return ramp(float(np.linalg.norm(difference * (1, 1.7, 1))), 1.1, 1.8)
 
     def colour(self, part: int, white: float) -> Array:
         """The RGB in which one of the classes in `paints` is drawn; `white` is that of `Cast`."""
@@ -83,7 +83,7 @@ class Cast:
     white: float = 1.0
     """The level of the brightest things in the stylized frame."""
     saturation: float = 1.0
-    """1, or less where the style removes colour."""
+    """1, or less where the source has no colour or the style removes it."""
 
 
 def locate_people(
@@ -151,6 +151,12 @@ def find_heads(parts: Parts) -> list[Person]:
     ]
 
 
+def face_zones(people: tuple[Person, ...], grid: View) -> Array:
+    """1 where the features of anyone's face may be, [h, w]."""
+    radii = [np.hypot(x, 0.75 * (y - 0.35)) for x, y in (person.coordinates(grid) for person in people)]
+    return ramps(np.min(radii, 0), 1.25, 1.0)
+
+
 def ownership(people: tuple[Person, ...], grid: View, tones: Array | None = None, part: int = SKIN) -> Array:
     """How far each pixel of a grid belongs to each person, [n, h, w].
 
@@ -203,7 +209,7 @@ def measure_cast(
     chroma = [float(np.ptp(image[::2, ::2], axis=2).mean()) + 0.004 for image in (styled, filmed)]
     white, saturation = (
         float(np.percentile(styled[::2, ::2].max(2), 98)),
-        ramp(chroma[0] / chroma[1], 0.15, 0.6),
+        ramp(chroma[0] / chroma[1], 0.15, 0.6) * ramp(chroma[1], 0.008, 0.02),
     )
     if before is not None:
         white = before.white + (white - before.white) * 0.4 * ramp(abs(white - before.white), 0.1, 0.3)

@@ -89,8 +89,10 @@ class Cel:
 
     @property
     def pixel(self) -> float:
-        """The height of a pixel in the present coordinates."""
-        return float(1 / np.hypot(*self.matrix[1, :2]))
+        """The side of a pixel in the present coordinates."""
+        return float(
+            abs(self.matrix[0, 0] * self.matrix[1, 1] - self.matrix[0, 1] * self.matrix[1, 0]) ** -0.5
+        )
 
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""

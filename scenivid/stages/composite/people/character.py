@@ -44,7 +44,7 @@ class Character:
 
 
 def observe(before: Character | None, head: Head, source: Canvas) -> Character:
-    """The character after one more frame in which the face is in full view."""
+    """The character after one more frame in which the eyes are in view."""
     face, mouth = head.face, mouth_contents(head)
     worn = wears_glasses(head) > (0.45 if before is None else 0.7 if before.glasses is None else 0.2)
     if before is None or worn != (before.glasses is not None):
@@ -82,7 +82,7 @@ def _blended(old: T, new: T, share: float) -> T:
     return type(old)(**values)
 
 
-def draw_features(
+def draw_mouth_and_nose(
     cel: Cel,
     face: Face,
     character: Character,
@@ -91,17 +91,24 @@ def draw_features(
     skin: Mask,
     lower_face: Mask,
 ) -> None:
-    """Draw the features of a face, on a cel in its head coordinates.
+    """Draw the features below the eyes and the lines of age, on a cel in head coordinates.
 
     Args:
         strength: from the filmed proportions, 0, to anime's, 1.
         skin, lower_face: the coverage of the skin, without and with the facial hair.
     """
-    sheet, glasses = character.sheet, character.glasses
+    sheet = character.sheet
     draw_cheeks(cel, face, sheet, palette, skin)
     draw_lines(cel, face, sheet, palette, skin)
     draw_nose(cel, face, sheet, palette, skin)
     draw_mouth(cel, face, sheet, palette, character.mouth, strength, lower_face)
+
+
+def draw_upper_face(
+    cel: Cel, face: Face, character: Character, palette: Palette, strength: float, skin: Mask
+) -> None:
+    """Draw brows, eyes and glasses, with the arguments of `draw_mouth_and_nose`."""
+    sheet, glasses = character.sheet, character.glasses
     draw_brows(cel, face, sheet, palette, skin)
     if glasses is None or glasses.darkness < 1:
         draw_eyes(cel, face, sheet, palette, character.eyes[:2], character.gaze, strength, skin)

@@ -150,7 +150,11 @@ def _eye(
 
 def _iris(cel: Cel, sheet: Sheet, palette: Palette, centre: Array, tall: float, white: Mask) -> None:
     wide = 0.275 - 0.04 * sheet.age + 0.2 * (tall - 0.3)
-    colour = iris_colour(sheet) * palette.white
+    # Black-and-white and sepia footage has no eye colour.
+    colour = (
+        saturated(iris_colour(sheet), ramp(np.ptp(palette.skin) / (palette.skin.max() + 0.01), 0.1, 0.22))
+        * palette.white
+    )
     cel.fill(ellipse(centre, wide, tall), mix(palette.ink, colour, 0.15), 1, white)
     inside = cel.shape(ellipse(centre, wide - 0.028, tall - 0.028)) * white
     cel.paint(inside, colour)
@@ -186,7 +190,7 @@ def draw_brows(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask)
     width = max(0.58 * sheet.brow_weight, 1.1 * cel.pixel)
     blunt = 0.45 + 0.5 * ramp(sheet.brow_weight, 0.06, 0.11)
     for top, bottom, outwards in zip(BROW_TOPS, BROW_BOTTOMS, (-1, 1), strict=True):
-        middle = (face.mesh[top] + face.mesh[bottom]) / 2 + (0, sheet.brow_shift - 0.03)
+        middle = (face.mesh[top] + face.mesh[bottom]) / 2 + (0, sheet.brow_shift - 0.065)
         middle[0] = mix(middle[0], middle[1], 0.15)
         cel.fill(
             stroke(curve(middle), [blunt, 1, 1, 0.9, 0.6, 0.08], width),

@@ -116,7 +116,8 @@ def mouth_contents(head: Head) -> Array:
     # Teeth are brighter than the throat, and less red than the lips and the tongue.
     red, green = np.median((colours[..., :2] + 0.01) / (head.skin[:2] + 0.01), axis=1).T
     bright = ramps(green, 0.2, 0.4) * ramps(green / red, 0.8, 0.95)
-    return np.array([part.sum() / 8 for part in (bright[:5], bright[5:], ramps(red, 0.6, 0.4))])
+    upper, lower, dark = (part.sum() / 8 for part in (bright[:5], bright[5:], ramps(red, 0.6, 0.4)))
+    return np.array([max(upper, 0.5 * head.face.smile), lower, dark])  # a smile shows teeth in any light
 
 
 def draw_mouth(

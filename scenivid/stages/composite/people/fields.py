@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
-from scenivid.stages.composite.people.cast import Cast, Person, ownership
+from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
+from scenivid.stages.composite.people.cast import Cast, Person, face_zones, ownership
 from scenivid.stages.composite.people.geometry import (
     Array,
     View,
@@ -51,31 +51,23 @@ def plain_tones(raw: list[Array], unit: float) -> Array:
             np.sum([(one / step) ** 2 for one, step in zip(details, PAINT_STEPS, strict=True)], 0),
             0.7 * sigma,
         )
-        kept = contrast**2 / (contrast**2 + 0.07**2)
+        kept = contrast**2 / (contrast**2 + 0.1**2)
         tones = [mean + kept * detail for mean, detail in zip(means, details, strict=True)]
     return np.array(tones)
 
 
 def memberships(paints: tuple[Paint, ...], tones: Array, clothes: Array, sigma: float) -> Array:
     """How far each pixel belongs to each paint, [k, h, w]; all are near 0 away from the clothes."""
-    places = [plane / step for plane, step in zip(tones, PAINT_STEPS, strict=True)]
+    places = tones / PAINT_STEPS[:, None, None]
     # The squared distances, apart from a term that all paints share.
-    scores = np.array(
-        [
-            cv.scaleAdd(
-                places[2],
-                8 * c,
-                cv.addWeighted(places[0], 8 * a, places[1], 8 * b, -4 * (a * a + b * b + c * c)),
-            )
-            for a, b, c in (centre_of(paint).tolist() for paint in paints)
-        ]
-    )
+    centres = np.array([centre_of(paint) for paint in paints])
+    scores = np.tensordot(5 * centres, places, 1) - 2.5 * (centres**2).sum(1)[:, None, None]
     shares = np.exp(np.maximum(scores - scores.max(0), -20))
     # The pixels of an edge between two paints may resemble a third, so they count less.
     votes = clothes / (shares.sum(0) * (1 + (gradient(places[0]) / 0.2) ** 2))
     shares = np.array([blurred(share * votes, sigma) for share in shares])
-    # Along the silhouette, pixels are mixed with the background, and take the paint from further in.
-    shares += np.array([0.12 * blurred(share, 3 * sigma + 1) for share in shares])
+    # The wide term settles specks between similar paints, and the mixed pixels along the silhouette.
+    shares += np.array([0.8 * blurred(share, 4 * sigma + 1) for share in shares])
     return np.asarray(shares / (shares.sum(0) + 1e-4))
 
 
@@ -92,16 +84,7 @@ def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) ->
     half = max(grid.size[0] // 2, 2), max(grid.size[1] // 2, 2)
     view = View.over(grid.extent, half)
     owners = ownership(cast.people, view)
-    on_face = resized(
-        np.max(
-            [
-                ramps(np.hypot(x, 0.75 * (y - 0.35)), 1.25, 1.0)
-                for x, y in (one.coordinates(view) for one in cast.people)
-            ],
-            0,
-        ),
-        grid.size,
-    )
+    on_face = resized(face_zones(cast.people, view), grid.size)
 
     fine = blurred(brightness, max(0.012 * unit, 0.55))
     _, *terms = structure(resized(fine, half), 1.0, max(0.03 * unit, 1.0))
@@ -115,6 +98,12 @@ def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) ->
     ridge = ramps(coarse - cv.dilate(coarse, np.ones((5, 5), np.uint8)), -0.5, 0.0)
     lines = np.maximum(lines, np.minimum(coarse * ridge, 1.7) * clothes)
 
+    # Where no features are drawn over a face, its own eyes, brows and lips remain as ink.
+    darker = (
+        resized(blur_within(resized(brightness, half), resized(skin, half), 0.1 * unit + 1), grid.size) - fine
+    )
+    lines += on_face * (skin + probabilities[GLASSES]) * (np.maximum(0.4 * lines + darker / 0.3, 0) - lines)
+
     shadow = _skin_shadow(
         cast, resized(skin, half), resized(tones[0], half), owners, resized(on_face, half), unit / 2
     )
@@ -127,7 +116,7 @@ def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) ->
             np.array([tones_of(paint.filmed)[0] for paint in cast.clothes], np.float32), shares, 1
         )
         darker = blur_within(
-            (lit - small[0]).clip(-0.15, 0.35), weight * shares.max(0) ** 4, max(0.05 * unit, 1.0)
+            (lit - small[0]).clip(-0.15, 0.35), weight * shares.max(0) ** 4, max(0.06 * unit, 1.2)
         )
         darker = smooth_along(
             darker, tangents(*(blurred(term, 0.05 * unit + 0.5) for term in terms)), 0.2 * unit
@@ -155,10 +144,13 @@ def _skin_shadow(
 ) -> Array:
     """Positive where skin is much darker than its lit side; on a face, only under a hard side light."""
     weight = ramps(skin, 0.6, 0.95)
-    near, wide = (blur_within(brightness, weight, max(width * unit, 0.8)) for width in (0.07, 0.3))
+    # Eyes and an open mouth are dark without being in shadow.
+    features = on_face * ramps(blur_within(brightness, weight, 0.3 * unit + 0.8) - brightness, 0.1, 0.3)
+    near = blur_within(brightness, weight, max(0.07 * unit, 0.8))
+    wide = blur_within(brightness, weight * (1 - 0.95 * features), max(0.33 * unit, 0.8))
     levels = [tones_of(one.paints[SKIN].filmed)[0] if SKIN in one.paints else -9 for one in cast.people]
     lit = np.tensordot(np.array(levels, np.float32), owners, 1)
-    body = 0.5 * (lit + wide) - near - 0.17
+    body = 0.7 * lit + 0.3 * wide - near - 0.2
     return np.asarray(body + on_face * (lit - wide - 0.36 - body))
 
 

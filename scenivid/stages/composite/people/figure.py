@@ -28,12 +28,12 @@ from scenivid.stages.plane_tools import cv, resized
 
 _CLOTH_SHADOW, _HAIR_SHADOW, _INK = (0.77, 0.76, 0.84), (0.66, 0.63, 0.72), (0.3, 0.26, 0.32)
 """Filters for `Cel.multiply`; shadows are a little bluer than the paint."""
-_INNER_FACE = [70, 9, 300, 265, 425, 0, 205, 35]
-"""Mesh points around the eyes and the nose, which are skin under the drawn features."""
+_AROUND_EYES = [70, 9, 300, 265, 449, 6, 229, 35]
+"""Mesh points inside which everything is skin, under the drawn eyes."""
 _JAW_REACH = 1.7
 """Half the width of the region that `shape_jaw` warps, in head units."""
-Faces = list[tuple[Face, float]]
-"""The faces that get features, each with its opacity."""
+Faces = list[tuple[Face, float, float]]
+"""The faces that get features, each with the opacity of its eyes and of its mouth."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,8 +53,11 @@ class Figures:
         """
         self._clear_wisps()
         self._draw_clothes()
-        lower_face = self._draw_skin(faces)
+        lower_face, ink = self._draw_skin(faces)
         beard, _ = self._draw_hair(self.shapes.beard)
+        self.frame.multiply(
+            ink * beard, SKIN_INK, 1 - self.shapes.beard.ink / 0.75
+        )  # lines show through stubble
         _, hair = self._draw_hair(self.shapes.hair)
         # Anime draws the eyes over the tips of a fringe, but not over hair that really hides them.
         lower_face.erase(hair.inside(-0.05 * self.shapes.unit))
@@ -65,7 +68,7 @@ class Figures:
     @property
     def _pen(self) -> float:
         """The width of an outline in pixels."""
-        return max(min(0.021 * self.shapes.unit, min(self.frame.canvas.size) / 240), 1.0)
+        return max(min(0.024 * self.shapes.unit, min(self.frame.canvas.size) / 220), 1.15)
 
     def _distance(self, patch: Patch, like: Mask | None = None) -> Mask:
         """A shape's signed distance in the current frame, in its pixels."""
@@ -107,7 +110,8 @@ class Figures:
         ink.add(self._cover(self.shapes.lines, cover), 0.85)
         self.frame.multiply(ink, _INK)
 
-    def _draw_skin(self, faces: Faces) -> Mask:
+    def _draw_skin(self, faces: Faces) -> tuple[Mask, Mask]:
+        """Returns its coverage, and that of its lines."""
         region = self.shapes.skin
         edge = self._distance(region.edge)
         cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
@@ -120,33 +124,38 @@ class Figures:
             self._distance(self.shapes.glasses).border(1.3 * self._pen),
             self._cover(self.shapes.lenses, cover),
         )
-        for face, opacity in faces:
+        for face, opacity, lower in faces:
             head, jaw = self.frame.through(face.matrix), face.outline[: len(JAW)]
-            lips = face.mesh[LIP_TOP + LIP_BOTTOM[::-1]]
-            inner = head.shape(curve(face.mesh[_INNER_FACE], closed=True), 1.2 * lips - 0.2 * lips.mean(0))
-            oval = head.shape(curve(face.outline, closed=True))
-            cover.add(inner, opacity)
-            ink.erase(inner, opacity)
-            lines.erase(head.shape(curve(1.05 * face.outline, closed=True)), opacity)
+            lips, oval = face.mesh[LIP_TOP + LIP_BOTTOM[::-1]], head.shape(curve(face.outline, closed=True))
+            for outline, share in (
+                (curve(face.mesh[_AROUND_EYES], closed=True), opacity),
+                (1.2 * lips - 0.2 * lips.mean(0), lower),
+            ):
+                cover.add(inner := head.shape(outline), share)
+                ink.erase(inner, share)
+            outline = curve(1.05 * face.outline, closed=True)
+            lines.erase(head.shape(outline), lower)
+            if lower < opacity:
+                lines.erase(head.shape(np.minimum(outline, (9, 0.4))), opacity)
             if rims.values.size:
                 for mask in (rims, lenses):
                     mask.erase(head.shape([(-1.7, -0.8), (1.7, -0.8), (1.7, 0.9), (-1.7, 0.9)]), opacity)
             drop = np.interp(np.linspace(-1, 1, len(jaw)), [-1, -0.55, 0, 0.55, 1], [0, 0.3, 0.42, 0.3, 0])
             under = head.shape(curve(jaw * (0.97, 1) + drop[:, None] * (0, 1))) * cover
             under.erase(oval)
-            shade.add(under, opacity)
+            shade.add(under, lower)
             # The jaw gets its line where it lies before the neck; elsewhere it has the outline of the skin.
             line = head.shape(
-                stroke(curve(jaw[2:-2]), [0.1, 0.9, 1.1, 0.8, 1.1, 0.9, 0.1], self._pen * head.pixel)
+                stroke(curve(jaw[2:-2]), [0.1, 1.1, 1.3, 1.1, 1.3, 1.1, 0.1], self._pen * head.pixel)
             )
-            ink.add(line * Mask(edge.left, edge.top, ramps(edge.values, self._pen, 2.5 * self._pen)), opacity)
+            ink.add(line * Mask(edge.left, edge.top, ramps(edge.values, self._pen, 2.5 * self._pen)), lower)
         ink.add(lines, 0.85)
         ink.add(rims)
         self._paint(cover, region.colour)
         self.frame.multiply(shade, SKIN_SHADOW)
         self.frame.paint(lenses, self.shapes.lens_colour)
         self.frame.multiply(ink, SKIN_INK)
-        return cover
+        return cover, ink
 
     def _draw_hair(self, region: Region) -> tuple[Mask, Mask]:
         """Returns its coverage and its signed distance."""
@@ -169,7 +178,7 @@ def shape_jaw(head: Cel, face: Face, amount: float) -> None:
     mesh, canvas = face.mesh, head.canvas
     middle, chin = float(mesh[[172, 397, 152], 0].mean()), float(mesh[152, 1])
     corners = np.array([(x + middle, y) for x in (-_JAW_REACH, _JAW_REACH) for y in (0.1, chin + 1.1)])
-    if (box := bounds(mapped(head.matrix, corners), canvas.size)) is None:
+    if not amount or (box := bounds(mapped(head.matrix, corners), canvas.size)) is None:
         return
     left, top, right, bottom = canvas.aligned(box)
     cells = (np.mgrid[:32, :32][::-1].transpose(1, 2, 0) + 0.5) / 32

@@ -57,8 +57,8 @@ def hair_fields(
     locks = np.arctan2(wave * (2 * np.pi / period), abs(across) + 1e-3) * np.float32(2 / np.pi)
 
     shapes, endings = [], []
-    for part, length in ((hair, 0.42), (beard, 0.13)):
-        shape = blurred(_signed_distance(part, unit), 0.04 * unit + 0.3)
+    for part, length, smoothing in ((hair, 0.46, 0.075), (0.8 * beard, 0.13, 0.045)):
+        shape = _smooth(_signed_distance(part, unit), smoothing * unit + 0.3)
         # Tips form where strands run into the border. Short hair has short ones, and the crown has none.
         ending = blurred(
             abs(cv.subtract(*neighbours(blurred(shape, 0.1 * unit), strands, 0.2 * unit))) / 0.4, 0.06 * unit
@@ -82,7 +82,7 @@ def hair_fields(
 
     # A line begins between two tips, or in the shadow, and tapers away into the lit hair.
     strength = np.minimum(2 * (endings[0] + endings[1]) + ramps(light, 0.5, -0.1), 1.0)
-    lines = (-locks - 0.5) * (1.6 + 1.5 * strength) * ramps(abs(wave), 0.3, 1.0)
+    lines = (-locks - 0.5) * (2.1 + 1.0 * strength) * ramps(abs(wave), 0.3, 1.0)
     return np.array([*shapes, shadow, shine, lines.clip(0)], np.float32)
 
 
@@ -93,6 +93,13 @@ def _signed_distance(probability: Array, unit: float) -> Array:
     rough = (within - without - np.copysign(np.float32(0.5), within - without)).clip(-unit, unit)
     near = distance(probability - 0.45).clip(rough - 0.5, rough + 0.5)
     return np.asarray((near / unit).clip(-0.7, 0.7))
+
+
+def _smooth(shape: Array, sigma: float) -> Array:
+    """Round a signed distance's outline without thinning it or bending it at the frame's edge."""
+    margin = min(round(3 * sigma), min(shape.shape) - 1)
+    once = blurred(np.pad(shape, margin, "reflect", reflect_type="odd"), sigma)
+    return np.asarray((1.6 * once - 0.6 * blurred(once, sigma))[margin:-margin, margin:-margin])
 
 
 def _band(image: Array, period: float) -> Array:

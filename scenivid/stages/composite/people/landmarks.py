@@ -28,10 +28,9 @@ def tiles_due(heads: list[tuple[Array, float]], faces: list[Face], grid: View, t
         grid: covers all people.
     """
     left, top, right, bottom = grid.extent
-    places = [
-        *heads,
-        (np.array([left + right, top + bottom]) / 2, 1.4 * max(right - left, bottom - top) / _TILE_UNITS),
-    ]
+    middle, side = np.array([left + right, top + bottom]) / 2, max(right - left, bottom - top)
+    # The detector misses a face that fills its input, so the last tile has a wide margin.
+    places = [*heads, (middle, 1.1 * side / _TILE_UNITS), (middle, 2.2 * side / _TILE_UNITS)]
     tiles = []
     for centre, unit in places if turn == 0 else [places[turn % len(places)]]:
         known = any(np.linalg.norm(face.matrix[:, 2] - centre) < _TILE_UNITS / 2 * unit for face in faces)
@@ -43,7 +42,10 @@ def tiles_due(heads: list[tuple[Array, float]], faces: list[Face], grid: View, t
 
 
 def detect(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[View]:
-    """For each face in the tiles, the view that the mesh model wants; best first."""
+    """For each face in the tiles, the view that the mesh model wants; best first.
+
+    A face that is seen in several orientations is listed in each.
+    """
     found = []
     for tile in tiles:
         for x, y, width, roll, score in models.faces(tile.read(source, cv2.BORDER_CONSTANT)):
@@ -53,7 +55,8 @@ def detect(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[View
             found.append((score - 0.08 * abs(turned), centre, width * tile.scale * FACE_SIDE, roll + turned))
     kept: list[tuple[float, Array, float, float]] = []
     for one in sorted(found, key=lambda one: -one[0]):
-        if all(np.linalg.norm(one[1] - other[1]) > 0.5 * max(one[2], other[2]) for other in kept):
+        alike = (other for other in kept if np.cos(one[3] - other[3]) > 0.3)
+        if all(np.linalg.norm(one[1] - other[1]) > 0.5 * max(one[2], other[2]) for other in alike):
             kept.append(one)
     return [View.square(centre, 1.5 * width, MESH_SIDE, roll) for _, centre, width, roll in kept]
 

@@ -12,7 +12,7 @@ from scenivid.perception.people_parser import HAIR, SKIN
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.people.cast import Cast, find_heads, locate_people, measure_cast
 from scenivid.stages.composite.people.cel import Cel
-from scenivid.stages.composite.people.character import draw_features, observe
+from scenivid.stages.composite.people.character import draw_mouth_and_nose, draw_upper_face, observe
 from scenivid.stages.composite.people.fields import carry_fields, measure_shapes, plain_tones
 from scenivid.stages.composite.people.figure import Figures, shape_jaw
 from scenivid.stages.composite.people.geometry import Array, View, chained, inverted, ramp, warped
@@ -21,7 +21,7 @@ from scenivid.stages.composite.people.history import filter_into
 from scenivid.stages.composite.people.landmarks import tiles_due
 from scenivid.stages.composite.people.paints import tones_of
 from scenivid.stages.composite.people.palette import Palette
-from scenivid.stages.composite.people.parsing import Parser, Parts, Update, parse
+from scenivid.stages.composite.people.parsing import Parser, Parts, Update, parse, upright
 from scenivid.stages.composite.people.shapes import Shapes, trace
 from scenivid.stages.composite.people.tracking import Track, follow
 from scenivid.stages.composite.people.visibility import SMALLEST_UNIT, judge
@@ -60,11 +60,15 @@ class People:
         if scene.cut:
             self.drawing, self._frames = None, 0
         source, before = scene.displayed, self.drawing
-        update = parse(
-            self._parser, source, scene.best_motion, before.parts if before else None, self._frames
-        )
         frame = Cel(scene.result, inverted(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
-        self.drawing = self._next(before, update, source, frame) if update else None
+        for _ in range(2):
+            quarters = _quarters(self.drawing)
+            parser, parts = upright(self._parser, quarters), before.parts if before else None
+            update = parse(parser, source, scene.best_motion, parts, self._frames)
+            self.drawing = self._next(before, update, source, frame) if update else None
+            # People who have just appeared lying or upside down are parsed once more, turned upright.
+            if before is not None or _quarters(self.drawing) == quarters:
+                break
         self._frames += 1
         if self.drawing is None:
             scene.skipped("faces", "No face was drawn: no person was found.")
@@ -110,12 +114,13 @@ class People:
         observed = []
         for track in follow(self._models, source, tracks, tiles, update):
             head = Head(track.face, track.face.view.read(source), update.parts)
-            clear, appearance = (
-                (False, track.appearance) if track.missed else judge(head, track.appearance, track.clear)
+            clear, appearance = np.zeros(2, bool), track.appearance
+            if not track.missed:
+                clear, appearance = judge(head, appearance, track.clear)
+            character = observe(track.character, head, source) if clear[0] else track.character
+            opacity = np.clip(
+                track.opacity + np.where(clear, _FADE_IN if self._frames else 1, -_FADE_OUT), 0, 1
             )
-            step = -_FADE_OUT if not clear else _FADE_IN if self._frames else 1
-            character = observe(track.character, head, source) if clear else track.character
-            opacity = ramp(track.opacity + step, 0, 1)
             observed.append(
                 replace(track, character=character, appearance=appearance, clear=clear, opacity=opacity)
             )
@@ -126,10 +131,9 @@ class People:
         self._shapes = self._shapes or trace(parts, drawing.fields, cast)
         opacity = ramp(self._strength, 0, 0.5)
         plain = frame.canvas.copy() if opacity < 1 or parts.fading else None
-        shown = [
-            track for track in reversed(drawing.tracks) if track.opacity
-        ]  # smaller faces are farther away
-        masks = Figures(frame, parts, self._shapes).draw([(one.face, one.opacity) for one in shown])
+        # Smaller faces are farther away, and are drawn first.
+        shown = [track for track in reversed(drawing.tracks) if track.opacity[0]]
+        masks = Figures(frame, parts, self._shapes).draw([(one.face, *one.opacity.tolist()) for one in shown])
         for track in shown:
             place = parts.origins(track.face.matrix[None, :, 2])
             person = min(cast.people, key=lambda one: float(np.linalg.norm(one.centre - place)))
@@ -139,9 +143,12 @@ class People:
             palette = Palette(
                 skin, person.colour(HAIR, cast.white) if HAIR in person.paints else 0.4 * skin, cast.white
             )
-            head = replace(frame.through(track.face.matrix), opacity=track.opacity)
-            draw_features(head, track.face, track.character, palette, self._strength, *masks)
-            shape_jaw(head, track.face, self._strength * track.opacity)
+            upper, lower = (
+                replace(frame.through(track.face.matrix), opacity=float(one)) for one in track.opacity
+            )
+            draw_mouth_and_nose(lower, track.face, track.character, palette, self._strength, *masks)
+            draw_upper_face(upper, track.face, track.character, palette, self._strength, masks[0])
+            shape_jaw(lower, track.face, self._strength * lower.opacity)
         if plain is not None:
             hidden = parts.current(1 - np.float32(opacity) * np.where(parts.opacity > 0, parts.opacity, 1))
             to_grid = inverted(chained(frame.matrix, parts.current_grid.matrix))
@@ -149,7 +156,7 @@ class People:
 
     def _report(self, scene: Scene, tracks: list[Track]) -> None:
         """Tell the scene whether a face was drawn. Missing models have a note of their own."""
-        if self._models is None or any(track.opacity for track in tracks):
+        if self._models is None or any(track.opacity[0] for track in tracks):
             scene.applied("faces")
         elif not tracks:
             scene.skipped("faces", "No face was drawn: people were drawn, but none shows their face.", 1)
@@ -161,3 +168,9 @@ class People:
                 "No face was drawn: people were drawn, but their faces are covered or turned away.",
                 3,
             )
+
+
+def _quarters(drawing: Drawing | None) -> int:
+    """The roll of the largest face in right angles, with a bias towards upright."""
+    roll = drawing.tracks[0].face.roll if drawing and drawing.tracks else 0.0
+    return round(roll / (np.pi / 2)) if abs(roll) > 1 else 0

@@ -129,8 +129,8 @@ def skin_colour(paint: Paint) -> Array:
     ]
     hue, chroma = np.arctan2(b, a), np.hypot(a, b)
     hue += np.clip(np.radians(52) - hue, -np.radians(4), np.radians(4))
-    chroma += np.clip(0.4 * (26 - chroma), -8, 0.3 * chroma)
-    lightness += np.interp(lightness, [5, 30, 60, 80, 92], [2, 5, 7, 7, 0])
+    chroma += np.clip(0.5 * (29 - chroma), -10, 0.4 * chroma)
+    lightness += np.interp(lightness, [5, 30, 60, 80, 92], [2, 4, 4.5, 4.5, 0])
     lab = np.array([[[lightness, chroma * np.cos(hue), chroma * np.sin(hue)]]], np.float32)
     return np.asarray(cv.cvtColor(lab, cv2.COLOR_Lab2RGB)[0, 0] * paint.light)
 

@@ -192,6 +192,11 @@ def parse(
     return Update(parts, before, warp, rgb, weight, exposure) if opacity.any() else None
 
 
+def upright(parser: Parser, quarters: int) -> Parser:
+    """The parser for people who are rotated clockwise by so many right angles; it is best on upright ones."""
+    return lambda rgb: np.rot90(parser(np.ascontiguousarray(np.rot90(rgb, quarters))), -quarters, (1, 2))
+
+
 def _change(now: Array, past: Array) -> Array:
     """At half the size: 0 where the history explains the frame up to noise and misalignment, else up to 1."""
     now, past = halved(now), halved(past)
@@ -239,7 +244,7 @@ def _snap(probabilities: Array, rgb: Array) -> Array:
             continue
         weight = resized(plane, size) ** 4 + 1e-6
         mean = blurred(small * weight[..., None], 1.5) / blurred(weight, 1.5)[..., None]
-        difference = colours - resized(mean, plane.shape)
+        difference = colours - resized(mean.astype(np.float32), plane.shape)
         plane *= 0.1 + 1 / (1 + cv.transform(difference * difference, np.full((1, 3), 100, np.float32)))
     return np.asarray(probabilities / probabilities.sum(0))
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
 from scenivid.stages.composite.people import fields as channel
-from scenivid.stages.composite.people.cast import Cast, ownership
+from scenivid.stages.composite.people.cast import Cast, face_zones, ownership
 from scenivid.stages.composite.people.geometry import (
     Array,
     Patch,
@@ -79,10 +79,12 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
             blur_within(resized(plane, coarse) / free, free**4, 0.03 * unit + 0.5), skin.shape
         )
     body = skin + clothes - 0.5
-    bare = np.minimum(body, _bare(skin, clothes, tones, cast))
+    bare = np.minimum(body, _bare(skin, clothes, tones, cast, parts.grid))
     hair, beard = (
         (fields[one].clip(-0.15) + 0.15) * shown - 0.15 for one in (channel.HAIR_SHAPE, channel.BEARD_SHAPE)
     )
+    density = max(person.beard_density for person in cast.people)
+    beard = np.minimum(beard, 0.1 * body + 0.3 * density)  # stubble has no silhouette of its own
     visible = hair < 0.05
 
     x, y = cast.people[0].down * 0.15 * unit
@@ -106,7 +108,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
             Patch.edge(beard),
             colours[FACIAL_HAIR],
             Patch.edge(fields[channel.HAIR_SHADOW], beard > 0),
-            ink=0.7 * max(one.beard_density for one in cast.people),
+            ink=0.75 * density,
         ),
         Region(
             Patch.edge(hair),
@@ -123,7 +125,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     )
 
 
-def _bare(skin: Array, clothes: Array, tones: Array, cast: Cast) -> Array:
+def _bare(skin: Array, clothes: Array, tones: Array, cast: Cast, grid: View) -> Array:
     """Positive on skin. Where the parser hesitates, the colour decides, and in doubt clothes win."""
     brightness, redness, yellowness = places = tones[:, ::2, ::2]
     from_skin, from_clothes = np.full_like(brightness, 3), np.full_like(brightness, 1.5)
@@ -143,7 +145,11 @@ def _bare(skin: Array, clothes: Array, tones: Array, cast: Cast) -> Array:
         squares = ((places / PAINT_STEPS[:, None, None] - centre_of(paint)[:, None, None]) ** 2).sum(0)
         from_clothes = np.minimum(from_clothes, np.sqrt(squares))
     odds = np.exp(blurred((2.6 * from_skin - 2.0 * from_clothes + 1.5).clip(-1.5, 3.5), 0.7))
-    clothes = clothes * resized(odds, skin.shape)
+    # Outside of faces, what has the colour of a garment and not of skin is clothing, whatever the parser says.
+    veto = ramps(blurred(odds, 1.5), 16, 30) * (
+        1 - face_zones(cast.people, View.over(grid.extent, odds.shape))
+    )
+    clothes = clothes * resized(odds, skin.shape) + 3 * skin * resized(veto, skin.shape)
     return np.asarray((skin - clothes) / (skin + clothes + 0.01))
 
 
@@ -189,5 +195,5 @@ def _lenses(glasses: Array, brightness: Array, cast: Cast, unit: float) -> tuple
     skins = [tones_of(one.paints[SKIN].filmed)[0] for one in cast.people if SKIN in one.paints]
     if not skins or glasses.max() < 0.5:
         return Patch(), Patch()
-    dark = blur_within(float(min(skins)) - 0.5 - brightness, glasses, max(0.2 * unit, 1.0))
+    dark = blur_within(float(min(skins)) - 0.5 - brightness, glasses, max(0.6 * unit, 1.0))
     return Patch.edge(glasses - 0.5), Patch.edge(np.minimum(glasses - 0.5, dark))

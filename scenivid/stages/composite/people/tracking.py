@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -10,7 +10,7 @@ from scenivid.perception.people import FACE_SIDE, MESH_SIDE, PeopleModels
 from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, SKIN
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.people.character import Character
-from scenivid.stages.composite.people.face import Face
+from scenivid.stages.composite.people.face import EYE_RINGS, Face
 from scenivid.stages.composite.people.geometry import Array, View
 from scenivid.stages.composite.people.landmarks import (
     advance,
@@ -42,13 +42,13 @@ class Track:
     missed: int = 0
     """Frames since the face was last found."""
     character: Character | None = None
-    """None until the face has been in full view."""
+    """None until the eyes have been in view."""
     appearance: Array | None = None
     """What `visibility.judge` remembers of the uncovered face."""
-    clear: bool = False
-    """Whether the face is in full view."""
-    opacity: float = 0.0
-    """Of the drawing."""
+    clear: Array = field(default_factory=lambda: np.zeros(2, bool))
+    """Whether the eyes are in view, and whether the whole face is."""
+    opacity: Array = field(default_factory=lambda: np.zeros(2))
+    """Of the drawn eyes, and of the nose, mouth and jaw."""
 
 
 def follow(
@@ -59,7 +59,10 @@ def follow(
     tracks = [_followed(models, source, update.parts, track, mesh_view(track.face)) for track in tracks]
     jumped = [track.face for track in tracks if track.missed in (1, 2)]
     tiles = tiles + [View.square(_centre(face), 14 * face.unit, FACE_SIDE, face.roll) for face in jumped]
-    for view in detect(models, source, tiles):
+    views = detect(models, source, tiles)
+    if len(views) > 1:  # the mesh model is the better judge of which way up a face is
+        views.sort(key=lambda view: -locate(models, source, view)[1])
+    for view in views:
         centre, reach = view.to_frame(np.array([0.5, 0.5])), view.scale * MESH_SIDE
         distances = [np.linalg.norm(_centre(track.face) - centre) / reach for track in tracks]
         if any(far < 0.3 and not track.missed for far, track in zip(distances, tracks, strict=True)):
@@ -80,9 +83,9 @@ def follow(
 
 def _on_skin(parts: Parts, points: Array) -> bool:
     """Whether the parser sees a face there too. The mesh model also finds them on toys and prints."""
-    places = points[::6, :2]
+    places = np.vstack([points[::8, :2], points[np.ravel(EYE_RINGS), :2]])
     face = sum(parts.at(parts.probabilities[part], places) for part in (SKIN, FACIAL_HAIR, GLASSES))
-    return bool(np.mean(face * (parts.at(parts.opacity, places) > 0)) > 0.55)
+    return bool(np.mean(face * (parts.at(parts.opacity, places) > 0)) > 0.45)
 
 
 def _centre(face: Face) -> Array:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.perception.people_parser import FACIAL_HAIR
+from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR
 from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.stages.composite.people.geometry import Array, ramp
@@ -23,51 +23,74 @@ _LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
 _LENIENCE = 0.75
 """A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
-_PROBES = [*CHEEKS[0], *CHEEKS[1], 168, 197, 5, 4, 164, 206, 426, 216, 436, 18, 200, 202, 422, 194, 418, 9]
+_UPPER_PROBES = [*CHEEKS[0][:4], *CHEEKS[1][:4], 168, 9]
+_LOWER_PROBES = [
+    *CHEEKS[0][4:],
+    *CHEEKS[1][4:],
+    197,
+    5,
+    4,
+    164,
+    206,
+    426,
+    216,
+    436,
+    18,
+    200,
+    202,
+    422,
+    194,
+    418,
+]
 """Mesh points whose colour is watched."""
 _LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
 _ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
 
 
-def judge(head: Head, usual: Array | None, drawn: bool) -> tuple[bool, Array | None]:
-    """Whether the face is in full view, and what to pass as `usual` in the next frame.
+def judge(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array | None]:
+    """Whether the eyes and whether the whole face are in view, [2], and the next frame's `usual`.
 
     Args:
         usual: the face's contrasts and colours when uncovered; None if it hasn't been seen so.
-        drawn: whether it was in full view in the previous frame.
+        drawn: this function's answer for the previous frame.
     """
-    face, slack = head.face, _LENIENCE if drawn else 1.0
+    face = head.face
     turned = max(abs(face.yaw) / _LARGEST_YAW, abs(face.pitch) / _LARGEST_PITCH)
-    if max(turned, SMALLEST_UNIT / face.unit) > (1.12 if drawn else 1.0):
-        return False, usual
-    contrasts = _contrasts(head)
+    if max(turned, SMALLEST_UNIT / face.unit) > (1.12 if drawn[0] else 1.0):
+        return np.zeros(2, bool), usual
+    contrasts, slack = _contrasts(head), np.where(drawn, _LENIENCE, 1.0)
     # Dim and small faces lose contrast.
     luma = float(head.skin @ LUMA)
     expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, SMALLEST_UNIT, 50))
-    least = _LEAST_CONTRAST * expected * slack
-    if drawn:  # closed lids and a wide-open mouth show less
-        least[:2] *= np.where(face.openings < 0.18, 0.5, 1)
+    least = _LEAST_CONTRAST * expected * slack.repeat(2)
+    shut = face.openings < 0.18
+    if drawn[0]:  # closed lids show less
+        least[:2] *= np.where(shut, 0.5, 1)
     else:
         least[:2] = max(least[0], 0.25 * contrasts[:2].max())
-    if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
-        least[3] = -np.inf
     if wears_glasses(head) > 0.3:  # dark lenses hide the eyes, and are drawn instead
         contrasts[:2] = 1
     elif abs(face.yaw) > 0.4:  # the far eye may be hidden
         contrasts[:2] = contrasts[int(face.yaw < 0)]
-    contrasts[2] = max(contrasts[2], head.probability(FACIAL_HAIR, face.mesh[_AROUND_LIPS]).max())
-    if (contrasts < least).any():
-        return False, usual
-    now = np.concatenate([contrasts, head.at(head.relative, face.mesh[_PROBES]).ravel()])
+    around = face.mesh[_AROUND_LIPS]
+    contrasts[2] = max(contrasts[2], head.probability(FACIAL_HAIR, around).max())
+    if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
+        least[3] = -np.inf
+    clear = (contrasts >= least).reshape(2, 2).all(1)
+    clear[1] &= head.probability(CLOTHES, around).mean() < 0.4
+    now = np.concatenate(
+        [contrasts, head.at(head.relative, face.mesh[_UPPER_PROBES + _LOWER_PROBES]).ravel()]
+    )
     if usual is None:
-        return True, now
-    faded = (
-        contrasts < usual[:4] * slack * np.array([*np.where(face.openings < 0.18, 0.2, 0.5), 0.4, 0.4])
-    ).any()
+        return np.logical_and.accumulate(clear), now if clear.all() else None
+    faded = contrasts < usual[:4] * slack.repeat(2) * np.array([*np.where(shut, 0.2, 0.5), 0.3, 0.3])
     changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / (0.55, 0.2, 0.2), axis=1) > 1
-    clear = bool(not faded and changed.mean() < 0.22 / slack)
+    covered = (
+        np.array([part.mean() for part in np.split(changed, [len(_UPPER_PROBES)])]) > (0.45, 0.25) / slack
+    )
+    clear = np.logical_and.accumulate(clear & ~faded.reshape(2, 2).any(1) & ~covered)
     # What lasts, such as another light, becomes usual even while the face isn't drawn.
-    return clear, usual + (now - usual) * (0.1 if clear else 0.02)
+    return clear, usual + (now - usual) * (0.1 if clear.all() else 0.02)
 
 
 def _contrasts(head: Head) -> Array:
