@@ -75,7 +75,7 @@ def lit_skin(source: Array, result: Array, drawing: Drawing) -> Array | None:
 def tile_of(source: Array, result: Array, name: str) -> Array:
     height, width = (
         _TILE_HEIGHT,
-        _TILE_HEIGHT if source.shape[0] == source.shape[1] else _TILE_HEIGHT * 2 // 3,
+        _TILE_HEIGHT if source.shape[0] < 1.25 * source.shape[1] else _TILE_HEIGHT * 2 // 3,
     )
     tile = cv2.resize(result, (width, height), interpolation=cv2.INTER_AREA)
     tile[-height // 3 :, : width // 3] = cv2.resize(
@@ -88,7 +88,7 @@ def sheets(folder: Path, out: Path, step: int) -> None:
     layer, loaded, tiles, tones, faceless = new_layer(), Loaded(), [], [], []
     for path in sorted(folder.glob("*.jpg"))[::step]:
         photo = np.asarray(cv2.imread(str(path), cv2.IMREAD_COLOR_RGB))
-        if photo.shape[0] == photo.shape[1]:
+        if photo.shape[0] < 1.1 * photo.shape[1] < _SIDE:
             photo = cv2.resize(photo, (_SIDE, _SIDE), interpolation=cv2.INTER_CUBIC)
         styled = stylize_frame(clip_of(photo), StylizeSettings(faces="keep"), loaded)
         layer(scene := Scene(Canvas.of(clip_of(photo)), Canvas.of(styled)))

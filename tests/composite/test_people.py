@@ -130,7 +130,7 @@ def test_glasses_keep_their_shape_and_disappear_when_taken_off(studio):
         radii = layer.drawing.tracks[0].character.glasses.radii
         corners.append(radii[5] / np.sqrt(radii[0] * radii[10]))
     assert corners[0] < 1.03 and corners[1] > 1.1
-    for _ in range(12):
+    for _ in range(16):
         drawn(layer, studio, Actor())
     assert layer.drawing.tracks[0].character.glasses is None
 
@@ -218,7 +218,7 @@ def test_people_enter_and_leave(monkeypatch):
 
 def test_a_head_without_a_face_is_searched_in_every_orientation():
     heads, grid = [(np.array([50.0, 50]), 10.0)], View.over((0, 0, 400, 300), (30, 40))
-    for turns in ([0], range(1, 7)):
+    for turns in ([0], range(1, 10)):
         tiles = [tile for turn in turns for tile in tiles_due(heads, [], grid, turn) if tile.scale < 1]
         assert {round(np.degrees(np.arctan2(*tile.matrix[::-1, 0]))) % 360 for tile in tiles} == {
             0,

@@ -114,7 +114,8 @@ def draw_glasses(cel: Cel, face: Face, glasses: Glasses, palette: Palette) -> No
         )
         closed = np.vstack([rim[-2:], rim, rim[:2]])
         paths += [closed[:24], closed[21:]]  # a closed stroke would cancel itself
-    colour = saturated(palette.of(glasses.colour), 1.1)
+    # Around a dark lens, what differs most from it is the skin, not the rim.
+    colour = mix(saturated(palette.of(glasses.colour), 1.1), 0.6 * dark, glasses.darkness)
     pale = ramp(colour @ LUMA / (palette.skin @ LUMA + 1e-3), 0.45, 0.7) * ramp(width, 0.03, 0.045)
     for paint, extra, opacity in (
         (palette.line, max(0.024, cel.pixel), pale),

@@ -57,7 +57,7 @@ def hair_fields(
     locks = np.arctan2(wave * (2 * np.pi / period), abs(across) + 1e-3) * np.float32(2 / np.pi)
 
     shapes, endings = [], []
-    for part, length, smoothing in ((hair, 0.46, 0.075), (0.8 * beard, 0.13, 0.045)):
+    for part, length, smoothing in ((hair, 0.46, 0.075), (1.25 * beard, 0.13, 0.045)):
         shape = _smooth(_signed_distance(part, unit), smoothing * unit + 0.3)
         # Tips form where strands run into the border. Short hair has short ones, and the crown has none.
         ending = blurred(

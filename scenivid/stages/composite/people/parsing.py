@@ -182,7 +182,8 @@ def parse(
         warp.carry(before.luma[None]) * np.float32(exposure),
     )
     # A region about which the parser has changed its mind altogether is followed faster.
-    differs = blurred(resized(abs(seen[BACKGROUND] - probabilities[BACKGROUND]), change.shape), 1.5)
+    differs = np.maximum(*(abs(seen[part] - probabilities[part]) for part in (BACKGROUND, GLASSES)))
+    differs = blurred(resized(differs, change.shape), 1.5)
     weight = np.maximum(np.maximum(change, 0.7 * ramps(differs, 0.45, 0.9)), _SLOWEST)
     weight = resized(weight, grid.size)
     filter_into(past, luma[None], weight)

@@ -145,7 +145,7 @@ def _bare(skin: Array, clothes: Array, tones: Array, cast: Cast, grid: View) -> 
         squares = ((places / PAINT_STEPS[:, None, None] - centre_of(paint)[:, None, None]) ** 2).sum(0)
         from_clothes = np.minimum(from_clothes, np.sqrt(squares))
     odds = np.exp(blurred((2.6 * from_skin - 2.0 * from_clothes + 1.5).clip(-1.5, 3.5), 0.7))
-    # Outside of faces, what has the colour of a garment and not of skin is clothing, whatever the parser says.
+    # Outside of faces, a garment's colour that is not the skin's is clothing, whatever the parser says.
     veto = ramps(blurred(odds, 1.5), 16, 30) * (
         1 - face_zones(cast.people, View.over(grid.extent, odds.shape))
     )
