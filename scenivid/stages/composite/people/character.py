@@ -46,7 +46,7 @@ class Character:
 def observe(before: Character | None, head: Head, source: Canvas) -> Character:
     """The character after one more frame in which the eyes are in view."""
     face, mouth = head.face, mouth_contents(head)
-    worn = wears_glasses(head) > (0.45 if before is None else 0.7 if before.glasses is None else 0.2)
+    worn = wears_glasses(head) > (0.45 if before is None else 0.7 if before.glasses is None else 0.35)
     if before is None or worn != (before.glasses is not None):
         sheet = measure(head, eye_patches(source, face), worn)
         glasses = measure_glasses(head) if worn else None
