@@ -130,7 +130,7 @@ def test_glasses_keep_their_shape_and_disappear_when_taken_off(studio):
         radii = layer.drawing.tracks[0].character.glasses.radii
         corners.append(radii[5] / np.sqrt(radii[0] * radii[10]))
     assert corners[0] < 1.03 and corners[1] > 1.1
-    for _ in range(16):
+    for _ in range(25):
         drawn(layer, studio, Actor())
     assert layer.drawing.tracks[0].character.glasses is None
 

@@ -104,7 +104,7 @@ def test_the_time_of_a_frame_leaves_out_what_loads_its_style(
 ) -> None:
     times = iter([9.0, 0.5, 7.0])
 
-    def paint(clip: Clip, settings: object, loaded: object, notes: object) -> Clip:
+    def paint(clip: Clip, *_: object) -> Clip:
         now[0] += next(times)
         return clip
 

@@ -46,7 +46,7 @@ def find_face(rgb: np.ndarray) -> Face | None:
 
 def head_coordinates(face: Face, size: tuple[int, ...]) -> tuple[np.ndarray, np.ndarray]:
     """The x and y of each pixel in head coordinates."""
-    points = mapped(inverted(face.matrix), np.dstack(np.indices(size[:2])[::-1]))
+    points = mapped(inverted(face.matrix), np.indices(size[:2])[::-1].transpose(1, 2, 0))
     return points[..., 0], points[..., 1]
 
 

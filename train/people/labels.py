@@ -24,12 +24,12 @@ def is_held_out(name: str) -> bool:
 
 def read_rgb(path: Path) -> np.ndarray:
     """An image as uint8 RGB."""
-    return cv2.imread(str(path), cv2.IMREAD_COLOR_RGB)
+    return np.asarray(cv2.imread(str(path), cv2.IMREAD_COLOR_RGB))
 
 
 def read_label(image: Path) -> np.ndarray:
     """The class numbers that lie beside an image."""
-    return cv2.imread(str(image.with_suffix(".png")), cv2.IMREAD_GRAYSCALE)
+    return np.asarray(cv2.imread(str(image.with_suffix(".png")), cv2.IMREAD_GRAYSCALE))
 
 
 def target_of(out: Path, group: str, name: str) -> Path:

@@ -133,7 +133,9 @@ class People:
         plain = frame.canvas.copy() if opacity < 1 or parts.fading else None
         # Smaller faces are farther away, and are drawn first.
         shown = [track for track in reversed(drawing.tracks) if track.opacity[0]]
-        masks = Figures(frame, parts, self._shapes).draw([(one.face, *one.opacity.tolist()) for one in shown])
+        masks = Figures(frame, parts, self._shapes).draw(
+            [(one.face, float(one.opacity[0]), float(one.opacity[1])) for one in shown]
+        )
         for track in shown:
             place = parts.origins(track.face.matrix[None, :, 2])
             person = min(cast.people, key=lambda one: float(np.linalg.norm(one.centre - place)))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR
+from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES
 from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.stages.composite.people.geometry import Array, ramp
@@ -78,11 +78,12 @@ def judge(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array |
         least[3] = -np.inf
     clear = (contrasts >= least).reshape(2, 2).all(1)
     clear[1] &= head.probability(CLOTHES, around).mean() < 0.4
-    now = np.concatenate(
-        [contrasts, head.at(head.relative, face.mesh[_UPPER_PROBES + _LOWER_PROBES]).ravel()]
-    )
+    probes = face.mesh[_UPPER_PROBES + _LOWER_PROBES]
+    now = np.concatenate([contrasts, head.at(head.relative, probes).ravel()])
     if usual is None:
         return np.logical_and.accumulate(clear), now if clear.all() else None
+    # Glasses that are put on or taken off change the colours under them, but hide nothing.
+    usual = np.where(np.r_[np.zeros(4), head.probability(GLASSES, probes).repeat(3)] > 0.2, now, usual)
     faded = contrasts < usual[:4] * slack.repeat(2) * np.array([*np.where(shut, 0.2, 0.5), 0.3, 0.3])
     changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / (0.55, 0.2, 0.2), axis=1) > 1
     covered = (
