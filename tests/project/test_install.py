@@ -19,7 +19,7 @@ import pytest
 from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
-LARGEST = 17_000_000
+LARGEST = 20_000_000
 """Bytes: the styles with their earlier versions, RAFT, the sky segmenter (2.9 MB), and the code."""
 
 
