@@ -20,7 +20,7 @@ from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
 LARGEST = 20_000_000
-"""Bytes: the styles with their earlier versions, RAFT, the sky segmenter (2.9 MB), and the code."""
+"""Bytes: the styles with their earlier versions, RAFT, the two segmenters (3 MB each), and the code."""
 
 
 @pytest.fixture(scope="module")
