@@ -36,6 +36,7 @@ from scenivid.video.reading.pictures.images import RATE_HZ
 
 if TYPE_CHECKING:
     from scenivid.engine.painted_film.painting import Painting
+    from scenivid.stages.composite.stage import Composite
     from scenivid.video.reading.reader import VideoReader
 
 
@@ -166,6 +167,8 @@ def build(request: Request) -> Chain:
         "precision": style.precision,
         **_asked_for(settings, plan, planes_elsewhere=not (on_cpu or tensors)),
     }
+    if composite is not None and settings.effects.faces > 0:  # or faces would change where a run resumes
+        settled["face_models"] = "loaded" if composite.has_face_models else "missing"
     waiting = 1 if size[0] * size[1] > (_LARGE_BATCHED if tensors else _LARGE) else DEPTH
     styled = Styled(painter, sizes.larger, settings.like, made, composite, window)
     common = (threads, device, settings.serial, settled, waiting)
@@ -200,7 +203,7 @@ def _style(request: Request, made: Painting | Carried | None) -> tuple[Stylizer 
     return style, settings
 
 
-def _composite(request: Request, layer: Carried | None) -> Stage | None:
+def _composite(request: Request, layer: Carried | None) -> Composite | None:
     """The compositing stage, if the settings ask for any of its layers."""
     settings = request.settings
     if not (effects := settings.effects) and layer is None:

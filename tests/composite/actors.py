@@ -19,6 +19,7 @@ from scenivid.stages.composite.scene import Scene
 MEAN = np.loadtxt(Path(__file__).with_name("mean_face.txt")).reshape(468, 3) / 100
 BEARD = [*mesh.JAW[3:18], 436, 327, 98, 216]
 WALL, HAIR, BEARD_COLOUR, LENS = (0.3, 0.55, 0.6), (0.1, 0.12, 0.25), (0.2, 0.2, 0.08), (0.8, 0.72, 0.4)
+STUBBLE = (0.72, 0.8, 0.9)
 
 
 @dataclass(frozen=True)
@@ -72,6 +73,9 @@ class Actor:
         fill(points[mesh.OVAL], HAIR if self.wears == "back" else skin)
         if self.wears == "back":
             return
+        if self.wears == "moustache":  # with stubble, which the parser doesn't tell from it
+            fill(oval(0, 1.35, 0.55, 0.42), skin * STUBBLE)
+            fill(oval(0, 0.88, 0.5, 0.12), BEARD_COLOUR)
         if self.wears == "beard":
             fill(points[BEARD], BEARD_COLOUR)
         for x in (-0.52, 0.52) if "glasses" in self.wears else ():
@@ -162,6 +166,7 @@ class Studio:
         for actor in self.actors:
             known += [(colour, parts.CLOTHES) for colour in (actor.shirt, actor.stripes or actor.shirt)]
             known += [(np.multiply(actor.skin, share), parts.SKIN) for share in (1, 0.9, 0.6, 0.3, 0.15)]
+            known += [(np.multiply(actor.skin, STUBBLE), parts.FACIAL_HAIR)] * (actor.wears == "moustache")
         colours, classes = zip(*known, strict=True)
         small = cv2.medianBlur(np.ascontiguousarray(rgb), 3)[1::2, 1::2, None] / self.light
         found = np.array(classes)[abs(small - np.array(colours)).sum(3).argmin(2)]

@@ -199,6 +199,30 @@ def test_a_moving_figure_is_not_late(studio):
     assert (hair[0] + hair[-1]) / 2 == pytest.approx(x, abs=3) and image[45, x].max() < 2.5 * max(HAIR)
 
 
+def test_a_moustache_with_stubble_does_not_become_a_beard(studio):
+    image = drawn(people(studio), studio, Actor(wears="moustache"))
+    assert image[116, 108].max() < 0.4 and image[141, 108, 0] > 0.6
+
+
+def test_a_correction_of_the_outline_is_spread_over_several_frames(studio):
+    layer, parser, edges = People(lambda rgb: parser(rgb), None), studio.parser, []
+    for frame in range(16):
+        if frame == 6:  # the image is unchanged, but the parser now sees a wider figure
+            parser = lambda rgb: studio.parser(cv2.warpAffine(rgb, translation(4, 0), rgb.shape[1::-1]))  # noqa: E731
+        edges.append(drawn(layer, studio, Actor())[185:195, 100:, 0].sum())
+    steps = abs(np.diff(edges[9:15]))
+    assert steps.sum() > 0 and steps.max() < 0.6 * steps.sum()
+
+
+def test_only_uses_the_people_that_were_drawn(studio):
+    layer, scene = people(studio), studio.scene(Actor(), cut=True)
+    layer(scene)
+    parsed = studio.parsed
+    Only(studio.parser, "background", layer)(scene)
+    assert studio.parsed == parsed
+    assert np.allclose(scene.result.luma[40:150, 90:110], scene.source.luma[40:150, 90:110])
+
+
 def test_paints_follow_a_change_of_light(studio):
     layer = people(studio)
     bright = drawn(layer, studio, Actor())

@@ -46,6 +46,11 @@ def test_without_the_face_models_bodies_are_drawn_with_a_note_and_resume_exactly
     assert (read(tmp_path / "whole.mkv")[0].float() - read(pan)[0]).abs().mean() > 3
 
 
+def test_a_run_records_whether_it_had_the_face_models(pan, tmp_path):
+    report = stylize(pan, tmp_path / "out.mkv", StylizeSettings(style="none", faces="anime", codec="ffv1"))
+    assert report.settings["face_models"] == "missing"
+
+
 def test_both_pipelines_draw_the_same_people(pan, device):
     planes, tensors = _by_planes_and_tensors(
         pan, StylizeSettings(style="none", faces="anime", batch=4), device

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from scenivid.stages.composite.sky.presence import Segmenter
 
 
-def drawing_layers(effects: Effects, notes: list[str]) -> list[Layer]:
+def drawing_layers(effects: Effects, faces: PeopleModels | None) -> list[Layer]:
     """The layers that draw, back to front. Modules are imported only when their layer is used."""
     layers: list[Layer] = []
     if effects.sky is not None:
@@ -26,7 +26,7 @@ def drawing_layers(effects: Effects, notes: list[str]) -> list[Layer]:
         from scenivid.perception.people_parser import people_parser
         from scenivid.stages.composite.people.layer import People
 
-        layers.append(People(people_parser(), face_models(notes), effects.faces))
+        layers.append(People(people_parser(), faces, effects.faces))
     if effects.glow > 0:
         from scenivid.stages.composite.light import Glow
 
@@ -48,14 +48,16 @@ def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Lay
     return layers
 
 
-def masking_layers(effects: Effects) -> list[Layer]:
+def masking_layers(effects: Effects, drawing: list[Layer]) -> list[Layer]:
     """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
     layers: list[Layer] = []
     if effects.only is not None:
         from scenivid.perception.people_parser import people_parser
+        from scenivid.stages.composite.people.layer import People
         from scenivid.stages.composite.people.only import Only
 
-        layers.append(Only(people_parser(), effects.only))
+        drawn = next((layer for layer in drawing if isinstance(layer, People)), None)
+        layers.append(Only(people_parser(), effects.only, drawn))
     return layers
 
 

@@ -13,7 +13,7 @@ from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.bars import Barred
 from scenivid.stages.composite.canvas import Canvas
 from scenivid.stages.composite.effects import Effects
-from scenivid.stages.composite.layers import drawing_layers, masking_layers, texture_layers
+from scenivid.stages.composite.layers import drawing_layers, face_models, masking_layers, texture_layers
 from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.composite.scene import Layer, Scene
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
@@ -59,7 +59,10 @@ class Composite:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        self._drawing, self._masking = drawing_layers(effects, notes), masking_layers(effects)
+        faces = face_models(notes) if effects.faces > 0 else None
+        self.has_face_models = faces is not None
+        self._drawing = drawing_layers(effects, faces)
+        self._masking = masking_layers(effects, self._drawing)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:
             self._masking.append(mask)

@@ -55,7 +55,7 @@ class Augmentation:
     backdrops: Path | None = None
     """Folder of labelled images without foreground, for `paste`."""
     darken: tuple[str, ...] = ()
-    """Classes that are sometimes made darker and browner, for skin tones that the data lacks."""
+    """Classes that are sometimes made darker and browner, or paler, for skin tones that the data lacks."""
     recolour: tuple[str, ...] = ()
     """Classes that sometimes get another colour."""
 
@@ -102,7 +102,7 @@ class Samples:
         # Taking the same corner of every 2×2 block would shift the labels by half a pixel.
         halved = label[::2, ::2].copy()
         halved[::2, ::2], halved[1::2, 1::2] = label[1::4, 1::4], label[3::4, 3::4]
-        return _film(rng, rgb), halved
+        return _degrade(rng, rgb), halved
 
     def _crop(
         self, rng: Generator, source: Source, size: Size, border: int = cv2.BORDER_REFLECT, spread: float = 0
@@ -154,9 +154,10 @@ class Samples:
         return rgb, label
 
     def _repaint(self, rng: Generator, rgb: Pixels, label: Pixels) -> Pixels:
-        if self._augmentation.darken and rng.random() < 0.25:
+        if self._augmentation.darken and rng.random() < 0.33:
             inside = np.isin(label, self._numbers(self._augmentation.darken))
-            gains = rng.uniform(0.35, 0.85) ** np.array([1, 1.17, 1.22])
+            gain = rng.uniform(0.35, 0.85) if rng.random() < 0.75 else rng.uniform(1.1, 1.5)
+            gains = gain ** np.array([1, 1.17, 1.22])
             rgb = _blend(rgb, cv.transform(rgb, np.diag(gains)), inside)
         if self._augmentation.recolour and rng.random() < 0.25:
             inside = np.isin(label, self._numbers(self._augmentation.recolour))
@@ -197,8 +198,16 @@ def _blend(back: Pixels, front: Pixels, inside: Pixels) -> Pixels:
     return np.asarray(cv.blendLinear(front, back, alpha, 1 - alpha))
 
 
-def _film(rng: Generator, rgb: Pixels) -> Pixels:
+def _degrade(rng: Generator, rgb: Pixels) -> Pixels:
     """Change exposure, white balance, contrast and saturation, and add a camera's blur, noise and JPEG."""
+    if rng.random() < 0.15:  # patches of sun and hard shadow
+        noise = cv.resize(
+            rng.standard_normal((5, 5), np.float32), rgb.shape[1::-1], interpolation=cv2.INTER_CUBIC
+        )
+        lit = (noise * rng.uniform(3, 20)).clip(0, 1)[..., None]
+        rgb = (
+            (rgb * (rng.uniform(0.5, 0.9) + lit * np.float32([0.7, 0.62, 0.5]))).clip(0, 255).astype(np.uint8)
+        )
     saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.35)
     mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
     exposure = rng.uniform(0.25, 0.6) if rng.random() < 0.08 else np.exp(rng.normal(0.03, 0.16))

@@ -9,9 +9,20 @@ import numpy as np
 
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
 from scenivid.stages.composite.people.face import Face
-from scenivid.stages.composite.people.geometry import Array, View, blurred, gradient, mapped, ramp, ramps
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    View,
+    blur_within,
+    blurred,
+    gradient,
+    inverted,
+    mapped,
+    ramp,
+    ramps,
+)
 from scenivid.stages.composite.people.paints import (
     PAINT_STEPS,
+    SETTLED,
     Paint,
     centre_of,
     material_colour,
@@ -26,8 +37,10 @@ from scenivid.stages.plane_tools import cv, resized
 
 MOST_PEOPLE = 12
 """People who get paints of their own; the largest are chosen."""
-_MATERIALS = {SKIN: 0.52, HAIR: 0.45, FACIAL_HAIR: 0.25}
-"""The classes for which each person has a paint, and the fraction of their pixels that is not lit."""
+_FULL_BEARD_AREA = 1.85, 2.2
+"""In square head units. A moustache with stubble covers up to 1.8, and a full beard 2 to 6."""
+FAINT_BEARD = 0.025, 0.1
+"""The parser gives a thin moustache only such low probabilities; from these on, its colour decides."""
 _STEP = 3
 """Colours are measured at every third pixel of the grid."""
 
@@ -42,8 +55,14 @@ class Person:
     """Pixels per unit of head coordinates."""
     down: Array
     """Unit vector towards the chin."""
+    mouth_x: float = 0.0
+    """The middle of the mouth in head coordinates; it moves sideways as the head turns."""
     paints: dict[int, Paint] = field(default_factory=dict)
-    """By class of the parser."""
+    """By class of the parser. That of the skin is measured on the face, which stays in view."""
+    skin_gains: Array = field(default_factory=lambda: np.ones(3))
+    """The colour of all lit skin divided by the face's, in the first frames. Arms are often lighter."""
+    full_beard: float = 0.0
+    """1 if the facial hair is larger than a moustache with stubble can be, in the first frames."""
 
     @property
     def beard_density(self) -> float:
@@ -51,17 +70,23 @@ class Person:
         if not {SKIN, FACIAL_HAIR} <= self.paints.keys():
             return 0.0
         difference = centre_of(self.paints[FACIAL_HAIR]) - centre_of(self.paints[SKIN])
-        return ramp(float(np.linalg.norm(difference * (1, 1.7, 1))), 1.1, 1.8)
+        return max(ramp(float(np.linalg.norm(difference * (1, 1.7, 1))), 1.25, 1.95), self.full_beard)
 
     def colour(self, part: int, white: float) -> Array:
         """The RGB in which one of the classes in `paints` is drawn; `white` is that of `Cast`."""
         if part == SKIN:
-            return skin_colour(self.paints[SKIN])
+            return skin_colour(self.paints[SKIN], self.skin_gains)
         colour = material_colour(self.paints[part], white)
         if part == FACIAL_HAIR and SKIN in self.paints:
-            stubble = saturated(skin_colour(self.paints[SKIN]), 0.8) * 0.86
+            stubble = saturated(self.colour(SKIN, white), 0.8) * 0.86
             return mix(stubble, colour, self.beard_density)
         return colour
+
+    def reflection(self, grid: View) -> Array:
+        """The affine map that mirrors a grid about the line through the mouth and the chin."""
+        mouth = self.centre + self.mouth_x * self.unit * self.down[::-1] * (1, -1)
+        linear, origin = 2 * np.outer(self.down, self.down) - np.eye(2), mapped(inverted(grid.matrix), mouth)
+        return np.column_stack([linear, origin - linear @ origin])
 
     def coordinates(self, grid: View) -> tuple[Array, Array]:
         """The head coordinates x and y of a grid's pixels, [h, w] each."""
@@ -93,7 +118,10 @@ def locate_people(
     if before and update.before is not None and update.warp is not None:
         centres = update.warp.advance(np.array([person.centre for person in before]))
         before = tuple(replace(person, centre=centre) for person, centre in zip(before, centres, strict=True))
-    found = [Person(face.matrix[:, 2], face.unit, face.matrix[:, 1] / face.unit) for face in faces]
+    found = [
+        Person(one.matrix[:, 2], one.unit, one.matrix[:, 1] / one.unit, float(one.mesh[13, 0]))
+        for one in faces
+    ]
     for head in heads:
         if all(np.linalg.norm(head.centre - one.centre) > 3.2 * max(one.unit, head.unit) for one in found):
             found.append(head)
@@ -104,11 +132,12 @@ def locate_people(
             old = free.pop(int(np.argmin(distances)))
             share = 0.5 if index < len(faces) else 0.15
             down = old.down + share * (person.down - old.down) + (0, 1e-3)
-            person = Person(
-                old.centre + share * (person.centre - old.centre),
-                old.unit + 0.4 * share * (person.unit - old.unit),
-                down / np.linalg.norm(down),
-                old.paints,
+            person = replace(
+                old,
+                centre=old.centre + share * (person.centre - old.centre),
+                unit=old.unit + 0.4 * share * (person.unit - old.unit),
+                down=down / np.linalg.norm(down),
+                mouth_x=float(mix(old.mouth_x, person.mouth_x, share)),
             )
         people.append(person)
     return tuple(sorted(people, key=lambda person: -person.unit))
@@ -188,23 +217,18 @@ def measure_cast(
     view, filmed = View.over(parts.grid.extent, size), resized(rgb, size)
     shown = resized(parts.opacity, size) > 0
     owners = ownership(people, view).argmax(0)
-    sure = {part: shown & (resized(parts.probabilities[part], size) > 0.7) for part in _MATERIALS}
-    measured = []
-    for index, person in enumerate(people):
-        near, paints = np.hypot(*person.coordinates(view)) < 2.3, {}
-        for part, low in _MATERIALS.items():
-            own = sure[part] & (owners == index)
-            own = own & near if part == SKIN and (own & near).sum() > 0.1 * near.sum() else own
-            if paint := measure(person.paints.get(part), filmed[own], styled[own], update.exposure, low):
-                paints[part] = paint
-        measured.append(replace(person, paints=paints))
     small = np.dstack([resized(plane, size) for plane in tones])
+    classes = {part: resized(parts.probabilities[part], size) * shown for part in (SKIN, HAIR, FACIAL_HAIR)}
+    image = _Sampled(view, filmed, styled, small, update.exposure)
+    measured = [
+        _measure_person(person, {part: plane * (owners == index) for part, plane in classes.items()}, image)
+        for index, person in enumerate(people)
+    ]
     clothed = shown & (resized(parts.probabilities[CLOTHES] + parts.probabilities[HAT], size) > 0.85)
     slopes = resized(gradient(tones[0]), size)
-    flat = clothed & (slopes <= max(0.03, np.percentile(slopes[clothed], 60) if clothed.any() else 0))
-    clothes = measure_clothes(
-        before.clothes if before else (), small[flat], filmed[flat], styled[flat], update.exposure
-    )
+    flat = slopes[clothed] <= max(0.03, np.percentile(slopes[clothed], 60) if clothed.any() else 0)
+    pixels = small[clothed], filmed[clothed], styled[clothed]
+    clothes = measure_clothes(before.clothes if before else (), *pixels, flat, update.exposure)
 
     chroma = [float(np.ptp(image[::2, ::2], axis=2).mean()) + 0.004 for image in (styled, filmed)]
     white, saturation = (
@@ -215,3 +239,58 @@ def measure_cast(
         white = before.white + (white - before.white) * 0.4 * ramp(abs(white - before.white), 0.1, 0.3)
         saturation = before.saturation + 0.1 * (saturation - before.saturation)
     return Cast(tuple(measured), clothes, white, saturation)
+
+
+def unlike_skin(tones: Array, skin: Array, paint: Paint, unit: float) -> Array:
+    """Tones [h, w, 3] minus the skin's, in `PAINT_STEPS`, without the shading that the skin nearby has."""
+    difference = tones / PAINT_STEPS - centre_of(paint)
+    shading = blur_within(np.ascontiguousarray(difference[..., 0]), skin**4 + 1e-4, 0.3 * unit + 0.5)
+    difference[..., 0] -= 0.75 * np.minimum(shading, 0)
+    return np.asarray(difference)
+
+
+@dataclass(frozen=True, eq=False)
+class _Sampled:
+    """An observed frame on the coarse grid on which colours are measured. Images are [h, w, 3]."""
+
+    view: View
+    filmed: Array
+    styled: Array
+    tones: Array
+    exposure: float
+
+    def paint(self, before: Paint | None, where: Array, unlit: float) -> Paint | None:
+        return measure(before, self.filmed[where], self.styled[where], self.exposure, unlit)
+
+
+def _measure_person(person: Person, classes: dict[int, Array], image: _Sampled) -> Person:
+    """A person after one more observation. `classes` holds the probabilities of their own pixels."""
+    unit, near = person.unit / image.view.scale, np.hypot(*person.coordinates(image.view)) < 2.3
+    bare, beard = classes[SKIN] > 0.7, classes[FACIAL_HAIR] > 0.7
+    face = bare & near if (bare & near).sum() > 0.1 * near.sum() else bare
+    skin = image.paint(person.paints.get(SKIN), face, 0.52)
+    if skin and skin.observations <= SETTLED and (body := image.paint(None, bare, 0.54)):
+        share, gains = 1 / skin.observations, (body.filmed + 0.02) / (skin.filmed + 0.02)
+        full = ramp(beard.sum() / unit**2, *_FULL_BEARD_AREA)
+        person = replace(
+            person,
+            skin_gains=mix(person.skin_gains, gains, share),
+            full_beard=float(mix(person.full_beard, full, share)),
+        )
+    if skin and person.full_beard < 0.5:
+        beard = _densest(classes[FACIAL_HAIR], unlike_skin(image.tones, classes[SKIN], skin, unit))
+        beard &= beard.sum() > 0.05 * unit**2
+    paints = {
+        SKIN: skin,
+        HAIR: image.paint(person.paints.get(HAIR), classes[HAIR] > 0.7, 0.45),
+        FACIAL_HAIR: image.paint(person.paints.get(FACIAL_HAIR), beard, 0.3),
+    }
+    return replace(person, paints={part: paint for part, paint in paints.items() if paint})
+
+
+def _densest(probability: Array, contrast: Array) -> Array:
+    """The third of the facial hair that differs most from the skin. The rest may be stubble."""
+    # Where the parser is unsure, something bright is a highlight rather than a white beard.
+    zone = probability > np.where(contrast[..., 0] < 0, FAINT_BEARD[1], 0.8)
+    unlike = np.linalg.norm(contrast, axis=2)
+    return np.asarray(zone & (unlike >= np.percentile(unlike[zone], 62)) if zone.any() else zone)

@@ -6,19 +6,31 @@ import cv2
 import numpy as np
 
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
-from scenivid.stages.composite.people.cast import Cast, Person, face_zones, ownership
+from scenivid.stages.composite.people.cast import (
+    FAINT_BEARD,
+    Cast,
+    Person,
+    face_zones,
+    ownership,
+    unlike_skin,
+)
 from scenivid.stages.composite.people.geometry import (
     Array,
     View,
     blur_within,
     blurred,
+    chained,
     gradient,
+    inverted,
+    ramp,
     ramps,
+    translation,
+    warped,
     window_of,
 )
 from scenivid.stages.composite.people.hair import hair_fields
 from scenivid.stages.composite.people.history import filter_into
-from scenivid.stages.composite.people.paints import FLOOR, PAINT_STEPS, Paint, centre_of, tones_of
+from scenivid.stages.composite.people.paints import FLOOR, PAINT_STEPS, Paint, centre_of, mix, tones_of
 from scenivid.stages.composite.people.parsing import Parts, Update
 from scenivid.stages.composite.people.strokes import Direction, smooth_along, structure, tangents, valleys
 from scenivid.stages.plane_tools import cv, resized
@@ -126,7 +138,7 @@ def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) ->
     shapes = np.zeros((6, *grid.size), np.float32)
     shapes[0], shapes[1], shapes[2:] = np.minimum(lines, 3), shadow, -0.5
     for person, own in zip(cast.people, owners, strict=True):
-        _add_hair(shapes, parts, person, resized(own, grid.size), brightness)
+        _add_hair(shapes, parts, person, resized(own, grid.size), brightness, tones)
     return shapes
 
 
@@ -134,9 +146,7 @@ def _lines(brightness: Array, folds: Direction, reach: float, skin: Array | floa
     """Dark valleys, scaled so that those above 1 are worth a line."""
     depth = smooth_along(valleys(brightness, folds, reach), folds, 2.5 * reach)
     # Knitwear and prints have valleys everywhere; only those that stand out from their surroundings count.
-    return np.asarray(
-        np.maximum(depth, 0) / (0.032 - 0.008 * skin + blurred(abs(depth), 4 * reach) * (1.9 - 1.2 * skin))
-    )
+    return np.asarray(np.maximum(depth, 0) / (0.024 + blurred(abs(depth), 4 * reach) * (1.5 - 0.8 * skin)))
 
 
 def _skin_shadow(
@@ -154,13 +164,43 @@ def _skin_shadow(
     return np.asarray(body + on_face * (lit - wide - 0.36 - body))
 
 
-def _add_hair(shapes: Array, parts: Parts, person: Person, own: Array, brightness: Array) -> None:
+def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Array:
+    """Where facial hair is drawn. The parser includes stubble, so a moustache is told from it by colour."""
+    beard = parts.probabilities[FACIAL_HAIR].copy()
+    window = window_of(beard > FAINT_BEARD[1], round(1.2 * unit))
+    if window is None or person.full_beard == 1:
+        return 1.25 * beard
+    shift = translation(window[1].start, window[0].start)
+    reflection = chained(inverted(shift), chained(person.reflection(parts.grid), shift))
+
+    def symmetric(plane: Array, share: float) -> Array:
+        """From the smaller of a pixel and its mirror image to the larger. Shadows are not symmetric."""
+        mirrored = warped(plane, reflection, plane.shape)
+        return mix(np.minimum(plane, mirrored), np.maximum(plane, mirrored), share)
+
+    zone = symmetric(blurred(np.sqrt(beard[window]), 0.05 * unit + 0.3), 0.6) ** 2
+    zone *= parts.probabilities[SKIN][window] + beard[window]
+    found = ramps(zone, 0.05, 0.35)
+    if dense := ramp(person.beard_density, 0.25, 0.5):
+        skin, colours = person.paints[SKIN], np.dstack([plane[window] for plane in tones])
+        axis = centre_of(person.paints[FACIAL_HAIR]) - centre_of(skin)
+        along = (
+            unlike_skin(colours, parts.probabilities[SKIN][window], skin, unit) @ axis / (axis @ axis + 1e-3)
+        )
+        along = symmetric(blurred(along.clip(0, 1), 0.025 * unit + 0.4), 0.4)
+        # A highlight must not make a hole.
+        along = cv.morphologyEx(along, cv2.MORPH_CLOSE, np.ones((2 * int(0.05 * unit) + 1,) * 2, np.uint8))
+        found = mix(found, ramps(zone, *FAINT_BEARD) * ramps(along + 0.18 * zone, 0.5, 0.9), dense)
+    beard[window] = mix(found, 1.25 * beard[window], person.full_beard)
+    return beard
+
+
+def _add_hair(
+    shapes: Array, parts: Parts, person: Person, own: Array, brightness: Array, tones: Array
+) -> None:
     """Write one person's hair into the fields, at a resolution that depends on the size of the head."""
-    hair, beard, unit = (
-        parts.probabilities[HAIR],
-        parts.probabilities[FACIAL_HAIR],
-        person.unit / parts.grid.scale,
-    )
+    hair, unit = parts.probabilities[HAIR], person.unit / parts.grid.scale
+    beard = _facial_hair(parts, person, tones, unit)
     window = window_of((hair + beard) * own > 0.4, round(0.45 * unit) + 3)
     if window is None:
         return
@@ -171,10 +211,11 @@ def _add_hair(shapes: Array, parts: Parts, person: Person, own: Array, brightnes
     )
     corners = np.array([(window[1].start, window[0].start), (window[1].stop, window[0].stop)])
     view = View.over(parts.grid.to_frame(corners / parts.grid.size[::-1]) + 0.5, small)
-    inputs = [resized(plane[window], small) for plane in (hair, beard, parts.person, brightness)]
-    found = hair_fields(
-        inputs[0], inputs[1], inputs[2], inputs[3], *person.coordinates(view), person.unit / view.scale
+    *classes, brightness = (
+        resized(plane[window], small)
+        for plane in (hair, beard, parts.probabilities[HAT], parts.person, brightness)
     )
+    found = hair_fields(np.array(classes), brightness, *person.coordinates(view), person.unit / view.scale)
     *planes, lines = (cv.resize(plane, size[::-1], interpolation=cv2.INTER_CUBIC) for plane in found)
     filter_into(shapes[2:, window[0], window[1]], np.array(planes), own[window])
     covered = ramps(np.maximum(planes[0], planes[1]), -0.08, -0.02) * own[window]

@@ -107,7 +107,22 @@ class Patch:
     def edge(cls, values: Array, where: Array | bool = True) -> Patch:
         """The signed distance to the border of the shape in which a field is positive."""
         patch = cls.around(values, (values > 0) & where)
-        return replace(patch, values=distance(patch.values)) if patch.values.size else patch
+        if not patch.values.size:
+            return patch
+        # A patch is continued by its outermost pixels, which must be outside except at the image's border.
+        distances = distance(patch.values)
+        height, width = distances.shape
+        distances[: patch.top > 0] = distances[height - (patch.top + height < values.shape[0]) :] = -6
+        distances[:, : patch.left > 0] = distances[:, width - (patch.left + width < values.shape[1]) :] = -6
+        return replace(patch, values=distances)
+
+    def within(self, other: Patch, outside: float) -> Array:
+        """These values on another patch's pixels, and `outside` where there are none."""
+        if not self.values.size:
+            return np.full_like(other.values, outside)
+        matrix, size = translation(other.left - self.left, other.top - self.top), other.values.shape[::-1]
+        flags = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
+        return np.asarray(cv.warpAffine(self.values, matrix, size, flags=flags, borderValue=outside))
 
 
 def warped(image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE) -> Array:

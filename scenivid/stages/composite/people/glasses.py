@@ -11,7 +11,17 @@ from scenivid.perception.people_parser import GLASSES
 from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.cel import Cel, stroke
 from scenivid.stages.composite.people.face import EYE_CORNERS, Face
-from scenivid.stages.composite.people.geometry import Array, chained, curve, ellipse, inverted, mapped, ramp
+from scenivid.stages.composite.people.geometry import (
+    Array,
+    blurred,
+    chained,
+    curve,
+    ellipse,
+    gradient,
+    inverted,
+    mapped,
+    ramp,
+)
 from scenivid.stages.composite.people.head import Head
 from scenivid.stages.composite.people.paints import mix, saturated
 from scenivid.stages.composite.people.palette import Palette
@@ -38,7 +48,7 @@ class Glasses:
     @property
     def darkness(self) -> float:
         """1 for sunglasses that hide the eyes, 0 for clear lenses."""
-        return max(ramp(self.tint @ LUMA, 0.48, 0.36), ramp(np.ptp(np.log(self.tint + 0.05)), 0.55, 0.75))
+        return max(ramp(self.tint @ LUMA, 0.6, 0.5), ramp(np.ptp(np.log(self.tint + 0.05)), 0.48, 0.62))
 
 
 def wears_glasses(head: Head) -> float:
@@ -77,18 +87,44 @@ def measure_glasses(head: Head) -> Glasses:
     nearer = ramp(head.face.yaw, 0.5, -0.5)
     radius = mix(radii[0], radii[1], nearer).clip(0.16)
     radius = (np.roll(radius, 1) + 2 * radius + np.roll(radius, -1)) / 4
+    radius = _fit_rim(head, plane, np.array(centres), radius)
     colours = (np.vstack(rims) + 0.02) / (head.skin + 0.02)
     unlike = np.linalg.norm(np.log(colours / colours[:, -2:].mean(1, keepdims=True)), axis=2)
     peaks = unlike.argmax(1)
     widths = (unlike > 0.55 * unlike.max(1, keepdims=True)).sum(1) * _STEP
     bold = ramp(np.median(unlike.max(1)), 0.6, 1.5)
+    # Under a side light, a clear lens is dark on one side only.
+    darker, lighter = sorted((np.median(tint, axis=0) for tint in tints), key=lambda tint: tint @ LUMA)
     return Glasses(
         np.array(centres),
         radius,
         float(mix(0.024, np.clip(np.median(widths), 0.024, 0.085), bold)),
         np.median(colours[np.arange(len(peaks)), peaks], axis=0).astype(float),
-        (np.median(np.vstack(tints), axis=0).astype(float) + 0.02) / (head.skin + 0.02),
+        (mix(darker, lighter, 0.65).astype(float) + 0.02) / (head.skin + 0.02),
     )
+
+
+def _fit_rim(head: Head, plane: Array, centres: Array, radii: Array) -> Array:
+    """The parser rounds corners off, so fill its outline up to the superellipse that best fits the rim."""
+    outline = _RAYS * radii[:, None]
+    reach = abs(outline).max(0)
+    x, y = abs(outline / reach).T
+    # Thin rims are hard to find, but a lens that is much wider than high is seldom an ellipse.
+    least = np.interp(reach[0] / reach[1], [1.2, 1.45], [2, 3.6])
+    powers = np.geomspace(least, 1.5 * least, 3)[:, None]
+    squared = ((x**powers + y**powers) ** (-1 / powers)).clip(1)
+    sizes = np.linspace(0.84, 1.04, 6)
+    stretches = np.hypot(
+        *np.broadcast_arrays(sizes[:, None, None] * _RAYS[:, 0], sizes[:, None] * _RAYS[:, 1])
+    )
+    variants = (squared[:, None, None] * stretches * radii).reshape(-1, len(radii))
+    ridges = np.sqrt(abs(head.brightness - blurred(head.brightness, 2.2)) + 2 * gradient(head.brightness))
+    scores = sum(
+        head.at(ridges, mapped(plane, centre + variants[..., None] * _RAYS * mirror)).mean(1)
+        for centre, mirror in zip(centres, _MIRROR, strict=True)
+    )
+    best = np.argsort(-scores * (1 - 0.3 * abs(variants / radii - 0.97).mean(1)), kind="stable")[:3]
+    return np.asarray(variants[best].mean(0) + 0.01)
 
 
 def draw_glasses(cel: Cel, face: Face, glasses: Glasses, palette: Palette) -> None:

@@ -10,11 +10,11 @@ import numpy as np
 from scenivid.stages.composite.filters import LUMA
 from scenivid.stages.composite.people.face import CHEEKS, TO_GRID, Face
 from scenivid.stages.composite.people.geometry import Array, blurred, mapped, ramp, sampled
-from scenivid.stages.composite.people.paints import tones_of
+from scenivid.stages.composite.people.paints import opponent_colours
 from scenivid.stages.composite.people.parsing import Parts
 
 _FLOOR = 0.06
-"""For `tones_of`; low, so that contrasts are nearly the same for every skin tone."""
+"""For `opponent_colours`; low, so that contrasts are nearly the same for every skin tone."""
 _SKIN_POINTS = [*CHEEKS[0], *CHEEKS[1], 195, 5, 51, 281, 3, 248]
 """The cheeks and the nose, where there is skin whatever the hair and the beard."""
 _MORE_SKIN = [187, 411, 207, 427, 206, 426, 147, 376, 203, 423, 216, 436, 9, 168]
@@ -53,8 +53,8 @@ class Head:
 
     @cached_property
     def relative(self) -> Array:
-        """`tones_of` each pixel minus those of the skin, which cancels exposure and white balance."""
-        return np.asarray(tones_of(self.source, _FLOOR) - tones_of(self.skin, _FLOOR))
+        """`opponent_colours` minus those of the skin, which cancels exposure and white balance."""
+        return np.asarray(opponent_colours(self.source, _FLOOR) - opponent_colours(self.skin, _FLOOR))
 
     @cached_property
     def brightness(self) -> Array:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any
 
 import numpy as np
@@ -22,7 +23,7 @@ from scenivid.stages.composite.people.landmarks import tiles_due
 from scenivid.stages.composite.people.paints import tones_of
 from scenivid.stages.composite.people.palette import Palette
 from scenivid.stages.composite.people.parsing import Parser, Parts, Update, parse, upright
-from scenivid.stages.composite.people.shapes import Shapes, trace
+from scenivid.stages.composite.people.shapes import Shapes, blend_shapes, carry_shapes, trace
 from scenivid.stages.composite.people.tracking import Track, follow
 from scenivid.stages.composite.people.visibility import SMALLEST_UNIT, judge
 from scenivid.stages.composite.scene import Scene
@@ -40,6 +41,20 @@ class Drawing:
     fields: Array
     cast: Cast
     tracks: list[Track]
+    traced: Shapes
+    """The shapes of the last observation."""
+    start: Shapes | None = None
+    """`traced` as the frames before that observation predicted it."""
+    interval: int = 1
+    """Frames between the last two observations."""
+
+    @cached_property
+    def shapes(self) -> Shapes:
+        """What is drawn. It moves from `start` to `traced`, so that an observation causes no jump."""
+        share = 1 - (self.parts.skipped + 1) / (self.interval + 1)
+        return (
+            self.traced if self.start is None or share <= 0 else blend_shapes(self.traced, self.start, share)
+        )
 
 
 class People:
@@ -53,8 +68,6 @@ class People:
         self._parser, self._models, self._strength = parser, models, strength
         self.drawing: Drawing | None = None
         self._frames = 0
-        self._shapes: Shapes | None = None
-        """Follows from `drawing`, and is kept until the next observation."""
 
     def __call__(self, scene: Scene, /) -> None:
         if scene.cut:
@@ -81,7 +94,6 @@ class People:
 
     def restore(self, state: Any, /) -> None:
         self.drawing, self._frames = state
-        self._shapes = None
 
     def _next(self, before: Drawing | None, update: Update, source: Canvas, frame: Cel) -> Drawing | None:
         parts = update.parts
@@ -102,11 +114,13 @@ class People:
         styled = frame.read(View.over(parts.grid.extent, (parts.grid.size[0] // 3, parts.grid.size[1] // 3)))
         cast = measure_cast(before.cast if before else None, people, update, update.rgb, tones, styled)
         fields = np.concatenate([tones, measure_shapes(parts, cast, raw[0], tones)])
-        if before is not None:
-            fields, seen = carry_fields(before.fields, update), fields
-            filter_into(fields, seen, update.weight)
-        self._shapes = None
-        return Drawing(parts, fields, cast, tracks)
+        if before is None or update.warp is None:
+            return Drawing(parts, fields, cast, tracks, trace(parts, fields, cast))
+        fields, seen = carry_fields(before.fields, update), fields
+        filter_into(fields, seen, update.weight)
+        traced = trace(parts, fields, cast)
+        start = carry_shapes(before.shapes, update.warp, traced)
+        return Drawing(parts, fields, cast, tracks, traced, start, before.parts.skipped + 1)
 
     def _tracks(self, tracks: list[Track], update: Update, source: Canvas, tiles: list[View]) -> list[Track]:
         if self._models is None:
@@ -128,12 +142,11 @@ class People:
 
     def _draw(self, drawing: Drawing, frame: Cel) -> None:
         parts, cast = drawing.parts, drawing.cast
-        self._shapes = self._shapes or trace(parts, drawing.fields, cast)
         opacity = ramp(self._strength, 0, 0.5)
         plain = frame.canvas.copy() if opacity < 1 or parts.fading else None
         # Smaller faces are farther away, and are drawn first.
         shown = [track for track in reversed(drawing.tracks) if track.opacity[0]]
-        masks = Figures(frame, parts, self._shapes).draw(
+        masks = Figures(frame, parts, drawing.shapes).draw(
             [(one.face, float(one.opacity[0]), float(one.opacity[1])) for one in shown]
         )
         for track in shown:

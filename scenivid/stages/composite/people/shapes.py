@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -22,11 +23,14 @@ from scenivid.stages.composite.people.geometry import (
     warped,
     window_of,
 )
+from scenivid.stages.composite.people.history import Warp
 from scenivid.stages.composite.people.paints import PAINT_STEPS, centre_of, material_colour, tones_of
 from scenivid.stages.composite.people.parsing import Parts
 from scenivid.stages.plane_tools import cv, resized
 
 _NEIGHBOURS = np.ones((3, 3), np.uint8)
+_EASED_PX = 3.0
+"""Corrections of a border up to this size are spread over several frames. Larger ones are real motion."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,9 +71,14 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     """Threshold the fields of an observation."""
     unit, shown = cast.people[0].unit / parts.grid.scale, (parts.opacity > 0).astype(np.float32)
     p, sigma, tones = parts.probabilities, max(0.02 * unit, 0.6), fields[channel.TONES]
+    # Cloth has long, smooth contours, while skin has fingers.
     skin, clothes, filmed_hair = (
-        blurred(plane, sigma) * shown
-        for plane in (p[SKIN] + p[GLASSES] + p[FACIAL_HAIR], p[CLOTHES] + p[HAT], p[HAIR])
+        blurred(plane, scale * sigma) * shown
+        for plane, scale in (
+            (p[SKIN] + p[GLASSES] + p[FACIAL_HAIR], 1.2),
+            (p[CLOTHES] + p[HAT], 2),
+            (p[HAIR], 1),
+        )
     )
     # Whatever borders on the hair continues under it, and shows between its tips.
     coarse = max(len(skin) // 4, 1), max(skin.shape[1] // 4, 1)
@@ -80,6 +89,9 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
         )
     body = skin + clothes - 0.5
     bare = np.minimum(body, _bare(skin, clothes, tones, cast, parts.grid))
+    # An island of skin that is smaller than a fingertip is a mistake.
+    nearby = cv.dilate(blurred(resized(ramps(bare, -0.1, 0.1), coarse), 0.035 * unit + 0.3), _NEIGHBOURS)
+    bare -= resized(ramps(nearby, 0.45, 0.3), bare.shape)
     hair, beard = (
         (fields[one].clip(-0.15) + 0.15) * shown - 0.15 for one in (channel.HAIR_SHAPE, channel.BEARD_SHAPE)
     )
@@ -95,7 +107,10 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     colours = {part: _colours(parts.grid, tones, cast, part) for part in (SKIN, HAIR, FACIAL_HAIR)}
     shine = np.minimum(colours[HAIR] * 1.15 + cast.white * np.array([0.2, 0.2, 0.23], np.float32), 0.98)
     # A line is as wide as its field is above 1. The slope is taken from its flanks; its middle has none.
-    lines = (fields[channel.LINES] - 1) / (cv.dilate(gradient(fields[channel.LINES]), _NEIGHBOURS) + 0.03)
+    lines = fields[channel.LINES]
+    # A line that is only just above its threshold, and has no continuation, would be a speck.
+    lines = lines * (0.72 + 0.28 * ramps(blurred(ramps(lines, 0.8, 1.4), 0.07 * unit + 1.5), 0.02, 0.075))
+    lines = (lines - 1) / (cv.dilate(gradient(lines), _NEIGHBOURS) + 0.03)
     wisps = ramps(cv.dilate(filmed_hair, _NEIGHBOURS, iterations=2), 0.04, 0.16) * ramps(body, 0.2, 0.0)
     return Shapes(
         _clothes(body, clothes, dressed, shadow, tones, cast, unit),
@@ -122,6 +137,49 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
         Patch.around(wisps, (wisps > 0) & (hair < 0.03)),
         ramps(parts.person, 0.06, 0.01),
         cast.people[0].unit,
+    )
+
+
+def carry_shapes(shown: Shapes, warp: Warp, new: Shapes) -> Shapes:
+    """`new` with its borders pulled back to where those of `shown` have moved, by at most `_EASED_PX`."""
+
+    def pull(target: Patch, old: Patch) -> Patch:
+        offset = warp.move(old).within(target, -6) - target.values
+        return replace(target, values=target.values + offset.clip(-_EASED_PX, _EASED_PX))
+
+    return _combine(new, shown, pull)
+
+
+def blend_shapes(new: Shapes, start: Shapes, share: float) -> Shapes:
+    """Interpolate from `new`, at a share of 0, to what `carry_shapes` made of it."""
+
+    def blend(one: Patch, other: Patch) -> Patch:
+        return replace(one, values=cv.addWeighted(one.values, 1 - share, other.values, share, 0))
+
+    return _combine(new, start, blend)
+
+
+def _combine(shapes: Shapes, other: Shapes, combine: Callable[[Patch, Patch], Patch]) -> Shapes:
+    """`shapes` with each border replaced by a function of it and its counterpart."""
+
+    def border(one: Patch, counterpart: Patch) -> Patch:
+        return combine(one, counterpart) if one.values.size else one
+
+    def region(one: Region, counterpart: Region) -> Region:
+        overlays = one.overlays
+        if len(overlays) == len(counterpart.overlays):
+            pairs = zip(overlays, counterpart.overlays, strict=True)
+            overlays = tuple((border(patch, theirs), colour) for (patch, colour), (theirs, _) in pairs)
+        edge, shadow = border(one.edge, counterpart.edge), border(one.shadow, counterpart.shadow)
+        return replace(one, edge=edge, shadow=shadow, overlays=overlays)
+
+    return replace(
+        shapes,
+        clothes=region(shapes.clothes, other.clothes),
+        skin=region(shapes.skin, other.skin),
+        beard=region(shapes.beard, other.beard),
+        hair=region(shapes.hair, other.hair),
+        lines=border(shapes.lines, other.lines),
     )
 
 
@@ -175,7 +233,7 @@ def _clothes(
         paints,
         tones[:, window[0], window[1]],
         ramps(clothes[window], 0.6, 0.95) ** 2 + 1e-3,
-        max(0.018 * unit, 0.75),
+        max(0.024 * unit, 0.75),
     )
     overlays, below, best = [], shares[0], shares.max(0)
     for paint, share in zip(paints[1:], shares[1:], strict=True):

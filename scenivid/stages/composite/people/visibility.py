@@ -21,6 +21,8 @@ _LARGEST_YAW, _LARGEST_PITCH = 1.05, 0.7
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
 _LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
+_DEEP_SHADOW = -0.7
+"""Log brightness of a cheek, relative to lit skin, below which the eye above it is too dark to be judged."""
 _LENIENCE = 0.75
 """A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
 _UPPER_PROBES = [*CHEEKS[0][:4], *CHEEKS[1][:4], 168, 9]
@@ -72,6 +74,8 @@ def judge(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array |
         contrasts[:2] = 1
     elif abs(face.yaw) > 0.4:  # the far eye may be hidden
         contrasts[:2] = contrasts[int(face.yaw < 0)]
+    elif (cheeks := np.median(head.at(head.brightness, face.mesh[CHEEKS]), axis=1)).min() < _DEEP_SHADOW:
+        contrasts[cheeks.argmin()] = contrasts[:2].max()
     around = face.mesh[_AROUND_LIPS]
     contrasts[2] = max(contrasts[2], head.probability(FACIAL_HAIR, around).max())
     if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
