@@ -32,11 +32,12 @@ from scenivid.evaluation.warping import (
     pair_flow,
     warp_error,
 )
-from scenivid.flow.estimators import open_estimator
-from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.motion.estimators import open_estimator
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.stages.deflicker.planes import SteadyPlanes
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
-from scenivid.stages.frame import RGB_MATRIX, as_planes
+from scenivid.stages.frame import as_planes
 
 APART = 8
 OURS = "`scenivid steady`"
@@ -144,7 +145,7 @@ def _steadied(clip: Clip, spoilt: Frames, work: Path) -> list[tuple[str, Frames,
 def _own_seconds(clip: Clip, spoilt: Frames) -> float:
     """What the engine's steadying alone takes."""
     size = spoilt.shape[2], spoilt.shape[3]
-    motion, steady, seconds = MotionPlanes(*size), SteadyPlanes(*size, DEFAULT_CONSISTENCY), 0.0
+    motion, steady, seconds = MotionAnalyser(*size), SteadyPlanes(*size, DEFAULT_CONSISTENCY), 0.0
     for source, painted in zip(clip.source, spoilt, strict=True):
         planes = as_planes(source, RGB_MATRIX), as_planes(painted, RGB_MATRIX)
         moved = motion.step(planes[0])

@@ -16,18 +16,18 @@ import cv2
 import numpy as np
 from people_motion import read_frames
 
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.layers import face_models
+from scenivid.effects.people.eyes import SHUT
+from scenivid.effects.people.geometry import Array, inverted, warped
+from scenivid.effects.people.layer import Drawing, People
+from scenivid.effects.scene import Scene
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
-from scenivid.flow.dis import Dis, Effort
+from scenivid.motion.dis import Dis, Effort
 from scenivid.perception.people_parser import SKIN, people_parser
 from scenivid.pixels import Clip
-from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.layers import face_models
-from scenivid.stages.composite.people.eyes import SHUT
-from scenivid.stages.composite.people.geometry import Array, inverted, warped
-from scenivid.stages.composite.people.layer import Drawing, People
-from scenivid.stages.composite.scene import Scene
 
 CLOSED = {
     "d0": [(65, 66)],

@@ -27,7 +27,7 @@ from torch import Tensor
 import scenivid
 from scenivid.evaluation.fidelity import fine_energy, psnr
 from scenivid.evaluation.warping import field, pair_flow, warp_error
-from scenivid.flow.dis import Dis, Effort
+from scenivid.motion.dis import Dis, Effort
 from scenivid.styles.interface import Wrapper
 from scenivid.styles.zoo import load_style
 from scenivid.video.reading.pictures.images import read_image

@@ -24,10 +24,10 @@ import av
 import cv2
 import numpy as np
 
+from scenivid.effects.people.geometry import Array
 from scenivid.evaluation.warping import pair_flow, warp_error
-from scenivid.flow.dis import Dis
+from scenivid.motion.dis import Dis
 from scenivid.perception.people_parser import BACKGROUND, SKIN, people_parser
-from scenivid.stages.composite.people.geometry import Array
 
 HERE = Path(__file__).parents[1]
 PAN_PX, PAN_NOISE = (2, 1), 3.0

@@ -16,9 +16,9 @@ import numpy as np
 from people.faces import canvas_of
 from people.labels import SKIN_OR_FACIAL_HAIR, UNKNOWN, read_label, read_rgb
 
+from scenivid.effects.people.geometry import Array, inverted, warped
+from scenivid.effects.people.parsing import parse
 from scenivid.perception import people_parser as parser
-from scenivid.stages.composite.people.geometry import Array, inverted, warped
-from scenivid.stages.composite.people.parsing import parse
 
 _REPORTED = {
     "hair": parser.HAIR,

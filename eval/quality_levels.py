@@ -27,7 +27,7 @@ import scenivid
 from scenivid.engine.bench.yardsticks import Used, run
 from scenivid.evaluation.lockstep import Window, open_together
 from scenivid.evaluation.warping import pair_flow, warp_error
-from scenivid.flow.dis import Dis
+from scenivid.motion.dis import Dis
 from scenivid.video.open import probe
 
 HERE = Path(__file__).resolve().parents[1]

@@ -27,9 +27,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 import scenivid
-from scenivid.flow.dis import Dis
-from scenivid.stages.composite.layers import sky_segmenter
-from scenivid.stages.plane_tools import FETCH, cv
+from scenivid.effects.layers import sky_segmenter
+from scenivid.imaging.planes import cv
+from scenivid.motion.dis import Dis
+from scenivid.motion.sampler import ALONG_FLOW
 
 Array = NDArray[Any]
 WIDTH, HEIGHT, FRAMES = 960, 540, 49
@@ -110,7 +111,7 @@ def ground_flicker(clip: Path) -> list[float]:
             )
             motion = flow.between(*greys)
             squares = [
-                ((cv.remap(old, motion, None, FETCH, borderValue=(9, 9, 9)) - new) ** 2).mean(axis=2)
+                ((cv.remap(old, motion, None, ALONG_FLOW, borderValue=(9, 9, 9)) - new) ** 2).mean(axis=2)
                 for old, new in zip(before, now, strict=True)
             ]
             visible = (squares[0] < 0.01) & (sky_of(frames[0].pixels) < 0.1)

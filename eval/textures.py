@@ -20,7 +20,7 @@ import numpy as np
 from scenivid import StylizeSettings, Window, stylize
 from scenivid.evaluation.lockstep import open_together
 from scenivid.evaluation.warping import Frames, pair_flow, warp_error
-from scenivid.flow.dis import Dis
+from scenivid.motion.dis import Dis
 
 LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 

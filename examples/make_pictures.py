@@ -21,7 +21,7 @@ from steady_any_network import Restless
 
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet
-from scenivid.painted.film import painted_settings
+from scenivid.keyframes.film import painted_settings
 
 AT = Fraction(1)
 SHOWN = ("aozora", "cel", "gouache")

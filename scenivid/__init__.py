@@ -14,10 +14,9 @@ The names below are the public API; they load on first use, so that importing th
 from __future__ import annotations
 
 import os
-from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from scenivid import moved as moved  # so that former names of modules are found
+from scenivid import aliases
 
 # OpenVINO, Ray and Hugging Face's libraries tell their makers that they are used, unless these are set.
 for _variable, _no in (
@@ -30,9 +29,18 @@ for _variable, _no in (
 if TYPE_CHECKING:
     from scenivid.batch.jobs import Job, Result, find_jobs, run_jobs
     from scenivid.batch.sources import PassedOver
-    from scenivid.colour import Matrix
+    from scenivid.effects.settings import Effects
+    from scenivid.effects.textures.parameters import (
+        Film,
+        Paper,
+        Pen,
+        Posterize,
+        Screentone,
+        Textures,
+        Wash,
+    )
     from scenivid.engine import Report, StylizeSettings, stylize
-    from scenivid.engine.painted_film.film import steady_film
+    from scenivid.engine.prestylized.film import steady_film
     from scenivid.engine.stream import FrameStylizer, StyledFrame, frames
     from scenivid.errors import (
         Cancelled,
@@ -49,23 +57,14 @@ if TYPE_CHECKING:
     from scenivid.evaluation.images import ImagesReport, ImagesSettings, evaluate_images
     from scenivid.evaluation.lockstep import Window
     from scenivid.evaluation.results import FlickerReport, Row
-    from scenivid.flow.consistency import Motion, estimate_motion
-    from scenivid.flow.estimators import FlowEstimator, open_estimator
+    from scenivid.imaging.colour import Matrix
+    from scenivid.keyframes.film import painted_settings
+    from scenivid.keyframes.rendering.coverage import Doubt, Keyframe, Keyframes
     from scenivid.machine.cores import Threads
-    from scenivid.painted.film import painted_settings
+    from scenivid.motion.consistency import Motion, estimate_motion
+    from scenivid.motion.estimators import FlowEstimator, open_estimator
     from scenivid.pixels import Clip, Layout, StoredClip
-    from scenivid.stages.composite.effects import Effects
-    from scenivid.stages.composite.textures.parameters import (
-        Film,
-        Paper,
-        Pen,
-        Posterize,
-        Screentone,
-        Textures,
-        Wash,
-    )
     from scenivid.stages.deflicker.tensors import Memory, steady
-    from scenivid.stages.stylize.keyframes import Doubt, Keyframe, Keyframes
     from scenivid.styles.card import ModelCard, read_card
     from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
     from scenivid.styles.interface import Stylizer
@@ -79,43 +78,83 @@ if TYPE_CHECKING:
     from scenivid.video.writing.picture.pieces import Piece, WorkPlace
     from scenivid.video.writing.writer import VideoWriter, WriterSettings, open_writer
 
-_NAMES = {
-    "colour": "Matrix",
-    "engine": "Report StylizeSettings stylize",
-    "engine.painted_film.film": "steady_film",
-    "engine.stream": "FrameStylizer StyledFrame frames",
-    "errors": "Cancelled CheckpointError ConfigError DataError DependencyError DivergedError InputError"
-    " OutputError ScenividError",
-    "evaluation.flicker": "FlickerSettings evaluate_flicker",
-    "evaluation.images": "ImagesReport ImagesSettings evaluate_images",
-    "evaluation.lockstep": "Window",
-    "evaluation.results": "FlickerReport Row",
-    "flow.consistency": "Motion estimate_motion",
-    "flow.estimators": "FlowEstimator open_estimator",
-    "batch.jobs": "Job Result find_jobs run_jobs",
-    "batch.sources": "PassedOver",
-    "machine.cores": "Threads",
-    "painted.film": "painted_settings",
-    "pixels": "Clip Layout StoredClip",
-    "stages.composite.effects": "Effects",
-    "stages.composite.textures.parameters": "Film Paper Pen Posterize Screentone Textures Wash",
-    "stages.stylize.keyframes": "Doubt Keyframe Keyframes",
-    "stages.deflicker.tensors": "Memory steady",
-    "styles.card": "ModelCard read_card",
-    "styles.checkpoint": "load_checkpoint save_checkpoint",
-    "styles.onnx.options": "OnnxOptions",
-    "styles.interface": "Stylizer",
-    "styles.zoo": "load_style",
-    "video.info": "AudioInfo ColorInfo VideoInfo",
-    "video.open": "open_video probe",
-    "video.reading.reader": "VideoReader",
-    "video.reading.settings": "ReadSettings",
-    "video.side_data": "HdrLevels SideData SphericalMapping",
-    "video.writing.picture.pieces": "Piece WorkPlace",
-    "video.writing.writer": "VideoWriter WriterSettings open_writer",
-}
-"""Public names by the module they live in."""
-_HOME = {name: module for module, names in _NAMES.items() for name in names.split()}
+_PUBLIC = (
+    "scenivid.batch.jobs.Job",
+    "scenivid.batch.jobs.Result",
+    "scenivid.batch.jobs.find_jobs",
+    "scenivid.batch.jobs.run_jobs",
+    "scenivid.batch.sources.PassedOver",
+    "scenivid.imaging.colour.Matrix",
+    "scenivid.engine.Report",
+    "scenivid.engine.StylizeSettings",
+    "scenivid.engine.prestylized.film.steady_film",
+    "scenivid.engine.stream.FrameStylizer",
+    "scenivid.engine.stream.StyledFrame",
+    "scenivid.engine.stream.frames",
+    "scenivid.engine.stylize",
+    "scenivid.errors.Cancelled",
+    "scenivid.errors.CheckpointError",
+    "scenivid.errors.ConfigError",
+    "scenivid.errors.DataError",
+    "scenivid.errors.DependencyError",
+    "scenivid.errors.DivergedError",
+    "scenivid.errors.InputError",
+    "scenivid.errors.OutputError",
+    "scenivid.errors.ScenividError",
+    "scenivid.evaluation.flicker.FlickerSettings",
+    "scenivid.evaluation.flicker.evaluate_flicker",
+    "scenivid.evaluation.images.ImagesReport",
+    "scenivid.evaluation.images.ImagesSettings",
+    "scenivid.evaluation.images.evaluate_images",
+    "scenivid.evaluation.lockstep.Window",
+    "scenivid.evaluation.results.FlickerReport",
+    "scenivid.evaluation.results.Row",
+    "scenivid.motion.consistency.Motion",
+    "scenivid.motion.consistency.estimate_motion",
+    "scenivid.motion.estimators.FlowEstimator",
+    "scenivid.motion.estimators.open_estimator",
+    "scenivid.machine.cores.Threads",
+    "scenivid.keyframes.film.painted_settings",
+    "scenivid.pixels.Clip",
+    "scenivid.pixels.Layout",
+    "scenivid.pixels.StoredClip",
+    "scenivid.effects.settings.Effects",
+    "scenivid.effects.textures.parameters.Film",
+    "scenivid.effects.textures.parameters.Paper",
+    "scenivid.effects.textures.parameters.Pen",
+    "scenivid.effects.textures.parameters.Posterize",
+    "scenivid.effects.textures.parameters.Screentone",
+    "scenivid.effects.textures.parameters.Textures",
+    "scenivid.effects.textures.parameters.Wash",
+    "scenivid.stages.deflicker.tensors.Memory",
+    "scenivid.stages.deflicker.tensors.steady",
+    "scenivid.keyframes.rendering.coverage.Doubt",
+    "scenivid.keyframes.rendering.coverage.Keyframe",
+    "scenivid.keyframes.rendering.coverage.Keyframes",
+    "scenivid.styles.card.ModelCard",
+    "scenivid.styles.card.read_card",
+    "scenivid.styles.checkpoint.load_checkpoint",
+    "scenivid.styles.checkpoint.save_checkpoint",
+    "scenivid.styles.interface.Stylizer",
+    "scenivid.styles.onnx.options.OnnxOptions",
+    "scenivid.styles.zoo.load_style",
+    "scenivid.video.info.AudioInfo",
+    "scenivid.video.info.ColorInfo",
+    "scenivid.video.info.VideoInfo",
+    "scenivid.video.open.open_video",
+    "scenivid.video.open.probe",
+    "scenivid.video.reading.reader.VideoReader",
+    "scenivid.video.reading.settings.ReadSettings",
+    "scenivid.video.side_data.HdrLevels",
+    "scenivid.video.side_data.SideData",
+    "scenivid.video.side_data.SphericalMapping",
+    "scenivid.video.writing.picture.pieces.Piece",
+    "scenivid.video.writing.picture.pieces.WorkPlace",
+    "scenivid.video.writing.writer.VideoWriter",
+    "scenivid.video.writing.writer.WriterSettings",
+    "scenivid.video.writing.writer.open_writer",
+)
+_HOME = {name.rpartition(".")[2]: name for name in _PUBLIC}
 
 __all__ = [
     "AudioInfo",
@@ -199,11 +238,11 @@ def __getattr__(name: str) -> Any:
     if name not in _HOME:
         raise AttributeError(f"module 'scenivid' has no attribute {name!r}")
     try:
-        return getattr(import_module(f"scenivid.{_HOME[name]}"), name)
+        return aliases.load(_HOME[name])
     except ModuleNotFoundError as error:
         from scenivid.machine.lazy import understood
 
-        raise understood(error, "eval" if _HOME[name] == "evaluation.images" else "torch") from error
+        raise understood(error, "eval" if ".evaluation.images." in _HOME[name] else "torch") from error
 
 
 def __dir__() -> list[str]:

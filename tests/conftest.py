@@ -63,16 +63,16 @@ def own_home(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 @pytest.fixture
 def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
     """`styles learn` takes a few steps on small crops."""
-    from scenivid.learn import recipe
+    from scenivid.training.learn import recipe
 
     base = recipe._BASE
     small = replace(base, run=replace(base.run, steps=50), size=48, crop=48, batch=1, heads=1)
     monkeypatch.setattr(recipe, "_BASE", small)
     monkeypatch.setattr(recipe, "_PAIRS", 4)
     monkeypatch.setattr(recipe, "_SIDE", 64)
-    monkeypatch.setattr("scenivid.learn.run._MOST_PHOTOS", 3)
-    monkeypatch.setattr("scenivid.learn.measure._SIDE", 64)
-    monkeypatch.setattr("scenivid.learn.measure._CROPS", 12)
+    monkeypatch.setattr("scenivid.training.learn.run._MOST_PHOTOS", 3)
+    monkeypatch.setattr("scenivid.training.learn.measure._SIDE", 64)
+    monkeypatch.setattr("scenivid.training.learn.measure._CROPS", 12)
 
 
 @pytest.fixture

@@ -7,9 +7,9 @@ from fractions import Fraction
 import cv2
 import numpy as np
 
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.scene import Scene
 from scenivid.pixels import Clip
-from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.scene import Scene
 
 OVERCAST = np.array([0.9, 0.91, 0.94], np.float32)
 

@@ -44,7 +44,10 @@ EXAMPLES = [example for _, command in ALL if isinstance(command, Command) for ex
 def small(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The first second of the small example clip at a quarter of its width and height."""
     path = tmp_path_factory.mktemp("small") / "clip.mp4"
-    with av.open(str(ROOT / "scenivid/learn/example.mp4")) as source, av.open(str(path), "w") as file:
+    with (
+        av.open(str(ROOT / "scenivid/training/learn/example.mp4")) as source,
+        av.open(str(path), "w") as file,
+    ):
         stream = file.add_stream("libx264", rate=24)
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = 160, 84, "yuv420p"

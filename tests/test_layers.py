@@ -11,17 +11,17 @@ import pytest
 PACKAGE = Path(__file__).resolve().parents[1] / "scenivid"
 LEVEL = {
     "errors": 0,
-    "colour": 0,
     "progress": 1,
-    "ink": 1,
+    "imaging": 1,
     "machine": 1,
-    "oklab": 1,
     "pixels": 1,
     "video": 2,
     "weights": 2,
-    "flow": 3,
+    "motion": 3,
     "perception": 3,
     "styles": 4,
+    "effects": 4,
+    "keyframes.rendering": 4,
     "stages": 5,
     "engine": 6,
     "training": 7,
@@ -33,14 +33,14 @@ LEVEL = {
     "doctor": 7,
     "cluster": 7,
     "ui": 8,
-    "learn": 8,
-    "painted": 8,
+    "training.learn": 8,
+    "keyframes": 8,
     "cli": 8,
     "__main__": 9,
-    "moved": 0,
+    "aliases": 0,
 }
-"""A room may import from its own level and from those below."""
-APART = {("training", "evaluation"), ("styles", "flow")}
+"""A package may import from its own level and from those below."""
+APART = {("training", "evaluation"), ("styles", "motion")}
 """Neither knows the other."""
 ONLY_IN = {
     "click": ("cli/",),
@@ -84,19 +84,20 @@ def imports() -> dict[str, set[str]]:
     }
 
 
-def _room(name: str) -> str:
-    return name.replace("/", ".").split(".")[0]
+def _package(name: str) -> str:
+    parts = name.replace("/", ".").split(".")
+    return inner if (inner := ".".join(parts[:2])) in LEVEL else parts[0]
 
 
 def test_imports_point_down(imports: dict[str, set[str]]) -> None:
     wrong = []
     for place, names in imports.items():
         for name in sorted(names):
-            if not name.startswith("scenivid.") or (room := _room(place)) == (
-                other := _room(name.removeprefix("scenivid."))
+            if not name.startswith("scenivid.") or (package := _package(place)) == (
+                other := _package(name.removeprefix("scenivid."))
             ):
                 continue
-            if LEVEL[other] > LEVEL[room] or {(room, other), (other, room)} & APART:
+            if LEVEL[other] > LEVEL[package] or {(package, other), (other, package)} & APART:
                 wrong.append(f"{place} imports {name}")
     assert not wrong
 

@@ -17,8 +17,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.flow.dis import Dis
-from scenivid.flow.raft import load_raft
+from scenivid.motion.dis import Dis
+from scenivid.motion.raft import load_raft
 from scenivid.training.flow.motion import MotionRecipe, motion_pair
 from scenivid.training.flow.run import load_photos
 

@@ -20,7 +20,8 @@ from markdown_it import MarkdownIt
 from PIL import Image
 from torch import Tensor, nn
 
-from scenivid import StylizeSettings, frames, ink
+from scenivid import StylizeSettings, frames
+from scenivid.imaging import ink
 from scenivid.stages.deflicker.tensors import MOVING_PX, OLDEST, rates
 from scenivid.stages.finish import planes as finish_planes
 from scenivid.styles.card import GENTLEST

@@ -16,7 +16,7 @@ import scenivid
 from scenivid.evaluation.fidelity import sharpness
 from scenivid.evaluation.lockstep import Window, open_together
 from scenivid.evaluation.warping import Frames, PairFlow, field, pair_flow, warp_error
-from scenivid.flow.dis import Dis
+from scenivid.motion.dis import Dis
 
 STYLES = ("aozora", "cel", "gouache", "anime")
 

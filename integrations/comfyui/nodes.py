@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 
 import scenivid
-from scenivid.stages.composite.effects import SKIES
+from scenivid.effects.settings import SKIES
 
 from .host import CONSISTENCY, DEVICE, arrays, batch_of
 from .painted import ScenividChooseFrames, ScenividPaintLike, ScenividSteadyPainted

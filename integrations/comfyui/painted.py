@@ -66,7 +66,7 @@ class ScenividSteadyPainted:
         Returns:
             [T, H, W, 3], float32 in [0, 1].
         """
-        from scenivid.engine.painted_film.film import settings_for
+        from scenivid.engine.prestylized.film import settings_for
 
         if len(painted) * painted_every < len(images) - _MISSING:
             raise ValueError(
@@ -104,7 +104,7 @@ class ScenividChooseFrames:
         Returns:
             [count or fewer, H, W, 3], in the order of the video, at its full size.
         """
-        from scenivid.painted.suggest import suggest
+        from scenivid.keyframes.suggest import suggest
 
         with TemporaryDirectory(prefix="scenivid-") as folder:
             source = _saved(images[..., :3], Path(folder) / "frames")
@@ -154,7 +154,7 @@ class ScenividPaintLike:
         Returns:
             [T, H, W, 3], float32 in [0, 1].
         """
-        from scenivid.painted.film import painted_settings
+        from scenivid.keyframes.film import painted_settings
 
         with _folders(images[..., :3], painted[..., :3]) as (source, pictures):
             for file in sorted(pictures.iterdir()):  # digits in a name would be read as a frame number

@@ -34,10 +34,8 @@ from scenivid.engine.run import Report, as_begun, fingerprint_of
 from scenivid.engine.segments.work import Work, open_work
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
-from scenivid.moved import keep_names
 from scenivid.video.patterns import check_output
 
-keep_names(__name__)
 _PATIENCE_S = 0.5
 """Seconds between two checks whether there is anything left to wait for."""
 

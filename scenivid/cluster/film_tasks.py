@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.cluster.tasks import WorkerContext
+from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.run import resolved
 from scenivid.engine.segments.work import LOOK, Boundary, Work, read_work
@@ -16,7 +17,6 @@ from scenivid.engine.session import Session
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
-from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.video.writing.picture.pieces import sync
 
 _PLAN = "plan.json"

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.agreed import agree
 from scenivid.engine.chain import Chain
 from scenivid.engine.loaded import Loaded, loaded_style, painter_for
@@ -14,18 +15,17 @@ from scenivid.engine.order import Styled, on_planes, on_tensors
 from scenivid.engine.quality import inference_side, inference_size, reuse_for, with_interpolation
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
-from scenivid.flow.estimators import FlowEstimator, open_estimator
+from scenivid.keyframes.rendering.carried import Carried
 from scenivid.machine import cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
+from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.key_frames import FARTHEST
 from scenivid.stages.analyse.stage import Analyse
-from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.pipeline import DEPTH, Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.shots import Pieces, Shots
-from scenivid.stages.stylize.carried import Carried
 from scenivid.stages.stylize.like import Untouched
 from scenivid.stages.unchanged import Count, PassOn
 from scenivid.styles.families import enlarged_size
@@ -35,7 +35,7 @@ from scenivid.styles.tiling import auto_tile
 from scenivid.video.reading.pictures.images import RATE_HZ
 
 if TYPE_CHECKING:
-    from scenivid.engine.painted_film.painting import Painting
+    from scenivid.engine.prestylized.painting import Painting
     from scenivid.stages.composite.stage import Composite
     from scenivid.video.reading.reader import VideoReader
 
@@ -208,7 +208,7 @@ def _composite(request: Request, layer: Carried | None) -> Composite | None:
     settings = request.settings
     if not (effects := settings.effects) and layer is None:
         return None
-    from scenivid.engine.user_mask import UserMask
+    from scenivid.effects.masks.layer import UserMask
     from scenivid.stages.composite.overlay import Overlay
     from scenivid.stages.composite.stage import Composite
 

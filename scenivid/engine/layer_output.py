@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.stages.stylize.keyframes import keyframes_of
+from scenivid.keyframes.rendering.coverage import keyframes_of
 from scenivid.video.writing.writer import is_standard_output
 
 

@@ -11,13 +11,10 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
-from scenivid.moved import keep_names
 from scenivid.styles.graded import with_grade
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.places import find_here
 from scenivid.styles.zoo import load_style
-
-keep_names(__name__)
 
 
 def loaded_style(

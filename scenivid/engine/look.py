@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, Any
 
+from scenivid.effects.textures.parameters import TEXTURES, Textures
 from scenivid.errors import ConfigError
-from scenivid.stages.composite.textures.parameters import TEXTURES, Textures
 from scenivid.styles.style_file import OPTION_KEYS, StyleFile, check_keys
 
 if TYPE_CHECKING:

@@ -6,8 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from scenivid.flow.estimators import FlowEstimator
+from scenivid.keyframes.rendering.carried import Carried
 from scenivid.machine.lazy import torch
+from scenivid.motion.estimators import FlowEstimator
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish
@@ -16,7 +17,6 @@ from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
-from scenivid.stages.stylize.carried import Carried
 from scenivid.stages.stylize.fetch import Carry, Fetch
 from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.like import LikeStylizer, palette_in
@@ -24,7 +24,7 @@ from scenivid.stages.stylize.stage import Stylize
 from scenivid.styles.interface import EnlargedPainter, Stylizer
 
 if TYPE_CHECKING:
-    from scenivid.engine.painted_film.painting import Painting
+    from scenivid.engine.prestylized.painting import Painting
 
 
 @dataclass(frozen=True, eq=False)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.flow.dis import Effort
+from scenivid.motion.dis import Effort
 from scenivid.stages.finish.planes import painting_size
 from scenivid.stages.plan import Reuse
 from scenivid.stages.reuse.tiles import Grid

@@ -20,9 +20,9 @@ from scenivid.engine.segments.work import Work, begun_as, open_work
 from scenivid.engine.session import Progress, Session, expected_frames
 from scenivid.engine.settings import StylizeSettings, values_of
 from scenivid.errors import ConfigError, InputError
+from scenivid.keyframes.rendering.coverage import Keyframes, keyframes_of
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
-from scenivid.stages.stylize.keyframes import Keyframes, keyframes_of
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.writer import is_standard_output

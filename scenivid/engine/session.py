@@ -16,6 +16,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+from scenivid.effects.outcomes import Outcomes
 from scenivid.engine import green_screen
 from scenivid.engine.agreed import agree
 from scenivid.engine.build import Request, build, by_planes
@@ -24,14 +25,13 @@ from scenivid.engine.layer_output import layer_output
 from scenivid.engine.loaded import Loaded
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.painted_film.painting import opened
+from scenivid.engine.prestylized.painting import opened
 from scenivid.engine.segments.work import Boundary, Work, piece_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import still
 from scenivid.machine.cores import frame_memory, release_memory, set_up
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.composite.outcomes import Outcomes
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import States, mark_of
 from scenivid.video.grade import Grade

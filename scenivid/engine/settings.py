@@ -16,9 +16,9 @@ from numbers import Real
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
+from scenivid.effects.settings import SKIES, Effects
 from scenivid.engine.look import LOOK_OPTIONS, Look, look_of
 from scenivid.errors import ConfigError
-from scenivid.stages.composite.effects import SKIES, Effects
 from scenivid.styles.offered import spelled
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.style_file import StyleFile

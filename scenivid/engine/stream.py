@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from scenivid.engine.build import Request, build, device_of
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.painted_film.painting import opened
+from scenivid.engine.prestylized.painting import opened
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.cores import Threads, available, set_up
@@ -30,7 +30,7 @@ from scenivid.video.reading.resize import Resizer
 from scenivid.video.size import Shape
 
 if TYPE_CHECKING:
-    from scenivid.engine.painted_film.painting import Painting
+    from scenivid.engine.prestylized.painting import Painting
     from scenivid.styles.interface import Stylizer
     from scenivid.video.reading.reader import VideoReader
 

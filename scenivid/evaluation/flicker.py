@@ -25,10 +25,10 @@ from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
 from scenivid.evaluation.tally import APART, FlowBetween, Networks, Shown, Tally
 from scenivid.evaluation.warping import Flow, Frames, field
-from scenivid.flow.dis import Dis
-from scenivid.flow.estimators import open_estimator
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
+from scenivid.motion.dis import Dis
+from scenivid.motion.estimators import open_estimator
 from scenivid.stages.analyse.cuts import CutDetector
 
 _log = logging.getLogger(__name__)

@@ -20,7 +20,7 @@ from scenivid.evaluation.fidelity import (
     ssim_luma,
 )
 from scenivid.evaluation.warping import Flow, Frames, masked_error, pair_flow, warp_error
-from scenivid.flow.farneback import farneback
+from scenivid.motion.farneback import farneback
 
 HEAT_GRID = (18, 32)
 """Rows and columns of the map of where it flickers."""

@@ -8,15 +8,16 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid import colour
 from scenivid.engine.stream import FrameStylizer
+from scenivid.imaging import colour
+from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.planes import Planes
+from scenivid.motion.planes import Match, Matcher, MotionFrame
 from scenivid.pixels import Pixels, interleaved
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 from scenivid.stages.analyse.key_frames import unexplained
-from scenivid.stages.analyse.motion import Match, Matcher, MotionFrame
-from scenivid.stages.frame import RGB_MATRIX, as_planes
+from scenivid.stages.frame import as_planes
 from scenivid.stages.interpolate.drawing import InBetweens, Neighbour
-from scenivid.stages.planes import Planes
 
 _TOO_MUCH = 0.12
 """Unexplained share of a frame from which it isn't drawn from the last painting, but waits for the next."""

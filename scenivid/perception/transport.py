@@ -18,8 +18,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.machine.resampling import resize_area, sample_border
-from scenivid.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.tensors import resize_area, sample_border
 
 _SIDE = 160
 """Longer side, in pixels, to which pictures are shrunk first: colours survive it."""

@@ -8,9 +8,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid import colour
+from scenivid.imaging import colour
+from scenivid.imaging.letterbox import Bars, Light, light_of
 from scenivid.pixels import Clip, Pixels, StoredClip
-from scenivid.stages.analyse.bars import Bars, Light, light_of
 from scenivid.stages.formats import as_wanted
 
 

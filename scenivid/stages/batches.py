@@ -9,7 +9,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from scenivid.flow.consistency import Motion
+from scenivid.motion.consistency import Motion
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Barred, light_in

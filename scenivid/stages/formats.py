@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid import colour
+from scenivid.imaging import colour
 from scenivid.pixels import Clip, Depth, Layout, StoredClip, of_depth
 from scenivid.stages.plan import finished
 

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from scenivid import colour
+from scenivid.imaging import colour
+from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.planes import PlaneMotion, Planes
 from scenivid.pixels import Clip, Picture, StoredClip
 from scenivid.stages.analyse.key_frames import Sought
 from scenivid.stages.bars import Barred
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
-from scenivid.stages.planes import PlaneMotion, Planes
 from scenivid.stages.reuse.selection import Update
 from scenivid.stages.shots import Edges
-
-RGB_MATRIX = colour.MATRICES["bt709"]
-"""Matrix that turns RGB sources into planes; any would do."""
 
 
 @dataclass(frozen=True, eq=False)

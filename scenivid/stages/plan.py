@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 
 from scenivid.errors import InputError
-from scenivid.flow.dis import Effort
+from scenivid.motion.dis import Effort
 from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, of_depth
 from scenivid.stages.reuse.tiles import Grid
 from scenivid.stages.shots import Shots

@@ -14,8 +14,8 @@ from typing import Any
 
 from numpy.typing import NDArray
 
+from scenivid.imaging.letterbox import Bars, Light, Watched
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.bars import Bars, Light, Watched
 from scenivid.stages.analyse.cuts import CutDetector, Image
 
 State = Mapping[str, NDArray[Any]]

@@ -11,11 +11,10 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.flow.consistency import estimate_motion
-from scenivid.flow.estimators import FlowEstimator
-from scenivid.ink import compose
-from scenivid.machine.resampling import resize_area
-from scenivid.moved import keep_names
+from scenivid.imaging.ink import compose
+from scenivid.imaging.tensors import resize_area
+from scenivid.motion.consistency import estimate_motion
+from scenivid.motion.estimators import FlowEstimator
 from scenivid.pixels import luma, to_float, to_pixels
 from scenivid.stages.bars import mirrored
 from scenivid.stages.batches import Batch, rgb_of
@@ -27,8 +26,6 @@ from scenivid.stages.stylize.fetch import Paintings
 from scenivid.stages.stylize.guard import Watched, mask_at, watch
 from scenivid.stages.stylize.regions import looked_at
 from scenivid.styles.interface import StyleState, Stylizer
-
-keep_names(__name__)
 
 
 class Analyse:

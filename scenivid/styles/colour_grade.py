@@ -17,7 +17,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.errors import ConfigError, InputError
-from scenivid.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
+from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
 from scenivid.styles.colour_table import NODES, Array, tabulate, trilinear
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.shape import Look as Grading

@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Self
 import cv2
 
 from scenivid.errors import ConfigError
-from scenivid.ink import DEFAULT_INK
+from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.machine.cores import Threads, divide
 from scenivid.machine.lazy import torch
 from scenivid.machine.openvino_import import core, cpu_settings

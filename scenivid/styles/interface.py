@@ -18,7 +18,7 @@ from scenivid.pixels import Picture, resampled
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from scenivid.colour import Matrix
+    from scenivid.imaging.colour import Matrix
     from scenivid.machine.cores import Threads
     from scenivid.styles.card import ModelCard
 
@@ -71,7 +71,7 @@ class Stylizer:
 
         Returns:
             float32 in [0, 1], [3, H, W], or [4, H, W] with a line field behind flat colours, for
-            `scenivid.ink.compose`; and the state for the next call, None if there is none.
+            `scenivid.imaging.ink.compose`; and the state for the next call, None if there is none.
         """
         if type(self).translate is Stylizer.translate:
             raise NotImplementedError(f"{type(self).__name__} must implement paint or translate")

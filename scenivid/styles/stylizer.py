@@ -11,10 +11,9 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.ink import DEFAULT_INK, inked
+from scenivid.imaging.ink import DEFAULT_INK, inked
 from scenivid.machine.cores import Threads, set_up
 from scenivid.machine.devices import choose_dtype
-from scenivid.moved import keep_names
 from scenivid.pixels import pad, unpad
 from scenivid.styles.card import GENTLEST, PAINTED_AT, ModelCard
 from scenivid.styles.converted import Converted
@@ -23,8 +22,6 @@ from scenivid.styles.interface import EnlargedPainter, TensorPainter, precision_
 from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
 from scenivid.styles.tiling import run_tiled
-
-keep_names(__name__)
 
 
 @dataclass(eq=False)

@@ -13,9 +13,9 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
+from scenivid.effects.settings import SKIES
 from scenivid.engine.settings import OPTIONS, StylizeSettings, check
 from scenivid.errors import ConfigError
-from scenivid.stages.composite.effects import SKIES
 from scenivid.styles.places import installed_files
 from scenivid.styles.zoo import entries
 from scenivid.ui.place import UPLOAD

@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 from contextlib import suppress
 
+from scenivid.effects.settings import Effects
 from scenivid.errors import CheckpointError, one_line
-from scenivid.stages.composite.effects import Effects
 from scenivid.weights.wheel import FACES, fetch_wheel
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
-from scenivid.ink import DEFAULT_INK
+from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.machine import locks
 from scenivid.styles.places import preset_of
 from scenivid.styles.zoo import entries

@@ -12,7 +12,7 @@ from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.engine import StylizeSettings
 from scenivid.engine.settings import OPTIONS
 from scenivid.errors import ConfigError
-from scenivid.flow.estimators import ESTIMATORS
+from scenivid.motion.estimators import ESTIMATORS
 from scenivid.stages.analyse.key_frames import FARTHEST
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.video.open import DECODERS

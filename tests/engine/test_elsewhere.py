@@ -23,9 +23,9 @@ from scenivid.cluster.pool import Alone
 from scenivid.engine import StylizeSettings
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
-from scenivid.engine.painted_film.film import settings_for
-from scenivid.engine.painted_film.matching import FEW, Frames, match, numbers_in
-from scenivid.engine.painted_film.painting import Painting
+from scenivid.engine.prestylized.film import settings_for
+from scenivid.engine.prestylized.matching import FEW, Frames, match, numbers_in
+from scenivid.engine.prestylized.painting import Painting
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import Pieces

@@ -13,10 +13,10 @@ import torch
 from scenes import pan
 from torch import Tensor
 
-from scenivid import colour
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
-from scenivid.ink import compose
+from scenivid.imaging import colour
+from scenivid.imaging.ink import compose
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.stages.finish.ink_planes import ChromaInk, LumaInk, mean_tint
 from scenivid.stages.finish.planes import put_plane
@@ -159,10 +159,12 @@ def test_lines_on_stored_bytes_are_the_lines_of_the_formula() -> None:
     values, tints = colour.to_planes(picture[0].contiguous().numpy(), colour.MATRICES["bt709"])
     luma, chroma = np.empty((64, 96), np.uint8), np.empty((2, 32, 48), np.uint8)
     matrix = colour.MATRICES["bt709"]
-    pen = LumaInk(line[0, 0].numpy(), (64, 96), 0.7, mean_tint(matrix), colour.LUMA.scale, half=True)
-    put_plane(values, luma, colour.LUMA, pen)
-    for plane, out, ink in zip(tints, chroma, ChromaInk.both(pen, matrix, colour.CHROMA.scale), strict=True):
-        put_plane(plane, out, colour.CHROMA, ink)
+    pen = LumaInk(line[0, 0].numpy(), (64, 96), 0.7, mean_tint(matrix), colour.LIMITED_LUMA.scale, half=True)
+    put_plane(values, luma, colour.LIMITED_LUMA, pen)
+    for plane, out, ink in zip(
+        tints, chroma, ChromaInk.both(pen, matrix, colour.LIMITED_CHROMA.scale), strict=True
+    ):
+        put_plane(plane, out, colour.LIMITED_CHROMA, ink)
     clip = StoredClip(luma[None], chroma[None], layout, (Fraction(0),))
     assert (_rgb(clip) - wanted)[..., 22:38, :].abs().max() < 5 / 255
     assert (_rgb(clip) - wanted)[..., 44:, :].abs().max() < 5 / 255

@@ -7,7 +7,8 @@ import pytest
 import torch
 
 from scenivid.evaluation.fidelity import PSNR_CAP_DB, fine_energy, gradients, psnr, sharpness, ssim_luma
-from scenivid.flow.filters import luma, mean3
+from scenivid.imaging.tensors import mean3
+from scenivid.pixels import luma
 
 
 def test_ssim_equals_a_direct_transcription() -> None:

@@ -17,7 +17,7 @@ from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.evaluation.verdict import verdict
-from scenivid.flow.dis import Dis
+from scenivid.motion.dis import Dis
 
 QUICK = FlickerSettings(device="cpu", perceptual=False)
 

@@ -7,7 +7,7 @@ import torch
 from scenes import texture
 from torch import Tensor
 
-from scenivid.oklab import rgb_to_oklab
+from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.perception.transport import palette_distance, transport_between
 
 pytestmark = pytest.mark.usefixtures("few_colours")

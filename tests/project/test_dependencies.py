@@ -107,7 +107,7 @@ def test_stylizing_with_dis_loads_nothing_that_it_doesnt_use(tmp_path: Path) -> 
     """Seconds and hundreds of megabytes: torchvision alone takes 2 s to import."""
     code = (
         "import sys\nfrom scenivid.cli import _run\n"
-        f"assert _run(['stylize', 'scenivid/learn/example.mp4', {str(tmp_path / 'out.mp4')!r},"
+        f"assert _run(['stylize', 'scenivid/training/learn/example.mp4', {str(tmp_path / 'out.mp4')!r},"
         " '--duration', '0.08',"
         " '--paint', '128', '--decoder', 'pyav', '--flow', 'dis', '--device', 'cpu', '--engine', 'torch'],"
         " debug=True) == 0\n"

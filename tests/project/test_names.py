@@ -61,7 +61,7 @@ def _gone(text: str, files: list[set[str]]) -> Iterator[str]:
 
 
 def test_what_docstrings_name_exists() -> None:
-    paths = sorted(set(PACKAGE.rglob("*.py")) - {PACKAGE / "moved.py"})  # which lists what is gone
+    paths = sorted(set(PACKAGE.rglob("*.py")) - {PACKAGE / "aliases.py"})  # which lists what is gone
     sources = {path.relative_to(ROOT): _read(path) for path in paths}
     files = [words for _, words in sources.values()]
     gone = [

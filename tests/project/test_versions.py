@@ -14,7 +14,7 @@ from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
 DAY = f"""
-stylize {ROOT}/scenivid/learn/example.mp4 in.mp4 --style none --duration 0.12
+stylize {ROOT}/scenivid/training/learn/example.mp4 in.mp4 --style none --duration 0.12
 stylize in.mp4 out.mp4 --paint 128
 stylize in.mp4 frames/ --paint 128
 stylize frames/000001.png photo.webp --style cel

@@ -15,9 +15,9 @@ from scenes import texture
 from small_runs import Failing
 from torch import Tensor
 
-from scenivid import colour
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
+from scenivid.imaging import colour
 from scenivid.pixels import Clip, Layout, Pixels, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import NAME, Pieces, States
@@ -56,9 +56,9 @@ def clips(frames: Sequence[Pixels], way: str, first: int = 0) -> list[Clip | Sto
             continue
         values, tints = colour.to_planes(np.float32(pixels / 255), colour.MATRICES["bt709"])
         luma, chroma = np.empty(values.shape, np.uint8), np.empty(tints.shape, np.uint8)
-        colour.to_bytes(values, colour.LUMA, luma)
+        colour.to_bytes(values, colour.LIMITED_LUMA, luma)
         for plane, out in zip(tints, chroma, strict=True):
-            colour.to_bytes(plane, colour.CHROMA, out)
+            colour.to_bytes(plane, colour.LIMITED_CHROMA, out)
         made.append(StoredClip(luma[None], chroma[None], LAYOUT, times))
     return made
 

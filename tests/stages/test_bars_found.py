@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from scenivid.stages.analyse.bars import Bars, Light, Watched, bars_of
+from scenivid.imaging.letterbox import Bars, Light, Watched, bars_of
 
 Image = NDArray[np.uint8]
 SIZE = 240, 320

@@ -12,9 +12,10 @@ import torch.nn.functional as F
 from scenes import texture
 from torch import Tensor
 
-from scenivid import colour
-from scenivid.flow.filters import enlarge, luma
-from scenivid.ink import compose
+from scenivid.imaging import colour
+from scenivid.imaging.ink import compose
+from scenivid.imaging.tensors import enlarge
+from scenivid.pixels import luma
 from scenivid.stages.finish import planes
 from scenivid.stages.finish import tensors as room
 from scenivid.stages.finish.planes import Bands, GuideStats, finish_plane, painting_size
@@ -114,9 +115,9 @@ def test_bytes_of_limited_range_give_the_same_picture() -> None:
     floats, limited = np.empty((96, 128), np.float32), np.empty((96, 128), np.uint8)
     finish_plane(painted, GuideStats(guide), full, floats)
     source = np.empty_like(limited)
-    colour.to_bytes(full, colour.LUMA, source)
-    finish_plane(painted, GuideStats(guide), source, limited, colour.LUMA, colour.LUMA)
-    assert np.abs(colour.to_values(limited, colour.LUMA) - floats.clip(-0.05, 1.05)).max() < 3 / 219
+    colour.to_bytes(full, colour.LIMITED_LUMA, source)
+    finish_plane(painted, GuideStats(guide), source, limited, colour.LIMITED_LUMA, colour.LIMITED_LUMA)
+    assert np.abs(colour.to_values(limited, colour.LIMITED_LUMA) - floats.clip(-0.05, 1.05)).max() < 3 / 219
 
 
 def test_how_many_rows_are_fitted_at_once_makes_no_difference(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -5,12 +5,12 @@ import numpy as np
 import pytest
 import torch
 
-from scenivid.flow.consistency import estimate_motion
-from scenivid.flow.dis import Dis
-from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.imaging.planes import Planes, half_size
+from scenivid.motion.consistency import estimate_motion
+from scenivid.motion.dis import Dis
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.stages.deflicker.planes import SteadyPlanes
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, steady
-from scenivid.stages.planes import Planes, half_size
 
 HEIGHT, WIDTH, FRAMES, SETTLED = 112, 160, 16, 8
 ROWS, COLUMNS = np.mgrid[:HEIGHT, :WIDTH].astype(np.float32)
@@ -43,7 +43,7 @@ def _planes(frame):
 
 
 def _by_planes(frames, restore_at=None):
-    motion, stage, out = MotionPlanes(HEIGHT, WIDTH), SteadyPlanes(HEIGHT, WIDTH, DEFAULT_CONSISTENCY), []
+    motion, stage, out = MotionAnalyser(HEIGHT, WIDTH), SteadyPlanes(HEIGHT, WIDTH, DEFAULT_CONSISTENCY), []
     for t, frame in enumerate(frames):
         if t == restore_at:
             state, stage = stage.state(), SteadyPlanes(HEIGHT, WIDTH, DEFAULT_CONSISTENCY)

@@ -23,10 +23,10 @@ from scenivid.engine.segments.work import Work
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
+from scenivid.keyframes.rendering.carried import Station, save_carried
+from scenivid.keyframes.rendering.places import unmoved
 from scenivid.stages.frame import Frame
 from scenivid.stages.shots import Pieces
-from scenivid.stages.stylize.carried import Station, save_carried
-from scenivid.stages.stylize.places import unmoved
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import TensorPainter
 

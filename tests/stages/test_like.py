@@ -18,7 +18,7 @@ from scenivid.engine import stylize
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.errors import InputError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.oklab import rgb_to_oklab
+from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.perception.transport import palette_distance
 from scenivid.stages.stylize.like import (
     EASE,

@@ -13,15 +13,16 @@ from torch import Tensor
 
 import scenivid
 from scenivid.errors import InputError
-from scenivid.flow.consistency import estimate_motion
-from scenivid.flow.dis import Dis
-from scenivid.flow.filters import enlarge
-from scenivid.flow.warp import resize_flow, warp
-from scenivid.stages.analyse.motion import MotionPlanes
+from scenivid.imaging.planes import PlaneMotion, Planes
+from scenivid.imaging.resampling import block_means, block_products
+from scenivid.imaging.tensors import enlarge
+from scenivid.motion.consistency import estimate_motion
+from scenivid.motion.dis import Dis
+from scenivid.motion.planes import MotionAnalyser
+from scenivid.motion.sampler import FlowSampler
+from scenivid.motion.warp import resize_flow, warp
 from scenivid.stages.deflicker.planes import SteadyPlanes
 from scenivid.stages.deflicker.tensors import steady
-from scenivid.stages.plane_tools import Maps, areas, product_areas
-from scenivid.stages.planes import PlaneMotion, Planes
 
 
 def _planes(image: Tensor, whole: bool = False) -> Planes:
@@ -43,7 +44,7 @@ def _shot(count: int, size: tuple[int, int] = (64, 96)) -> tuple[list[Planes], l
 
 def _run(source: list[Planes], styled: list[Planes], cut: int = 0) -> list[np.ndarray]:
     size = source[0].luma.shape
-    motion, steadied = MotionPlanes(*size), SteadyPlanes(*size, 0.7)
+    motion, steadied = MotionAnalyser(*size), SteadyPlanes(*size, 0.7)
     frames = []
     for t, (now, frame) in enumerate(zip(source, styled, strict=True)):
         frame = Planes(frame.luma.copy(), frame.chroma.copy())
@@ -68,12 +69,12 @@ def test_memory_handed_over_as_arrays_goes_on_exactly() -> None:
     source, styled = _shot(6)
     whole = _run(source, [Planes(f.luma.copy(), f.chroma.copy()) for f in styled])
     size = source[0].luma.shape
-    motion, steadied = MotionPlanes(*size), SteadyPlanes(*size, 0.7)
+    motion, steadied = MotionAnalyser(*size), SteadyPlanes(*size, 0.7)
     for t in range(6):
         if t == 3:
             kept = {name: array.copy() for name, array in steadied.state().items()}
             moved = {name: array.copy() for name, array in motion.state().items()}
-            motion, steadied = MotionPlanes(*size), SteadyPlanes(*size, 0.7)
+            motion, steadied = MotionAnalyser(*size), SteadyPlanes(*size, 0.7)
             motion.restore(moved)
             steadied.restore(kept)
         out = steadied.step(source[t], styled[t], motion.step(source[t], t == 0), t == 0)
@@ -82,7 +83,7 @@ def test_memory_handed_over_as_arrays_goes_on_exactly() -> None:
 
 def test_a_frame_that_is_no_number_is_refused_and_not_remembered() -> None:
     source, styled = _shot(3)
-    motion, steadied = MotionPlanes(64, 96), SteadyPlanes(64, 96, 0.7)
+    motion, steadied = MotionAnalyser(64, 96), SteadyPlanes(64, 96, 0.7)
     steadied.step(source[0], styled[0], motion.step(source[0], True), True)
     broken = Planes(styled[1].luma.copy(), styled[1].chroma.copy())
     broken.luma[3, 4] = np.nan
@@ -102,7 +103,7 @@ def _checks(count: int, height: int, width: int) -> Tensor:
 def test_colour_finer_than_half_size_is_steadied_where_it_is_given() -> None:
     source = scenes.pan(8, 64, 96, 1) * 0.5 + 0.25
     styled = [_planes(frame[None], whole=True) for frame in source + _checks(8, 64, 96)]
-    steadied, motion = SteadyPlanes(64, 96, 0.7), MotionPlanes(64, 96, "dis")
+    steadied, motion = SteadyPlanes(64, 96, 0.7), MotionAnalyser(64, 96, "dis")
     for t in range(8):
         now = _planes(source[t : t + 1])
         plain = _planes(source[t : t + 1], whole=True).chroma
@@ -113,7 +114,7 @@ def test_colour_finer_than_half_size_is_steadied_where_it_is_given() -> None:
 
 def test_chroma_of_another_size_forgets() -> None:
     source, styled = _shot(2)
-    steadied, motion = SteadyPlanes(64, 96, 0.7), MotionPlanes(64, 96, "dis")
+    steadied, motion = SteadyPlanes(64, 96, 0.7), MotionAnalyser(64, 96, "dis")
     steadied.step(source[0], styled[0], motion.step(source[0], True), True)
     image = scenes.texture(64, 96)
     whole, wanted = _planes(image, whole=True), _planes(image, whole=True)
@@ -154,7 +155,7 @@ def test_planes_are_moved_as_tensors_are(step: tuple[float, float]) -> None:
     image, flow = scenes.texture(64, 96, grain=4)[:, :1], torch.tensor(step).view(1, 2, 1, 1)
     flow = flow.expand(1, 2, 64, 96) + 0.05 * scenes.texture(64, 96, 3, grain=30)[:, :2]
     wanted = warp(image, flow, "cubic")[0, 0].numpy()
-    maps = Maps((64, 96))
+    maps = FlowSampler((64, 96))
     maps.point(flow[0].contiguous().numpy())
     moved = maps.fetch_cubic(image[0, 0].numpy(), np.empty((64, 96), np.float32))
     assert np.abs(moved - wanted)[6:-6, 6:-6].max() < 0.7 / 255
@@ -166,7 +167,7 @@ def test_motion_of_planes_equals_that_of_tensors(estimator: str, size: tuple[int
     source = scenes.pan(2, *size, 2) + 0.01 * torch.randn(2, 3, *size)
     grey = source.mean(dim=1, keepdim=True).clamp(0, 1).expand(-1, 3, -1, -1)  # chroma at half size aside
     wanted = estimate_motion(Dis() if estimator == "dis" else None, grey[1:], grey[:1])
-    motion = MotionPlanes(*size, estimator)
+    motion = MotionAnalyser(*size, estimator)
     assert motion.step(_planes(grey[:1])) is None
     given = motion.step(_planes(grey[1:]))
     assert given is not None
@@ -187,4 +188,4 @@ def test_no_filter_is_used_whose_last_bit_depends_on_where_arrays_lie() -> None:
 @pytest.mark.parametrize("size", [(64, 96), (540, 96), (30, 44), (33, 48), (4, 4), (2, 2), (1, 9)])
 def test_areas_of_a_product_are_the_same_without_the_product(size: tuple[int, int]) -> None:
     one, other = np.random.default_rng(0).random((2, *size), np.float32)
-    np.testing.assert_allclose(product_areas(one, other), areas(one * other), atol=1e-6, strict=True)
+    np.testing.assert_allclose(block_products(one, other), block_means(one * other), atol=1e-6, strict=True)

@@ -12,7 +12,7 @@ from scenivid.engine.build import Request, build
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.stream import frames
 from scenivid.errors import InputError
-from scenivid.stages.planes import Planes
+from scenivid.imaging.planes import Planes
 from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid
 from scenivid.stages.shots import Pieces
 from scenivid.styles.card import ModelCard
@@ -80,7 +80,7 @@ def test_regions_cover_the_chosen_tiles_and_equal_the_whole_frame(seed):
     covered = np.zeros(size, bool)
     for region, patch in zip(regions, grid.stylized(grid.strip(image, regions), regions, model), strict=True):
         region.of(covered)[:] = True
-        for whole, part in zip(model(image).held, patch.held, strict=True):
+        for whole, part in zip(model(image).arrays, patch.arrays, strict=True):
             wanted = region.of(whole)
             assert np.array_equal(part[..., : wanted.shape[-2], : wanted.shape[-1]], wanted)
     assert covered[:: grid.row_height, ::TILE_WIDTH][chosen].all()
@@ -100,7 +100,7 @@ def test_bands_overlap_little_and_equal_the_whole_frame(size, margin):
 
     joined = grid.stylized_whole(image, model)
     assert set(seen) == {grid.band} and len(seen) * grid.band[0] < 1.2 * size[0]
-    assert all(map(np.array_equal, joined.held, model(image).held))
+    assert all(map(np.array_equal, joined.arrays, model(image).arrays))
 
 
 def test_most_tiles_mean_the_whole_frame():

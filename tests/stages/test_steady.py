@@ -10,10 +10,10 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import InputError
-from scenivid.flow.consistency import Motion, estimate_motion
-from scenivid.flow.dis import Dis
-from scenivid.flow.filters import mean3
-from scenivid.flow.warp import warp
+from scenivid.imaging.tensors import mean3
+from scenivid.motion.consistency import Motion, estimate_motion
+from scenivid.motion.dis import Dis
+from scenivid.motion.warp import warp
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, Memory, check_styled, rates, steady
 
 

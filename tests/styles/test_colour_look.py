@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import rgb_to_oklab
+from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.colour_table import tabulate
 from scenivid.styles.legacy.abstraction.look import LOOKS, ColourLook, coloured

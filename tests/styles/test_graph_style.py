@@ -9,8 +9,8 @@ import pytest
 import torch
 from scenes import texture
 
-from scenivid.colour import MATRICES, to_planes
 from scenivid.errors import CheckpointError
+from scenivid.imaging.colour import MATRICES, to_planes
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.graph_style import GraphStyle, graph_style

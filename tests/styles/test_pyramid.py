@@ -10,8 +10,8 @@ import pytest
 import torch
 from measure.moved import roof
 
-from scenivid.colour import MATRICES, to_planes
 from scenivid.errors import ConfigError
+from scenivid.imaging.colour import MATRICES, to_planes
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.graph_style import _has_vnni, graph_style

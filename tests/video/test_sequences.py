@@ -10,7 +10,7 @@ from PIL import Image
 
 import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
-from scenivid.engine.painted_film.film import steady_film
+from scenivid.engine.prestylized.film import steady_film
 from scenivid.errors import InputError
 from scenivid.video.patterns import matching
 from scenivid.video.sequences import one_sequence

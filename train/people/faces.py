@@ -7,15 +7,15 @@ from functools import cache
 import cv2
 import numpy as np
 
-from scenivid import colour
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.face import Face
+from scenivid.effects.people.geometry import View, inverted, mapped
+from scenivid.effects.people.landmarks import detect, with_eyes
+from scenivid.effects.people.tracking import settle
+from scenivid.imaging import colour
+from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.machine.openvino_import import core
 from scenivid.perception.people import FACE_SIDE, PeopleModels
-from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.people.face import Face
-from scenivid.stages.composite.people.geometry import View, inverted, mapped
-from scenivid.stages.composite.people.landmarks import detect, with_eyes
-from scenivid.stages.composite.people.tracking import settle
-from scenivid.stages.frame import RGB_MATRIX
 from scenivid.weights.wheel import FACES, fetch_wheel
 
 _SURE = 0.0

@@ -57,8 +57,8 @@ def command(
     The frame's timestamp is stored in the file and in its default name.
     """
     from scenivid.engine import StylizeSettings
-    from scenivid.painted.frame import save_frame
-    from scenivid.painted.suggest import suggest as suggested
+    from scenivid.keyframes.frame import save_frame
+    from scenivid.keyframes.suggest import suggest as suggested
 
     if (at is None) == (suggest is None):
         raise click.UsageError("choose a frame with --at TIME, or use --suggest N")

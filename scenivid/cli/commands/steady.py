@@ -65,7 +65,7 @@ def command(
     the audio and timestamps of OUTPUT.
     """
     from scenivid.engine import StylizeSettings
-    from scenivid.engine.painted_film.film import settings_for
+    from scenivid.engine.prestylized.film import settings_for
 
     settings = StylizeSettings(
         **options,

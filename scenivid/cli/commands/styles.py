@@ -283,8 +283,8 @@ def learn(
         raise click.UsageError("give example IMAGES, or --pairs BEFORE AFTER")
     if pairs is not None and options["photos"] is not None:
         raise click.UsageError("--photos can't be combined with --pairs, which provides its own originals")
-    from scenivid.learn.run import LearnSettings, learn_style
-    from scenivid.painted.learn import learn_style_from_pairs
+    from scenivid.training.learn.paired import learn_style_from_pairs
+    from scenivid.training.learn.run import LearnSettings, learn_style
 
     settings = LearnSettings(**options, minutes=minutes or LearnSettings.minutes)
     with shown(settings.name, unit="s", resumed=True) as tell:

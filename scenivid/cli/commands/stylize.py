@@ -74,8 +74,8 @@ def command(
 
 def _as_painted(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
     """The settings with which a video is rendered from its painted keyframes."""
-    from scenivid.painted.film import painted_settings
-    from scenivid.painted.pairs import pictures_in, read_keyframe
+    from scenivid.keyframes.film import painted_settings
+    from scenivid.training.learn.pairs import pictures_in, read_keyframe
     from scenivid.video.patterns import check_output
 
     given = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE

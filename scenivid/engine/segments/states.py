@@ -18,46 +18,47 @@ from numpy.typing import NDArray
 from safetensors import SafetensorError, safe_open
 from safetensors.numpy import save_file
 
+from scenivid.aliases import load
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
-from scenivid.moved import content_of
 
 if TYPE_CHECKING:
     from torch import Tensor
 
 _KEY = "structure"
 _CLASSES = {
-    "Memory": "stages.deflicker.tensors",
-    "Moments": "styles.translator.norms",
-    "Planes": "stages.planes",
-    "ToneMap": "stages.stylize.palette",
-    "Watched": "stages.stylize.guard",
-    "Cast": "stages.composite.people.cast",
-    "Character": "stages.composite.people.character",
-    "Drawing": "stages.composite.people.layer",
-    "Face": "stages.composite.people.face",
-    "Glasses": "stages.composite.people.glasses",
-    "Paint": "stages.composite.people.paints",
-    "Parts": "stages.composite.people.parsing",
-    "Patch": "stages.composite.people.geometry",
-    "Person": "stages.composite.people.cast",
-    "Region": "stages.composite.people.shapes",
-    "Shapes": "stages.composite.people.shapes",
-    "Sheet": "stages.composite.people.sheet",
-    "Track": "stages.composite.people.tracking",
-    "View": "stages.composite.people.geometry",
-    "Warp": "stages.composite.people.history",
-    "Layout": "stages.composite.sky.layout",
-    "Pose": "stages.composite.sky.pose",
-    "Presence": "stages.composite.sky.presence",
-    "Shot": "stages.composite.sky.layer",
-    "Tracking": "stages.composite.sky.tracking",
-    "Anchor": "stages.composite.textures.anchors",
-    "Carry": "stages.composite.textures.layer",
-    "_Shot": "stages.stylize.like",
-    "_Smoothed": "styles.translator.stylizer",
+    "Memory": "scenivid.stages.deflicker.tensors.Memory",
+    "Moments": "scenivid.styles.translator.norms.Moments",
+    "Planes": "scenivid.imaging.planes.Planes",
+    "ToneMap": "scenivid.stages.stylize.palette.ToneMap",
+    "Watched": "scenivid.stages.stylize.guard.Watched",
+    "Cast": "scenivid.effects.people.cast.Cast",
+    "Character": "scenivid.effects.people.character.Character",
+    "Drawing": "scenivid.effects.people.layer.Drawing",
+    "Face": "scenivid.effects.people.face.Face",
+    "Glasses": "scenivid.effects.people.glasses.Glasses",
+    "Paint": "scenivid.effects.people.paints.Paint",
+    "Parts": "scenivid.effects.people.parsing.Parts",
+    "Patch": "scenivid.effects.people.geometry.Patch",
+    "Person": "scenivid.effects.people.cast.Person",
+    "Region": "scenivid.effects.people.shapes.Region",
+    "Shapes": "scenivid.effects.people.shapes.Shapes",
+    "Sheet": "scenivid.effects.people.sheet.Sheet",
+    "Track": "scenivid.effects.people.tracking.Track",
+    "View": "scenivid.effects.people.geometry.View",
+    "Warp": "scenivid.effects.people.history.Warp",
+    "Layout": "scenivid.effects.sky.layout.Layout",
+    "Pose": "scenivid.effects.sky.pose.Pose",
+    "Presence": "scenivid.effects.sky.presence.Presence",
+    "Shot": "scenivid.effects.sky.layer.Shot",
+    "Tracking": "scenivid.effects.sky.tracking.Tracking",
+    "Anchor": "scenivid.effects.textures.anchors.Anchor",
+    "Carry": "scenivid.effects.textures.layer.Carry",
+    "_Shot": "scenivid.stages.stylize.like._Shot",
+    "_Smoothed": "scenivid.styles.translator.stylizer._Smoothed",
 }
-"""The dataclasses in states, by the names under which they are stored, and their modules."""
+"""The dataclasses in states, by the names under which they are stored. Their fields are stored keys too."""
+_STORED_NAMES = {name: stored for stored, name in _CLASSES.items()}
 _Kept = dict[str, Any]
 """Tensors and arrays, by the names under which they are stored."""
 
@@ -115,8 +116,9 @@ def _packed(value: Any, kept: _Kept) -> Any:
         return {"mapping": [[key, _packed(item, kept)] for key, item in value.items()]}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         kind = type(value)
-        known = kind.__module__ == f"scenivid.{_CLASSES.get(kind.__name__)}"
-        name = kind.__name__ if known else f"{kind.__module__}:{kind.__qualname__}"
+        name = _STORED_NAMES.get(
+            f"{kind.__module__}.{kind.__name__}", f"{kind.__module__}:{kind.__qualname__}"
+        )
         fields = {item.name: _packed(getattr(value, item.name), kept) for item in dataclasses.fields(value)}
         return {"class": name, "fields": fields}
     raise TypeError(f"a state can't hold a {type(value).__name__}")
@@ -155,10 +157,10 @@ def _unpacked(value: Any, tensors: Mapping[str, Any]) -> Any:
 
 def _class(name: str) -> type[Any]:
     """A dataclass of this package, and nothing else, whatever the file says."""
-    module, _, kind = name.rpartition(":")  # earlier versions stored the module, too
+    module, _, kind = name.rpartition(":")  # earlier releases stored the module of every class
     if module and module.partition(".")[0] != "scenivid":
         raise ValueError(f"{name} is not a scenivid class")
-    found = content_of(module or f"scenivid.{_CLASSES[name]}", kind)
+    found = load(_CLASSES.get(kind) or f"{module}.{kind}")
     if not (isinstance(found, type) and dataclasses.is_dataclass(found)):
         raise ValueError(f"{name} is not a dataclass")
     return found

@@ -20,13 +20,13 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from scenivid.effects.outcomes import Stored
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.segments.keyframed import cannot_continue
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks
-from scenivid.stages.composite.outcomes import Stored
 from scenivid.stages.shots import Pieces, States
 from scenivid.video.open import probe
 from scenivid.video.writing.picture.pieces import Piece, WorkPlace, read_index, sync

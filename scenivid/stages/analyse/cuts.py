@@ -16,7 +16,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.flow.consistency import working_size
+from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip, Pixels, of_depth
 
 Image = NDArray[np.uint8]

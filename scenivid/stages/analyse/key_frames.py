@@ -8,11 +8,11 @@ from fractions import Fraction
 
 import numpy as np
 
-from scenivid.stages.analyse.camera import Camera
-from scenivid.stages.analyse.motion import Match, MotionFrame, MotionPlanes
-from scenivid.stages.analyse.overlays import Mask
-from scenivid.stages.plane_tools import mean_of
-from scenivid.stages.planes import PlaneMotion, Planes
+from scenivid.imaging.filters import box_blur
+from scenivid.imaging.planes import PlaneMotion, Planes
+from scenivid.motion.camera import Camera
+from scenivid.motion.overlays import Mask
+from scenivid.motion.planes import Match, MotionAnalyser, MotionFrame
 
 FARTHEST = 4
 """Distance of two key frames, at most: more would save painting, and interpolate over longer motion."""
@@ -41,10 +41,10 @@ class Sought:
     camera: Camera | None = None
     """The camera's motion, where drawings are held."""
     overlays: Mask | None = None
-    """What stays in place on the screen while a drawing is held; see `overlays.overlays`."""
+    """What stays in place on the screen while a drawing is held; see `overlays.static_overlays`."""
 
 
-class KeyMotion(MotionPlanes):
+class KeyMotion(MotionAnalyser):
     """Chooses key frames, and finds motion against the last one. One thread at a time."""
 
     def __init__(
@@ -95,4 +95,4 @@ def _explains(match: Match) -> bool:
     down = match.flow[1] + np.arange(height, dtype=np.float32)[:, None]
     inside = (across > 0) & (across < width - 1) & (down > 0) & (down < height - 1)
     unlike = ((match.likeness < _UNLIKE) & inside).astype(np.float32)
-    return unexplained(match) < _UNKNOWN and float(np.max(mean_of(unlike, _AREA))) < _GATHERED
+    return unexplained(match) < _UNKNOWN and float(np.max(box_blur(unlike, _AREA))) < _GATHERED

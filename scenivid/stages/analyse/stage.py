@@ -8,20 +8,21 @@ from typing import TYPE_CHECKING
 import cv2
 import numpy as np
 
-from scenivid import colour
-from scenivid.flow.consistency import estimate_motion, working_size
-from scenivid.flow.estimators import FlowEstimator
+from scenivid.imaging import colour
+from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.planes import PlaneMotion, Planes, State, copy_state
+from scenivid.imaging.resampling import AREA_FACTOR, resize
 from scenivid.machine.lazy import torch
+from scenivid.motion.consistency import estimate_motion, working_size
+from scenivid.motion.estimators import FlowEstimator
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.pixels import Clip, Picture, Pixels, StoredClip
 from scenivid.stages.analyse.cuts import SIDE, Image
 from scenivid.stages.analyse.key_frames import KeyMotion
-from scenivid.stages.analyse.motion import MotionPlanes
 from scenivid.stages.analyse.twos import TwosMotion
 from scenivid.stages.bars import Barred, light_in
-from scenivid.stages.frame import RGB_MATRIX, Frame, as_planes, matrix_of, with_state
+from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
 from scenivid.stages.plan import Plan
-from scenivid.stages.plane_tools import LITTLE, resized
-from scenivid.stages.planes import PlaneMotion, Planes, State, copied
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -37,17 +38,17 @@ class Analyse:
     ) -> None:
         """`device`: the estimator's."""
         self._plan = plan
-        self._motion: MotionPlanes | _FieldMotion | None = None
+        self._motion: MotionAnalyser | _FieldMotion | None = None
         if plan.twos:
             self._motion = TwosMotion(*plan.small)
         elif plan.key_frames > 1:
             self._motion = KeyMotion(*plan.small, plan.key_frames, plan.own)
         elif plan.reuse is not None:
-            self._motion = MotionPlanes(*plan.small, effort=plan.reuse.effort)
+            self._motion = MotionAnalyser(*plan.small, effort=plan.reuse.effort)
         elif plan.consistency > 0:
             name = "none" if estimator is None else estimator.name
             known = name in ("none", "dis")
-            self._motion = MotionPlanes(*plan.small, name) if known else _FieldMotion(estimator, device)
+            self._motion = MotionAnalyser(*plan.small, name) if known else _FieldMotion(estimator, device)
 
     def __call__(self, frame: Frame) -> Frame:
         rgb, planes, guide = self._shrunk(frame.source)
@@ -82,7 +83,7 @@ class Analyse:
         return rgb, planes, planes.luma
 
     def state(self) -> object:
-        return {} if self._motion is None else copied(self._motion.state())
+        return {} if self._motion is None else copy_state(self._motion.state())
 
     def restore(self, state: State) -> None:
         if self._motion is not None:
@@ -90,7 +91,7 @@ class Analyse:
 
 
 class _FieldMotion:
-    """`MotionPlanes` for any estimator."""
+    """`MotionAnalyser` for any estimator."""
 
     def __init__(self, estimator: FlowEstimator | None, device: torch.device | str) -> None:
         self._estimator, self._device = estimator, device
@@ -148,15 +149,15 @@ def _small_rgb(planes: Pixels, size: tuple[int, int]) -> Picture:
 def _thumbnail(planes: Planes, matrix: colour.Matrix) -> Image:
     """What the cut detector looks at."""
     size = working_size(planes.luma.shape[0], planes.luma.shape[1], SIDE)
-    luma, *chroma = (resized(plane, size) for plane in (planes.luma, *planes.chroma))
+    luma, *chroma = (resize(plane, size) for plane in (planes.luma, *planes.chroma))
     rgb = colour.to_rgb(luma, np.stack(chroma), matrix, clamped=True)
     return np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in rgb[::-1]]), np.uint8)
 
 
 def _resized(plane: colour.Plane, size: tuple[int, ...]) -> colour.Plane:
-    """As `plane_tools.resized`, but at once: its steps lose detail of frames that are painted at a third."""
+    """As `plane_tools.resize`, but at once: its steps lose detail of frames that are painted at a third."""
     if plane.shape == size:
         return plane
-    much_smaller = LITTLE * size[0] <= plane.shape[0]
+    much_smaller = AREA_FACTOR * size[0] <= plane.shape[0]
     how = cv2.INTER_AREA if much_smaller else cv2.INTER_LINEAR
     return cv2.resize(plane, (size[1], size[0]), interpolation=how)

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from fractions import Fraction
 
-from scenivid.stages.analyse.camera import camera_of
+from scenivid.imaging.planes import Plane, Planes, State
+from scenivid.motion.camera import fit_camera
+from scenivid.motion.overlays import static_overlays
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.stages.analyse.key_frames import Sought
-from scenivid.stages.analyse.motion import MotionPlanes
-from scenivid.stages.analyse.overlays import overlays
-from scenivid.stages.planes import Plane, Planes, State
 
 _LITTLE_PX = 0.5
 """Independent motion since the last drawing, in pixels of the search, up to which it is held for a third
@@ -19,7 +19,7 @@ _RATE_HZ = 31
 see."""
 
 
-class TwosMotion(MotionPlanes):
+class TwosMotion(MotionAnalyser):
     """Chooses the frames that are drawn, and finds motion against the last one. One thread at a time."""
 
     def __init__(self, height: int, width: int) -> None:
@@ -43,13 +43,13 @@ class TwosMotion(MotionPlanes):
         sought = Sought(now, True)
         if before is not None and not cut:
             match = self._matcher.match(now, before)
-            camera = camera_of(match.found, match.likeness)
+            camera = fit_camera(match.found, match.likeness)
             frames = 3 if camera.others_px < _LITTLE_PX else 2
             held = self._since < frames or at_s - self._at_s < Fraction(frames, _RATE_HZ)
             if held and not last and not self._afresh:
                 assert self._luma is not None
                 return Sought(
-                    now, False, camera=camera, overlays=overlays(source.luma, self._luma, camera.view)
+                    now, False, camera=camera, overlays=static_overlays(source.luma, self._luma, camera.view)
                 )
             sought = Sought(now, True, match, self._matcher.motion(now, before, match), camera)
         self._last, self._since, self._at_s, self._afresh = now, 0, at_s, last

@@ -1,1 +1,1 @@
-"""Compositing on the host, after stylization: painted skies, light, drawn faces, glow and masks."""
+"""The compositing stage, which applies `effects` and transparent keyframes."""

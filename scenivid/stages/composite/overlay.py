@@ -5,9 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.stages.composite.scene import Scene
+from scenivid.effects.scene import Scene
+from scenivid.keyframes.rendering.carried import Carried
 from scenivid.stages.finish.planes import painting_size
-from scenivid.stages.stylize.carried import Carried
 from scenivid.stages.stylize.fetch import within_bars
 
 

@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from scenivid.flow.dis import Dis, Effort, Grey
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.layers import drawing_layers, face_models, masking_layers, texture_layers
+from scenivid.effects.outcomes import Outcomes
+from scenivid.effects.scene import Layer, Scene
+from scenivid.effects.settings import Effects
+from scenivid.imaging.letterbox import Bars
+from scenivid.imaging.planes import Grey, Plane
+from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.bars import Barred
-from scenivid.stages.composite.canvas import Canvas
-from scenivid.stages.composite.effects import Effects
-from scenivid.stages.composite.layers import drawing_layers, face_models, masking_layers, texture_layers
-from scenivid.stages.composite.outcomes import Outcomes
-from scenivid.stages.composite.scene import Layer, Scene
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.formats import as_wanted
 from scenivid.stages.frame import Frame
 from scenivid.stages.pipeline import Closing
-from scenivid.stages.planes import Plane
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch

@@ -13,11 +13,22 @@ from __future__ import annotations
 
 import numpy as np
 
+from scenivid.imaging.filters import blend, mean3
+from scenivid.imaging.planes import (
+    Plane,
+    PlaneMotion,
+    Planes,
+    State,
+    check_finite,
+    cv,
+    planes_from_state,
+    planes_to_state,
+)
+from scenivid.imaging.resampling import block_means, block_products, resize_linear
+from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker.tensors import AREA, FAINT, MOST_GAIN
 from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
-from scenivid.stages.plane_tools import Maps, areas, blend, cv, enlarged, mean3, product_areas
-from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, check_finite, named, planes_in
 
 
 class SteadyPlanes:
@@ -35,7 +46,7 @@ class SteadyPlanes:
         self._consistency = consistency
         self._warper = Warper()
         self._weights = HistoryWeights(height, width, consistency, self._warper)
-        self._area_maps = Maps(self._areas, cubic=False)
+        self._area_maps = FlowSampler(self._areas, cubic=False)
         self._mean: Planes | None = None
         self._output: Planes | None = None
         self._contrast = np.full((*self._areas, 4), FAINT, np.float32)
@@ -62,10 +73,10 @@ class SteadyPlanes:
         mean, output = self._mean, self._output
         if cut or motion is None or mean is None or output is None or _shapes(mean) != _shapes(styled):
             self._weights.begin(source)
-            self._mean = Planes(*(plane.copy() for plane in styled.held))
+            self._mean = Planes(*(plane.copy() for plane in styled.arrays))
             self._contrast = np.full_like(self._contrast, FAINT)
         elif (mix := self._weights.step(source, motion)) is None:
-            for plane, out in zip(output.held, styled.held, strict=True):
+            for plane, out in zip(output.arrays, styled.arrays, strict=True):
                 np.copyto(out, plane)
         else:
             self._mean = self._blended(self._warper.advanced(mean, mix.gain), styled, mix)
@@ -76,18 +87,22 @@ class SteadyPlanes:
         """The state, as named arrays that aren't copied; empty before the first frame."""
         if self._mean is None or self._output is None:
             return {}
-        own = named(self._mean) | named(self._output, "output ") | {"contrast": self._contrast}
+        own = (
+            planes_to_state(self._mean)
+            | planes_to_state(self._output, "output ")
+            | {"contrast": self._contrast}
+        )
         return {**self._weights.state(), **own}
 
     def restore(self, state: State) -> None:
         """Continue from a copy of what `state` returned."""
         self._weights.restore(state)
-        self._mean, self._output = planes_in(state), planes_in(state, "output ")
+        self._mean, self._output = planes_from_state(state), planes_from_state(state, "output ")
         self._contrast = np.array(state.get("contrast", self._contrast), np.float32)
 
     def _blended(self, mean: Planes, styled: Planes, mix: Mix) -> Planes:
         """Blend the frame into the warped mean, and overwrite `styled` with the result."""
-        share = enlarged(mix.keep, self._size)
+        share = resize_linear(mix.keep, self._size)
         blend(styled.luma, mean.luma, share, mean.luma)
         for now, out in zip(styled.chroma, mean.chroma, strict=True):
             blend(now, out, share if out.shape == share.shape else mix.keep, out)
@@ -105,24 +120,26 @@ def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> Plane:
     """Write `mean` into `styled` with the detail of the latter; returns the new contrast, [h, w, 4]."""
     bands, wanted = _bands(mean), _bands(styled)
     sums = [
-        product_areas(other, band) for band, aim in zip(bands, wanted, strict=True) for other in (aim, band)
+        block_products(other, band) for band, aim in zip(bands, wanted, strict=True) for other in (aim, band)
     ]
     found = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
     gain = np.clip((found[..., ::2] + FAINT) / (found[..., 1::2] + FAINT) - 1, 0, MOST_GAIN)
     np.copyto(styled, mean)
     for index, (band, work) in enumerate(zip(bands, wanted, strict=True)):
-        cv.accumulateProduct(band, enlarged(np.ascontiguousarray(gain[..., index]), mean.shape, work), styled)
+        cv.accumulateProduct(
+            band, resize_linear(np.ascontiguousarray(gain[..., index]), mean.shape, work), styled
+        )
     np.clip(styled, 0, 1, out=styled)
     return found
 
 
 def _bands(plane: Plane) -> tuple[Plane, Plane]:
     """The soft and the fine detail within areas."""
-    fine = enlarged(areas(plane), plane.shape)
+    fine = resize_linear(block_means(plane), plane.shape)
     cv.subtract(plane, fine, dst=fine)
     soft = mean3(fine)
     return soft, cv.subtract(fine, soft, dst=fine)
 
 
 def _shapes(planes: Planes) -> list[tuple[int, ...]]:
-    return [plane.shape for plane in planes.held]
+    return [plane.shape for plane in planes.arrays]

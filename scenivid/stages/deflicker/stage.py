@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from scenivid.imaging.planes import State, copy_state
 from scenivid.stages.deflicker.planes import SteadyPlanes
 from scenivid.stages.frame import Frame, planes_of, with_state
 from scenivid.stages.plan import Plan
-from scenivid.stages.planes import State, copied
 
 if TYPE_CHECKING:
     pass
@@ -39,7 +39,7 @@ class Deflicker:
         return with_state(done, self)
 
     def state(self) -> object:
-        return self._afresh, copied(self._steady.state())
+        return self._afresh, copy_state(self._steady.state())
 
     def restore(self, state: tuple[bool, State]) -> None:
         self._afresh = state[0]

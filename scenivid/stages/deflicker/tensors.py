@@ -19,11 +19,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from scenivid.errors import InputError
-from scenivid.flow.consistency import Motion, estimate_motion
-from scenivid.flow.filters import average, enlarge, mean3, slope
-from scenivid.flow.grain import drift_check
-from scenivid.flow.warp import resize_flow, warp
+from scenivid.imaging.tensors import downsample, enlarge, mean3, slope
 from scenivid.machine.lazy import torch
+from scenivid.motion.consistency import Motion, estimate_motion
+from scenivid.motion.grain import drift_check
+from scenivid.motion.warp import resize_flow, warp
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -102,9 +102,9 @@ def steady(
         isn't finite poisons both: see `check_styled`.
     """
     now, frame = source.float(), styled.float()
-    planes, light_now = _planes(frame), _spread(average(now, AREA), SPREAD)
+    planes, light_now = _planes(frame), _spread(downsample(now, AREA), SPREAD)
     if memory is None or consistency <= 0:
-        age = torch.ones_like(average(now[:, :1], 2))
+        age = torch.ones_like(downsample(now[:, :1], 2))
         contrast = torch.full_like(light_now[:, :1], FAINT).expand(-1, 4, -1, -1)
         return styled, Memory(now, frame, planes, light_now, light_now, age, contrast)
     if motion is None:
@@ -114,12 +114,12 @@ def steady(
     fields = warp(torch.cat((memory.reference, memory.light, memory.contrast), 1), coarse)
     reference, light, contrast = fields[:, :3], fields[:, 3:6], fields[:, 6:]
 
-    confidence = average(motion.confidence, 2).sqrt()  # the checks doubt too much of water and leaves
-    gain = _light_gain(light_now, reference, average(confidence, AREA // 2))
+    confidence = downsample(motion.confidence, 2).sqrt()  # the checks doubt too much of water and leaves
+    gain = _light_gain(light_now, reference, downsample(confidence, AREA // 2))
     past = _lit(warp(memory.mean, motion.flow, "cubic"), gain)
     trust = confidence * enlarge(_same_light(light_now, light), half)
-    flow, grey_now = resize_flow(motion.flow, half), average(_luma(now), 2)
-    grey = warp(average(_luma(memory.source), 2) if memory.grey is None else memory.grey, flow)
+    flow, grey_now = resize_flow(motion.flow, half), downsample(_luma(now), 2)
+    grey = warp(downsample(_luma(memory.source), 2) if memory.grey is None else memory.grey, flow)
     if motion.assumed is not None:
         trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
     trust = torch.minimum(trust, mean3(trust))
@@ -127,7 +127,7 @@ def steady(
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))
 
     mean = torch.lerp(planes, past, enlarge(keep, (now.shape[-2], now.shape[-1])))
-    share = average(keep, AREA // 2)
+    share = downsample(keep, AREA // 2)
     reference, light = torch.lerp(light_now, reference * gain, share), torch.lerp(light_now, light, share)
     crisp, contrast = _crisp(mean, planes, contrast, share)
 
@@ -185,7 +185,7 @@ def _light_gain(light: Tensor, reference: Tensor, confidence: Tensor) -> Tensor:
 
 def _lit(past: Tensor, gain: Tensor) -> Tensor:
     """Multiply the colours of areas by `gain`, and their luma and chroma contrast by the gain of luma."""
-    low = average(past[:, :3], AREA)
+    low = downsample(past[:, :3], AREA)
     factor = _luma(gain)
     offset = _planes(_colours(low) * (gain - 1)) - (factor - 1) * low
     size = (past.shape[-2], past.shape[-1])
@@ -240,12 +240,12 @@ def _followed(wanted: Tensor, there: Tensor) -> Tensor:
 
     What flickers in `wanted` doesn't follow: unlike a ratio of contrasts, this strengthens no noise.
     """
-    return mean3(average(torch.cat((wanted * there, there * there), 1), AREA))
+    return mean3(downsample(torch.cat((wanted * there, there * there), 1), AREA))
 
 
 def _bands(plane: Tensor) -> tuple[Tensor, Tensor]:
     """Detail beyond areas: what 3×3 means keep of it, and the rest."""
-    there = plane - enlarge(average(plane, AREA), (plane.shape[-2], plane.shape[-1]))
+    there = plane - enlarge(downsample(plane, AREA), (plane.shape[-2], plane.shape[-1]))
     soft = mean3(there)
     return soft, there - soft
 

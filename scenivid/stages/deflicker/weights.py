@@ -7,21 +7,26 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.stages.analyse.grain import drift_check
-from scenivid.stages.deflicker.tensors import AREA, MOVING_PX, OLDEST, SPREAD, rates
-from scenivid.stages.deflicker.warper import Warper
-from scenivid.stages.plane_tools import (
-    Maps,
-    blend,
-    colours,
-    cv,
-    enlarged,
-    light_gain,
-    mean3,
-    resized,
-    same_light,
+from scenivid.imaging.colour import ycbcr_to_rgb
+from scenivid.imaging.filters import blend, mean3
+from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, cv, half_size
+from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.motion.grain_planes import drift_check
+from scenivid.motion.sampler import FlowSampler
+from scenivid.stages.deflicker.tensors import (
+    AREA,
+    DARK,
+    LEAST_LIGHT,
+    LIGHT,
+    LOOSE,
+    MOST_LIGHT,
+    MOVING_PX,
+    OLDEST,
+    SPREAD,
+    WIDE,
+    rates,
 )
-from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, half_size
+from scenivid.stages.deflicker.warper import Warper
 
 _NAMES = "reference", "light", "age", "grey", "source luma", "source chroma"
 """Keys of the state; `tensors.Memory` describes the arrays."""
@@ -48,12 +53,12 @@ class HistoryWeights:
         """`warper` is pointed at each frame's flow, so that the caller can use it afterwards."""
         self._half, self._areas = half_size(height, width), (-(-height // AREA), -(-width // AREA))
         self._rates = rates(consistency)
-        self._warper, self._area_maps = warper, Maps(self._areas, cubic=False)
+        self._warper, self._area_maps = warper, FlowSampler(self._areas, cubic=False)
         self._memory: dict[str, Plane] = {}
 
     def begin(self, source: Planes) -> None:
         """Start a new history with this frame, which is kept and must not change afterwards."""
-        light = self._light(resized(source.luma, self._half), source.chroma)
+        light = self._light(resize(source.luma, self._half), source.chroma)
         self._memory = {"reference": light, "light": light, "age": np.ones(self._half, np.float32)}
         self._memory |= {"source luma": source.luma, "source chroma": source.chroma}
 
@@ -63,7 +68,7 @@ class HistoryWeights:
         if _same(source.luma, memory["source luma"]) and _same(source.chroma, memory["source chroma"]):
             return None
         grey_now, flow = (
-            resized(source.luma, self._half),
+            resize(source.luma, self._half),
             np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0)),
         )
         light, moves = self._light(grey_now, source.chroma), bool(flow.any())
@@ -73,12 +78,12 @@ class HistoryWeights:
             self._area_maps.point(flow)
             reference, light_before = self._area_maps.fetch(reference), self._area_maps.fetch(light_before)
 
-        confidence = cv.sqrt(resized(motion.confidence, self._half))
-        gain = light_gain(light, reference, resized(confidence, self._areas))
-        trust = confidence * enlarged(same_light(light, light_before), self._half)
+        confidence = cv.sqrt(resize(motion.confidence, self._half))
+        gain = light_gain(light, reference, resize(confidence, self._areas))
+        trust = confidence * resize_linear(same_light(light, light_before), self._half)
         grey = memory.pop("grey", None)  # the source's recursive mean, kept only while motion is assumed
         if motion.assumed is not None:
-            grey = resized(memory["source luma"], self._half) if grey is None else grey
+            grey = resize(memory["source luma"], self._half) if grey is None else grey
             grey = self._warper.linear(grey)
             trust *= drift_check(grey_now - grey, motion.assumed)
         keep, memory["age"] = self._keep_share(
@@ -86,7 +91,7 @@ class HistoryWeights:
         )
         if motion.assumed is not None and grey is not None:
             memory["grey"] = blend(grey_now, grey, keep)
-        share = resized(keep, self._areas)
+        share = resize(keep, self._areas)
         memory["reference"] = blend(light, reference * gain, share[..., None])
         memory["light"] = blend(light, light_before, share[..., None])
         memory |= {"source luma": source.luma, "source chroma": source.chroma}
@@ -102,8 +107,8 @@ class HistoryWeights:
 
     def _light(self, grey: Plane, chroma: Plane) -> Plane:
         """RGB of areas, [h, w, 3], spread as in the formulas."""
-        means = [resized(plane, self._areas) for plane in (grey, *chroma)]
-        light = colours(np.dstack(means))
+        means = [resize(plane, self._areas) for plane in (grey, *chroma)]
+        light = ycbcr_to_rgb(np.dstack(means))
         for _ in range(SPREAD):
             light = mean3(light)
         return light
@@ -123,3 +128,32 @@ class HistoryWeights:
 def _same(plane: Plane, other: Plane) -> bool:
     """Whether two planes are equal; a few pixels tell it of most that aren't."""
     return np.array_equal(plane[..., ::16, ::16], other[..., ::16, ::16]) and np.array_equal(plane, other)
+
+
+def light_gain(light: Plane, reference: Plane, confidence: Plane) -> Plane:
+    """As `steady._light_gain`; RGB [h, w, 3] and confidence [h, w] to [h, w, 3]."""
+    weight = confidence + np.float32(1e-3)
+    now, before, total = light * weight[..., None], reference * weight[..., None], weight
+    for _ in range(WIDE):
+        now, before, total = mean3(now), mean3(before), mean3(total)
+    dark = np.float32(DARK)
+    change = (now / total[..., None] + dark) / (before / total[..., None] + dark) - 1
+    followed: Plane = np.clip(change, -MOST_LIGHT, MOST_LIGHT)
+    followed = followed - np.clip(change, -LEAST_LIGHT, LEAST_LIGHT)
+    return np.asarray(1 + followed, np.float32)
+
+
+def same_light(light: Plane, before: Plane) -> Plane:
+    """As `steady._same_light`; RGB [h, w, 3] to [h, w]."""
+    error = _channel_sum(np.abs(light - before)) / 3
+    steep = np.zeros_like(error)
+    steep[:, :-1] += _channel_sum(np.square(light[:, 1:] - light[:, :-1]))
+    steep[:-1] += _channel_sum(np.square(light[1:] - light[:-1]))
+    slope = mean3(np.sqrt(steep / 3))
+    excess = np.maximum(error - slope * np.float32(LOOSE), 0)
+    return np.asarray(np.exp(-np.square(excess / np.float32(LIGHT))), np.float32)
+
+
+def _channel_sum(image: Plane) -> Plane:
+    """[h, w, 3] to [h, w]; `sum` over so short an axis is ten times slower."""
+    return image[..., 0] + image[..., 1] + image[..., 2]

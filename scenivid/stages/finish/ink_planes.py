@@ -12,8 +12,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.colour import Matrix, Plane
-from scenivid.ink import LOCAL, TINT
+from scenivid.imaging.colour import Matrix, Plane
+from scenivid.imaging.ink import LOCAL, TINT
 from scenivid.stages.finish.planes import Bands
 
 FAINT = 1 / 1024

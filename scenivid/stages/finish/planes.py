@@ -12,7 +12,8 @@ from typing import Protocol
 import cv2
 import numpy as np
 
-from scenivid.colour import FLOATS, Levels, Plane, halved
+from scenivid.imaging.colour import FLOATS, Levels, Plane
+from scenivid.imaging.resampling import halve
 from scenivid.styles.card import NEARLY
 
 WINDOW = 3
@@ -210,7 +211,7 @@ def _halves(plane: Plane, *factors: Plane) -> list[Plane]:
         rows = slice(top, min(top + most, height))
         parts = [plane[rows], *(cv2.multiply(plane[rows], other[rows]) for other in factors)]
         for part, half in zip(parts, halves, strict=True):
-            half[top // 2 : -(-rows.stop // 2)] = halved(part)
+            half[top // 2 : -(-rows.stop // 2)] = halve(part)
     return halves
 
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid import colour
-from scenivid.ink import TINT
+from scenivid.imaging import colour
+from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.ink import TINT
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip
 from scenivid.stages.finish.ink_planes import ChromaInk, LumaInk, mean_tint
 from scenivid.stages.finish.planes import GuideStats, Ink, finish_plane, put_plane
 from scenivid.stages.formats import as_wanted, with_layout
-from scenivid.stages.frame import RGB_MATRIX, Frame, planes_of, with_state
+from scenivid.stages.frame import Frame, planes_of, with_state
 from scenivid.stages.plan import Plan, finished
 
 

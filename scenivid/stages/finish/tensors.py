@@ -28,8 +28,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.flow.filters import enlarge, mean3, range3
-from scenivid.ink import DEFAULT_INK, TINT, compose
+from scenivid.imaging.ink import DEFAULT_INK, TINT, compose
+from scenivid.imaging.tensors import enlarge, mean3, range3
 from scenivid.pixels import to_float
 from scenivid.stages.finish.ink_planes import LumaInk
 from scenivid.stages.finish.planes import (

@@ -16,9 +16,12 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.stages.analyse.motion import Match, MotionFrame
-from scenivid.stages.plane_tools import PLANES, Maps, cv, enlarged, mixed, resized
-from scenivid.stages.planes import Plane, Planes, half_size
+from scenivid.imaging.colour import RGB_TO_YCBCR
+from scenivid.imaging.filters import weighted_sum
+from scenivid.imaging.planes import Plane, Planes, cv, half_size
+from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.motion.planes import Match, MotionFrame
+from scenivid.motion.sampler import FlowSampler
 
 _EDGE = cv2.BORDER_REPLICATE
 _LIGHT = (9, 9)
@@ -51,7 +54,7 @@ class InBetweens:
     def __init__(self, height: int, width: int) -> None:
         """`height`, `width`: of the paintings, any."""
         sizes = (height, width), half_size(height, width)
-        self._maps = {size: (Maps(size), Maps(size)) for size in sizes}
+        self._maps = {size: (FlowSampler(size), FlowSampler(size)) for size in sizes}
 
     def draw(self, frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Planes:
         """Interpolate a frame from the painted one before it, or from those on both sides."""
@@ -83,16 +86,16 @@ class InBetweens:
         ]
         out = moved[0]
         if share is not None:
-            part = enlarged(share, size)
+            part = resize_linear(share, size)
             out = cv.blendLinear(moved[0], moved[1], 1 - part, part)
-        return out if added is None else cv.add(out, resized(added, size), dst=out)
+        return out if added is None else cv.add(out, resize(added, size), dst=out)
 
 
 def _added(left: Plane, known: Plane) -> Plane:
     """What the source adds to luma and chroma, [3, h, w]."""
     added, unknown = np.empty_like(left), np.float32(_GAIN) * (1 - known)
-    for row, out in zip(PLANES, added, strict=True):
-        plane = mixed(list(left), row)
+    for row, out in zip(RGB_TO_YCBCR, added, strict=True):
+        plane = weighted_sum(list(left), row)
         light = cv.blur(plane, _LIGHT, borderType=_EDGE)
         rest = cv.subtract(plane, light, dst=plane)
         rest -= np.clip(rest, -_NOISE, _NOISE)

@@ -11,14 +11,14 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from scenivid.motion.camera import Homography, in_pixels
+from scenivid.motion.overlays import Mask
 from scenivid.pixels import Clip, Pixels, StoredClip
-from scenivid.stages.analyse.camera import View, in_pixels
-from scenivid.stages.analyse.overlays import Mask
 from scenivid.stages.frame import Frame, with_state
 
-_Seen = tuple[Clip | StoredClip, View]
+_Seen = tuple[Clip | StoredClip, Homography]
 """A drawing, and where a frame lies in it."""
-_Pictured = tuple[Pixels, View]
+_Pictured = tuple[Pixels, Homography]
 """The same for some of its planes, [c, h, w]."""
 _EDGE = cv2.BORDER_REPLICATE
 _SLACK = 1.2
@@ -107,7 +107,7 @@ def _keep(planes: Pixels, fixed: Mask, out: Pixels) -> None:
     out[:, rows, columns] = np.rint(moved + (planes[:, rows, columns] - moved) * (mask[rows, columns] / 255))
 
 
-def _edges(view: View, height: int, width: int) -> list[tuple[slice, slice]]:
+def _edges(view: Homography, height: int, width: int) -> list[tuple[slice, slice]]:
     """Strips, as rows and columns, that hold all places outside of the picture that a view looks at."""
     corners = view @ np.array([[0, 1, 0, 1], [0, 0, 1, 1], [1, 1, 1, 1]])
     x, y = corners[:2] / corners[2]
@@ -127,7 +127,9 @@ def _edges(view: View, height: int, width: int) -> list[tuple[slice, slice]]:
     return [strip for strip in strips if all(part.start < part.stop for part in strip)]
 
 
-def _fetch(planes: Pixels, view: View, out: Pixels, rows: slice, columns: slice, border: int = _EDGE) -> None:
+def _fetch(
+    planes: Pixels, view: Homography, out: Pixels, rows: slice, columns: slice, border: int = _EDGE
+) -> None:
     """Fill a part of `out` with what a view sees there."""
     part = np.array([[1, 0, columns.start], [0, 1, rows.start], [0, 0, 1]])
     place = in_pixels(view, out.shape[1], out.shape[2]) @ part

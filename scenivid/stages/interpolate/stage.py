@@ -6,11 +6,11 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.stages.analyse.motion import Matcher, MotionFrame
+from scenivid.imaging.planes import Planes
+from scenivid.motion.planes import Matcher, MotionFrame
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.interpolate.drawing import InBetweens, Neighbour
 from scenivid.stages.plan import Plan
-from scenivid.stages.planes import Planes
 
 _Key = tuple[MotionFrame, Planes]
 """A key frame, and its painting."""

@@ -19,11 +19,21 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.filters import blend
+from scenivid.imaging.planes import (
+    Plane,
+    PlaneMotion,
+    Planes,
+    State,
+    cv,
+    half_size,
+    planes_from_state,
+    planes_to_state,
+)
+from scenivid.imaging.resampling import resize
 from scenivid.stages.deflicker.tensors import AREA, MOVING_PX
 from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
-from scenivid.stages.plane_tools import blend, cv, resized
-from scenivid.stages.planes import Plane, PlaneMotion, Planes, State, half_size, named, planes_in
 from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid, Region
 
 _TILE, _PEAK = 2.5, 8.0
@@ -77,7 +87,7 @@ class Selector:
         self._weights.begin(source)
         self._copy, self._kept = self._halved(source), np.ones_like(self._kept)
         self._wear = np.zeros_like(self._wear)
-        self._lag = Planes(*map(np.zeros_like, self._copy.held))
+        self._lag = Planes(*map(np.zeros_like, self._copy.arrays))
 
     def step(self, source: Planes, motion: PlaneMotion) -> Update | None:
         """The update for the next frame; None if it equals the previous one."""
@@ -90,7 +100,7 @@ class Selector:
         copy, lag = self._warper.advanced(self._copy, mix.gain), self._warper.advanced(self._lag)
         change = Planes(now.luma - copy.luma, now.chroma - copy.chroma)
         for new, old in zip((change.luma, *change.chroma), (lag.luma, *lag.chroma), strict=True):
-            blend(new, old, resized(mix.keep, old.shape), old)
+            blend(new, old, resize(mix.keep, old.shape), old)
         kept, usual = self._warper.linear(self._kept) * mix.keep, 1 - mix.keep
         weight = cv.max(usual, cv.addWeighted(kept, -_CATCH_UP, kept, 0, _CATCH_UP))
         shown = cv.max(usual, weight * np.float32(_AT_ONCE))
@@ -101,11 +111,13 @@ class Selector:
         for region in self._grid.or_whole(regions):
             region.of(kept, 2)[:] = 1
             worn = region.of(wear, AREA)
-            worn *= 1 - resized(region.of(weight, 2), worn.shape)
-            for step, *planes in zip((2, 4), change.held, copy.held, lag.held, correction.held, strict=True):
+            worn *= 1 - resize(region.of(weight, 2), worn.shape)
+            for step, *planes in zip(
+                (2, 4), change.arrays, copy.arrays, lag.arrays, correction.arrays, strict=True
+            ):
                 added, history, rest, output = (region.of(plane, step) for plane in planes)
-                output -= added * resized(region.of(shown, 2), added.shape[-2:])
-                added *= resized(region.of(weight, 2), added.shape[-2:])
+                output -= added * resize(region.of(shown, 2), added.shape[-2:])
+                added *= resize(region.of(weight, 2), added.shape[-2:])
                 history += added
                 rest -= added
         self._copy, self._lag, self._kept, self._wear = copy, lag, kept, wear
@@ -115,29 +127,33 @@ class Selector:
         """The state, as named arrays that never change; empty before the first frame."""
         if self._copy is None or self._lag is None:
             return {}
-        own = named(self._copy) | named(self._lag, "lag ") | {"kept": self._kept, "wear": self._wear}
+        own = (
+            planes_to_state(self._copy)
+            | planes_to_state(self._lag, "lag ")
+            | {"kept": self._kept, "wear": self._wear}
+        )
         return {**self._weights.state(), **own}
 
     def restore(self, state: State) -> None:
         """Continue from what `state` returned."""
         self._weights.restore(state)
-        self._copy, self._lag = planes_in(state), planes_in(state, "lag ")
+        self._copy, self._lag = planes_from_state(state), planes_from_state(state, "lag ")
         self._kept = np.array(state.get("kept", self._kept), np.float32)
         self._wear = np.array(state.get("wear", self._wear), np.float32)
 
     def _halved(self, source: Planes) -> Planes:
-        chroma = np.stack([resized(plane, half_size(*self._half)) for plane in source.chroma])
-        return Planes(resized(source.luma, self._half), chroma)
+        chroma = np.stack([resize(plane, half_size(*self._half)) for plane in source.chroma])
+        return Planes(resize(source.luma, self._half), chroma)
 
     def _worst(self, lag: Planes, wear: Plane, now: Planes) -> tuple[NDArray[np.bool_], Plane]:
         """For each tile, whether the model must run on it, and its estimated error."""
         size = wear.shape
-        squares = resized(lag.luma * lag.luma, size) + resized(np.square(lag.chroma).sum(0), size)
+        squares = resize(lag.luma * lag.luma, size) + resize(np.square(lag.chroma).sum(0), size)
         if wear.any():  # the range of 3×3 pixels is about 2.5 times the slope
             ranges = cv.morphologyEx(now.luma, cv2.MORPH_GRADIENT, None)
-            squares += wear * np.sqrt(resized(ranges * ranges, size)) * np.float32(_WEAR / 2.5)
+            squares += wear * np.sqrt(resize(ranges * ranges, size)) * np.float32(_WEAR / 2.5)
         squares = squares / self._tolerance**2 + np.square(wear / _OLDEST)
-        skin = _near_skin(*(resized(plane, size) for plane in now.chroma))
+        skin = _near_skin(*(resize(plane, size) for plane in now.chroma))
         weighted = self._tiled(np.where(skin, squares * _SKIN**2, squares))
         chosen: NDArray[np.bool_] = (weighted.mean((1, 3)) > _TILE**2) | (weighted.max((1, 3)) > _PEAK**2)
         means = self._tiled(squares).mean((1, 3))

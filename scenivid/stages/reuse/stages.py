@@ -7,14 +7,14 @@ from functools import partial
 
 import numpy as np
 
-from scenivid import colour
+from scenivid.imaging import colour
+from scenivid.imaging.planes import Plane, Planes, State, cv, is_finite, planes_from_state, planes_to_state
+from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.pixels import Picture, StoredClip
 from scenivid.stages.analyse.stage import chroma_at
 from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
 from scenivid.stages.plan import Plan, Reuse, failed
-from scenivid.stages.plane_tools import cv, enlarged, resized
-from scenivid.stages.planes import Plane, Planes, State, finite, named, planes_in
 from scenivid.stages.reuse.selection import Selector, Update
 from scenivid.stages.reuse.tiles import Region
 from scenivid.styles.interface import Stylizer
@@ -65,7 +65,7 @@ class StylizeTiles:
         elif regions:
             strip = self._rgb(frame, regions)
             patches = self._grid.stylized(strip, regions, partial(self._run, self._window))
-        if not all(finite(plane) for patch in patches for plane in patch.held):
+        if not all(is_finite(plane) for patch in patches for plane in patch.arrays):
             self._notes.append(failed(frame.source, 0, frame.number, self._band.card.name, self._plan))
             return replace(frame, kept=True, rgb=None)
         return replace(frame, patches=tuple(patches), rgb=None)
@@ -122,17 +122,20 @@ class DeflickerTiles:
     def state(self) -> object:
         if self._history is None or self._output is None:
             return {}
-        return named(self._history) | named(self._output, "output ")
+        return planes_to_state(self._history) | planes_to_state(self._output, "output ")
 
     def restore(self, state: State) -> None:
-        self._history, self._output = planes_in(state), planes_in(state, "output ")
+        self._history, self._output = planes_from_state(state), planes_from_state(state, "output ")
 
     def _updated(self, history: Planes, update: Update, patches: tuple[Planes, ...]) -> Planes:
         """Blend the patches into the warped history, in place; returns the frame's output."""
-        luma, chroma = enlarged(update.correction.luma, history.luma.shape), np.empty_like(history.chroma)
+        luma, chroma = (
+            resize_linear(update.correction.luma, history.luma.shape),
+            np.empty_like(history.chroma),
+        )
         luma += history.luma
         for old, lag, out in zip(history.chroma, update.correction.chroma, chroma, strict=True):
-            cv.scaleAdd(enlarged(lag, out.shape), _CHROMA_FOLLOWS, old, out)
+            cv.scaleAdd(resize_linear(lag, out.shape), _CHROMA_FOLLOWS, old, out)
         output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
         for region, patch in zip(self._grid.or_whole(update.regions), patches, strict=True):
             weights = region.of(update.weight, 2), region.of(update.shown, 2)
@@ -141,7 +144,7 @@ class DeflickerTiles:
                 views = [region.of(target, 1 if target.shape == luma.shape else 2) for target in targets]
                 size = views[0].shape
                 if size not in sized:
-                    sized[size] = [resized(weight, size) for weight in weights]
+                    sized[size] = [resize(weight, size) for weight in weights]
                 change = cv.subtract(new[: size[0], : size[1]], views[0])
                 for view, weight in zip(views, sized[size], strict=True):
                     cv.accumulateProduct(change, weight, view)
@@ -150,4 +153,4 @@ class DeflickerTiles:
 
 def _each(planes: Planes) -> list[Plane]:
     """All planes, each [h, w]."""
-    return [planes.luma, *planes.chroma, *planes.held[2:]]
+    return [planes.luma, *planes.chroma, *planes.arrays[2:]]

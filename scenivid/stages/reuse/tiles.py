@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.stages.planes import Plane, Planes
+from scenivid.imaging.planes import Plane, Planes
 
 TILE_WIDTH = 64
 """In pixels."""
@@ -130,7 +130,7 @@ class Grid:
         """Run a model on the `strip` of an RGB frame; returns views of the regions' planes."""
         margin, width = self.margin, self.window[1]
         starts = range(0, strip.shape[-1] - 2 * margin, _WINDOW_WIDTH)
-        windows = [model(np.ascontiguousarray(strip[..., at : at + width])).held for at in starts]
+        windows = [model(np.ascontiguousarray(strip[..., at : at + width])).arrays for at in starts]
         steps = [width // plane.shape[-1] for plane in windows[0]]
         inner = Region(0, self.window[0], margin, width - margin)
         joined = [
@@ -158,7 +158,7 @@ class Grid:
         for index, top in enumerate(tops):
             band = np.empty((3, *self.band), np.float32)
             _copy_padded(rgb, Region(top, top + height, 0, self.size[1]), 1, band)
-            for number, plane in enumerate(model(band).held):
+            for number, plane in enumerate(model(band).arrays):
                 step = height // plane.shape[-2]
                 if index == 0:
                     shape = *plane.shape[:-2], -(-self.size[0] // step), plane.shape[-1]

@@ -8,12 +8,12 @@ from typing import Protocol
 
 import numpy as np
 
+from scenivid.imaging.letterbox import Bars
+from scenivid.keyframes.rendering.carried import Carried
 from scenivid.pixels import Picture
-from scenivid.stages.analyse.bars import Bars
 from scenivid.stages.bars import mirrored
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.plan import Plan
-from scenivid.stages.stylize.carried import Carried
 
 
 class Paintings(Protocol):

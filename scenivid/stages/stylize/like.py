@@ -15,13 +15,12 @@ from typing import TYPE_CHECKING
 import cv2
 import numpy as np
 
+from scenivid.imaging.letterbox import bars_of, light_of
+from scenivid.imaging.oklab import rgb_to_oklab
+from scenivid.imaging.tensors import resize_area
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
-from scenivid.machine.resampling import resize_area
-from scenivid.moved import keep_names
-from scenivid.oklab import rgb_to_oklab
 from scenivid.pixels import Picture
-from scenivid.stages.analyse.bars import bars_of, light_of
 from scenivid.stages.stylize.palette import (
     MOST_GAIN,
     Array,
@@ -40,7 +39,6 @@ from scenivid.video.reading.pictures.images import read_image
 if TYPE_CHECKING:
     from torch import Tensor
 
-keep_names(__name__)
 
 EASE = 16
 """Time constant, in frames, of a map that changes within a shot."""

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
 
 Array = NDArray[Any]
 """An array of float32 or float64."""

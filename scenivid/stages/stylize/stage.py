@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from scenivid.imaging.planes import Planes, is_finite
 from scenivid.pixels import Picture
 from scenivid.stages.frame import Frame, matrix_of, with_state
 from scenivid.stages.plan import Plan, failed
-from scenivid.stages.planes import Planes, finite
 from scenivid.styles.interface import StyleState, Stylizer
 
 
@@ -27,10 +27,10 @@ class Stylize:
         assert frame.rgb is not None
         content = frame.rgb if frame.painted is None else frame.painted
         styled = self._planes(content)
-        if styled is not None and all(finite(plane) for plane in styled.held):
+        if styled is not None and all(is_finite(plane) for plane in styled.arrays):
             return with_state(replace(frame, styled=styled, rgb=None), self)
         painted, state = self._painter.paint(content, frame.cut, self._state)
-        if not finite(painted):
+        if not is_finite(painted):
             self._notes.append(failed(frame.source, 0, frame.number, self._painter.card.name, self._plan))
             self._state = None if frame.cut else self._state
             return with_state(replace(frame, kept=True, rgb=None), self)

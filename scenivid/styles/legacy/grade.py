@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import linear_to_srgb, oklab_to_linear, pulled, rgb_to_oklab, rise
+from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, pulled, rgb_to_oklab, rise
 
 Array = NDArray[np.float32]
 Curve = tuple[float, ...]

@@ -17,7 +17,7 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.resampling import resize_area
+from scenivid.imaging.tensors import resize_area
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.onnx.arrays import aligned, decode, encode, sides_of
 from scenivid.styles.onnx.options import RANGES, OnnxOptions, no_style_wanted

@@ -15,7 +15,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from scenivid.ink import DEFAULT_INK
+from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.pixels import pad, unpad
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import StyleState, Stylizer

@@ -20,7 +20,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.machine.resampling import sample_border
+from scenivid.imaging.tensors import sample_border
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
 from scenivid.styles.pyramid.patches import patched
 from scenivid.styles.pyramid.shading import shaded

@@ -8,8 +8,9 @@ from typing import Any
 import cv2
 import numpy as np
 
-from scenivid.colour import Matrix, halved, to_planes
-from scenivid.oklab import exp
+from scenivid.imaging.colour import Matrix, to_planes
+from scenivid.imaging.oklab import exp
+from scenivid.imaging.resampling import halve
 from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_table import Array, apply_to_planes, sample, table_image, tabulate
@@ -55,7 +56,7 @@ class PyramidPainter(Stylizer):
             self._plane_tables[matrix] = np.dstack([luma, *chroma, spare])
         luma, blue, red, line = self._painted(rgb, self._plane_tables[matrix])
         # Views would keep the full-size chroma in memory.
-        return luma.copy(), np.stack([halved(blue), halved(red)]), line.copy()
+        return luma.copy(), np.stack([halve(blue), halve(red)]), line.copy()
 
     def _painted(self, rgb: Picture, table: Array) -> Array:
         """The table's three channels, and the line."""

@@ -12,7 +12,7 @@ from dataclasses import dataclass, fields, replace
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import oklab_to_rgb, rgb_to_oklab, rise
+from scenivid.imaging.oklab import oklab_to_rgb, rgb_to_oklab, rise
 from scenivid.styles.colour_table import NODES, Array
 
 Curve = tuple[float, ...]

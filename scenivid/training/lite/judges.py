@@ -13,7 +13,7 @@ from functools import partial
 import torch
 from torch import Tensor, nn
 
-from scenivid.ink import inked
+from scenivid.imaging.ink import inked
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite

@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 from torch.func import functional_call
 
-from scenivid.ink import inked
+from scenivid.imaging.ink import inked
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite

@@ -17,7 +17,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.flow.warp import inside, warp
+from scenivid.motion.warp import inside, warp
 from scenivid.training.losses.adversarial import masked_mean
 from scenivid.training.run.random_state import generator
 

@@ -6,7 +6,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.oklab import to_gamut
+from scenivid.imaging.oklab import to_gamut
 from scenivid.training.painter.filters import gaussian, rise
 from scenivid.training.painter.hues import chroma, hue, near
 from scenivid.training.painter.looks import Look

@@ -12,8 +12,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.ink import compose
-from scenivid.oklab import rgb_to_oklab
+from scenivid.imaging.ink import compose
+from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.training.painter.filters import dab, dark_lines, gaussian, melt, rise, slope
 from scenivid.training.painter.grade import grade
 from scenivid.training.painter.hues import chroma

@@ -14,7 +14,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, ConfigError, DependencyError
-from scenivid.machine.resampling import resize_area
+from scenivid.imaging.tensors import resize_area
 from scenivid.perception.dino import DinoEncoder, load_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.training.run.missing import Needed

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.stages.plane_tools import cv
+from scenivid.imaging.planes import cv
 
 Pixels = NDArray[Any]
 Size = tuple[int, int]

@@ -15,7 +15,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from scenivid.ink import compose
+from scenivid.imaging.ink import compose
 from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
 from scenivid.styles.pyramid.network import Drawing, Pyramid
 from scenivid.styles.pyramid.palette import Palette

@@ -12,7 +12,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from scenivid.oklab import rgb_to_oklab, rise, to_gamut
+from scenivid.imaging.oklab import rgb_to_oklab, rise, to_gamut
 from scenivid.perception.transport import transport_between
 from scenivid.styles.colour_table import tabulate, trilinear
 from scenivid.styles.pyramid.lut import Lut

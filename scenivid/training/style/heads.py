@@ -11,7 +11,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.oklab import rise
+from scenivid.imaging.oklab import rise
 from scenivid.training.data.images import Entry, decode
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
 from scenivid.training.style.teachers import TARGET, Teacher, labelled

@@ -9,7 +9,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.oklab import rise
+from scenivid.imaging.oklab import rise
 from scenivid.training.style.filters import (
     Array,
     blur,

@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import DependencyError
-from scenivid.ink import compose
+from scenivid.imaging.ink import compose
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams
 from scenivid.training.data.samples import Stream
 from scenivid.training.run.log import grid

@@ -6,8 +6,8 @@ import math
 from dataclasses import fields
 from typing import Any
 
+from scenivid.effects.settings import SKIES
 from scenivid.engine.settings import OPTIONS, Option
-from scenivid.stages.composite.effects import SKIES
 from scenivid.ui.choices import FORMATS, Choices
 
 

@@ -10,7 +10,7 @@ from fastapi import APIRouter, Request
 from fastapi.responses import Response
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.painted.frame import frame_at, name_for, png
+from scenivid.keyframes.frame import frame_at, name_for, png
 from scenivid.ui.api.answers import seconds, user_of
 from scenivid.ui.api.bodies import DIALS, FLAG, SECONDS, SOURCE, body
 from scenivid.ui.api.previews import begun

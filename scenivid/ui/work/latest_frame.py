@@ -9,10 +9,10 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid import colour
+from scenivid.effects.canvas import Canvas
 from scenivid.engine.observer import frame_observer
+from scenivid.imaging import colour
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.composite.canvas import Canvas
 from scenivid.ui.stills import jpeg, squared
 from scenivid.ui.work.views import smaller, smaller_info
 from scenivid.video.info import VideoInfo

@@ -12,8 +12,8 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError
+from scenivid.keyframes import film
 from scenivid.machine.atomic import whole
-from scenivid.painted import film
 from scenivid.progress import Meter
 from scenivid.ui.choices import PAINTED, Choices, exact
 from scenivid.ui.place import nameable

@@ -12,8 +12,8 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.keyframes.rendering.coverage import keyframes_of
 from scenivid.machine.places import cache_dir
-from scenivid.stages.stylize.keyframes import keyframes_of
 from scenivid.ui.archive import distinct
 from scenivid.ui.choices import NO_FILES, Choices, Files
 

@@ -12,7 +12,7 @@ import numpy.typing as npt
 from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
 
-from scenivid.colour import MATRICES
+from scenivid.imaging.colour import MATRICES
 from scenivid.pixels import Clip, Layout, StoredClip, of_depth
 from scenivid.video.describe import orientation
 from scenivid.video.info import VideoInfo

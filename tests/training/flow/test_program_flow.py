@@ -12,7 +12,7 @@ import torch
 from safetensors.torch import load_file, save_file
 
 from scenivid.errors import CheckpointError, DataError
-from scenivid.flow.raft import load_raft
+from scenivid.motion.raft import load_raft
 from scenivid.styles.checkpoint import read_card
 from scenivid.training.flow.motion import MotionRecipe
 from scenivid.training.flow.run import FlowProgram, Recipe, load_photos, run, sequence_loss

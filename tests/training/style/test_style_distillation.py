@@ -11,7 +11,7 @@ import torch
 from paintings import scene
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import rgb_to_oklab
+from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.lut import Lut
 from scenivid.styles.pyramid.palette import Palette

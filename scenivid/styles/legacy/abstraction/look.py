@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import linear_to_srgb, off_hue, oklab_to_linear, pulled, rgb_to_oklab, rise
+from scenivid.imaging.oklab import linear_to_srgb, off_hue, oklab_to_linear, pulled, rgb_to_oklab, rise
 from scenivid.styles.colour_table import NODES as NODES
 from scenivid.styles.colour_table import tabulate
 

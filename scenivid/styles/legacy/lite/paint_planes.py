@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.colour import Matrix, to_planes
+from scenivid.imaging.colour import Matrix, to_planes
 from scenivid.pixels import Picture
 from scenivid.styles.legacy.lite.brush import EVEN, offset_of, places_of, sigma, taps_of
 

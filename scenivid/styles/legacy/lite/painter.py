@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.colour import Matrix
+from scenivid.imaging.colour import Matrix
 from scenivid.pixels import Picture
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import Stylizer

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from scenivid.errors import ConfigError
-from scenivid.oklab import (
+from scenivid.imaging.oklab import (
     cubed,
     exp,
     linear_to_srgb,

@@ -22,7 +22,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.oklab import rise
+from scenivid.imaging.oklab import rise
 from scenivid.pixels import luma
 from scenivid.styles.legacy.lite.shape import SLOPE
 from scenivid.styles.legacy.redraw.look import paint_small

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.oklab import rise
+from scenivid.imaging.oklab import rise
 from scenivid.pixels import Picture, pad_planes
 from scenivid.styles.graph_weights import Weights
 from scenivid.styles.legacy.redraw.look import paint_small

@@ -1,0 +1,1 @@
+"""Compositing on the host, after stylization: painted skies, light, drawn faces, glow and masks."""

@@ -1,0 +1,31 @@
+"""The layer that grades a whole frame, for styles whose model can't do it: skies and faces come after it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+
+from scenivid.effects.scene import Scene
+from scenivid.imaging import colour
+from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
+
+
+class Grading:
+    """Applies a colour grade as a 3D LUT."""
+
+    def __init__(self, grade: Callable[[Array], Array]) -> None:
+        self._table = table_image(tabulate(grade))
+
+    def __call__(self, scene: Scene) -> None:
+        canvas = scene.result
+        planes = np.empty((4, *canvas.size), np.float32)
+        planes[:3] = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix, clamped=True)
+        apply_to_planes(self._table, planes)
+        canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes[:3], canvas.matrix, canvas.step == 1)
+
+    def state(self) -> object:
+        return None
+
+    def restore(self, state: None) -> None:
+        """Do nothing: this layer has no state."""

@@ -1,0 +1,77 @@
+"""Light: smooth changes of colour that are designed on a reduced frame and applied at full size; and glow."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.scene import Scene
+from scenivid.imaging.colour import luma_of
+from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize_linear
+from scenivid.motion.consistency import working_size
+
+_GLOW_SIDE = 192
+"""Long side at which glow is computed, in pixels; it has no finer detail."""
+NO_GLOW = "No glow was added: the input has no highlights"
+
+
+def skin_likeness(rgb: Plane, cast: float = 0.0) -> Plane:
+    """1 for the hues of skin, however dark or light it is, and 0 for other colours; [h, w, 3] to [h, w].
+
+    Args:
+        cast: widens the range of hues, for skin in coloured light; 1 is the distance from red to yellow.
+    """
+    red, green, blue = cv.split(rgb)
+    warmth = red - blue
+    hue = (green - blue) / np.maximum(warmth, 1e-3)  # 0 is red and 1 is yellow
+    return smoothstep(warmth / (red + 0.04), 0.03, 0.13) * smoothstep(np.abs(hue - 0.26) - cast, 0.52, 0.36)
+
+
+def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
+    """Apply `rgb * gain + offset` to a canvas, keeping its detail.
+
+    Args:
+        rgb: the canvas at a reduced size, [h, w, 3]; `gain` and `offset` have the same shape.
+    """
+    scale = luma_of(gain)
+    rest = cv.transform(rgb * (gain - cv.merge([scale] * 3)) + offset, canvas.from_rgb)
+    for plane, added in zip((canvas.luma, *canvas.chroma), cv.split(rest), strict=True):
+        dense = resize_linear(scale, plane.shape)
+        plane *= dense
+        plane += resize_linear(added, plane.shape, dense)
+
+
+class Glow:
+    """Bloom around highlights and a soft diffusion, as in the compositing of anime."""
+
+    def __init__(self, strength: float) -> None:
+        """`strength`: 0..1."""
+        self._strength = strength
+
+    def __call__(self, scene: Scene) -> None:
+        rgb = scene.result.read(size=working_size(*scene.display_size, _GLOW_SIDE))
+        side = max(rgb.shape)
+        bright = rgb * smoothstep(luma_of(rgb), 0.5, 1.0)[..., None]
+        bloom = 0.24 * wide_blur(bright, side / 110) + 0.3 * wide_blur(bright, side / 26)
+        bloom = np.maximum(bloom - 0.42 * bright, 0)  # bright areas keep their shading, and don't wash out
+        # Diffusion lets light spill into darker neighbours only, so even areas keep their tone.
+        spill = 0.3 * np.maximum(wide_blur(rgb * rgb, side / 70) - rgb * rgb, 0)
+        spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
+        light = wide_blur(bloom + spill, side / 240) * (self._strength * spared)[..., None]
+        added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
+        if added[..., 0].max() < 0.5 / 255:
+            scene.skipped("glow", NO_GLOW)
+        else:
+            scene.applied("glow")
+        for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
+            plane += resize_linear(part, plane.shape)
+        cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
+
+    def state(self) -> object:
+        return None
+
+    def restore(self, state: None) -> None:
+        """Do nothing: this layer has no state."""

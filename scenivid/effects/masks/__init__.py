@@ -1,0 +1,1 @@
+"""The masks that users supply with `--mask`."""

@@ -1,0 +1,137 @@
+"""A face's landmarks, and the head coordinates in which it is measured and drawn.
+
+Head coordinates have their origin between the eyes, x along the line of the eyes and y towards the chin.
+Their unit is about the distance between the pupils of that face seen from the front. Pairs of indices list
+the feature on the image's left first.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from scenivid.effects.people.geometry import Array, View, chained, inverted, mapped, ramp, rotation
+
+# Indices into MediaPipe's face mesh.
+JAW = [234, 93, 132, 58, 172, 136, 150, 149, 176, 148, 152, 377, 400, 378, 379, 365, 397, 288, 361, 323, 454]
+CROWN = [356, 389, 251, 284, 332, 297, 338, 10, 109, 67, 103, 54, 21, 162, 127]
+OVAL = JAW + CROWN
+EYE_CORNERS = [[33, 133], [263, 362]]
+"""Outer, then inner."""
+EYE_RINGS = [
+    [33, 7, 163, 144, 145, 153, 154, 155, 133, 246, 161, 160, 159, 158, 157, 173],
+    [263, 249, 390, 373, 374, 380, 381, 382, 362, 466, 388, 387, 386, 385, 384, 398],
+]
+"""In the order of `Face.eyes`."""
+BROW_TOPS = [[107, 66, 105, 63, 70], [336, 296, 334, 293, 300]]
+BROW_BOTTOMS = [[55, 65, 52, 53, 46], [285, 295, 282, 283, 276]]
+MOUTH_TOP = [78, 191, 80, 81, 82, 13, 312, 311, 310, 415, 308]
+MOUTH_BOTTOM = [78, 95, 88, 178, 87, 14, 317, 402, 318, 324, 308]
+LIP_TOP = [61, 185, 40, 39, 37, 0, 267, 269, 270, 409, 291]
+LIP_BOTTOM = [61, 146, 91, 181, 84, 17, 314, 405, 321, 375, 291]
+CHEEKS = [
+    [117, 118, 119, 100, 101, 50, 36, 205, 123, 142],
+    [346, 347, 348, 329, 330, 280, 266, 425, 352, 371],
+]
+RIGID = [6, 168, 197, 195, 5, 4, 33, 133, 263, 362, 234, 454, 127, 356, 10, 151, 116, 345, 109, 338]
+"""Points that expressions hardly move."""
+
+_SILHOUETTES = [[156, 143, 116, 123, 147, 192, 135, 169, 170], [383, 372, 345, 352, 376, 416, 364, 394, 395]]
+
+UNIT = 44
+"""Pixels of the head grid per unit of head coordinates."""
+GRID = np.array([[1 / UNIT, 0, -1.5], [0, 1 / UNIT, -1.25]])
+"""Affine map from the head grid, which holds the face, to head coordinates."""
+GRID_SIZE = (152, 132)
+TO_GRID = inverted(GRID)
+
+
+@dataclass(frozen=True, eq=False)
+class Face:
+    """One face in one frame."""
+
+    points: Array
+    """The mesh, [468, 3], in pixels of the frame; z grows away from the camera."""
+    eyes: Array
+    """Eyelids and iris of each eye as `PeopleModels.eye` orders them, [2, 17, 2], in pixels of the frame."""
+
+    @cached_property
+    def axes(self) -> Array:
+        """Unit vectors of the head in the frame's space as rows: right, down and backwards."""
+        right = (self.points[[263, 362, 454, 356]] - self.points[[33, 133, 234, 127]]).sum(0)
+        down = self.points[[2, 164, 98, 327]].sum(0) - self.points[[10, 151, 109, 338]].sum(0)
+        right = right / np.linalg.norm(right)
+        down = down - right * (down @ right)
+        down = down / np.linalg.norm(down)
+        return np.array([right, down, np.cross(right, down)])
+
+    @cached_property
+    def unit(self) -> float:
+        """Pixels per unit of head coordinates."""
+        spans = np.linalg.norm(self.points[[263, 454]] - self.points[[33, 234]], axis=1)
+        return float(spans.sum() / 3.68)
+
+    @property
+    def roll(self) -> float:
+        """Rotation in the image plane, in radians."""
+        return float(np.arctan2(self.axes[0, 1], self.axes[0, 0]))
+
+    @property
+    def yaw(self) -> float:
+        """Rotation towards the image's right, in radians."""
+        return float(np.arcsin(self.axes[0, 2]))
+
+    @property
+    def pitch(self) -> float:
+        """Rotation downwards, in radians."""
+        return float(np.arcsin(self.axes[1, 2]))
+
+    @cached_property
+    def matrix(self) -> Array:
+        """Affine map from head coordinates to the frame."""
+        origin = self.points[np.ravel(EYE_CORNERS), :2].mean(0)
+        return np.column_stack([rotation(self.roll) * self.unit, origin])
+
+    @cached_property
+    def mesh(self) -> Array:
+        """The mesh in head coordinates, [468, 2]."""
+        return mapped(inverted(self.matrix), self.points[:, :2])
+
+    @cached_property
+    def outline(self) -> Array:
+        """`OVAL` in head coordinates. In a turn, the far cheek's silhouette replaces the part behind it."""
+        oval = self.mesh[OVAL]
+        for edge, cheek, outwards in zip((slice(0, 8), slice(13, 21)), _SILHOUETTES, (-1, 1), strict=True):
+            order = self.mesh[cheek][np.argsort(self.mesh[cheek, 1])]
+            reach = np.interp(oval[edge, 1], order[:, 1], order[:, 0] * outwards, right=-9)
+            oval[edge, 0] = outwards * np.maximum(oval[edge, 0] * outwards, reach + 0.02)
+        return oval
+
+    @cached_property
+    def lids(self) -> Array:
+        """`eyes` in head coordinates."""
+        return mapped(inverted(self.matrix), self.eyes)
+
+    @cached_property
+    def view(self) -> View:
+        """The head grid in the frame."""
+        return View(chained(self.matrix, GRID), GRID_SIZE)
+
+    @cached_property
+    def eye_widths(self) -> Array:
+        """The distance between each eye's corners without foreshortening, in head units, [2]."""
+        corners = self.points[EYE_CORNERS]
+        return np.asarray(np.linalg.norm(corners[:, 0] - corners[:, 1], axis=1) / self.unit)
+
+    @property
+    def smile(self) -> float:
+        """0 for a mouth of ordinary width, 1 for a broad smile."""
+        return ramp(np.linalg.norm(self.points[61] - self.points[291]) / self.unit, 0.9, 1.08)
+
+    @cached_property
+    def openings(self) -> Array:
+        """The ratio of each eye's height to its width, [2]."""
+        gaps = (self.lids[:, 3:6, 1] - self.lids[:, 11:14, 1]).mean(1)
+        return np.asarray(np.maximum(gaps, 0) / self.eye_widths)

@@ -1,0 +1,246 @@
+"""Small geometric tools: views into a frame, curves and soft thresholds."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from functools import cache
+from typing import Any
+
+import cv2
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from scenivid.effects.canvas import Box, Canvas
+from scenivid.imaging.planes import cv
+from scenivid.imaging.resampling import resize
+
+Array = NDArray[Any]
+
+
+@dataclass(frozen=True, eq=False)
+class View:
+    """A grid of pixels laid over a frame. In both, whole coordinates are the centres of pixels."""
+
+    matrix: Array
+    """Affine map from the grid's (x, y) to the frame's, [2, 3]."""
+    size: tuple[int, int]
+    """Height and width of the grid."""
+
+    @classmethod
+    def square(cls, centre: Array, side: float, pixels: int, roll: float = 0.0, mirror: bool = False) -> View:
+        """A square of `side` frame pixels around `centre`, turned by `roll` radians."""
+        linear = rotation(roll) * side / pixels * [-1 if mirror else 1, 1]
+        return cls(np.column_stack([linear, centre - linear.sum(1) * (pixels - 1) / 2]), (pixels, pixels))
+
+    @classmethod
+    def over(cls, box: ArrayLike, size: tuple[int, int]) -> View:
+        """An upright grid of this height and width that covers a box exactly."""
+        corner, end = np.asarray(box, float).reshape(2, 2)
+        steps = (end - corner) / size[::-1]
+        return cls(np.column_stack([np.diag(steps), corner + steps / 2 - 0.5]), size)
+
+    @property
+    def extent(self) -> Array:
+        """The box that an upright grid covers, as `over` takes it."""
+        return np.asarray(self.to_frame(np.array([[0, 0], [1, 1]])).ravel() + 0.5)
+
+    @property
+    def scale(self) -> float:
+        """Frame pixels per grid pixel."""
+        return float(np.sqrt(abs(np.linalg.det(self.matrix[:, :2]))))
+
+    def to_frame(self, fractions: Array) -> Array:
+        """Frame coordinates of points [n, 2] that are given as fractions of the grid's width and height."""
+        return mapped(self.matrix, fractions * self.size[::-1] - 0.5)
+
+    def box(self, size: tuple[int, int]) -> Box | None:
+        """The part of a frame of this height and width that the grid covers, if any."""
+        return bounds(self.to_frame(np.array([[0, 0], [1, 0], [0, 1], [1, 1]])), size, 2)
+
+    def read(self, canvas: Canvas, border: int = cv2.BORDER_REPLICATE) -> Array:
+        """The frame sampled on the grid without aliasing, float32 RGB."""
+        return self._sample(canvas.read, canvas.size, border, (*self.size, 3))
+
+    def read_luma(self, canvas: Canvas) -> Array:
+        """The frame's luma, sampled as by `read`."""
+
+        def region(box: Box, size: tuple[int, int]) -> Array:
+            return resize(canvas.luma[box[1] : box[3], box[0] : box[2]], size)
+
+        return self._sample(region, canvas.size, cv2.BORDER_REPLICATE, self.size).clip(0, 1)
+
+    def _sample(
+        self,
+        region: Callable[[Box, tuple[int, int]], Array],
+        frame: tuple[int, int],
+        border: int,
+        shape: tuple[int, ...],
+    ) -> Array:
+        if (box := self.box(frame)) is None:
+            return np.zeros(shape, np.float32)
+        # Reducing by a whole factor, from a multiple of it, is fast and doesn't shimmer when the box moves.
+        factor = max(1, min(int(self.scale + 0.3), box[2] - box[0], box[3] - box[1]))
+        factor -= factor % 2 * (factor > 2)  # halving is much faster than other factors
+        left, top = box[0] - box[0] % factor, box[1] - box[1] % factor
+        width, height = (box[2] - left) // factor, (box[3] - top) // factor
+        image = region((left, top, left + width * factor, top + height * factor), (height, width))
+        matrix = self.matrix / factor
+        matrix[:, 2] += (0.5 - np.array([left, top])) / factor - 0.5
+        return warped(image, matrix, self.size, border)
+
+
+@dataclass(frozen=True, eq=False)
+class Patch:
+    """A rectangular part of a float32 image."""
+
+    left: int = 0
+    top: int = 0
+    values: Array = field(default_factory=lambda: np.zeros((0, 0), np.float32))
+
+    @classmethod
+    def around(cls, values: Array, where: Array) -> Patch:
+        """The part of an image that holds the true pixels of `where`, with a margin."""
+        window = window_of(where, 5)
+        return cls() if window is None else cls(window[1].start, window[0].start, values[window])
+
+    @classmethod
+    def edge(cls, values: Array, where: Array | bool = True) -> Patch:
+        """The signed distance to the border of the shape in which a field is positive."""
+        patch = cls.around(values, (values > 0) & where)
+        if not patch.values.size:
+            return patch
+        # A patch is continued by its outermost pixels, which must be outside except at the image's border.
+        distances = distance(patch.values)
+        height, width = distances.shape
+        distances[: patch.top > 0] = distances[height - (patch.top + height < values.shape[0]) :] = -6
+        distances[:, : patch.left > 0] = distances[:, width - (patch.left + width < values.shape[1]) :] = -6
+        return replace(patch, values=distances)
+
+    def within(self, other: Patch, outside: float) -> Array:
+        """These values on another patch's pixels, and `outside` where there are none."""
+        if not self.values.size:
+            return np.full_like(other.values, outside)
+        matrix, size = translation(other.left - self.left, other.top - self.top), other.values.shape[::-1]
+        flags = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
+        return np.asarray(cv.warpAffine(self.values, matrix, size, flags=flags, borderValue=outside))
+
+
+def warped(image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE) -> Array:
+    """An image of `size` (height, width) whose pixel p is `image` at `matrix` · p."""
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    return np.asarray(cv.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=border))
+
+
+def mapped(matrix: Array, points: ArrayLike) -> Array:
+    """Points [..., 2] under an affine map [2, 3]."""
+    return np.asarray(np.asarray(points) @ matrix[:, :2].T + matrix[:, 2])
+
+
+def chained(outer: Array, inner: Array) -> Array:
+    """The affine map that applies `inner` first."""
+    matrix: Array = outer[:, :2] @ inner
+    matrix[:, 2] += outer[:, 2]
+    return matrix
+
+
+def inverted(matrix: Array) -> Array:
+    """The inverse of an affine map."""
+    return np.asarray(cv.invertAffineTransform(matrix))
+
+
+def translation(x: float, y: float) -> Array:
+    """The affine map that adds (x, y)."""
+    return np.array([[1.0, 0, x], [0, 1, y]])
+
+
+def rotation(angle: float) -> Array:
+    """The matrix that turns the x axis towards the y axis."""
+    return np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
+
+
+def bounds(points: Array, size: tuple[int, int], margin: int = 0) -> Box | None:
+    """The pixels of an image of `size` that surround the points; None if there are none."""
+    (left, top), (right, bottom) = points.min(0).tolist(), points.max(0).tolist()
+    x0, y0 = max(int(left) - margin, 0), max(int(top) - margin, 0)
+    x1, y1 = min(int(right) + 2 + margin, size[1]), min(int(bottom) + 2 + margin, size[0])
+    return (x0, y0, x1, y1) if x0 < x1 and y0 < y1 else None
+
+
+def curve(points: ArrayLike, closed: bool = False) -> Array:
+    """A smooth curve along a polygon; an open one keeps its ends."""
+    controls = np.asarray(points, float)
+    return np.asarray(_corner_cutting(len(controls), closed) @ controls)
+
+
+@cache
+def _corner_cutting(count: int, closed: bool) -> Array:
+    """Three rounds of Chaikin's algorithm as a matrix."""
+    weights = np.eye(count)
+    for _ in range(3):
+        here, following = (weights, np.roll(weights, -1, 0)) if closed else (weights[:-1], weights[1:])
+        cut = np.stack([3 * here + following, here + 3 * following], 1).reshape(-1, count) / 4
+        weights = cut if closed else np.vstack([weights[:1], cut[1:-1], weights[-1:]])
+    return weights
+
+
+def ellipse(centre: ArrayLike, width: float, height: float) -> Array:
+    """The outline of an upright ellipse with these radii."""
+    return np.asarray(centre + _CIRCLE * [width, height])
+
+
+_CIRCLE = np.array([(np.cos(angle), np.sin(angle)) for angle in np.arange(40) * np.pi / 20])
+
+
+def ramp(value: float | Array, start: float, end: float) -> float:
+    """0 at `start` and 1 at `end`, linear between them and constant beyond."""
+    return min(max(float((value - start) / (end - start)), 0.0), 1.0)
+
+
+def ramps(values: Array, start: float, end: float) -> Array:
+    """`ramp` of each element."""
+    scaled: Array = values - float(start)
+    scaled *= float(1 / (end - start))
+    return np.asarray(scaled.clip(0, 1, out=scaled))
+
+
+def blurred(image: Array, sigma: float) -> Array:
+    """A Gaussian blur for small grids; wide ones are two box filters, which is faster than resampling."""
+    if sigma > 2.5:
+        side = 2 * round(1.22 * sigma - 0.4) + 1
+        return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))
+    side = 2 * int(2.5 * sigma + 0.5) + 1
+    return np.asarray(cv.GaussianBlur(image, (side, side), sigma))
+
+
+def gradient(image: Array) -> Array:
+    """The magnitude of the gradient, per pixel."""
+    across, down = (cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
+    # The last bit of cv2.magnitude depends on where the arrays lie in memory, which --resume would show.
+    return np.asarray(np.sqrt(across * across + down * down))
+
+
+def sampled(image: Array, points: Array) -> Array:
+    """An image at points [n, 2] or [m, n, 2], interpolated."""
+    places = np.asarray(points, np.float32).reshape(-1, points.shape[-2], 2)
+    values = cv.remap(image, places, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return np.asarray(values).reshape(*points.shape[:-1], *image.shape[2:])
+
+
+def distance(field: Array) -> Array:
+    """The signed distance to a smooth field's zero crossing, in pixels, from -6 to 6."""
+    return np.asarray((field / (gradient(field) + 1e-4)).clip(-6, 6))
+
+
+def window_of(where: Array, margin: int = 0) -> tuple[slice, slice] | None:
+    """The rows and columns around the true pixels of an image; None if there are none."""
+    x, y, width, height = cv.boundingRect(np.ascontiguousarray(where).view(np.uint8))
+    if not width:
+        return None
+    rows = slice(max(y - margin, 0), min(y + height + margin, where.shape[0]))
+    return rows, slice(max(x - margin, 0), min(x + width + margin, where.shape[1]))
+
+
+def blur_within(image: Array, weight: Array, sigma: float) -> Array:
+    """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
+    return np.asarray(blurred(image * weight, sigma) / (blurred(weight, sigma) + 1e-5))

@@ -1,0 +1,157 @@
+"""Carrying images of the previous frame onto the current one, for temporal filtering."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from scenivid.effects.people.geometry import (
+    Array,
+    Patch,
+    View,
+    blurred,
+    chained,
+    inverted,
+    mapped,
+    ramps,
+    sampled,
+    warped,
+)
+from scenivid.imaging.planes import cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.sampler import ALONG_FLOW
+
+_STILL_PX = 0.04
+"""Refined motion below this is sensor noise."""
+_REFINE_STEP = 4
+"""The flow is refined at every fourth pixel."""
+_SHARPEN = np.array([[-0.5, 1, -0.5]], np.float32)
+"""Times a variance, this kernel undoes a blur of that variance to second order."""
+
+
+@dataclass(frozen=True, eq=False)
+class Warp:
+    """Backward optical flow between two grids: pixel p of `grid` was at p + (u, v) of `previous`."""
+
+    grid: View
+    previous: View
+    u: Array
+    v: Array
+
+    @classmethod
+    def of(cls, grid: View, previous: View, flow: Array | None, frame: tuple[int, int]) -> Warp:
+        """Resample a flow that covers a frame of this height and width; None stands for no motion."""
+        to_previous = inverted(previous.matrix)
+        rows, columns = grid.size
+        steps = chained(to_previous, grid.matrix).astype(np.float32)
+        u = np.tile(np.arange(columns, dtype=np.float32) * (steps[0, 0] - 1) + steps[0, 2], (rows, 1))
+        v = np.tile(
+            np.arange(rows, dtype=np.float32)[:, None] * (steps[1, 1] - 1) + steps[1, 2], (1, columns)
+        )
+        if flow is not None:
+            to_frame = View.over((0, 0, *frame[::-1]), (flow.shape[0], flow.shape[1])).matrix
+            to_flow = chained(inverted(to_frame), grid.matrix)
+            for axis, (part, out) in enumerate(zip(cv.split(flow), (u, v), strict=True)):
+                out += warped(
+                    part * float(to_frame[axis, axis] * to_previous[axis, axis]), to_flow, grid.size
+                )
+        return cls(grid, previous, u, v)
+
+    def then(self, earlier: Warp | None) -> Warp:
+        """This flow followed by one that leads further into the past."""
+        if earlier is None:
+            return self
+        return Warp(
+            self.grid, earlier.previous, self.u + self.fetch(earlier.u), self.v + self.fetch(earlier.v)
+        )
+
+    def refine(self, now: Array, before: Array) -> Warp:
+        """Add one Lucas-Kanade step that aligns `before`, on the previous grid, with `now`.
+
+        The flow was estimated at a lower resolution and from frame to frame. Aligning with the filtered image
+        keeps its errors from adding up, which would make lines creep.
+        """
+        past = self.fetch(before)
+        both, error = past + now, now - past
+        dx, dy = (cv.Sobel(both, -1, *order, scale=1 / 16) for order in ((1, 0), (0, 1)))
+        size = max(len(now) // _REFINE_STEP, 1), max(now.shape[1] // _REFINE_STEP, 1)
+        xx, xy, yy, xe, ye = (
+            blurred(resize(one, size), 2.0) for one in (dx * dx, dx * dy, dy * dy, dx * error, dy * error)
+        )
+        xx, yy = xx + 2e-5, yy + 2e-5
+        determinant = xx * yy - xy * xy
+        u, v = (
+            part + resize((step / determinant).clip(-1, 1), now.shape)
+            for part, step in ((self.u, yy * xe - xy * ye), (self.v, xx * ye - xy * xe))
+        )
+        moving = ramps(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
+        return Warp(self.grid, self.previous, u * moving, v * moving)
+
+    def fetch(self, plane: Array, out: Array | None = None) -> Array:
+        """A plane of the previous grid on this one."""
+        return np.asarray(
+            cv.remap(plane, self.u, self.v, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
+        )
+
+    def carry(self, planes: Array) -> Array:
+        """`fetch` for planes [n, h, w] that are warped again and again, and must stay sharp."""
+        carried = np.empty((len(planes), *self.grid.size), np.float32)
+        for plane, out in zip(planes, carried, strict=True):
+            moved = self.fetch(plane, out)
+            # Linear interpolation blurs by a known variance.
+            across, down = (cv.filter2D(moved, -1, one) for one in (_SHARPEN, _SHARPEN.T))
+            cv.accumulateProduct(across, self._variances[0], out)
+            cv.accumulateProduct(down, self._variances[1], out)
+        return carried
+
+    def move(self, patch: Patch) -> Patch:
+        """A part of a plane of the previous grid, on this one."""
+        (height, width), (rows, columns) = patch.values.shape, self.grid.size
+        (u_low, u_high), (v_low, v_high) = self._ranges
+        left, top = max(int(patch.left - u_high), 0), max(int(patch.top - v_high), 0)
+        right, bottom = (
+            min(int(patch.left + width - u_low) + 1, columns),
+            min(int(patch.top + height - v_low) + 1, rows),
+        )
+        if not patch.values.size or left >= right or top >= bottom:
+            return Patch()
+        u, v = (
+            self.u[top:bottom, left:right] + (left - patch.left),
+            self.v[top:bottom, left:right] + (top - patch.top),
+        )
+        return Patch(left, top, cv.remap(patch.values, u, v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))
+
+    def origins(self, points: Array) -> Array:
+        """Where points of this frame, [..., 2] in its pixels, were before."""
+        places = mapped(inverted(self.grid.matrix), points)
+        return mapped(self.previous.matrix, places + self._at(places))
+
+    def advance(self, points: Array) -> Array:
+        """The inverse of `origins`."""
+        before = mapped(inverted(self.previous.matrix), points)
+        places = mapped(inverted(self.grid.matrix), points)
+        for _ in range(3):
+            places = before - self._at(places)
+        return mapped(self.grid.matrix, places)
+
+    def _at(self, places: Array) -> Array:
+        return np.stack([sampled(part, places) for part in (self.u, self.v)], -1)
+
+    @cached_property
+    def _ranges(self) -> list[tuple[float, float]]:
+        return [cv.minMaxLoc(part)[:2] for part in (self.u, self.v)]
+
+    @cached_property
+    def _variances(self) -> list[Array]:
+        """Of linear interpolation along x and y."""
+        fractions = (part - np.floor(part) for part in (self.u, self.v))
+        return [fraction * (1 - fraction) for fraction in fractions]
+
+
+def filter_into(history: Array, seen: Array, weight: Array) -> None:
+    """Move planes towards a new observation, in place."""
+    for plane, target in zip(history, seen, strict=True):
+        cv.accumulateProduct(target - plane, weight, plane)

@@ -1,0 +1,191 @@
+"""The layer of `--faces anime`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.cast import Cast, find_heads, locate_people, measure_cast
+from scenivid.effects.people.cel import Cel
+from scenivid.effects.people.character import draw_mouth_and_nose, draw_upper_face, observe
+from scenivid.effects.people.fields import carry_fields, measure_shapes, plain_tones
+from scenivid.effects.people.figure import Figures, shape_jaw
+from scenivid.effects.people.geometry import Array, View, chained, inverted, ramp, warped
+from scenivid.effects.people.head import Head
+from scenivid.effects.people.history import filter_into
+from scenivid.effects.people.landmarks import tiles_due
+from scenivid.effects.people.paints import tones_of
+from scenivid.effects.people.palette import Palette
+from scenivid.effects.people.parsing import Parser, Parts, Update, parse, upright
+from scenivid.effects.people.shapes import Shapes, blend_shapes, carry_shapes, trace
+from scenivid.effects.people.tracking import Track, follow
+from scenivid.effects.people.visibility import SMALLEST_UNIT, judge
+from scenivid.effects.scene import Scene
+from scenivid.imaging.planes import cv
+from scenivid.perception.people import PeopleModels
+from scenivid.perception.people_parser import HAIR, SKIN
+
+_FADE_IN, _FADE_OUT = 0.25, 0.34
+"""Change of the opacity of a face's features per frame."""
+
+
+@dataclass(frozen=True, eq=False)
+class Drawing:
+    """What is carried from one frame with people to the next."""
+
+    parts: Parts
+    fields: Array
+    cast: Cast
+    tracks: list[Track]
+    traced: Shapes
+    """The shapes of the last observation."""
+    start: Shapes | None = None
+    """`traced` as the frames before that observation predicted it."""
+    interval: int = 1
+    """Frames between the last two observations."""
+
+    @cached_property
+    def shapes(self) -> Shapes:
+        """What is drawn. It moves from `start` to `traced`, so that an observation causes no jump."""
+        share = 1 - (self.parts.skipped + 1) / (self.interval + 1)
+        return (
+            self.traced if self.start is None or share <= 0 else blend_shapes(self.traced, self.start, share)
+        )
+
+
+class People:
+    """Draws the people in a frame as anime characters."""
+
+    def __init__(self, parser: Parser, models: PeopleModels | None, strength: float = 1.0) -> None:
+        """Without `models`, faces keep their filmed features as lines.
+
+        `strength` scales anime's proportions; below one half, the drawing also becomes transparent.
+        """
+        self._parser, self._models, self._strength = parser, models, strength
+        self.drawing: Drawing | None = None
+        self._frames = 0
+
+    def __call__(self, scene: Scene, /) -> None:
+        if scene.cut:
+            self.drawing, self._frames = None, 0
+        source, before = scene.displayed, self.drawing
+        frame = Cel(scene.result, inverted(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
+        for _ in range(2):
+            quarters = _quarters(self.drawing)
+            parser, parts = upright(self._parser, quarters), before.parts if before else None
+            update = parse(parser, source, scene.best_motion, parts, self._frames)
+            self.drawing = self._next(before, update, source, frame) if update else None
+            # People who have just appeared lying or upside down are parsed once more, turned upright.
+            if before is not None or _quarters(self.drawing) == quarters:
+                break
+        self._frames += 1
+        if self.drawing is None:
+            scene.skipped("faces", "No face was drawn: no person was found.")
+            return
+        self._draw(self.drawing, replace(frame, saturation=self.drawing.cast.saturation))
+        self._report(scene, self.drawing.tracks)
+
+    def state(self) -> object:
+        return self.drawing, self._frames
+
+    def restore(self, state: Any, /) -> None:
+        self.drawing, self._frames = state
+
+    def _next(self, before: Drawing | None, update: Update, source: Canvas, frame: Cel) -> Drawing | None:
+        parts = update.parts
+        if update.rgb is None or update.weight is None:
+            assert before is not None
+            return replace(before, parts=parts, tracks=self._tracks(before.tracks, update, source, []))
+        heads, tracks = find_heads(parts), before.tracks if before else []
+        faces = [track.face for track in tracks if not track.missed]
+        tiles = tiles_due(
+            [(one.centre, one.unit) for one in heads], faces, parts.grid, parts.observations - 1
+        )
+        tracks = self._tracks(tracks, update, source, tiles)
+        faces = [track.face for track in tracks if not track.missed]
+        if not (people := locate_people(update, faces, heads, before.cast.people if before else ())):
+            return None
+        raw = cv.split(tones_of(update.rgb))
+        tones = plain_tones(raw, people[0].unit / parts.grid.scale)
+        styled = frame.read(View.over(parts.grid.extent, (parts.grid.size[0] // 3, parts.grid.size[1] // 3)))
+        cast = measure_cast(before.cast if before else None, people, update, update.rgb, tones, styled)
+        fields = np.concatenate([tones, measure_shapes(parts, cast, raw[0], tones)])
+        if before is None or update.warp is None:
+            return Drawing(parts, fields, cast, tracks, trace(parts, fields, cast))
+        fields, seen = carry_fields(before.fields, update), fields
+        filter_into(fields, seen, update.weight)
+        traced = trace(parts, fields, cast)
+        start = carry_shapes(before.shapes, update.warp, traced)
+        return Drawing(parts, fields, cast, tracks, traced, start, before.parts.skipped + 1)
+
+    def _tracks(self, tracks: list[Track], update: Update, source: Canvas, tiles: list[View]) -> list[Track]:
+        if self._models is None:
+            return []
+        observed = []
+        for track in follow(self._models, source, tracks, tiles, update):
+            head = Head(track.face, track.face.view.read(source), update.parts)
+            clear, appearance = np.zeros(2, bool), track.appearance
+            if not track.missed:
+                clear, appearance = judge(head, appearance, track.clear)
+            character = observe(track.character, head, source) if clear[0] else track.character
+            opacity = np.clip(
+                track.opacity + np.where(clear, _FADE_IN if self._frames else 1, -_FADE_OUT), 0, 1
+            )
+            observed.append(
+                replace(track, character=character, appearance=appearance, clear=clear, opacity=opacity)
+            )
+        return observed
+
+    def _draw(self, drawing: Drawing, frame: Cel) -> None:
+        parts, cast = drawing.parts, drawing.cast
+        opacity = ramp(self._strength, 0, 0.5)
+        plain = frame.canvas.copy() if opacity < 1 or parts.fading else None
+        # Smaller faces are farther away, and are drawn first.
+        shown = [track for track in reversed(drawing.tracks) if track.opacity[0]]
+        masks = Figures(frame, parts, drawing.shapes).draw(
+            [(one.face, float(one.opacity[0]), float(one.opacity[1])) for one in shown]
+        )
+        for track in shown:
+            place = parts.origins(track.face.matrix[None, :, 2])
+            person = min(cast.people, key=lambda one: float(np.linalg.norm(one.centre - place)))
+            if track.character is None or SKIN not in person.paints:
+                continue
+            skin = person.colour(SKIN, cast.white)
+            palette = Palette(
+                skin, person.colour(HAIR, cast.white) if HAIR in person.paints else 0.4 * skin, cast.white
+            )
+            upper, lower = (
+                replace(frame.through(track.face.matrix), opacity=float(one)) for one in track.opacity
+            )
+            draw_mouth_and_nose(lower, track.face, track.character, palette, self._strength, *masks)
+            draw_upper_face(upper, track.face, track.character, palette, self._strength, masks[0])
+            shape_jaw(lower, track.face, self._strength * lower.opacity)
+        if plain is not None:
+            hidden = parts.current(1 - np.float32(opacity) * np.where(parts.opacity > 0, parts.opacity, 1))
+            to_grid = inverted(chained(frame.matrix, parts.current_grid.matrix))
+            frame.canvas.mix(plain, warped(hidden, to_grid, plain.size))
+
+    def _report(self, scene: Scene, tracks: list[Track]) -> None:
+        """Tell the scene whether a face was drawn. Missing models have a note of their own."""
+        if self._models is None or any(track.opacity[0] for track in tracks):
+            scene.applied("faces")
+        elif not tracks:
+            scene.skipped("faces", "No face was drawn: people were drawn, but none shows their face.", 1)
+        elif tracks[0].face.unit < SMALLEST_UNIT:
+            scene.skipped("faces", "No face was drawn: people were drawn, but their faces are too small.", 2)
+        else:
+            scene.skipped(
+                "faces",
+                "No face was drawn: people were drawn, but their faces are covered or turned away.",
+                3,
+            )
+
+
+def _quarters(drawing: Drawing | None) -> int:
+    """The roll of the largest face in right angles, with a bias towards upright."""
+    roll = drawing.tracks[0].face.roll if drawing and drawing.tracks else 0.0
+    return round(roll / (np.pi / 2)) if abs(roll) > 1 else 0

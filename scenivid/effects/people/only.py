@@ -1,0 +1,51 @@
+"""The layer of `--only people|background`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from scenivid.effects.people.geometry import View, chained, inverted, ramps, warped
+from scenivid.effects.people.layer import People
+from scenivid.effects.people.parsing import Parser, Parts, parse
+from scenivid.effects.scene import Scene
+
+
+class Only:
+    """Restores the source outside the people, or inside them."""
+
+    def __init__(self, parser: Parser, stylized: str, drawn: People | None = None) -> None:
+        """`stylized` is 'people' or 'background'. If people are `drawn`, that layer has found them."""
+        self._parser, self._stylized, self._drawn = parser, stylized, drawn
+        self._parts: Parts | None = None
+        self._frames = 0
+
+    def __call__(self, scene: Scene, /) -> None:
+        if (parts := self._find(scene)) is None:
+            result = "nothing was stylized" if self._stylized == "people" else "everything was stylized"
+            scene.skipped("only", f"No person was found for --only {self._stylized}, so {result}.")
+            if self._stylized == "people":
+                scene.result.mix(scene.source, 1.0)
+            return
+        scene.applied("only")
+        pixels = View.over((0, 0, *scene.displayed.size[::-1]), scene.result.size)
+        to_grid = chained(inverted(parts.current_grid.matrix), pixels.matrix)
+        matte = parts.current(ramps(parts.person, 0.3, 0.7) * parts.opacity)
+        matte = warped(matte, to_grid, pixels.size)
+        scene.result.mix(scene.source, np.subtract(1, matte) if self._stylized == "people" else matte)
+
+    def state(self) -> object:
+        return self._parts, self._frames
+
+    def restore(self, state: Any, /) -> None:
+        self._parts, self._frames = state
+
+    def _find(self, scene: Scene) -> Parts | None:
+        if self._drawn is not None:
+            return self._drawn.drawing.parts if self._drawn.drawing else None
+        if scene.cut:
+            self._parts, self._frames = None, 0
+        update = parse(self._parser, scene.displayed, scene.best_motion, self._parts, self._frames)
+        self._parts, self._frames = update.parts if update else None, self._frames + 1
+        return self._parts

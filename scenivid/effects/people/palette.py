@@ -1,0 +1,51 @@
+"""The paints of a face's features, derived from those of its skin and hair."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from scenivid.effects.people.geometry import Array, ramp
+from scenivid.imaging.colour import LUMA
+
+SKIN_SHADOW, SKIN_INK = (0.87, 0.76, 0.78), (0.4, 0.25, 0.25)
+"""Factors of the skin's RGB. Cel painters mix its shadow and its lines redder."""
+
+
+@dataclass(frozen=True, eq=False)
+class Palette:
+    """All colours are RGB in 0..1."""
+
+    skin: Array
+    hair: Array
+    exposure: float
+    """Brightness of the brightest things near the face, 0..1."""
+
+    def of(self, relative: Array) -> Array:
+        """The colour that stands to the skin as `relative` says."""
+        return np.asarray((self.skin * relative).clip(0, 1))
+
+    @cached_property
+    def shade(self) -> Array:
+        """Skin in shadow."""
+        return np.asarray(self.skin * SKIN_SHADOW)
+
+    @cached_property
+    def line(self) -> Array:
+        """Lines on the skin."""
+        return np.asarray(self.skin * SKIN_INK * (0.7 + 0.3 * ramp(self.skin @ LUMA, 0.3, 0.7)))
+
+    @cached_property
+    def ink(self) -> Array:
+        """Lashes and pupils."""
+        return np.asarray(self.skin * np.array([0.17, 0.12, 0.15]))
+
+    @cached_property
+    def white(self) -> Array:
+        """White in this light: dim in a dark room, and tinted by a coloured lamp."""
+        peak = float(self.skin.max()) + 1e-3
+        level = min(max(1.12 * peak + 0.05, self.exposure), 1.75 * peak + 0.04, 0.99)
+        tint = 0.08 + 0.5 * ramp(1 - np.sort(self.skin)[1] / peak, 0.45, 0.8) + 0.15 * ramp(level, 0.8, 0.4)
+        return np.asarray(level * (1 + tint * (self.skin / peak - 1)))

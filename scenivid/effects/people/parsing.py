@@ -1,0 +1,349 @@
+"""Where the people of a frame are, and which part of them each pixel shows.
+
+The parser looks at the whole frame to find people, then at a crop around each. Its probabilities are kept on
+one grid that covers everyone, and are filtered along the optical flow. Positions are in square pixels.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import combinations
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.geometry import (
+    Array,
+    View,
+    blurred,
+    chained,
+    gradient,
+    inverted,
+    mapped,
+    ramps,
+    sampled,
+    warped,
+)
+from scenivid.effects.people.history import Warp, filter_into
+from scenivid.imaging.planes import cv
+from scenivid.imaging.resampling import halve, resize
+from scenivid.perception.people_parser import BACKGROUND, CLOTHES, GLASSES
+
+Parser = Callable[[Array], Array]
+"""From RGB, [h, w, 3], to the probabilities of `people_parser`'s classes, [7, h/2, w/2]."""
+
+_LARGE_INPUTS = (320, 320), (384, 256), (224, 384), (480, 192)
+_SMALL_INPUTS = (192, 192), (288, 128)
+"""Heights and widths for the parser. Each is compiled and kept, so there are few."""
+_GRID_AREA = 140_000
+"""Most pixels of the grid."""
+_MOST_CROPS = 4
+_MIN_HEIGHT = 0.1
+"""Longer side of the smallest figure, as a fraction of the frame's shorter side."""
+_SEARCH_INTERVAL = 6, 12
+"""Frames between two searches of the whole frame, without and with people in view."""
+_TOLERATED = 0.3, 0.12, 0.07, 0.04
+"""The mean `_change` of the figures up to which a frame is not observed, by the frames skipped before it."""
+_SLOWEST = 0.12
+"""Weight of a new observation where the image has not changed."""
+_FADE = 0.25
+"""Change of a figure's opacity per frame."""
+
+
+@dataclass(frozen=True, eq=False)
+class Parts:
+    """The people as they were last observed, and how they have moved since. Images are float32 on `grid`."""
+
+    grid: View
+    probabilities: Array
+    """[7, h, w]."""
+    luma: Array
+    """The source, filtered like `probabilities`. Where it differs from a new frame, the history is stale."""
+    opacity: Array
+    """1 on and around figures that are surely people, and less while they fade in or out."""
+    crops: tuple[View, ...]
+    """What the parser looked at."""
+    observations: int = 1
+    skipped: int = 0
+    """Frames since the observation."""
+    warp: Warp | None = None
+    """From the current frame to the observed one; None if they are the same."""
+
+    @cached_property
+    def person(self) -> Array:
+        """The probability of any part of a person."""
+        return np.asarray(1 - self.probabilities[BACKGROUND])
+
+    @cached_property
+    def fading(self) -> bool:
+        """Whether a figure is fading in or out."""
+        return bool(cv.inRange(self.opacity, 0.01, 0.99)[self.person > 0.5].any())
+
+    @property
+    def current_grid(self) -> View:
+        """The grid of `current`."""
+        return self.grid if self.warp is None else self.warp.grid
+
+    def current(self, plane: Array) -> Array:
+        """A plane of the observed frame, moved onto the current one."""
+        return plane if self.warp is None else self.warp.fetch(plane)
+
+    def origins(self, points: Array) -> Array:
+        """Where points of the current frame, [..., 2], were in the observed one."""
+        return points if self.warp is None else self.warp.origins(points)
+
+    def at(self, plane: Array, points: Array) -> Array:
+        """A plane at points of the current frame."""
+        return sampled(plane, mapped(inverted(self.grid.matrix), self.origins(points)))
+
+
+@dataclass(frozen=True, eq=False)
+class Update:
+    """`Parts` after one more frame, and how to update other images on their grid in the same way."""
+
+    parts: Parts
+    before: Parts | None = None
+    warp: Warp | None = None
+    """From this frame to the observation of `before`."""
+    rgb: Array | None = None
+    """The source on the grid, [h, w, 3]; None if the frame was not observed."""
+    weight: Array | None = None
+    """Of this frame against the history, [h, w]; None likewise."""
+    exposure: float = 1.0
+    """The source's brightness divided by that of the history; exactly 1 unless the light has changed."""
+
+    def advance(self, points: Array) -> Array:
+        """Where points of the previous frame, [n, 2], are now."""
+        if self.before is None or self.warp is None:
+            return points
+        return self.warp.advance(self.before.origins(points))
+
+
+def parse(
+    parser: Parser, source: Canvas, flow: Array | None, before: Parts | None, frames: int
+) -> Update | None:
+    """The people in a frame that is `frames` frames into its shot; None if there are none.
+
+    The parser runs only when the flow no longer explains the frame, and at least in every fifth frame.
+
+    Args:
+        source: the frame, with square pixels.
+        flow: backward optical flow of any size, as `Scene.motion`.
+    """
+    frame = np.array([0, 0, *source.size[::-1]], float)
+    boxes, new = [], []
+    if before is not None:
+        boxes = _boxes(before.current_grid, before.current(before.person * before.opacity)[::2, ::2] > 0.1)
+    searched = before is not None and any(_area(crop.extent) > 0.75 * _area(frame) for crop in before.crops)
+    if frames % _SEARCH_INTERVAL[before is not None] == 0 and not searched:
+        new = [box for box in _search(parser, source) if not any(_overlap(box, one) > 0.6 for one in boxes)]
+    if not (boxes := [_padded(box, frame, 0.1) for box in boxes + new]):
+        return None
+    grid = _grid(_union(boxes), frame, before.current_grid if before else None)
+    luma = grid.read_luma(source)
+    if before is None:
+        crops = _crops(boxes, frame, ())
+        seen = _observe(parser, source, crops, grid)
+        if frames == 0:  # Photographs have no history to average with, so they get a mirrored second look.
+            seen = (seen + _observe(parser, source, crops, grid, mirror=True)) / 2
+        seen = _snap(seen, rgb := grid.read(source))
+        opacity = _opacity(seen, np.zeros_like(luma), grid, frame, 1.0 if frames == 0 else _FADE)
+        return (
+            Update(Parts(grid, seen, luma, opacity, crops), rgb=rgb, weight=np.ones_like(luma))
+            if opacity.any()
+            else None
+        )
+
+    warp = Warp.of(grid, before.current_grid, flow, source.size).then(before.warp).refine(luma, before.luma)
+    past, inside = warp.fetch(before.luma), warp.fetch(before.person)[::2, ::2] > 0.5
+    exposure = (
+        float(np.median(((luma[::2, ::2] + 0.01) / (past[::2, ::2] + 0.01))[inside][::7]))
+        if inside.any()
+        else 1.0
+    )
+    exposure = exposure if abs(exposure - 1) > 0.025 else 1.0
+    change = _change(luma, past * exposure)
+    stale = (
+        change[: len(inside), : inside.shape[1]][inside[: len(change), : change.shape[1]]].mean()
+        if inside.any()
+        else 1.0
+    )
+    steady = exposure == 1 and not new and not before.fading
+    if steady and before.skipped < len(_TOLERATED) and stale < _TOLERATED[before.skipped]:
+        return Update(replace(before, skipped=before.skipped + 1, warp=warp), before, warp)
+
+    crops = _crops(boxes, frame, before.crops)
+    seen = _snap(_observe(parser, source, crops, grid), rgb := grid.read(source))
+    probabilities, past = (
+        warp.carry(before.probabilities).clip(0, 1),
+        warp.carry(before.luma[None]) * np.float32(exposure),
+    )
+    # A region about which the parser has changed its mind altogether is followed faster.
+    differs = np.maximum(*(abs(seen[part] - probabilities[part]) for part in (BACKGROUND, GLASSES)))
+    differs = blurred(resize(differs, change.shape), 1.5)
+    weight = np.maximum(np.maximum(change, 0.7 * ramps(differs, 0.45, 0.9)), _SLOWEST)
+    weight = resize(weight, grid.size)
+    filter_into(past, luma[None], weight)
+    filter_into(probabilities, seen, weight)
+    opacity = _opacity(probabilities, warp.fetch(before.opacity), grid, frame, _FADE)
+    parts = Parts(grid, probabilities, past[0], opacity, crops, before.observations + 1)
+    return Update(parts, before, warp, rgb, weight, exposure) if opacity.any() else None
+
+
+def upright(parser: Parser, quarters: int) -> Parser:
+    """The parser for people who are rotated clockwise by so many right angles; it is best on upright ones."""
+    return lambda rgb: np.rot90(parser(np.ascontiguousarray(np.rot90(rgb, quarters))), -quarters, (1, 2))
+
+
+def _change(now: Array, past: Array) -> Array:
+    """At half the size: 0 where the history explains the frame up to noise and misalignment, else up to 1."""
+    now, past = halve(now), halve(past)
+    error = blurred(abs(now - past) - 0.25 * gradient(past), 0.8) / (now + 0.35)
+    return blurred(cv.dilate(ramps(error, 0.02, 0.09), np.ones((3, 3), np.uint8)), 0.8)
+
+
+def _search(parser: Parser, source: Canvas) -> list[Array]:
+    """Boxes of what may be people."""
+    frame = np.array([0, 0, *source.size[::-1]], float)
+    view = View.over(frame, _input_size(frame, _LARGE_INPUTS))
+    person = 1 - parser(view.read(source))[BACKGROUND]
+    boxes = _boxes(view, person > 0.45)
+    return [box for box in boxes if (box[2:] - box[:2]).max() >= _MIN_HEIGHT * min(source.size)]
+
+
+def _observe(
+    parser: Parser, source: Canvas, crops: tuple[View, ...], grid: View, mirror: bool = False
+) -> Array:
+    """The parser's probabilities on the grid. Outside the crops is background."""
+    seen, total = np.zeros((7, *grid.size), np.float32), np.full(grid.size, 1e-6, np.float32)
+    seen[BACKGROUND] = total
+    for crop in crops:
+        order = -1 if mirror else 1
+        found = np.ascontiguousarray(parser(crop.read(source)[:, ::order])[:, :, ::order])
+        rows, columns = found.shape[1:]
+        to_crop = chained(inverted(View.over(crop.extent, (rows, columns)).matrix), grid.matrix)
+        # Where crops overlap, the one that has more context around a pixel counts more.
+        trust = np.outer(np.hanning(rows + 2)[1:-1] + 0.05, np.hanning(columns + 2)[1:-1] + 0.05)
+        trust = warped(trust.astype(np.float32), to_crop, grid.size, cv2.BORDER_CONSTANT)
+        total += trust
+        for plane, out in zip(found, seen, strict=True):
+            cv.accumulateProduct(warped(blurred(plane, 0.55), to_crop, grid.size), trust, out)
+    return np.asarray(seen / total)
+
+
+def _snap(probabilities: Array, rgb: Array) -> Array:
+    """Move borders onto the image's edges: a pixel in doubt goes to the class whose colour nearby it has."""
+    size = max(len(rgb) // 4, 1), max(rgb.shape[1] // 4, 1)
+    colours = np.sqrt(rgb + np.float32(0.02), dtype=np.float32)
+    small = resize(colours, size)
+    for part, plane in enumerate(probabilities):
+        if part == GLASSES or plane.max() < 0.3:  # lenses have the colours of what is behind them
+            plane *= 0.7
+            continue
+        weight = resize(plane, size) ** 4 + 1e-6
+        mean = blurred(small * weight[..., None], 1.5) / blurred(weight, 1.5)[..., None]
+        difference = colours - resize(mean.astype(np.float32), plane.shape)
+        plane *= 0.1 + 1 / (1 + cv.transform(difference * difference, np.full((1, 3), 100, np.float32)))
+    return np.asarray(probabilities / probabilities.sum(0))
+
+
+def _opacity(probabilities: Array, before: Array, grid: View, frame: Array, step: float) -> Array:
+    """Fade each figure in or out by `step`, according to whether it is surely a person."""
+    person = 1 - probabilities[BACKGROUND, ::2, ::2]
+    count, figures, stats, _ = cv.connectedComponentsWithStats((person > 0.35).view(np.uint8))
+    core = figures * (person > 0.5)
+    areas, certainty, clothes, shown = (
+        np.bincount(core.ravel(), None if one is None else one.ravel(), count) + 1e-6
+        for one in (None, person, probabilities[CLOTHES, ::2, ::2], before[::2, ::2])
+    )
+    known = shown / areas > 0.1
+    # Bags and furniture pass for clothes, so a figure without skin or hair has to be more certain.
+    least = np.where(clothes / certainty > 0.97, 0.93, 0.86) - 0.14 * known
+    length = stats[:, 2:4].max(1) * 2 * grid.scale / frame[2:].min()
+    sure = (certainty / areas > least) & (length > _MIN_HEIGHT * np.where(known, 0.3, 1)) & (areas > 12)
+    # A hand or a leg that is cut off from a sure figure is too small to be judged alone.
+    sure |= (
+        sure[1:].any() & (certainty / areas > 0.8) & (areas > 12) & (areas < 0.05 * areas[1:].max(initial=0))
+    )
+    was = np.ceil(shown / areas / _FADE - 0.4) * _FADE
+    opacities = (was + np.where(sure, step, -step)).clip(0, 1).astype(np.float32)
+    opacities[0] = 0
+    spread = cv.dilate(opacities[figures], np.ones((27, 27), np.uint8))
+    return np.asarray(cv.resize(spread, grid.size[::-1], interpolation=cv2.INTER_NEAREST))
+
+
+def _boxes(view: View, where: Array) -> list[Array]:
+    """The connected regions of an image that covers a view, largest first, as boxes in the frame."""
+    stats = cv.connectedComponentsWithStats(where.view(np.uint8))[2][1:]
+    stats = stats[np.argsort(-stats[:, 4], kind="stable")[:24]]
+    corners = np.stack([stats[:, :2], stats[:, :2] + stats[:, 2:4]], 1)[stats[:, 4] >= 6]
+    return [view.to_frame(one / where.shape[::-1]).ravel() + 0.5 for one in corners]
+
+
+def _grid(needed: Array, frame: Array, before: View | None) -> View:
+    """A grid that covers a box. The previous one is kept while it fits, because resampling blurs."""
+    if (
+        before is not None
+        and _overlap(needed, before.extent) > 0.995
+        and _area(before.extent) < 1.8 * _area(needed)
+    ):
+        return before
+    box = needed if before is None else _padded(needed, frame, 0.06)
+    step = max(np.sqrt(_area(box) / _GRID_AREA), 1.0)
+    if before is not None and 0.9 < before.scale / step < 1.25:
+        step = before.scale
+    corner, end = np.floor(box[:2] / step + 1e-6), np.ceil(box[2:] / step - 1e-6)
+    end = np.maximum(end, corner + 16)
+    return View.over(np.concatenate([corner, end]) * step, (int(end[1] - corner[1]), int(end[0] - corner[0])))
+
+
+def _crops(boxes: list[Array], frame: Array, before: tuple[View, ...]) -> tuple[View, ...]:
+    """The parser's inputs. Neighbours share one, and a crop is kept while it fits, for steady results."""
+    while len(boxes) > 1:
+        pairs = list(combinations(range(len(boxes)), 2))
+        wastes = [_area(_union([boxes[i], boxes[j]])) / (_area(boxes[i]) + _area(boxes[j])) for i, j in pairs]
+        if min(wastes) > 1.05 and len(boxes) <= _MOST_CROPS:
+            break
+        pair = pairs[int(np.argmin(wastes))]
+        boxes = [box for i, box in enumerate(boxes) if i not in pair] + [_union([boxes[i] for i in pair])]
+    left, top, right, bottom = max(boxes, key=_area)
+    if bottom - top > 1.8 * (right - left):  # A whole figure's head is too small in its crop.
+        boxes = [*boxes, np.array([left, top, right, top + right - left])]
+    crops, total = [], sum(map(_area, boxes))
+    for box in boxes:
+        fitting = (one for one in before if _overlap(box, one.extent) > 0.97)
+        large = _area(box) > max(0.4 * total, 150**2)
+        size = _input_size(box, _LARGE_INPUTS if large else _SMALL_INPUTS)
+        sides = np.minimum(((box[2:] - box[:2]) / size[::-1]).max() * np.array(size[::-1]), frame[2:])
+        corner = np.clip((box[:2] + box[2:] - sides) / 2, 0, frame[2:] - sides)
+        crop = View.over(np.concatenate([corner, corner + sides]), size)
+        crops.append(next((one for one in fitting if _area(one.extent) < 1.4 * _area(crop.extent)), crop))
+    return tuple(crops)
+
+
+def _input_size(box: Array, sizes: tuple[tuple[int, int], ...]) -> tuple[int, int]:
+    aspect = (box[2] - box[0]) / (box[3] - box[1])
+    return min(sizes, key=lambda size: abs(np.log(size[1] / size[0] / aspect)))
+
+
+def _padded(box: Array, frame: Array, share: float) -> Array:
+    margin = share * np.sqrt(_area(box)) + 0.01 * frame[2:].min()
+    return np.asarray((box + margin * np.array([-1, -1, 1, 1])).clip(0, np.tile(frame[2:], 2)))
+
+
+def _union(boxes: list[Array]) -> Array:
+    return np.concatenate([np.min(boxes, 0)[:2], np.max(boxes, 0)[2:]])
+
+
+def _area(box: Array) -> float:
+    return float(np.maximum(box[2:] - box[:2], 0).prod())
+
+
+def _overlap(box: Array, other: Array) -> float:
+    """The fraction of `box` that lies in `other`."""
+    return _area(np.concatenate([np.maximum(box, other)[:2], np.minimum(box, other)[2:]])) / max(
+        _area(box), 1e-6
+    )

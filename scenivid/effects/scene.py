@@ -1,0 +1,151 @@
+"""What a compositing layer is given for each frame, and what it must implement.
+
+Pixels need not be square. A layer detects and draws in displayed proportions: a circle of radius `r` rows is
+`r / scene.pixel_aspect` columns wide on either side of its centre. See `Scene.display_size`.
+
+A layer that may find nothing to do calls `scene.applied` or `scene.skipped` in each frame. The user gets one
+note at the end of the run, and only if the effect was applied to no frame, whichever process or resumed run
+made it. The layer keeps no state for this.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from fractions import Fraction
+from functools import cached_property
+from typing import Any, Protocol
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.outcomes import Outcomes
+from scenivid.imaging.letterbox import Bars
+from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.resampling import halve, resize
+from scenivid.motion.consistency import working_size
+from scenivid.motion.dis import Dis
+from scenivid.motion.sampler import ALONG_FLOW
+
+ANALYSIS_SIDE = 384
+"""Long side of the reduced frame that layers analyse, in pixels."""
+_FLOW_SIDE = 320
+"""Long side at which optical flow is estimated, in pixels; it only has to carry coarse masks."""
+
+
+@dataclass(frozen=True, eq=False)
+class Scene:
+    """One frame during compositing. Derived images are computed on first use and shared by the layers."""
+
+    source: Canvas
+    """The frame as it was filmed; read only."""
+    result: Canvas
+    """The stylized frame, on which layers draw."""
+    cut: bool = True
+    """Whether the frame begins a shot. Layers must not carry state across a cut."""
+    time_s: Fraction = Fraction(0)
+    """Presentation time in the source."""
+    number: int = 0
+    """Counted from the first frame of the run. With `--twos`, held frames are not composited."""
+    bars: Bars = Bars()
+    """Letterbox bars; both canvases have the image mirrored into them."""
+    previous: Grey | None = None
+    """`grey` of the previous composited frame; None at a cut."""
+    flow: Dis | None = None
+    """Estimator for `motion`."""
+    analysed: Plane | None = None
+    """The flow of the Analyse stage, in the format of `motion`; None if it has none for this frame."""
+    pixel_aspect: float = 1.0
+    """Displayed width of one pixel of the canvases divided by its height."""
+    outcomes: Outcomes = field(default_factory=Outcomes)
+    """What the effects did in the run so far; add to it with `applied` and `skipped`."""
+
+    @property
+    def display_size(self) -> tuple[int, int]:
+        """Height and width of the frame in square pixels; the height is that of the canvases."""
+        height, width = self.source.size
+        return height, max(1, round(width * self.pixel_aspect))
+
+    @cached_property
+    def displayed(self) -> Canvas:
+        """The source with square pixels."""
+        if self.display_size == self.source.size:
+            return self.source
+        luma, *chroma = (
+            resize(plane, self.display_size) for plane in (self.source.luma, *self.source.chroma)
+        )
+        return Canvas(luma, np.stack(chroma), self.source.matrix)
+
+    @property
+    def best_motion(self) -> Plane | None:
+        """`analysed` if there is one, otherwise `motion`."""
+        return self.motion if self.analysed is None or self.cut else self.analysed
+
+    @cached_property
+    def reduced(self) -> Canvas:
+        """The source, halved for as long as its long side stays at 640 pixels or more."""
+        luma = self.source.luma
+        while max(luma.shape) >= 1280 and luma.shape[0] % 2 == luma.shape[1] % 2 == 0:
+            luma = halve(luma)
+        if luma is self.source.luma:
+            return self.source
+        chroma = self.source.chroma
+        if chroma.shape[1:] != luma.shape:
+            chroma = np.stack([resize(plane, luma.shape) for plane in chroma])
+        return Canvas(luma, chroma, self.source.matrix)
+
+    @cached_property
+    def small(self) -> Plane:
+        """The source as RGB with square pixels and a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
+        return self.reduced.read(size=working_size(*self.display_size, ANALYSIS_SIDE))
+
+    @cached_property
+    def grey(self) -> Grey:
+        """The source's luma at the size of the optical flow."""
+        luma = resize(self.reduced.luma, working_size(*self.source.size, _FLOW_SIDE))
+        return np.asarray(cv.convertScaleAbs(np.maximum(luma, 0), alpha=255), np.uint8)
+
+    @cached_property
+    def motion(self) -> Plane | None:
+        """Backward optical flow of the source, (u, v) in pixels of the field, [h, w, 2]; None at a cut."""
+        if self.previous is None or self.flow is None:
+            return None
+        return self.flow.between(self.grey, self.previous)
+
+    def carried(self, image: Plane) -> Plane:
+        """Warp an image of the previous frame, [h, w] or [h, w, c] of any size, onto this frame."""
+        if self.motion is None:
+            return image
+        scales = [image.shape[axis] / self.motion.shape[axis] for axis in (1, 0)]
+        parts = zip(cv.split(self.motion), scales, strict=True)
+        shift = [resize(part * np.float32(scale), image.shape[:2]) for part, scale in parts]
+        moved: Plane = cv.remap(image, *shift, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+        return moved
+
+    def applied(self, effect: str) -> None:
+        """Record that an effect, such as 'faces', changed this frame. The run then has no note about it."""
+        self.outcomes.record(effect, None)
+
+    def skipped(self, effect: str, note: str, rank: int = 0) -> None:
+        """Record that an effect did nothing in this frame.
+
+        Args:
+            note: what the user is told if that holds for all frames: "No face was drawn: ...". It must suit
+                a photograph as well as a video.
+            rank: of several notes, the one with the highest rank is shown. Rank a reason by how far the
+                layer got: "too small" above "none was found".
+        """
+        self.outcomes.record(effect, (rank, note))
+
+
+class Layer(Protocol):
+    """One compositing step. It is causal, deterministic, and sees frames in order."""
+
+    def __call__(self, scene: Scene, /) -> None:
+        """Draw on `scene.result`."""
+
+    def state(self) -> object:
+        """A snapshot for `--resume`, of the types that `engine.segments.states` can store."""
+
+    def restore(self, state: Any, /) -> None:
+        """Continue from what `state` returned."""

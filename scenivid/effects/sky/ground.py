@@ -1,0 +1,90 @@
+"""The new sky's light on the ground: haze, reflections, and the colours of light and shade."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.light import regrade, skin_likeness
+from scenivid.effects.scene import Scene
+from scenivid.effects.sky.matte import Matte
+from scenivid.effects.sky.palettes import Palette
+from scenivid.imaging.colour import luma_of
+from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.consistency import working_size
+
+SIDE = 192
+"""Long side at which light is computed, in pixels."""
+_SCATTER = 0.07
+"""Share of the ground's light that the air diffuses; it offsets the contrast that light and shade add."""
+
+
+@dataclass(frozen=True, eq=False)
+class Skylight:
+    """What the sky casts on the ground."""
+
+    colour: Plane
+    """Of the nearest sky, RGB, [h, w, 3]."""
+    haze: Plane
+    """Share of that colour in what lies next to the sky, [h, w]."""
+    mirror: Plane
+    """How much each place looked like a reflection of the old sky (water, glass, wet roads), [h, w]."""
+    sunshine: float
+    """Gain added to the midtones of dull footage, so that it suits a clear sky."""
+
+
+def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skylight:
+    """The light of `sky`, which covers the matte's rows; `midtone` is the ground's mean luma."""
+    height, width = size = working_size(*scene.display_size, SIDE)
+    side, rows = max(size), max(1, round(len(matte.alphas[0]) * height / scene.source.size[0]))
+    alpha, colour = np.zeros(size, np.float32), np.zeros((*size, 3), np.float32)
+    alpha[:rows], colour[:rows] = resize(matte.alphas[1], (rows, width)), sky.read(size=(rows, width))
+    colour *= alpha[..., None]
+    mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
+    colour = (wide_blur(colour, side / 14) + 0.02 * mean) / (wide_blur(alpha, side / 14) + 0.02)[..., None]
+
+    # A reflection is a darker version of the sky's colour, and smoother vertically than walls or foliage.
+    source, old = resize(scene.small, size), resize(matte.colour, size)
+    light, old_light = luma_of(source) + 0.03, luma_of(old) + 0.03
+    hues = source / light[..., None] - old / old_light[..., None]
+    alike = smoothstep(cv.transform(hues * hues, np.ones((1, 3), np.float32)), 0.16, 0.0)
+    upright = wide_blur(np.abs(cv.Sobel(light, -1, 1, 0, scale=1 / 8)), side / 40)
+    mirror = alike * smoothstep(light / old_light, 0.15, 0.5) * smoothstep(upright, 0.022, 0.004)
+    return Skylight(
+        colour,
+        0.26 * wide_blur(alpha, side / 30),
+        wide_blur(mirror, side / 300),
+        0.52 * float(smoothstep(midtone, 0.58, 0.25)),
+    )
+
+
+def relight(
+    canvas: Canvas,
+    display_size: tuple[int, int],
+    palette: Palette,
+    amount: float,
+    sky: Skylight | None = None,
+) -> None:
+    """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled."""
+    rgb = canvas.read(size=working_size(*display_size, SIDE))
+    skin, luma = cv.blur(skin_likeness(rgb), (3, 3)), luma_of(rgb)
+    lit = smoothstep(luma, 0.3, 0.85)
+    shares = cv.merge([(1 - skin) * (1 - lit), (1 - skin) * lit, skin])
+    gain = cv.transform(shares, 1 + amount * (np.stack([palette.shade, palette.light, palette.skin], 1) - 1))
+    if sky is None:
+        regrade(canvas, rgb, gain, np.zeros_like(gain))
+        return
+    # Sunshine brightens regions rather than pixels, so that it doesn't amplify noise and flicker.
+    relit, ground = rgb * gain, cv.merge([1 - skin] * 3)
+    scattered = wide_blur(
+        relit * (_SCATTER + amount * sky.sunshine * (1 - luma))[..., None], max(luma.shape) / 100
+    )
+    # A reflection takes the sky's hue, and keeps its own brightness.
+    reflected = sky.colour * (luma_of(relit) / (luma_of(sky.colour) + 0.02))[..., None]
+    haze = sky.haze[..., None]
+    offset = scattered * (1 - haze) + haze * sky.colour + 0.5 * sky.mirror[..., None] * (reflected - relit)
+    regrade(canvas, rgb, gain * (1 - ground * (haze + _SCATTER * (1 - haze))), ground * offset)

@@ -1,0 +1,91 @@
+"""The user's own painting as the sky."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.sky.layout import Layout
+from scenivid.effects.sky.palettes import hour_of
+from scenivid.effects.sky.pose import FLAT
+from scenivid.effects.sky.view import DENSEST, View
+from scenivid.errors import InputError
+from scenivid.imaging.filters import smoothstep
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.pixels import Bitmap
+from scenivid.video.reading.pictures.images import read_picture
+from scenivid.video.reading.pictures.profiles import profile_of, to_srgb
+
+_SMALLEST = 256, 128
+"""Least width and height of a user's sky, in pixels."""
+_ASPECTS = 0.5, 12.0
+"""Range of its width divided by its height."""
+
+
+class ImageSky:
+    """The user's painting. It covers the sky of the shot's first frame, and is mirrored beyond its edges."""
+
+    def __init__(self, path: Path) -> None:
+        """Read the image.
+
+        Raises:
+            InputError: it is missing, damaged, too small, or of an unusable shape.
+        """
+        if not path.is_file():
+            raise InputError(f"--sky takes keep, auto, day, dusk, night or an image file; {path} is no file")
+        pixels = to_srgb(read_picture(path), profile_of(path))
+        height, width = pixels.shape[:2]
+        if width < _SMALLEST[0] or height < _SMALLEST[1]:
+            raise InputError(
+                f"the sky {path} has {width}x{height} pixels; use an image of at least "
+                f"{_SMALLEST[0]}x{_SMALLEST[1]}"
+            )
+        if not _ASPECTS[0] <= width / height <= _ASPECTS[1]:
+            raise InputError(
+                f"the sky {path} has {width}x{height} pixels; crop it to a shape between 1:2 and 12:1"
+            )
+        scale = min(1.0, 2 * DENSEST / width, DENSEST / height)
+        pixels = cv.resize(pixels, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
+        image = pixels * np.float32(1 / np.iinfo(pixels.dtype).max)
+        rgb = np.ascontiguousarray(image[..., :3])
+        if image.shape[2] == 4:
+            if image[..., 3].mean() < 0.9:
+                raise InputError(f"the sky {path} is partly transparent; flatten it onto a background")
+            rgb += (1 - image[..., 3:]) * (rgb.mean(axis=(0, 1)) - rgb)
+        self._image: Bitmap = cv.convertScaleAbs(rgb, alpha=255)
+        self._fitted = self._image
+        self.hour = hour_of(resize(rgb, (32, 64)).reshape(-1, 3))
+        """The time of day that the image shows, for the light on the ground."""
+
+    def render(self, layout: Layout, hours: Plane, view: View, like: Canvas) -> Canvas:
+        """As `PaintedSky.render`."""
+        aspect = self._image.shape[1] / self._image.shape[0]
+        above = layout.horizon + like.size[0] / view.unit / 2
+        width = 1.1 * max(layout.width, above * aspect)  # with a margin for a hand-held camera
+        texels = round(width * view.density)
+        size = (
+            self._image.shape[:2]
+            if texels >= self._image.shape[1]
+            else (max(1, round(texels / aspect)), texels)
+        )
+        if self._fitted.shape[:2] != size:
+            self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
+        repeats = 2 * max(1, round(view.pose.turn / width / 2))  # whole pairs of mirror images in a turn
+        turns = np.round(view.across / view.pose.turn)
+        offset = view.across - turns * view.pose.turn
+        beyond = np.sign(offset) * np.maximum(np.abs(offset) - FLAT, 0) / (view.pose.turn / 2 - FLAT)
+        across = (offset + beyond * (repeats * width - view.pose.turn) / 2) / width + turns * repeats + 0.5
+        across -= 2 * np.floor(across.mean() / 2)
+        down = np.minimum(1 + (view.down - 0.02) * aspect / width, 1 - 0.5 / size[0])
+        places = view.spread(across * size[1] - 0.5), view.spread(down * size[0] - 0.5)
+        rgb = cv.remap(self._fitted, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype("f4")
+        if (overhead := smoothstep(down, -0.1, -0.5)).any():  # above the image, fade to its top colour
+            top = self._image[: len(self._image) // 10].mean(axis=(0, 1), dtype=np.float32)
+            rgb += view.spread(overhead)[..., None] * (top - rgb)
+        luma, *chroma = cv.split(cv.transform(rgb, like.from_rgb / 255))
+        half = view.size[0] // like.step, view.size[1] // like.step
+        return Canvas(luma, np.stack([resize(plane, half) for plane in chroma]), like.matrix)

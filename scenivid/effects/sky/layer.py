@@ -1,0 +1,175 @@
+"""The sky layer: replaces the sky and lets its light fall on the ground."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.scene import Scene
+from scenivid.effects.sky.ground import relight, skylight
+from scenivid.effects.sky.image import ImageSky
+from scenivid.effects.sky.layout import Layout, compose
+from scenivid.effects.sky.matte import sky_matte
+from scenivid.effects.sky.painted import PaintedSky
+from scenivid.effects.sky.palettes import HOURS, Palette, hour_of, palette_at
+from scenivid.effects.sky.presence import Presence, Segmenter, observe
+from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
+from scenivid.effects.sky.view import View
+from scenivid.imaging.colour import luma_of
+from scenivid.imaging.filters import smoothstep
+from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.consistency import working_size
+
+NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
+_HOUR_S = 1.5
+"""How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
+_ADAPT_S = 3.0
+"""Time constant with which the light adapts to the footage's exposure."""
+_LIT = np.array([0.5, 0.35, 0.1], np.float32)
+"""For each of `HOURS`, the brightness of the source's highlights below which the sky fades to black."""
+
+
+@dataclass(frozen=True, eq=False)
+class Shot:
+    """What the layer remembers within a shot."""
+
+    time_s: float
+    presence: Presence
+    exposure: float
+    """Brightness of the source's highlights, filtered over time."""
+    midtone: float
+    """Mean luma of the source's ground, filtered over time."""
+    layout: Layout | None = None
+    """None while the shot has no sky."""
+    tracking: Tracking | None = None
+    hour: str = "day"
+    """The time of day that the sky has, or is turning to."""
+    hours: Plane | None = None
+    """Weight of each of `HOURS` in the palette."""
+    doubt_s: float = 0.0
+    """How long the footage has suggested another time of day."""
+
+
+class Sky:
+    """Replace the sky with a painted one that is fixed to the world."""
+
+    def __init__(self, sky: str | Path, segmenter: Segmenter) -> None:
+        """`sky`: 'auto', one of `HOURS`, or an image file.
+
+        Raises:
+            InputError: the image can't be used.
+        """
+        self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
+        self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
+        self._segmenter, self._optional = segmenter, sky == "auto"
+        self._shot: Shot | None = None
+
+    def __call__(self, scene: Scene) -> None:
+        highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
+        shot = self._shot = self._advanced(
+            self._shot if _continues(self._shot, scene) else None, scene, highlights
+        )
+        assert shot.hours is not None
+        palette, opacity = palette_at(shot.hours), shot.presence.opacity
+        if not self._optional:
+            scene.skipped("sky", NO_SKY)  # `_replace` overrules this
+        # Footage that was filmed at dusk or at night has its light already.
+        relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (
+            0.3 + 0.7 * float(shot.hours[0]) if self._hour == "auto" else 1.0
+        )
+        without = None
+        if opacity < 1:
+            without = scene.result.copy() if opacity > 0 else scene.result
+            if self._hour in HOURS[1:]:  # so that shots with and without sky match
+                relight(without, scene.display_size, palette, relit)
+        if opacity > 0:
+            lit = max(float((shot.hours * _LIT).sum()), 0.6 * shot.exposure)
+            self._replace(scene, shot, palette, relit, min(1.0, highlights / lit))
+            if without is not None:
+                scene.result.mix(without, 1 - opacity)
+
+    def state(self) -> object:
+        return self._shot
+
+    def restore(self, state: Shot | None) -> None:
+        self._shot = state
+
+    def _advanced(self, before: Shot | None, scene: Scene, highlights: float) -> Shot:
+        time_s = float(scene.time_s)
+        elapsed_s = 0.0 if before is None else min(max(time_s - before.time_s, 1e-3), 0.25)
+        presence = observe(None if before is None else before.presence, scene, self._segmenter, elapsed_s)
+        ground = 1.001 - presence.probability[::4, ::4]
+        midtone = float((luma_of(scene.small[::4, ::4]) * ground).sum() / ground.sum())
+        shot = before or Shot(
+            time_s, presence, highlights, midtone, hour=self._hour if self._hour in HOURS else "day"
+        )
+        exposure = shot.exposure + elapsed_s / _ADAPT_S * (highlights - shot.exposure)
+        midtone = shot.midtone + elapsed_s / _ADAPT_S * (midtone - shot.midtone)
+        shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
+        if presence.opacity == 0:
+            return replace(shot, layout=None, tracking=None, hours=_only(shot.hour))
+
+        grey, picture = _tracked_image(scene)
+        colours = scene.small[::4, ::4][presence.probability[::4, ::4] > 0.8]
+        seen = hour_of(colours, highlights) if self._hour == "auto" and len(colours) else shot.hour
+        if shot.tracking is None or shot.hours is None:
+            layout = compose(
+                scene.small, presence.probability * _inside(scene, scene.small.shape), scene.time_s
+            )
+            tracking = start_tracking(grey, layout.horizon, picture)
+            return replace(shot, layout=layout, tracking=tracking, hour=seen, hours=_only(seen))
+        doubt_s = 0.0 if seen == shot.hour else shot.doubt_s + elapsed_s
+        hour = seen if doubt_s > _HOUR_S else shot.hour
+        gap = _only(hour) - shot.hours
+        hours = _only(hour) - gap * max(0.0, 1 - elapsed_s / _HOUR_S / max(float(gap.max()), 1e-6))
+        tracking = track(shot.tracking, grey, presence.probability, picture)
+        return replace(shot, tracking=tracking, hour=hour, hours=hours, doubt_s=doubt_s)
+
+    def _replace(self, scene: Scene, shot: Shot, palette: Palette, relit: float, brightness: float) -> None:
+        assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
+        result = scene.result
+        matte = sky_matte(scene.source, scene.small, shot.presence.probability)
+        if matte is None:
+            relight(result, scene.display_size, palette, relit)
+            return
+        scene.applied("sky")
+        rows = len(matte.alphas[0])
+        view = View.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
+        sky = self._backdrop.render(shot.layout, shot.hours, view, result)
+        if brightness < 1:
+            sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
+        matte.unmix(scene.source, result)
+        relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, shot.midtone))
+        planes = zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), (0, 1, 1), strict=True)
+        for plane, new, resolution in planes:
+            upper = plane[: len(new)]
+            cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
+
+
+def _continues(shot: Shot | None, scene: Scene) -> bool:
+    """Whether the frame belongs to the shot. Earlier releases stored it in pixels that weren't square."""
+    if shot is None or scene.cut or shot.presence.probability.shape != scene.small.shape[:2]:
+        return False
+    return shot.tracking is None or shot.tracking.grey.shape == working_size(*scene.display_size, SIDE)
+
+
+def _only(hour: str) -> Plane:
+    return np.asarray(np.eye(len(HOURS))[HOURS.index(hour)], np.float32)
+
+
+def _inside(scene: Scene, size: tuple[int, ...], margin: int = 0) -> Grey:
+    """1 in the image and 0 in letterbox bars and a margin, at any size."""
+    rows, columns = scene.bars.picture(scene.source.size, (size[0], size[1]))
+    inside = np.zeros(size[:2], np.uint8)
+    inside[rows.start + margin : rows.stop - margin, columns.start + margin : columns.stop - margin] = 1
+    return inside
+
+
+def _tracked_image(scene: Scene) -> tuple[Grey, Grey]:
+    luma = resize(scene.reduced.luma, working_size(*scene.display_size, SIDE))
+    smooth = cv.GaussianBlur(luma, (5, 5), 0.8)  # aliased detail would bias the tracker
+    return cv.convertScaleAbs(smooth, alpha=255), _inside(scene, luma.shape, 8)

@@ -1,0 +1,108 @@
+"""Colours of the sky and of its light for each time of day, and the time of day that footage shows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+
+import numpy as np
+
+from scenivid.imaging.planes import Plane
+
+MOON_HEIGHT = 0.72
+"""Height of the moon and its glow, in heights of the visible sky."""
+HOURS = ("day", "dusk", "night")
+
+
+@dataclass(frozen=True, eq=False)
+class Palette:
+    """RGB in 0..1; a ramp has evenly spaced stops, [n, 3]."""
+
+    air: Plane
+    """Ramp from the horizon to high above it."""
+    cloud: Plane
+    """Ramp from deep shade to full light."""
+    sun: Plane
+    """Glow around the sun or the moon, [3]."""
+    sun_height: Plane
+    """In heights of the visible sky."""
+    stars: Plane
+    """Their brightness, 0..1."""
+    light: Plane
+    """Gain of the lit parts of the ground, [3]."""
+    shade: Plane
+    """Gain of the shaded parts, [3]."""
+    skin: Plane
+    """Gain of skin, [3]: the same for every skin tone, in light and shade."""
+
+
+def _ramp(colours: str) -> Plane:
+    return np.array([list(bytes.fromhex(colour)) for colour in colours.split()], np.float32) / np.float32(255)
+
+
+def _values(*values: float) -> Plane:
+    return np.array(values, np.float32)
+
+
+_PALETTES = (
+    Palette(
+        air=_ramp("d2eef6 8fd6f6 55b4f0 3493e6 2274d8 1a5cc4 174bae"),
+        cloud=_ramp("6490d2 84aee4 aecdf2 dfe9f7 fffcf2"),
+        sun=_values(0.42, 0.42, 0.3),
+        sun_height=_values(1.25),
+        stars=_values(0),
+        light=_values(1.03, 1.015, 0.98),
+        shade=_values(0.88, 0.96, 1.06),
+        skin=_values(1, 1, 1),
+    ),
+    Palette(
+        air=_ramp("ffd58a ffa878 e2849a 9670b4 5258a4 2f4088 1f2c6a"),
+        cloud=_ramp("54488e 7e60a4 c87aa0 ffa888 ffdfa8"),
+        sun=_values(0.95, 0.62, 0.22),
+        sun_height=_values(0.05),
+        stars=_values(0),
+        light=_values(1.02, 0.74, 0.6),
+        shade=_values(0.54, 0.45, 0.7),
+        skin=_values(0.92, 0.76, 0.7),
+    ),
+    Palette(
+        air=_ramp("5a92c4 3064b0 1c4296 142e7a 0e205e 0a1648 081036"),
+        cloud=_ramp("121f54 182e6c 284888 466eb0 86a8dc"),
+        sun=_values(0.1, 0.17, 0.24),
+        sun_height=_values(MOON_HEIGHT),
+        stars=_values(1),
+        light=_values(0.33, 0.44, 0.66),
+        shade=_values(0.18, 0.27, 0.52),
+        skin=_values(0.5, 0.53, 0.7),
+    ),
+)
+
+
+def palette_at(weights: Plane) -> Palette:
+    """A blend of the palettes of `HOURS`; the weights, [3], add up to 1."""
+    return Palette(
+        *(
+            np.einsum("h,h...->...", weights, np.stack([getattr(one, part.name) for one in _PALETTES]))
+            for part in fields(Palette)
+        )
+    )
+
+
+def along(ramp: Plane, position: Plane) -> Plane:
+    """Colours of a ramp at positions in 0..1, [...] to [..., 3]."""
+    stops = np.linspace(0, 1, len(ramp))
+    return np.stack([np.interp(position, stops, part) for part in ramp.T], axis=-1).astype(np.float32)
+
+
+def hour_of(colours: Plane, highlights: float = 0.0) -> str:
+    """The time of day that the colours of a real sky suggest.
+
+    Args:
+        colours: RGB, [n, 3].
+        highlights: brightness of the brightest things in the frame; sunlit ones rule out twilight.
+    """
+    brightness = float(np.quantile(colours.max(axis=1), 0.7))
+    warmth = float(np.quantile(colours[:, 0] - colours[:, 2], 0.8))
+    rosiness = float(np.quantile(colours[:, 0] - colours[:, 1], 0.8))
+    if brightness < 0.22:
+        return "night"
+    return "dusk" if (brightness < 0.42 and highlights < 0.6) or warmth > 0.13 or rosiness > 0.09 else "day"

@@ -1,0 +1,94 @@
+"""Where the sky is in each frame of a shot, and whether the shot has one at all."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.effects.scene import Scene
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+
+Segmenter = Callable[[Plane], tuple[Plane, bool]]
+"""RGB, [h, w, 3], to the probability of sky at any size, and whether the image surely has sky."""
+_EVERY = 8
+"""Frames between runs of the segmenter; optical flow carries its result in between."""
+_SURPRISE = 0.002
+"""Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
+_FOLLOW = 0.15
+"""Share of the segmenter's latest result in each frame's probability."""
+_SETTLE = 0.88
+"""Share of `Presence.stirred` that is left after a frame."""
+_CONFIRM_S, _LOSE_S = 0.25, 1.5
+"""How long the segmenter must disagree before a sky appears in the middle of a shot, or is given up."""
+_FADE_S = 0.5
+"""Duration of the crossfade when it does."""
+
+
+@dataclass(frozen=True, eq=False)
+class Presence:
+    """The sky of a shot up to some frame."""
+
+    probability: Plane
+    """Filtered over time, at the size of `Scene.small`."""
+    latest: Plane
+    """The segmenter's last result, carried to this frame."""
+    stirred: Plane
+    """0..1: where things have recently moved by themselves. Flow drags the sky along with them."""
+    age: int
+    """Frames since the segmenter ran."""
+    sure: bool
+    """Whether it was sure then that there is sky."""
+    accepted: bool
+    """Whether the sky is replaced."""
+    doubt_s: float
+    """How long `sure` has differed from `accepted`."""
+    opacity: float
+    """Of the new sky, 0..1."""
+
+
+def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
+    """Update with the next frame; `before` is None at a cut."""
+    size = scene.small.shape[:2]
+    if before is None:
+        found, sure = segment(scene.small)
+        found = resize(found, size)
+        return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure))
+    probability, latest = cv.split(scene.carried(cv.merge([before.probability, before.latest])))
+    age, sure = before.age + 1, before.sure
+    changed = _changed(scene, size)
+    stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, _moving(scene, size)))
+    surprised = (changed * probability).mean() > _SURPRISE
+    busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
+    if age >= _EVERY or (before.opacity > 0 and (surprised or busy)):
+        found, sure = segment(scene.small)
+        found = resize(found, size)
+        # An unsure result is patchy. A sky that is shown keeps its shape, until it fades out as a whole.
+        latest, age = found if sure or before.opacity == 0 else np.maximum(found, latest * (1 - stirred)), 0
+    probability += np.maximum(stirred, _FOLLOW) * (latest - probability)
+
+    accepted = before.accepted
+    # A sky that shrinks to a sliver or leaves the frame is no reason for doubt.
+    agrees = sure == accepted or (accepted and (latest > 0.5).mean() < 0.04)
+    doubt_s = 0.0 if agrees else before.doubt_s + elapsed_s
+    if doubt_s > (_LOSE_S if accepted else _CONFIRM_S):
+        accepted, doubt_s = not accepted, 0.0
+    opacity = min(1.0, max(0.0, before.opacity + (1 if accepted else -1) * elapsed_s / _FADE_S))
+    return Presence(probability, latest, stirred, age, sure, accepted, doubt_s, opacity)
+
+
+def _moving(scene: Scene, size: tuple[int, ...]) -> Plane:
+    """0..1: where the flow departs from the frame's overall motion."""
+    assert scene.motion is not None
+    own = np.abs(scene.motion - np.median(scene.motion[::8, ::8], axis=(0, 1)))
+    speed = cv.dilate(own[..., 0] + own[..., 1], np.ones((9, 9), np.uint8))
+    return resize(np.clip(speed / 2 - 0.6, 0, 1), size)
+
+
+def _changed(scene: Scene, size: tuple[int, ...]) -> Plane:
+    """0..1: where the optical flow doesn't explain the frame, so that history is of no use."""
+    assert scene.previous is not None
+    error = np.abs(scene.carried(scene.previous.astype(np.float32)) - scene.grey)
+    return resize(np.clip(cv.blur(error, (3, 3)) / 20 - 0.6, 0, 1), size)

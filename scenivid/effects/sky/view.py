@@ -1,0 +1,62 @@
+"""The part of the sky's canvas that a frame shows."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.effects.sky.pose import Pose
+from scenivid.imaging.planes import Plane
+from scenivid.imaging.resampling import resize_linear
+
+DENSEST = 4096
+"""Texels per canvas unit at most; a deeper zoom enlarges the painting."""
+_GRID = 32
+"""Pixels between the points at which canvas coordinates are computed; the rest is interpolated."""
+
+
+@dataclass(frozen=True, eq=False)
+class View:
+    """Where the upper rows of a frame lie on the sky's canvas."""
+
+    pose: Pose
+    size: tuple[int, int]
+    """Height and width of those rows, in pixels."""
+    unit: int
+    """The frame's displayed long side, in rows."""
+    across: Plane
+    """Canvas x on a coarse grid that has a margin of one cell."""
+    down: Plane
+    """Canvas y on the same grid."""
+    detail: Plane
+    """0 near the zenith, where clouds and stars fade out, else 1."""
+
+    @classmethod
+    def of(cls, pose: Pose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> View:
+        """The view of the first `rows` rows of a frame of that height and width; see `Scene.pixel_aspect`."""
+        unit = max(frame[0], round(frame[1] * pixel_aspect))
+        y, x = np.mgrid[-1 : -(-rows // _GRID) + 1, -1 : -(-frame[1] // _GRID) + 1]
+        centred = np.stack([(x + 0.5) * _GRID - frame[1] / 2, (y + 0.5) * _GRID - frame[0] / 2])
+        centred[0] *= pixel_aspect
+        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(unit, 4 * _GRID))
+        across, down, fading = (part.reshape(x.shape).astype(np.float32) for part in (*places, detail))
+        return cls(pose, (rows, frame[1]), unit, across, down, fading)
+
+    @property
+    def density(self) -> float:
+        """Texels per canvas unit at which to paint; it follows the zoom in octaves."""
+        octave = math.ceil(self.pose.zoom / math.log(2) - 0.35)
+        # Near the zenith a view spans the whole turn, which must not be painted at full resolution.
+        span = float(np.ptp(self.across[self.detail > 0])) if self.detail.any() else 0.0
+        most = min(DENSEST, 3 * max(self.unit, 256) / max(span, 0.01))
+        return max(self.unit * 2.0 ** min(octave, math.floor(math.log2(most / self.unit))), 64.0)
+
+    def spread(self, grid: NDArray[Any], step: int = 1) -> Plane:
+        """Interpolate values on the grid at every `step`-th pixel."""
+        cell = _GRID // step
+        dense = resize_linear(grid, (grid.shape[0] * cell, grid.shape[1] * cell))
+        return dense[cell : cell + self.size[0] // step, cell : cell + self.size[1] // step]

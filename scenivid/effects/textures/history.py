@@ -1,0 +1,131 @@
+"""Temporal filtering for textures.
+
+Thresholds turn the faint changes that remain in a deflickered frame into lines and tones that pop in and out.
+Each texture therefore blends its own fields with their history, warped along the optical flow.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.imaging.filters import blend, gaussian_blur, smoothstep, sobel_magnitude, wide_blur
+from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.motion.camera import fit_camera
+from scenivid.motion.dis import Dis
+from scenivid.motion.sampler import FlowSampler
+
+_STILL_PX = 0.025, 0.08
+"""Flow, in its own pixels, up to which it counts as noise, and from which it counts in full."""
+_MISMATCH = 0.16, 0.04
+"""Differences in luma from the frame, in details and in broad areas, at which the history is dropped."""
+
+
+@dataclass(frozen=True, eq=False)
+class Motion:
+    """Backward motion, from a frame to the previous one, in pixels of the flow field."""
+
+    flow: Plane
+    """(u, v), [h, w, 2]."""
+    pan: tuple[float, float]
+    """The camera's share in it, as one translation."""
+
+    @classmethod
+    def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> Motion:
+        """Estimate the flow. Plain areas, where it would be a guess, move with the camera."""
+        flow, detail = estimator.between(grey, previous), _detail(grey)
+        camera, (x, y) = _camera(flow, detail)
+        camera = resize_linear(camera, grey.shape)
+        u, v = cv.split(flow - camera)
+        near = np.maximum(
+            detail, smoothstep(wide_blur(detail, 8), 0.2, 0.5)
+        )  # a plain cheek moves with its face
+        share = near * _significance(np.sqrt(u * u + v * v))
+        return cls(camera + cv.merge([u * share, v * share]), (x, y))
+
+
+class History:
+    """Blends named planes of one frame with those of the previous frame, and collects them for the next."""
+
+    def __init__(self, luma: Plane, past: Mapping[str, Plane], motion: Motion | None, weight: float) -> None:
+        """Args:
+        luma: the frame at a reduced size, by which the flow is judged.
+        past: `kept` of the previous frame.
+        motion: None at a cut.
+        weight: of the history where the flow explains the frame, 0..1.
+        """
+        self.kept: dict[str, Plane] = {"luma": luma}
+        self._past, self._motion = past, motion if weight > 0 else None
+        self._maps: dict[tuple[int, ...], FlowSampler] = {}
+        self._weights: dict[tuple[int, ...], Plane] = {}
+        if self._motion is None:
+            return
+        # This plane is filtered like the others, so it shows all the error that their history has gathered.
+        before = self._warped(past["luma"])
+        error = cv.subtract(before, luma)
+        fine, broad = np.abs(error), np.abs(wide_blur(error, 3))
+        worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
+        # What moves is resampled in each frame and loses sharpness, so its history is kept shorter.
+        speed = np.add(*cv.split(np.abs(self._motion.flow)))
+        limit = resize_linear(weight * (1 - 0.12 * np.minimum(speed / 2, 1)), luma.shape)
+        self._weight = limit * np.maximum(1 - worst * worst, 0)
+        self.kept["luma"] = blend(luma, before, self._weight, before)
+
+    def steadied(self, name: str, plane: Plane, factor: float = 1.0) -> Plane:
+        """A plane of any size, blended with its history. Neither it nor the result may be modified later.
+
+        Args:
+            factor: on the weight of the history.
+        """
+        if self._motion is not None:
+            if plane.shape not in self._weights:
+                self._weights[plane.shape] = resize(self._weight, plane.shape)
+            before = self._warped(self._past[name])
+            plane = blend(plane, before, self._weights[plane.shape] * np.float32(factor), before)
+        self.kept[name] = plane
+        return plane
+
+    def _warped(self, plane: Plane) -> Plane:
+        assert self._motion is not None
+        if plane.shape not in self._maps:
+            self._maps[plane.shape] = FlowSampler((plane.shape[0], plane.shape[1]))
+            self._maps[plane.shape].point(np.stack(cv.split(self._motion.flow)))
+        return self._maps[plane.shape].fetch_cubic(plane, np.empty_like(plane))
+
+
+def _detail(grey: Grey) -> Plane:
+    """1 where an image has more structure than its noise, and 0 where it is plain."""
+    calm = gaussian_blur(grey.astype(np.float32), 1.3)
+    slopes = cv.blur(sobel_magnitude(calm), (9, 9))
+    noise = min(float(np.quantile(slopes[::4, ::4], 0.05)), 5.0)
+    return smoothstep(slopes, 1.5 + 1.7 * noise, 6 + 2.5 * noise)
+
+
+def _camera(flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:
+    """The camera's share in a flow, on a coarse grid, [h, w, 2], and its mean where the image shows it."""
+    height, width = detail.shape
+    if min(height, width) <= 24:
+        return np.zeros((1, 1, 2), np.float32), [0.0, 0.0]
+    view = fit_camera(
+        np.moveaxis(flow[::3, ::3], 2, 0) / np.float32(3), detail[::3, ::3] + np.float32(0.003)
+    ).view
+    size = -(-height // 8), -(-width // 8)
+    places = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
+    camera = (cv.perspectiveTransform(places, view) - places) * (width, height)
+    misfit = np.abs(resize(flow, size) - camera).sum(2)
+    support = resize(detail, size) * (misfit < 0.2 + 0.5 * np.abs(camera).sum(2))
+    weights = support[..., None] / (support.sum() + 1e-3)
+    pan = (camera * weights).sum((0, 1))
+    rest = camera - pan  # zoom, roll and perspective
+    pan, rest = (part * _significance(np.sqrt((part * part * weights).sum())) for part in (pan, rest))
+    # Only the scenery at the frame's edges tells a moving camera from a person who sways before a plain wall.
+    edges = np.concatenate([support[1], support[-2], support[:, 1], support[:, -2]])
+    trust = smoothstep(edges.mean(), 0.15, 0.3)
+    return np.asarray((pan + rest) * trust, np.float32), (pan * trust).tolist()
+
+
+def _significance(speed: Plane) -> Plane:
+    return smoothstep(speed, *_STILL_PX)

@@ -1,0 +1,143 @@
+"""The compositing layer that applies a style's textures."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.light import skin_likeness
+from scenivid.effects.scene import Scene
+from scenivid.effects.textures.anchors import Anchor
+from scenivid.effects.textures.film import draw_film
+from scenivid.effects.textures.ground import PIXELS, Ground
+from scenivid.effects.textures.history import History, Motion
+from scenivid.effects.textures.parameters import Textures
+from scenivid.effects.textures.pen import draw_pen
+from scenivid.effects.textures.posterize import posterized
+from scenivid.effects.textures.screentone import draw_screentone
+from scenivid.effects.textures.wash import draw_paper, washed
+from scenivid.imaging.filters import smoothstep, to_uint8
+from scenivid.imaging.planes import Grey, Plane, cv, half_size
+from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.motion.consistency import working_size
+from scenivid.motion.dis import Dis, Effort
+
+_SOFT_PIXELS = 960 * 540
+"""Working size for frames up to 1440p with a wash or film, which have no fine detail."""
+_FLOW_SIDE = 720
+"""Long side at which optical flow is estimated, in pixels. That of `Scene` is too rough to carry lines."""
+_FINAL_WEIGHT = 0.85
+"""Factor on the history's weight for the finished frame. More would wear down the grain where it moves."""
+_HIGHLIGHTS = 0.62
+"""Luma to which `Ground.exposure` raises the brightest twentieth of a dark shot."""
+_MOST_EXPOSURE = 2.5
+
+
+@dataclass(frozen=True, eq=False)
+class Carry:
+    """What the layer remembers from one frame of a shot to the next."""
+
+    planes: dict[str, Plane]
+    """`History.kept`."""
+    grey: Grey
+    """The source at the size of the optical flow."""
+    anchor: Anchor
+    exposure: float
+    haze: float
+    colourless: float
+
+
+class Medium:
+    """Redraws the frame in the medium that a style's textures describe."""
+
+    def __init__(self, textures: Textures, ink: float, consistency: float) -> None:
+        """`ink` and `consistency` are the options of those names, 0..1."""
+        self._textures, self._ink = textures, ink
+        self._weight = 0.92 * (1 - (1 - consistency) ** 3)
+        self._flow = Dis(Effort.BRISK)
+        self._carry: Carry | None = None
+
+    def __call__(self, scene: Scene, /) -> None:
+        grey = to_uint8(resize(scene.reduced.luma, working_size(*scene.display_size, _FLOW_SIDE)))
+        textures, canvas, ground = self._textures, scene.result, self._ground(scene, grey)
+        paint = ground.image
+        if textures.posterize:
+            paint = posterized(ground, textures.posterize)
+        if textures.wash:
+            paint = washed(paint, ground, textures.wash)
+        if textures.screentone:
+            draw_screentone(canvas, scene.display_size, ground, textures.screentone)
+        elif paint is not ground.image:
+            canvas.luma[:] = cv.resize(paint.luma, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
+            for plane, out in zip(paint.chroma, canvas.chroma, strict=True):
+                out[:] = resize_linear(plane, out.shape)
+        if textures.pen and self._ink > 0:
+            draw_pen(canvas, ground, textures.pen, self._ink)
+        if textures.paper:
+            draw_paper(canvas, scene.display_size, ground, textures.paper)
+        if textures.film:
+            draw_film(canvas, ground, textures.film)
+        if textures.follow_flow:  # other patterns would be smeared
+            _steady(canvas, ground)
+        np.clip(canvas.luma, 0, 1, out=canvas.luma)
+        self._carry = Carry(
+            ground.history.kept, grey, ground.anchor, ground.exposure, ground.haze, ground.colourless
+        )
+
+    def state(self) -> object:
+        return self._carry
+
+    def restore(self, state: Carry | None, /) -> None:
+        self._carry = state
+
+    def _ground(self, scene: Scene, grey: Grey) -> Ground:
+        coarse = (self._textures.wash or self._textures.film) and math.prod(scene.display_size) <= 4 * PIXELS
+        image = _reduced(scene.result, scene.display_size, _SOFT_PIXELS if coarse else PIXELS)
+        shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
+        haze = min(shadows, 0.15)
+        exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
+        colours = np.abs(image.chroma[:, ::4, ::4]).sum(0)
+        colourless = float(smoothstep(np.quantile(colours, 0.99), 0.03, 0.012))
+        past, motion, anchor = self._carry, None, Anchor()
+        # Earlier releases stored the state of a stopped run in pixels that weren't square.
+        fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, image.chroma.shape[1:])
+        if past is not None and fits and not scene.cut:
+            motion = Motion.between(grey, past.grey, self._flow)
+            anchor = past.anchor.moved(motion)
+            # All fall quickly, so that a shot that fades in from black soon looks right.
+            exposure, haze, colourless = (
+                before + (0.02 if now > before else 0.15) * (now - before)
+                for now, before in (
+                    (exposure, past.exposure),
+                    (haze, past.haze),
+                    (colourless, past.colourless),
+                )
+            )
+        cast = 0.2 if self._textures.screentone else 0.1  # missed skin would be hatched or black
+        # The hue of nearly black pixels is noise.
+        likeness = skin_likeness(scene.small, cast) * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
+        history = History(
+            resize(image.luma, image.chroma.shape[1:]), past.planes if past else {}, motion, self._weight
+        )
+        skin = np.clip(history.steadied("skin", resize(likeness, image.chroma.shape[1:])), 0, 1)
+        return Ground(image, skin, exposure, haze, colourless, anchor, history)
+
+
+def _steady(canvas: Canvas, ground: Ground) -> None:
+    """Blend the finished frame with its history at the working size: sharp lines amplify any jitter."""
+    planes = zip((canvas.luma, *canvas.chroma), (ground.image.luma, *ground.image.chroma), strict=True)
+    for name, (plane, small) in zip(("final Y", "final Cb", "final Cr"), planes, strict=True):
+        now = resize(plane, small.shape).copy()
+        plane += resize_linear(ground.history.steadied(name, now, _FINAL_WEIGHT) - now, plane.shape)
+
+
+def _reduced(canvas: Canvas, display_size: tuple[int, int], pixels: int) -> Canvas:
+    """A copy of at most about that many square pixels, with chroma at half its size."""
+    factor = min(1.0, math.sqrt(pixels / math.prod(display_size)))
+    size = [max(1, round(side * factor)) for side in display_size]
+    chroma = np.stack([resize(plane, half_size(*size)) for plane in canvas.chroma])
+    return Canvas(np.clip(resize(canvas.luma, tuple(size)), 0, 1), chroma, canvas.matrix)

@@ -1,0 +1,1 @@
+"""Colour, filters and resampling of images, as NumPy planes and as tensors."""

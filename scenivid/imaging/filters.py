@@ -1,0 +1,92 @@
+"""Small image operations that the compositing layers share."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.resampling import resize
+
+
+def smoothstep(values: Any, low: Any, high: Any) -> Plane:
+    """0 at `low`, 1 at `high` and smooth in between; `low` may be the larger one."""
+    ramp = np.clip((np.asarray(values, np.float32) - low) / (high - low), 0, 1)
+    return np.asarray(ramp * ramp * (3 - 2 * ramp), np.float32)
+
+
+def wide_blur(image: Plane, sigma: float) -> Plane:
+    """Gaussian blur of [h, w] or [h, w, c]. Wide blurs are computed at a lower resolution."""
+    factor = max(1.0, sigma / 2)
+    size = max(1, round(image.shape[0] / factor)), max(1, round(image.shape[1] / factor))
+    small = cv.GaussianBlur(resize(image, size), (0, 0), sigma / factor, borderType=cv2.BORDER_REPLICATE)
+    return resize(small, image.shape[:2])
+
+
+def gaussian_blur(image: Plane, sigma: float) -> Plane:
+    """Gaussian blur at full resolution, with a short kernel; for a `sigma` of a few pixels."""
+    side = 2 * math.ceil(2.5 * sigma) + 1
+    return np.asarray(cv.GaussianBlur(image, (side, side), sigma, borderType=cv2.BORDER_REPLICATE))
+
+
+def sobel_magnitude(image: Plane) -> Plane:
+    """The sum of the absolute Sobel derivatives of [h, w]; a slope of 1 per pixel gives 8."""
+    across, down = (np.abs(cv.Sobel(image, -1, *axis)) for axis in ((1, 0), (0, 1)))
+    return np.asarray(across + down)
+
+
+def to_uint8(plane: Plane | Grey, gain: float = 255, offset: float = 0) -> Grey:
+    """`plane * gain + offset`, rounded and clamped to 8 bits."""
+    return np.asarray(cv.addWeighted(plane, gain, plane, 0, offset, dtype=cv2.CV_8U), np.uint8)
+
+
+def stairs(edges: Sequence[float], heights: Sequence[float], width: float) -> Plane:
+    """A lookup table for 8-bit values, [256], with a smooth step from one height to the next at each edge.
+
+    Args:
+        edges, width: where the steps are and how far they extend to either side, with 1 for level 255.
+    """
+    table = np.full(256, heights[0], np.float32)
+    for edge, step in zip(edges, np.diff(heights), strict=True):
+        table += np.float32(step) * smoothstep(np.linspace(0, 1, 256), edge - width, edge + width)
+    return table
+
+
+_THIRDS = np.full(3, 1 / 3, np.float32)
+"""A separable filter takes two thirds of the time of `cv2.blur`, which sums in float64."""
+_STRIP = 48
+"""Rows worked on at a time, so that they stay in the processor's cache."""
+
+
+def box_blur(plane: Plane, size: tuple[int, int]) -> Plane:
+    """Mean of the area of that size around each pixel, the border repeated."""
+    mean: Plane = cv.blur(plane, size, borderType=cv2.BORDER_REPLICATE)
+    return mean
+
+
+def mean3(plane: Plane, out: Plane | None = None) -> Plane:
+    """Mean of each 3×3 neighbourhood, the border repeated; [h, w] or [h, w, c]."""
+    mean: Plane = cv.sepFilter2D(plane, -1, _THIRDS, _THIRDS, dst=out, borderType=cv2.BORDER_REPLICATE)
+    return mean
+
+
+def blend(now: Plane, past: Plane, share: Plane, out: Plane | None = None) -> Plane:
+    """now + share · (past − now); `out` may be `past`."""
+    mixed: Plane = np.empty_like(past) if out is None else out
+    rows = _STRIP if past.ndim == 2 and past.shape == share.shape else len(past)
+    for top in range(0, len(past), rows):
+        part, latest = mixed[top : top + rows], now[top : top + rows]
+        np.subtract(past[top : top + rows], latest, out=part)
+        np.multiply(part, share[top : top + rows], out=part)
+        np.add(part, latest, out=part)
+    return mixed
+
+
+def weighted_sum(planes: Sequence[Plane], weights: Plane) -> Plane:
+    """Weighted sum of three planes."""
+    total = cv.addWeighted(planes[0], float(weights[0]), planes[1], float(weights[1]), 0)
+    return np.asarray(cv.addWeighted(total, 1, planes[2], float(weights[2]), 0, dst=total), np.float32)

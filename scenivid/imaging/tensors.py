@@ -1,0 +1,71 @@
+"""Small image filters that flow checks and temporal coherence share. Shapes are [N, C, H, W], float."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
+
+from scenivid.machine.lazy import functional as F
+from scenivid.machine.lazy import torch
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+
+def mean3(image: Tensor) -> Tensor:
+    """Mean of each 3×3 neighbourhood, the border repeated; sums of views, since pooling is far slower."""
+    wide = F.pad(image, (1, 1, 1, 1), mode="replicate")
+    rows = wide[..., :-2, :] + wide[..., 1:-1, :] + wide[..., 2:, :]
+    return (rows[..., :-2] + rows[..., 1:-1] + rows[..., 2:]) / 9
+
+
+def range3(image: Tensor) -> tuple[Tensor, Tensor]:
+    """Smallest and largest value of each 3×3 neighbourhood, the border repeated."""
+    wide = F.pad(image, (1, 1, 1, 1), mode="replicate")
+    bounds = []
+    for pick in (torch.minimum, torch.maximum):
+        rows = pick(pick(wide[..., :-2, :], wide[..., 1:-1, :]), wide[..., 2:, :])
+        bounds.append(pick(pick(rows[..., :-2], rows[..., 1:-1]), rows[..., 2:]))
+    return bounds[0], bounds[1]
+
+
+def gradient_square(field: Tensor) -> Tensor:
+    """|∇|² summed over the channels, forward differences, 0 at the far border: [N, 1, H, W]."""
+    dx = F.pad(field[..., :, 1:] - field[..., :, :-1], (0, 1, 0, 0))
+    dy = F.pad(field[..., 1:, :] - field[..., :-1, :], (0, 0, 0, 1))
+    return (dx.square() + dy.square()).sum(dim=1, keepdim=True)
+
+
+def slope(image: Tensor) -> Tensor:
+    """Typical change from pixel to pixel, averaged over channels and 3×3 pixels: [N, 1, H, W]."""
+    return mean3((gradient_square(image) / image.shape[1]).sqrt())
+
+
+def downsample(image: Tensor, factor: int) -> Tensor:
+    """Shrink by `factor` to means of areas; sides round up, so that nothing vanishes."""
+    height, width = image.shape[-2:]
+    return resize_area(image, (-(-height // factor), -(-width // factor)))
+
+
+def enlarge(image: Tensor, size: tuple[int, int]) -> Tensor:
+    """Linear resampling to `size` (height, width)."""
+    return F.interpolate(image, size, mode="bilinear", align_corners=False)
+
+
+def resize_area(image: Tensor, size: Sequence[int]) -> Tensor:
+    """Resize [N, C, H, W] to (height, width) by area averaging. MPS needs sizes that divide evenly."""
+    return _with_fallback(lambda x: F.interpolate(x, tuple(size), mode="area"), image)
+
+
+def sample_border(image: Tensor, grid: Tensor, mode: str = "bilinear", align_corners: bool = False) -> Tensor:
+    """`grid_sample` with border padding. Before torch 2.13, MPS lacks this padding and bicubic sampling."""
+    return _with_fallback(lambda x, at: F.grid_sample(x, at, mode, "border", align_corners), image, grid)
+
+
+def _with_fallback(operation: Callable[..., Tensor], *tensors: Tensor) -> Tensor:
+    try:
+        return operation(*tensors)
+    except RuntimeError as exc:
+        if "MPS" not in str(exc):
+            raise
+        return operation(*(tensor.cpu() for tensor in tensors)).to(tensors[0].device)

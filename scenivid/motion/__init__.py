@@ -1,0 +1,1 @@
+"""Optical flow, its confidence, the camera's motion, and histories that follow the flow."""

@@ -1,0 +1,98 @@
+"""OpenCV's dense inverse search flow (Kroeger et al. 2016): the estimator that runs on the CPU."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from enum import Enum
+from typing import TYPE_CHECKING, Any
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.imaging.planes import Grey
+from scenivid.machine import cores
+from scenivid.machine.lazy import torch
+from scenivid.pixels import luma, to_pixels
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+Field = NDArray[np.float32]
+"""(u, v) in pixels, [H, W, 2]."""
+_SMALLEST = 32
+"""Least side in pixels: below it DIS has no pyramid level left to search on."""
+
+
+class Effort(Enum):
+    """How thoroughly DIS searches."""
+
+    MEDIUM = "medium"
+    """OpenCV's preset 'medium', for measuring: end-point error 0.22 px on Middlebury RubberWhale."""
+    BRISK = "brisk"
+    """Half the gradient steps and stronger refinement, in 0.86 of the time: for motion compensation."""
+    ROUGH = "rough"
+    """OpenCV's preset 'fast': error 0.44 px in a fifth of the time."""
+
+
+class Dis:
+    """DIS flow."""
+
+    name = "dis"
+    long_side = 384
+
+    def __init__(self, effort: Effort = Effort.MEDIUM) -> None:
+        self._effort = effort
+        rough = effort is Effort.ROUGH
+        preset = cv2.DISOPTICAL_FLOW_PRESET_FAST if rough else cv2.DISOPTICAL_FLOW_PRESET_MEDIUM
+        self._search: Any = cv2.DISOpticalFlow.create(preset)
+        if effort is Effort.BRISK:
+            self._search.setGradientDescentIterations(12)
+            self._search.setVariationalRefinementDelta(10.0)
+
+    def __call__(self, first: Tensor, second: Tensor) -> Tensor:
+        """Flow from `first` to `second`, [N, 3, H, W] in [0, 1]: [N, 2, H, W] float32, same device."""
+        fields = _side_by_side(
+            [(self._effort, *pair) for pair in zip(_grey(first), _grey(second), strict=True)]
+        )
+        return _stacked(fields, first.device)
+
+    def both(self, now: Tensor, before: Tensor) -> tuple[Tensor, Tensor]:
+        """Flow from `now` to `before`, and a rough one back, which is enough to check it."""
+        pairs = list(zip(_grey(now), _grey(before), strict=True))
+        there = [(Effort.BRISK, one, other) for one, other in pairs]
+        back = [(Effort.ROUGH, other, one) for one, other in pairs]
+        fields = _side_by_side(there + back)
+        return _stacked(fields[: len(pairs)], now.device), _stacked(fields[len(pairs) :], now.device)
+
+    def between(self, first: Grey, second: Grey) -> Field:
+        """Flow from `first` to `second`, 8-bit greys [H, W]; returns [H, W, 2]."""
+        height, width = first.shape
+        flow = self._search.calc(_large_enough(first), _large_enough(second), None)
+        return np.ascontiguousarray(flow[:height, :width])
+
+
+def _side_by_side(searches: Sequence[tuple[Effort, Grey, Grey]]) -> list[Field]:
+    """Searches, one on each core: a single one would hold up a fast graphics card."""
+    with ThreadPoolExecutor(min(len(searches), cores.available())) as pool:
+        return list(pool.map(lambda search: Dis(search[0]).between(*search[1:]), searches))
+
+
+def _stacked(fields: Sequence[Field], device: torch.device) -> Tensor:
+    """[H, W, 2] each, as [N, 2, H, W]."""
+    return torch.from_numpy(np.stack(fields)).permute(0, 3, 1, 2).contiguous().to(device)
+
+
+def _grey(image: Tensor) -> Grey:
+    """8-bit luma of each frame, [N, H, W]."""
+    grey: Grey = to_pixels(luma(image.float())[:, 0]).cpu().numpy()
+    return grey
+
+
+def _large_enough(grey: Grey) -> Grey:
+    """Repeat the border where a side is too small to search."""
+    below, beside = (max(0, _SMALLEST - side) for side in grey.shape)
+    if not (below or beside):
+        return np.ascontiguousarray(grey)
+    return np.ascontiguousarray(np.pad(grey, ((0, below), (0, beside)), mode="edge"))

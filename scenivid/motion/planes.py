@@ -1,0 +1,206 @@
+"""Motion of planes on a CPU: DIS both ways at a small size, with the checks of `motion.consistency`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.imaging.colour import YCBCR_TO_RGB
+from scenivid.imaging.filters import mean3, weighted_sum
+from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.consistency import ERROR_SCALE, STILL_PX, STILL_SIDE, working_size
+from scenivid.motion.dis import Dis, Effort
+from scenivid.motion.grain import ASSUMED_CONFIDENCE
+from scenivid.motion.grain_planes import assume_motion
+from scenivid.motion.sampler import ALONG_FLOW
+
+_MISPLACED_PX = 0.35
+"""Error of the flow, in pixels, that the photometric check forgives; the same as in `motion.consistency`."""
+_LUMA_601 = np.array([0.299, 0.587, 0.114], np.float32) * 255
+
+
+@dataclass(frozen=True, eq=False)
+class MotionFrame:
+    """A source frame at the size at which motion is searched."""
+
+    rgb: Plane
+    """[3, h, w] in [0, 1]."""
+
+    @cached_property
+    def grey(self) -> NDArray[np.uint8]:
+        """Its luma, as the search wants it, [h, w]."""
+        return _grey(self.rgb)
+
+
+@dataclass(frozen=True, eq=False)
+class Match:
+    """The pixels of a frame, found in another frame."""
+
+    flow: Plane
+    """Offset of each pixel to its place in the other frame, (u, v) in pixels, [2, h, w]."""
+    moved: Plane
+    """The other frame, moved onto this one, [3, h, w]."""
+    likeness: Plane
+    """How well `moved` explains this frame, 0..1, [h, w]."""
+    found: Plane
+    """The flow before motion too small to be certain was set to 0."""
+
+
+class Matcher:
+    """Finds the pixels of frames in other frames of the same size. One thread at a time."""
+
+    def __init__(
+        self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
+    ) -> None:
+        """Args:
+        height, width: of the frames, any.
+        estimator: 'dis', or 'none', which takes nothing to move.
+        """
+        self._search = Dis(effort) if estimator == "dis" else None
+        self._check = Dis(Effort.ROUGH)
+        side = self._search.long_side if self._search else STILL_SIDE
+        self._size = working_size(height, width, side)
+        self._still_px = STILL_PX * max(self._size) / max(height, width)
+
+    def frame(self, source: Planes) -> MotionFrame:
+        """A source frame, shrunk for the motion search."""
+        small = [resize(plane, self._size) for plane in (source.luma, *source.chroma)]
+        now = np.stack([weighted_sum(small, row) for row in YCBCR_TO_RGB])
+        return MotionFrame(np.clip(now, 0, 1, out=now))
+
+    def match(self, one: MotionFrame, other: MotionFrame) -> Match:
+        """Find the pixels of `one` in `other`."""
+        if self._search is None:
+            flow = np.zeros((2, *self._size), np.float32)
+            return Match(flow, other.rgb, _likeness(one.rgb, other.rgb), flow)
+        found = _parts(self._search.between(one.grey, other.grey))
+        flow = _settled(found, self._still_px)
+        moved = _moved(other.rgb, flow)
+        return Match(flow, moved, _likeness(one.rgb, moved), found)
+
+    def motion(self, one: MotionFrame, other: MotionFrame, match: Match) -> PlaneMotion:
+        """The match of `one` in `other` as motion, checked by the flow in the other direction."""
+        flow, confidence, assumed = match.flow, match.likeness, None
+        if self._search is not None:
+            forth = _parts(self._check.between(other.grey, one.grey))
+            trip = _round_trip(flow, forth)
+            flow, assumed = assume_motion(one.rgb, other.rgb, match.moved, flow, trip)
+            confidence = confidence * trip
+            if assumed is not None:
+                confidence += assumed * (ASSUMED_CONFIDENCE - confidence)
+        return PlaneMotion(np.moveaxis(flow, 0, 2), confidence, assumed)
+
+
+class MotionAnalyser:
+    """Motion of each frame against the one before. One thread at a time."""
+
+    def __init__(
+        self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
+    ) -> None:
+        """As of `Matcher`."""
+        self._matcher = Matcher(height, width, estimator, effort)
+        self._last: MotionFrame | None = None
+
+    def step(self, source: Planes, cut: bool = False) -> PlaneMotion | None:
+        """Motion from `source` to the previous one; None at the first frame and at a cut.
+
+        Args:
+            source: the frame before stylisation; not kept.
+        """
+        now = self._matcher.frame(source)
+        before, self._last = self._last, now
+        if before is None or cut:
+            return None
+        return self._matcher.motion(now, before, self._matcher.match(now, before))
+
+    def state(self) -> State:
+        """The state, as named arrays; empty before the first frame."""
+        return {} if self._last is None else {"last": self._last.rgb}
+
+    def restore(self, state: State) -> None:
+        """Continue from what `state` returned."""
+        self._last = MotionFrame(np.array(state["last"], np.float32)) if state else None
+
+
+def _parts(flow: Plane) -> Plane:
+    """[h, w, 2] as [2, h, w]: filters take half as long on planes of their own."""
+    return np.ascontiguousarray(flow.transpose(2, 0, 1))
+
+
+def _moved(planes: Plane, flow: Plane) -> Plane:
+    """[c, h, w] sampled along a flow, [2, h, w]; the border repeated."""
+    moved = np.empty_like(planes)
+    for plane, out in zip(planes, moved, strict=True):
+        cv.remap(plane, *flow, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
+    return moved
+
+
+def _round_trip(back: Plane, forth: Plane) -> Plane:
+    """As `motion.consistency.forward_backward_check`, [2, h, w] to [h, w]."""
+    _, height, width = back.shape
+    met = _moved(forth, back)
+    square = _sum_of_squares(back)
+    error = _sum_of_squares(back + met)
+    tolerance = cv.addWeighted(square, 0.01, _sum_of_squares(met), 0.01, 0.5)
+    edge = cv.divide(_gradient_square(back), cv.addWeighted(square, 0.05, square, 0, 0.05))
+    trust = cv.exp(cv.divide(error, tolerance, scale=-1))
+    edge *= edge
+    edge += 1
+    cv.divide(trust, edge, dst=trust)
+    across = back[0] + np.arange(width, dtype=np.float32)
+    down = back[1] + np.arange(height, dtype=np.float32)[:, None]
+    inside = cv.bitwise_and(cv.inRange(across, -0.5, width - 0.5), cv.inRange(down, -0.5, height - 0.5))
+    trust *= inside != 0
+    return np.asarray(trust, np.float32)
+
+
+def _grey(image: Plane) -> NDArray[np.uint8]:
+    """RGB [3, h, w] in [0, 1] to 8-bit luma (Rec. 601), as `Dis` has it."""
+    return np.asarray(cv.convertScaleAbs(weighted_sum(list(image), _LUMA_601)), np.uint8)
+
+
+def _settled(flow: Plane, threshold_px: float) -> Plane:
+    """As `motion.consistency.zero_noise`, [2, h, w]."""
+    speed = np.sqrt(_sum_of_squares(flow))
+    return flow * np.clip(speed * np.float32(1 / threshold_px) - 1, 0, 1)
+
+
+def _likeness(image: Plane, other: Plane) -> Plane:
+    """As `motion.consistency.similarity`, RGB [3, h, w] to [h, w]."""
+    difference = image - other
+    sample = [np.abs(plane[::5, ::5] - mean3(plane)[::5, ::5]) for plane in difference]
+    residue = np.mean(sample, axis=0).reshape(-1)
+    rank = max(1, residue.size // 3) - 1
+    noise = min(float(np.partition(residue, rank)[rank]) / 0.54, 0.03)
+    np.abs(difference, out=difference)
+    error = mean3(difference[0] + difference[1] + difference[2])
+    slope = mean3(np.sqrt(_gradient_square(image)))
+    share = _MISPLACED_PX / ERROR_SCALE / np.sqrt(3)
+    excess = cv.addWeighted(error, 1 / ERROR_SCALE / 3, slope, -share, -1.5 * noise / ERROR_SCALE)
+    np.maximum(excess, 0, out=excess)
+    return np.asarray(cv.exp(cv.multiply(excess, excess, scale=-1)), np.float32)
+
+
+def _gradient_square(image: Plane) -> Plane:
+    """|∇|² summed over channels, [c, h, w] to [h, w]; forward differences, 0 at the far border."""
+    square = np.zeros(image.shape[1:], np.float32)
+    step = np.zeros_like(square)
+    for plane in image:  # flattened, because NumPy is several times slower on rows with gaps
+        np.subtract(plane.reshape(-1)[1:], plane.reshape(-1)[:-1], out=step.reshape(-1)[:-1])
+        step[:, -1] = 0
+        cv.accumulateSquare(step, square)
+        np.subtract(plane[1:], plane[:-1], out=step[:-1])
+        step[-1] = 0
+        cv.accumulateSquare(step, square)
+    return square
+
+
+def _sum_of_squares(image: Plane) -> Plane:
+    """Over channels, [c, h, w] to [h, w]."""
+    square: Plane = np.einsum("chw,chw->hw", image, image)
+    return square

@@ -1,0 +1,65 @@
+"""Warping NumPy planes along optical flow; `motion.warp` does the same for tensors."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize_linear
+from scenivid.motion.warp import CUBIC
+
+ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
+"""OpenCV's flags for sampling along a flow."""
+_SECOND = np.array([[1, -2, 1]], np.float32), np.array([[1], [-2], [1]], np.float32)
+
+
+class FlowSampler:
+    """Sampling of planes of one size along a flow field."""
+
+    def __init__(self, size: tuple[int, int], cubic: bool = True) -> None:
+        """Args:
+        size: height and width of the planes.
+        cubic: whether `fetch_cubic` will be asked for; where `fetch` looks then differs by up to 0.01 pixels.
+        """
+        self._size, self._cubic = size, cubic
+        self._shift = np.zeros((2, *size), np.float32)
+        self._bend = np.zeros((2, *size), np.float32)
+
+    def point(self, flow: Plane) -> None:
+        """Set the flow field for the next fetches: any size, (u, v) in its own pixels, [2, h, w]."""
+        height, width = flow.shape[1:]
+        scales = self._size[1] / width, self._size[0] / height
+        for part, scale, shift, bend in zip(flow, scales, self._shift, self._bend, strict=True):
+            part = part * np.float32(scale)
+            if self._cubic:
+                share = part - np.floor(part)
+                less = share - 1
+                resize_linear(cv.multiply(share, less, scale=CUBIC), self._size, bend)
+                part += cv.multiply(share * less, share + less, scale=2 * CUBIC - 1)
+            resize_linear(part, self._size, shift)
+
+    @property
+    def speed(self) -> Plane:
+        """Length of the flow, in pixels a frame, [h, w]."""
+        along, down = self._shift
+        # OpenCV's function for it depends in its last bit on where arrays lie: runs wouldn't be repeatable.
+        speed: Plane = np.sqrt(along * along + down * down)
+        return speed
+
+    def fetch(self, plane: Plane, out: Plane | None = None) -> Plane:
+        """Linear sampling, [h, w] or [h, w, c], the border repeated."""
+        fetched: Plane = cv.remap(plane, *self._shift, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
+        return fetched
+
+    def fetch_cubic(self, plane: Plane, out: Plane) -> Plane:
+        """`motion.warp`'s 'cubic' into `out`, which isn't `plane`.
+
+        On one axis, with Δ² the second difference, Catmull-Rom at a fraction f between pixels is linear
+        sampling of p − ½·f(1 − f)·Δ²p. Neighbours move alike, so that Δ² may as well be taken afterwards.
+        Keys' cubic with any −a has −a for ½, and samples at f + (−2a − 1)·f(1 − f)(1 − 2f).
+        """
+        self.fetch(plane, out)
+        for second, bend in zip(_SECOND, self._bend, strict=True):
+            cv.accumulateProduct(cv.filter2D(out, -1, second, borderType=cv2.BORDER_REPLICATE), bend, out)
+        return out

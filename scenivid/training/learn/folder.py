@@ -1,0 +1,142 @@
+"""The folder of a `styles learn` run: its inputs, the time spent so far, and runs of earlier releases."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import logging
+import shutil
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import torch
+from PIL import Image
+
+from scenivid.errors import ConfigError, DataError
+from scenivid.machine.atomic import whole
+from scenivid.training.data.images import Entry
+from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS
+from scenivid.training.recipe import load_recipe
+from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint, save_checkpoint
+from scenivid.training.run.record import to_dict
+from scenivid.training.style.examples import reduced
+from scenivid.training.style.program import StyleProgram
+from scenivid.training.style.recipe import Recipe
+
+_log = logging.getLogger(__name__)
+_STATE = "learn.json"
+_EARLIER = "earlier"
+"""Folder that keeps the checkpoint and the style of a run that an earlier release began."""
+
+
+class RunFolder:
+    """A new or a stopped run.
+
+    Args:
+        inputs, options: what the run is made from. The files may have moved, but must not have changed.
+        began: `time.monotonic()` when this command began.
+
+    Raises:
+        ConfigError: the folder contains a run with other inputs or options.
+    """
+
+    def __init__(self, path: Path, inputs: Sequence[Path], options: tuple[object, ...], began: float) -> None:
+        self.path, self._began = path, began
+        contents = sorted(hashlib.sha256(file.read_bytes()).hexdigest() for file in inputs)
+        self._digest = hashlib.sha256(repr((contents, options)).encode()).hexdigest()[:20]
+        self._checkpoint = read_checkpoint(path / CHECKPOINT) if (path / CHECKPOINT).is_file() else None
+        state: dict[str, Any] = {}
+        if self._checkpoint is not None and self._checkpoint["recipe"].get("program") == "learn":
+            state = self._keep_earlier(self._checkpoint, inputs)
+        elif self._checkpoint is not None:
+            state = self._read_state()
+        self._before = float(state.get("seconds", 0.0))
+        self.minutes = float(state.get("minutes", 0.0))
+        """The time limit of the last command."""
+        earlier = sorted((path / _EARLIER).glob("*.safetensors")) if self._checkpoint else []
+        self.teacher = str(earlier[0]) if earlier else None
+        """The style that an earlier release has learnt so far."""
+
+    def spent(self) -> float:
+        """Seconds spent on the run, over all commands."""
+        return self._before + time.monotonic() - self._began
+
+    def save(self, minutes: float) -> None:
+        """Record the inputs, the time spent and the time limit."""
+        with whole(self.path / _STATE) as part:
+            state = {"inputs": self._digest, "seconds": round(self.spent(), 1), "minutes": minutes}
+            part.write_text(json.dumps(state), encoding="utf-8")
+
+    def clear(self, name: str) -> None:
+        """Remove the numbered images that an earlier command has copied into a subfolder."""
+        for stale in list((self.path / name).rglob("[0-9][0-9][0-9][0-9].[jp][pn]g")):
+            stale.unlink()
+
+    def copy_images(self, name: str, entries: Sequence[Entry], most: int) -> None:
+        """Fill a subfolder with up to `most` of the images, at the inference size, unless the run resumes.
+
+        Raises:
+            DataError: none can be decoded.
+        """
+        folder = self.path / name
+        if self._resumes and folder.is_dir():
+            return
+        self.clear(name)
+        for number, entry in enumerate(entries[:: -(-len(entries) // most)]):
+            try:
+                pixels = (255 * reduced(entry, Recipe.paint) + 0.5).astype("uint8").transpose(1, 2, 0)
+            except DataError as exc:
+                _log.warning("%s; skipped", exc)
+                continue
+            with whole(folder / f"{number:04d}.jpg") as part:
+                Image.fromarray(pixels).save(part, "JPEG", quality=97, subsampling=0)
+
+    def recipe(self, new: Callable[[], Recipe]) -> Recipe:
+        """The recipe that the run began with, pointing into this folder; `new()` for a new run."""
+        if not self._resumes:
+            return new()
+        begun = load_recipe(Recipe, self.path / "recipe.toml")
+        folders = {"pairs": PAIRS} if begun.pairs else {"photos": PHOTOS, "examples": EXAMPLES}
+        here: dict[str, Any] = {key: self.path / name for key, name in folders.items()}
+        return replace(begun, teacher=self.teacher or begun.teacher, **here)
+
+    def adopt(self, program: StyleProgram) -> None:
+        """Make the checkpoint fit the program: the folder may have moved, or be of an earlier release."""
+        if self._checkpoint is not None and self._resumes:
+            with whole(self.path / CHECKPOINT) as part:
+                torch.save(self._checkpoint | {"recipe": to_dict(program.recipe)}, part)
+            return
+        self.save(self.minutes)
+        if self._checkpoint is not None:  # the log and the step count continue
+            save_checkpoint(program, program.recipe, self._checkpoint["step"], self.path / CHECKPOINT)
+
+    @property
+    def _resumes(self) -> bool:
+        return self._checkpoint is not None and self._checkpoint["recipe"].get("program") == "style"
+
+    def _read_state(self) -> dict[str, Any]:
+        try:
+            state = dict(json.loads((self.path / _STATE).read_text(encoding="utf-8")))
+        except (OSError, ValueError, TypeError):
+            state = {}
+        if state.get("inputs") != self._digest:
+            raise self._another_run()
+        return state
+
+    def _keep_earlier(self, checkpoint: dict[str, Any], inputs: Sequence[Path]) -> dict[str, Any]:
+        """Earlier releases trained a lite network. What it has learnt becomes the teacher."""
+        names = {Path(name.replace("\\", "/")).name for name in checkpoint["recipe"]["pictures"]}
+        if not names <= {file.name for file in inputs}:
+            raise self._another_run()
+        if not (self.path / _EARLIER / CHECKPOINT).is_file():
+            for file in (*self.path.glob("*.safetensors"), self.path / CHECKPOINT):
+                with whole(self.path / _EARLIER / file.name) as part:
+                    shutil.copyfile(file, part)
+        _log.info("%s was begun by an earlier release, and continues with the current network", self.path)
+        return {"seconds": checkpoint["state"]["clock"]["spent"]}
+
+    def _another_run(self) -> ConfigError:
+        return ConfigError(f"{self.path} contains a run with other images or options; choose another --out")

@@ -1,0 +1,270 @@
+"""`scenivid styles learn`: copies the inputs into the run's folder, chooses a recipe and runs `train style`.
+
+learnt = learn_style([Path("a.jpg"), Path("b.jpg")], LearnSettings("mine", minutes=3))
+print(learnt.usage)
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import shutil
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Literal
+
+import torch
+
+from scenivid.errors import ConfigError, listed
+from scenivid.machine.atomic import whole
+from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
+from scenivid.styles.offered import check_name, spelled
+from scenivid.styles.places import installed_file, models_dir
+from scenivid.styles.zoo import entries
+from scenivid.training.data.images import Entry
+from scenivid.training.learn.folder import RunFolder
+from scenivid.training.learn.gather import Material, gather
+from scenivid.training.learn.measure import measure, measure_flicker, painter
+from scenivid.training.learn.recipe import EXAMPLES, PHOTOS, for_examples
+from scenivid.training.run.log import save_png
+from scenivid.training.run.loop import Progress
+from scenivid.training.style.examples import MOST
+from scenivid.training.style.recipe import ANCHOR, Recipe
+from scenivid.training.style.run import check_style, fit, prepare, write_style
+
+_log = logging.getLogger(__name__)
+
+_GAP = 2
+"""White pixels between the rows of a sheet."""
+_FLICKER_COST, _FLICKER_SHARE = 1.0, 0.1
+"""Time for measuring flicker, relative to measuring images; and its largest share of the whole time."""
+_SHEET_EVERY_S = 60.0
+_MOST_PHOTOS = 64
+"""Photographs that are trained on. The anchor keeps the network general, so more would add little."""
+
+
+@dataclass(frozen=True)
+class LearnSettings:
+    """Settings of a training run, besides the pictures."""
+
+    name: str
+    """Name under which `--style` will find the style."""
+    minutes: float = 3.0
+    """Minutes for the whole run."""
+    start: str | None = None
+    """The style to build on; None for the nearest built-in one."""
+    photos: Path | None = None
+    """A folder of photographs, or a video; None takes what is at hand."""
+    ink: Literal["learn", "off"] = "learn"
+    licence: str = ""
+    """Licence of the style, for its card; empty if unknown."""
+    out: Path | None = None
+    """Folder of the run; None: runs/NAME."""
+    seed: int = 0
+    skin: Literal["keep", "restyle"] = "keep"
+    """Whether skin tones are protected from the colours of the examples."""
+
+    def __post_init__(self) -> None:
+        if not self.minutes > 0:
+            raise ConfigError(f"minutes must be above 0, got {self.minutes}")
+
+    @property
+    def folder(self) -> Path:
+        """Folder of the run."""
+        return self.out or Path("runs") / self.name
+
+
+@dataclass(frozen=True)
+class Learnt:
+    """A style that was learnt."""
+
+    path: Path
+    """The file, also kept under its name."""
+    sheet: Path
+    figures: Mapping[str, Any]
+    notes: tuple[str, ...]
+    usage: str
+    """A command that uses it."""
+
+
+Tell = Callable[[float, float], None]
+"""Called with the seconds spent and the seconds allowed."""
+
+
+def learn_style(
+    pictures: Sequence[Path], settings: LearnSettings, tell: Tell | None = None, began: float | None = None
+) -> Learnt:
+    """Learn a look from 1 to 500 pictures; the same call again resumes a stopped run.
+
+    OUT/sheet.png shows the progress every minute. However it ends, the latest model is kept under the name.
+
+    Args:
+        settings: `minutes` are all that it takes, gathering and measuring included.
+        began: `time.monotonic()` when the minutes began; None for now.
+
+    Raises:
+        ConfigError: the name is taken or none, there is no such start, or OUT holds another run.
+        DataError: no usable pictures or photographs.
+        DependencyError: the extra `train` isn't installed.
+        DivergedError: the training broke down.
+        Cancelled: Ctrl-C or SIGTERM; the latest model is kept.
+    """
+    began = time.monotonic() if began is None else began
+    start, folder = checked_start(settings), settings.folder
+    material = gather(pictures, settings.photos, folder / "photos")
+    for note in material.notes:
+        _log.warning("%s", note)
+    options = start, settings.ink, settings.skin, settings.seed, settings.photos and settings.photos.name
+    run = RunFolder(folder, (*material.pictures, *material.held_pictures), options, began)
+    run.copy_images(EXAMPLES, [Entry(path, path.name) for path in material.pictures], MOST)
+    run.copy_images(PHOTOS, material.photos, _MOST_PHOTOS)
+    recipe = run.recipe(lambda: for_examples(folder, run.teacher or start, settings.ink == "learn"))
+    names = [path.name for path in material.pictures]
+    recipe = replace(
+        recipe,
+        description=f"Learnt from {len(names)} picture{'s' if len(names) > 1 else ''}: {listed(names, 12)}",
+        data=(
+            f"pictures: {listed(names, 12)}; licence: {settings.licence or 'not given'}",
+            f"content: {material.told}",
+        ),
+    )
+    eye, measuring = load_efficientnet(), time.monotonic()
+    figures, rows = measure(material, {"start": painter(recipe.teacher or recipe.start or ANCHOR)}, eye)
+    measure_s = time.monotonic() - measuring
+    clip = material.clip if _FLICKER_COST * measure_s < _FLICKER_SHARE * 60 * settings.minutes else None
+
+    def evaluate(style: Path) -> None:
+        latest, new = measure(material, {"learnt": painter(str(style))}, eye, photographs=False)
+        figures.update(latest)
+        with whole(folder / "sheet.png") as part:  # photographs, start, learnt style, examples
+            save_png(torch.cat([rows[:, : 2 * (rows.shape[1] + _GAP) // 3], new], 1), part)
+
+    limits = "Learnt in minutes: the palette, tone, flatness and lines of the images, not their brushwork."
+    reserve_s = measure_s * (1 + _FLICKER_COST * (clip is not None))
+    card = {"limits": limits, "notes": "; ".join(material.notes)}
+    style = train_style(run, recipe, settings, reserve_s, tell, card, evaluate)
+    evaluate(style)
+    return finished(style, settings, _figures(figures, material, clip, style), material.notes)
+
+
+def checked_start(settings: LearnSettings) -> str | None:
+    """The style to build on, after checking it and the new name.
+
+    Raises:
+        ConfigError: the name is taken or invalid, or there is no such style.
+    """
+    check_free(settings.name)
+    start = spelled(settings.start) if settings.start else None
+    if start is not None:
+        check_style(start)
+    return start
+
+
+def train_style(
+    run: RunFolder,
+    recipe: Recipe,
+    settings: LearnSettings,
+    reserve_s: float,
+    tell: Tell | None,
+    card: Mapping[str, str],
+    show: Callable[[Path], object],
+) -> Path:
+    """Train until `reserve_s` seconds of the time limit are left, and install the style.
+
+    Args:
+        card: fields of the model card.
+        show: called every minute with the latest style file.
+    """
+    recipe = replace(
+        recipe,
+        run=replace(recipe.run, seed=settings.seed),
+        skin=float(settings.skin == "keep"),
+        name=settings.name,
+        licence=settings.licence,
+    )
+    style, total = run.path / f"{settings.name}.safetensors", 60 * settings.minutes
+    until = time.monotonic() + total - reserve_s - run.spent()
+    if until <= time.monotonic() and settings.minutes <= run.minutes and style.is_file():
+        _log.warning(
+            "nothing more was learnt: of %g minutes, %.1f were already used; raise --minutes to continue",
+            settings.minutes, run.spent() / 60,
+        )  # fmt: skip
+        return style
+    program, shown_at = prepare(recipe, run.path, until), time.monotonic()
+    run.adopt(program)
+    command = f"scenivid styles learn{' --pairs' * bool(recipe.pairs)} --name {settings.name}"
+
+    def export(step: int) -> None:
+        write_style(program, style, step, f"{command} --minutes {settings.minutes:g}", **card)
+        install(style, settings.name)
+        run.save(settings.minutes)
+
+    def progress(now: Progress) -> None:
+        nonlocal shown_at
+        if tell is not None:
+            tell(min(run.spent(), total), total)
+        if shown_at + _SHEET_EVERY_S < time.monotonic() < until - _SHEET_EVERY_S / 2:
+            export(now.step)
+            show(style)
+            shown_at = time.monotonic()
+
+    fit(program, run.path, until, progress, export)
+    return style
+
+
+def finished(style: Path, settings: LearnSettings, figures: dict[str, Any], notes: Sequence[str]) -> Learnt:
+    """Write the figures into the model card and beside it, and install the style."""
+    network, card = load_checkpoint(style)
+    save_checkpoint(style, network, replace(card, figures=figures), torch.float16)
+    install(style, settings.name)
+    (style.parent / "figures.json").write_text(json.dumps(figures, indent=1), encoding="utf-8")
+    usage = f"scenivid stylize in.mp4 out.mp4 --style {settings.name}"
+    return Learnt(style, style.parent / "sheet.png", figures, tuple(notes), usage)
+
+
+def check_free(name: str) -> str:
+    """`name`, if a learnt style may have it.
+
+    Raises:
+        ConfigError: it is another style's, or can't name any.
+    """
+    check_name(name)
+    taken = next(
+        (one for one in entries() if one.name == name and one.place not in ("installed", "preset")), None
+    )
+    if taken is not None:
+        raise ConfigError(f"{name} is an {taken.place} style: choose another --name")
+    return name
+
+
+def install(style: Path, name: str) -> None:
+    """Keep a style under its name, where `--style` finds it.
+
+    Raises:
+        ConfigError: what is there wasn't learnt.
+    """
+    present = installed_file(f"{name}.safetensors")
+    if present.is_file() and not read_card(present).recipe.startswith("scenivid styles learn"):
+        raise ConfigError(f"{present} was not created by `styles learn`: choose another --name")
+    with whole(models_dir() / present.name) as part:
+        shutil.copyfile(style, part)
+
+
+def _figures(
+    measured: Mapping[str, Mapping[str, float]], material: Material, clip: Path | None, style: Path
+) -> dict[str, Any]:
+    figures: dict[str, Any] = {
+        f"{key}_{name}": round(value, 4) for name, values in measured.items() for key, value in values.items()
+    }
+    flicker = None if clip is None else measure_flicker(clip, style)
+    if flicker is not None:
+        figures["e_warp_over_source"] = round(flicker, 3)
+    figures["held_out"] = (
+        f"{len(material.held_pictures)} pictures, {len(material.held_photos)} photographs"
+        if material.held_out
+        else f"{len(material.held_photos)} photographs; pictures are those learnt from"
+    )
+    return figures

@@ -1,0 +1,174 @@
+"""Painted stand-ins for people, and models that know where they are."""
+
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people import face as mesh
+from scenivid.effects.people import tracking
+from scenivid.effects.people.geometry import View, ellipse
+from scenivid.effects.scene import Scene
+from scenivid.motion.dis import Dis, Effort
+from scenivid.perception import people_parser as parts
+from scenivid.pixels import Clip
+
+MEAN = np.loadtxt(Path(__file__).with_name("mean_face.txt")).reshape(468, 3) / 100
+BEARD = [*mesh.JAW[3:18], 436, 327, 98, 216]
+WALL, HAIR, BEARD_COLOUR, LENS = (0.3, 0.55, 0.6), (0.1, 0.12, 0.25), (0.2, 0.2, 0.08), (0.8, 0.72, 0.4)
+STUBBLE = (0.72, 0.8, 0.9)
+
+
+@dataclass(frozen=True)
+class Actor:
+    x: float = 100
+    y: float = 85
+    unit: float = 36
+    skin: tuple = (0.85, 0.65, 0.55)
+    opened: tuple = (1, 1)
+    gaze: float = 0
+    yaw: float = 0
+    wears: str = ""
+    shirt: tuple = (0.7, 0.1, 0.6)
+    stripes: tuple | None = None
+    jaw: float = 0
+
+    @property
+    def face(self):
+        cos, sin = np.cos(self.yaw), np.sin(self.yaw)
+        points = MEAN @ np.array([[cos, 0, sin], [0, 1, 0], [-sin, 0, cos]]) * self.unit
+        points[MEAN[:, 1] > (MEAN[13, 1] + MEAN[14, 1]) / 2 + 0.02, 1] += self.jaw * self.unit
+        points[mesh.MOUTH_BOTTOM[1:-1], 1] = points[mesh.MOUTH_TOP[1:-1], 1] + self.jaw * self.unit
+        points += np.array([self.x, self.y, 0])
+        eyes = []
+        for ring, opened in zip(mesh.EYE_RINGS, self.opened, strict=True):
+            lids = points[ring, :2]
+            iris = lids.mean(0) + np.array([self.gaze * self.unit, 0])
+            lids[9:, 1] += (lids[1:8, 1] - lids[9:, 1]) * (1 - opened)
+            eyes.append(np.vstack([lids, iris]))
+        return mesh.Face(points, np.array(eyes))
+
+    def paint(self, image):
+        face, skin = self.face, np.array(self.skin)
+        points = face.points[:, :2]
+
+        def fill(outline, colour):
+            cv2.fillPoly(image, [np.int32(outline * 16)], np.multiply(colour, 255).tolist(), cv2.LINE_AA, 4)
+
+        def line(path, colour, width):
+            colour = np.multiply(colour, 255).tolist()
+            cv2.polylines(image, [np.int32(path * 16)], False, colour, width, cv2.LINE_AA, 4)
+
+        def oval(x, y, width, height):
+            return ellipse((x, y), width, height) * self.unit + np.array([self.x, self.y])
+
+        fill(oval(0, 4.2, 2, 2), self.shirt)
+        for y in (3.0, 3.6) if self.stripes else ():
+            fill(oval(0, y, 1.4, 0.15), self.stripes)
+        fill(oval(0, -0.4, 1.4, 1.4), HAIR)
+        fill(oval(0, 1.7, 0.6, 0.9), self.shirt if self.wears == "turtleneck" else skin * 0.9)
+        fill(points[mesh.OVAL], HAIR if self.wears == "back" else skin)
+        if self.wears == "back":
+            return
+        if self.wears == "moustache":  # with stubble, which the parser doesn't tell from it
+            fill(oval(0, 1.35, 0.55, 0.42), skin * STUBBLE)
+            fill(oval(0, 0.88, 0.5, 0.12), BEARD_COLOUR)
+        if self.wears == "beard":
+            fill(points[BEARD], BEARD_COLOUR)
+        for x in (-0.52, 0.52) if "glasses" in self.wears else ():
+            square = np.array([(-1, -1), (1, -1), (1, 1), (-1, 1)]) * (0.42, 0.3) + (x, 0.08)
+            lens = (
+                square * self.unit + (self.x, self.y) if "square" in self.wears else oval(x, 0.08, 0.42, 0.36)
+            )
+            fill(lens, LENS)
+        fill(points[mesh.LIP_TOP + mesh.LIP_BOTTOM[::-1]], skin * (0.9, 0.65, 0.7))
+        fill(points[mesh.MOUTH_TOP + mesh.MOUTH_BOTTOM[::-1]], skin * 0.15)
+        for path in (mesh.MOUTH_TOP, [60, 2, 290], *mesh.BROW_TOPS):
+            line(points[path], skin * 0.3, 1)
+        for eye in face.eyes:
+            fill(np.vstack([eye[:9], eye[15:8:-1]]), skin * 0.15)
+        for x in (-0.52, 0.52):
+            if self.wears == "sunglasses":
+                fill(oval(x, 0.05, 0.45, 0.36), (0.03, 0.03, 0.03))
+        if self.wears in ("mask", "hand"):
+            fill(
+                oval(0, 1.15, 0.9, 0.7 if self.wears == "mask" else 0.3),
+                skin if self.wears == "hand" else (0.6, 0.8, 0.9),
+            )
+
+
+class Studio:
+    """Films actors, and takes the place of the models."""
+
+    def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
+        self.size, self.noise, self.actors = size, noise, ()
+        self.random = np.random.default_rng(0)
+        self.parsed, self.light, self.previous = 0, 1.0, None
+        monkeypatch.setattr(tracking, "detect", self.detect)
+        monkeypatch.setattr(tracking, "locate", self.locate)
+        monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)
+
+    def scene(self, *actors, cut=False, grain=0):
+        self.actors = actors
+        image = np.full((*self.size, 3), np.multiply(WALL, 255), np.uint8)
+        for actor in actors:
+            actor.paint(image)
+        image = np.uint8(
+            (image * self.light + self.random.normal(0, grain, image.shape)).round().clip(0, 255)
+        )
+        source = Canvas.of(Clip(np.ascontiguousarray(image.transpose(2, 0, 1)[None]), (Fraction(0),)))
+        scene = Scene(
+            source, source.copy(), cut, previous=None if cut else self.previous, flow=Dis(Effort.ROUGH)
+        )
+        self.previous = scene.grey
+        return scene
+
+    def detect(self, models, source, tiles):
+        views = [
+            View.square(np.array([one.x, one.y + 0.4 * one.unit]), 4 * one.unit, 192)
+            for one in self.actors
+            if one.wears != "back"
+        ]
+        return views if tiles else []
+
+    def locate(self, models, source, view):
+        actor = self.nearest(view.to_frame(np.array([0.5, 0.4])))
+        if actor is None:
+            return MEAN, -20.0
+        return actor.face.points + self.random.normal(0, self.noise, (468, 3)) + self.random.normal(
+            0, self.noise, 3
+        ), 20.0
+
+    def with_eyes(self, models, source, points):
+        eyes = self.nearest(points[168, :2]).face.eyes
+        return mesh.Face(points, eyes + self.random.normal(0, self.noise, eyes.shape))
+
+    def nearest(self, place):
+        near = [
+            (np.hypot(one.x - place[0], one.y - place[1]) / one.unit, index)
+            for index, one in enumerate(self.actors)
+            if one.wears != "back"
+        ]
+        return self.actors[min(near)[1]] if near and min(near)[0] < 1.2 else None
+
+    def parser(self, rgb):
+        """Classify by colour, with the colours that the actors were painted in."""
+        known = [
+            (WALL, parts.BACKGROUND),
+            (HAIR, parts.HAIR),
+            ((0.6, 0.8, 0.9), parts.CLOTHES),
+            (BEARD_COLOUR, parts.FACIAL_HAIR),
+        ]
+        known += [(LENS, parts.GLASSES), ((0.03, 0.03, 0.03), parts.GLASSES), ((0, 0, 0), parts.BACKGROUND)]
+        for actor in self.actors:
+            known += [(colour, parts.CLOTHES) for colour in (actor.shirt, actor.stripes or actor.shirt)]
+            known += [(np.multiply(actor.skin, share), parts.SKIN) for share in (1, 0.9, 0.6, 0.3, 0.15)]
+            known += [(np.multiply(actor.skin, STUBBLE), parts.FACIAL_HAIR)] * (actor.wears == "moustache")
+        colours, classes = zip(*known, strict=True)
+        small = cv2.medianBlur(np.ascontiguousarray(rgb), 3)[1::2, 1::2, None] / self.light
+        found = np.array(classes)[abs(small - np.array(colours)).sum(3).argmin(2)]
+        self.parsed += 1
+        return np.array([cv2.blur(np.float32(found == part), (3, 3)) for part in range(7)])

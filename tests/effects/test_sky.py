@@ -1,0 +1,236 @@
+"""What the sky and glow layers draw."""
+
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+import pytest
+from landscapes import OVERCAST, as_bytes, by_colour, canvas, drawn, landscape
+
+import scenivid
+from scenivid.effects import layers
+from scenivid.effects.light import Glow
+from scenivid.effects.scene import Scene
+from scenivid.effects.sky.clouds import Cloud, paint_cloud
+from scenivid.effects.sky.layer import NO_SKY, Sky
+from scenivid.effects.sky.layout import Layout, compose
+from scenivid.effects.sky.matte import sky_matte
+from scenivid.effects.sky.painted import PaintedSky
+from scenivid.effects.sky.palettes import hour_of
+from scenivid.effects.sky.pose import Pose
+from scenivid.effects.sky.view import View
+from scenivid.errors import InputError
+
+HILLS = landscape(180, 320)
+SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
+
+
+def played(frames, **options):
+    settings = scenivid.StylizeSettings(style="none", device="cpu", **options)
+    return np.array([pixels for pixels, _ in scenivid.frames(map(as_bytes, frames), settings)]) / 255
+
+
+def test_the_hours_differ_and_the_ground_follows():
+    day, dusk, night = (drawn(Sky(hour, by_colour), HILLS)[0] for hour in ("day", "dusk", "night"))
+    red, _, blue = np.median(day[:20], axis=(0, 1))
+    assert blue > red + 0.3
+    red, _, blue = dusk[60:80].mean(axis=(0, 1))
+    assert red > blue + 0.1
+    assert night[:80].mean() < 0.5 * day[:80].mean()
+    assert night[130:].mean() < 0.5 * day[130:].mean()
+    assert 1 < day[140:].mean() / HILLS[140:].mean() < 1.5  # dull ground gets sunshine
+
+
+@pytest.mark.parametrize(
+    ("colour", "hour"),
+    [(OVERCAST, "day"), ((0.1, 0.25, 0.6), "day"), ((0.9, 0.55, 0.3), "dusk"), ((0.03, 0.05, 0.12), "night")],
+)
+def test_auto_reads_the_time_of_day(colour, hour):
+    assert hour_of(np.array([colour], np.float32)) == hour
+
+
+@pytest.mark.parametrize("side", [-1, 1])
+def test_the_sun_is_on_the_brighter_side_and_the_main_cloud_where_the_sky_is_open(side):
+    rgb = HILLS * (0.9 + 0.1 * side * np.linspace(-1, 1, 320, dtype=np.float32))[:, None]
+    sky = (HILLS[..., 2] > 0.8) * (side * np.linspace(-1, 1, 320) > 0.2)
+    layout = compose(rgb, sky.astype(np.float32), Fraction(0))
+    assert layout.sun == side
+    assert layout.tower * side > 0.1
+
+
+def test_each_shot_has_its_own_sky():
+    sky = (HILLS[..., 2] > 0.8).astype(np.float32)
+    assert len({compose(HILLS, sky, Fraction(time)).seed for time in (0, 0, 2, 5)}) == 3
+
+
+@pytest.mark.parametrize("kind", ["cumulus", "stratus", "cirrus"])
+def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(kind):
+    cloud = Cloud(kind, 3, 0, 0, 0.3, 0.12)
+    small, large = (paint_cloud(cloud, (60 * scale, 120 * scale), 1)[1] for scale in (1, 4))
+    assert large.max() > 0.3
+    assert np.abs(cv2.resize(large, (120, 60), interpolation=cv2.INTER_AREA) - small).mean() < 0.03
+    assert max(large[0].max(), large[-1].max(), large[:, 0].max(), large[:, -1].max()) < 0.02
+
+
+def test_the_matte_keeps_a_wire_that_the_segmenter_misses_and_leaves_no_fringe():
+    rgb = landscape(540, 960)
+    rgb[100] = 0.2
+    scene = Scene(canvas(rgb), canvas(rgb))
+    probability = cv2.resize(by_colour(scene.small)[0], scene.small.shape[1::-1])
+    assert probability[50].min() > 0.95
+    alpha = sky_matte(scene.source, scene.small, probability).alphas[0]
+    assert alpha[100].max() < 0.2
+    assert alpha[104:250].min() > 0.99
+    night, _ = drawn(Sky("night", by_colour), rgb)
+    true = np.clip((rgb[..., 2] - 0.25) / 0.69, 0, 1)
+    mixed = (true > 0.1) & (true < 0.9) & (np.arange(540) > 200)[:, None]
+    above = np.roll(night, 3, axis=0)
+    assert (night[mixed].mean(axis=1) - above[mixed].mean(axis=1)).max() < 0.1
+
+
+def test_without_a_sky_the_frame_is_kept_and_a_note_says_so():
+    ground = HILLS[120:]
+    result, notes = drawn(Sky("day", by_colour), ground)
+    assert np.array_equal(as_bytes(result), as_bytes(ground))
+    assert notes == [NO_SKY]
+
+
+@pytest.mark.parametrize("hour", ["day", "dusk", "night"])
+def test_light_changes_every_skin_tone_by_the_same_factor(hour):
+    gains = []
+    for skin in SKINS:
+        rgb = HILLS.copy()
+        rgb[70:150, 130:190] = skin
+        gains.append(drawn(Sky(hour, lambda _: by_colour(HILLS)), rgb)[0][120, 160] / skin)
+    assert np.ptp(gains, axis=0).max() < 0.04
+    assert hour != "day" or np.abs(np.array(gains) - 1).max() < 0.02
+
+
+def test_glow_spreads_highlights_and_leaves_even_areas_alone():
+    rgb = np.full((90, 160, 3), 0.2, np.float32)
+    rgb[30:60, 20:50] = 1
+    weak, strong = (drawn(Glow(strength), rgb)[0] for strength in (0.4, 1.0))
+    assert strong[45, 52, 0] > weak[45, 52, 0] > 0.22
+    assert np.abs(strong[:, 110:] - 0.2).max() < 0.003
+
+
+def test_a_sky_that_comes_into_view_fades_in(segmenter):
+    tall = landscape(400, 160, skyline=0.4)
+    tops = [*range(190, 100, -6), *[100] * 16]
+    corner = played((tall[top : top + 90] for top in tops), sky="night")[:, :5, :, 0].mean(axis=(1, 2))[9:]
+    assert corner[0] > 0.3
+    assert corner[-1] < 0.2
+    assert np.abs(np.diff(corner)).max() < 0.06
+
+
+def test_the_sky_fades_to_black_with_the_footage(segmenter):
+    levels = np.linspace(1, 0, 12)
+    means = played((HILLS[::2, ::2] * level for level in levels), sky="day").mean(axis=(1, 2, 3))
+    assert np.diff(means).max() < 0.01
+    assert means[-1] < 0.01
+
+
+def test_sensor_noise_does_not_move_the_sky_or_its_matte(segmenter):
+    noise = np.random.default_rng(0)
+    frames = played((HILLS + noise.normal(0, 0.008, HILLS.shape) for _ in range(8)), sky="day")
+    assert np.abs(np.diff(frames[:, :85], axis=0)).mean() < 0.001
+
+
+def test_the_users_painting_is_shown_upright(tmp_path):
+    painting = np.zeros((200, 400, 3), np.uint8)
+    painting[:, :200, 2], painting[:, 200:, 0], painting[150:, :, 1] = 255, 255, 255
+    cv2.imwrite(str(tmp_path / "sky.png"), painting)
+    result, _ = drawn(Sky(tmp_path / "sky.png", by_colour), HILLS)
+    assert result[10, 40] == pytest.approx((1, 0, 0), abs=0.02)
+    assert result[10, 280] == pytest.approx((0, 0, 1), abs=0.02)
+    assert result[84, 40] == pytest.approx((1, 1, 0), abs=0.02)
+
+
+@pytest.mark.parametrize(
+    ("shape", "message"),
+    [
+        (None, "keep, auto, day"),
+        ((), "damaged"),
+        ((16, 32, 3), "at least 256x128"),
+        ((900, 260, 3), "between 1:2 and 12:1"),
+        ((200, 400, 4), "transparent"),
+    ],
+)
+def test_an_unusable_sky_file_is_refused_before_any_work(clip, tmp_path, segmenter, shape, message):
+    file = tmp_path / "sky.png"
+    if shape is not None:
+        file.write_bytes(
+            cv2.imencode(".png", np.full(shape, 99, np.uint8))[1].tobytes() if shape else b"\x89PNG"
+        )
+    before = set(tmp_path.iterdir())
+    with pytest.raises(InputError, match=message):
+        scenivid.stylize(clip, tmp_path / "out.mp4", scenivid.StylizeSettings(style="none", sky=str(file)))
+    assert set(tmp_path.iterdir()) == before
+
+
+def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
+    with av.open(Path(__file__).parents[2] / "examples" / "clip.mp4") as file:
+        rgb = next(file.decode(video=0)).to_ndarray(format="rgb24", width=320, height=180) / 255
+    top = played([rgb], sky="auto")[0, :25]
+    assert np.median(rgb[:25, :, 2] - rgb[:25, :, 0]) < 0.15
+    assert np.median(top[..., 2] - top[..., 0]) > 0.4
+
+
+@pytest.mark.parametrize("size", [(1, 1), (2, 2), (9, 17), (3, 700), (700, 5), (111, 63)])
+@pytest.mark.parametrize("share", [0.5, 1.0])
+def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
+    def upper(rgb):
+        return (np.linspace(0, 1, 16)[:, None] <= share) * np.ones((16, 16), np.float32), True
+
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: upper)
+    frames = played([np.full((*size, 3), 0.9)] * 2, sky="night", glow=1.0)
+    assert frames.shape == (2, *size, 3)
+    assert frames[:, 0].mean() < 0.6
+
+
+@pytest.mark.parametrize(
+    "pose", [Pose(tilt=1.57), Pose(pan=40, roll=2), Pose(zoom=1.5), Pose(zoom=-0.7, tilt=-0.4)]
+)
+def test_the_sky_is_the_same_whatever_was_painted_before(pose):
+    layout, hours, like = Layout(1, 0.05, 0.3, 1.0, 0.2, 1.0), np.float32([0, 0, 1]), canvas(HILLS[:54, :96])
+    used = PaintedSky()
+    for nudge in (0.4, 0.05):
+        used.render(layout, hours, View.of(replace(pose, pan=pose.pan + nudge), like.size, 54), like)
+    fresh, again = (
+        sky.render(layout, hours, View.of(pose, like.size, 54), like) for sky in (PaintedSky(), used)
+    )
+    assert np.array_equal(fresh.luma, again.luma)
+    assert np.array_equal(fresh.chroma, again.chroma)
+    assert 0.03 < fresh.luma.mean() < 0.7
+
+
+def test_a_passer_by_is_kept_and_leaves_no_trail_of_old_sky(segmenter):
+    figure = cv2.resize(np.random.default_rng(0).random((20, 8, 3), np.float32) * 0.4, (60, 150))
+
+    def frame(left):
+        rgb = HILLS.copy()
+        rgb[30:, left : left + 60] = figure
+        return rgb
+
+    frames = played(map(frame, range(20, 200, 20)), sky="night")
+    assert np.abs(frames[-1, 40:80, 100:165] - frames[0, 40:80, 100:165]).mean() < 0.02
+    assert frames[-1, 40:80, 190:230, 2].mean() < 0.25
+
+
+def test_a_sky_stays_whole_while_the_segmenter_is_briefly_unsure(monkeypatch):
+    calls = []
+
+    def wavering(rgb):
+        probability, _ = by_colour(rgb)
+        calls.append(rgb)
+        if len(calls) > 1:
+            probability[:, :20] = 0
+        return probability, len(calls) == 1
+
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
+    frames = played([HILLS[::2, ::2]] * 24, sky="night")
+    assert len(calls) > 2
+    assert np.abs(frames[-1, :40] - frames[0, :40]).max() < 0.02

@@ -1,0 +1,92 @@
+"""Frames to paint over: the right one, as styles see it, with its time; and those that show most."""
+
+from __future__ import annotations
+
+import json
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+from PIL import Image
+from small_runs import read
+
+from scenivid.cli import main
+from scenivid.engine import StylizeSettings
+from scenivid.errors import ConfigError, InputError, OutputError
+from scenivid.keyframes.frame import SOURCE, TIME, frame_at, name_for, save_frame, time_in
+from scenivid.keyframes.suggest import suggest
+from scenivid.keyframes.survey import survey
+
+LOOK = StylizeSettings()
+
+
+def scenes(folder: Path) -> Path:
+    """Frames of three scenes: the second is long, the third much like the first."""
+    folder.mkdir()
+    number = 0
+    for seed, length, tint in ((1, 10, (0.2, 0.4, 1)), (2, 20, (1, 0.8, 0.1)), (3, 8, (0.2, 0.4, 1))):
+        blobs = np.random.default_rng(seed).integers(0, 255, (24, 40, 3)) * np.array(tint)
+        wide = cv2.resize(blobs.astype(np.uint8), (240, 120), interpolation=cv2.INTER_NEAREST)
+        for step in range(length):
+            cv2.imwrite(str(folder / f"{number:03d}.png"), wide[:, step : step + 192])
+            number += 1
+    return folder
+
+
+def test_a_frame_is_the_one_that_begins_then_and_says_so(clip: Path, tmp_path: Path) -> None:
+    frames, times = read(clip)
+    path, seen = save_frame(clip, Fraction(1, 10), tmp_path / "frame.png", LOOK)
+    number = next(number for number, time in enumerate(times) if time >= Fraction(1, 10))
+    with Image.open(path) as image:
+        assert np.array_equal(np.asarray(image), frames[number].permute(1, 2, 0).numpy())
+        assert Fraction(image.info[TIME]) == times[number] == seen.time and image.info[SOURCE] == "in.mkv"
+
+
+def test_a_larger_frame_comes_at_the_size_at_which_it_is_painted(tmp_path: Path) -> None:
+    film = scenes(tmp_path / "film")
+    assert frame_at(film, Fraction(0), StylizeSettings(paint=64)).picture.shape == (64, 102, 3)
+    assert frame_at(film, Fraction(0), StylizeSettings(paint="full")).picture.shape == (120, 192, 3)
+
+
+def test_the_name_tells_the_time_whatever_a_tool_adds() -> None:
+    name = name_for(Path("a 2.500s film.mp4"), Fraction(5005, 1000))
+    assert name == "a 2.500s film-5.005s.png" and time_in(name) == Fraction("5.005")
+    assert time_in(f"{name[:-4]}_00001_.webp") == Fraction("5.005") and time_in("painted.png") is None
+
+
+def test_what_is_there_is_kept_and_other_kinds_are_refused(clip: Path, tmp_path: Path) -> None:
+    (tmp_path / "there.png").write_text("mine")
+    with pytest.raises(OutputError, match="already exists"):
+        save_frame(clip, Fraction(0), tmp_path / "there.png", LOOK)
+    with pytest.raises(ConfigError, match="lossless PNG"):
+        save_frame(clip, Fraction(0), tmp_path / "frame.jpg", LOOK)
+    with pytest.raises(InputError, match="no frame in the requested range"):
+        save_frame(clip, Fraction(9), tmp_path / "late.png", LOOK)
+    with pytest.raises(ConfigError, match="needs a folder"):
+        suggest(clip, 2, tmp_path / "there.png", LOOK)
+    with pytest.raises(ConfigError, match="a pipe"):
+        survey(Path("-"), LOOK)
+    assert {path.name for path in tmp_path.iterdir()} == {"in.mkv", "there.png"}
+
+
+def test_suggested_frames_are_of_different_scenes(tmp_path: Path) -> None:
+    found = suggest(scenes(tmp_path / "film"), 2, tmp_path / "out", LOOK)
+    assert found.shot_count == 3 and len(found.files) == 2 and 1 in found.shots
+    assert {path.name for path in found.files} == {name_for(tmp_path / "film", time) for time in found.times}
+    one = suggest(tmp_path / "film", 1, tmp_path / "one", LOOK)
+    assert one.shots == (1,) and one.shown < found.shown <= 1
+
+
+def test_the_command_names_its_files(
+    clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for words, status in ((["--at", "0.1"], 0), (["--suggest", "1", "--json"], 0), ([], 2)):
+        with pytest.raises(SystemExit) as stopped:
+            main(["frame", "in.mkv", *words])
+        assert stopped.value.code == status
+    first, second = capsys.readouterr().out.splitlines()
+    assert (tmp_path / first).is_file() and time_in(first) >= Fraction(1, 10)
+    assert (tmp_path / json.loads(second)["frames"][0]["file"]).parent.name == "in-frames"

@@ -1,0 +1,104 @@
+"""Numbers in file names say which frame, and small differences tell similar frames apart."""
+
+import os
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import pytest
+from paintings import face, inked, save, scene, sequence
+
+from scenivid.engine import StylizeSettings
+from scenivid.keyframes.moments import first_number, is_unpainted, moment_of
+from scenivid.keyframes.numbering import Number, number_in
+from scenivid.keyframes.survey import survey
+from scenivid.training.learn.pairs import pictures_in, read_keyframe
+
+LOOK = StylizeSettings(device="cpu")
+FRAMES = [face(shut=number == 4, talks=number == 14) for number in range(16)]
+
+
+def placed(source, folder, look=LOOK):
+    """The frame of each image in a folder, and how it was found."""
+    video, paths = survey(source, look), pictures_in(folder)
+    first = first_number(paths, source, video, look)
+    moments = [moment_of(path, read_keyframe(path), source, video, look, first) for path in paths]
+    return [(video.number_at(one.seen.time), one.by) for one in moments]
+
+
+def video(path):
+    writer = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"FFV1"), 24, FRAMES[0].shape[1::-1])
+    for frame in FRAMES:
+        writer.write(cv2.cvtColor(frame, cv2.COLOR_RGB2BGR))
+    writer.release()
+    return path
+
+
+@pytest.mark.parametrize(
+    ("name", "number"),
+    [
+        ("00012.png", Number(12, True)),
+        ("shot3_0012_v2 (1).png", Number(12, True)),
+        ("20240101_007.png", Number(7, True)),
+        ("frame 120-2.png", Number(120, False)),
+        ("clip2-0.458s.png", None),
+        ("painted.png", None),
+    ],
+)
+def test_the_frame_number_is_found_among_other_digits(name, number):
+    assert number_in(name) == number
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_the_images_show_whether_numbers_count_from_0_or_1(tmp_path, first):
+    for number in (4, 9):  # frame 9 looks like its neighbours: the blink decides for both
+        save(inked(FRAMES[number]), tmp_path / "keys" / f"{number + first:05d}.png")
+    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys") == [(4, "number"), (9, "number")]
+
+
+def test_numbers_count_from_the_beginning_when_only_a_part_is_rendered(tmp_path):
+    for number in (4, 14):
+        save(inked(FRAMES[number]), tmp_path / "keys" / f"{number + 1:05d}.png")
+    part = replace(LOOK, start=Fraction(2, 24), duration=Fraction(5, 24))
+    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys", part) == [(4, "number"), (14, "number")]
+
+
+def test_an_image_sequence_says_how_frames_are_numbered(tmp_path):
+    save(inked(FRAMES[9]), tmp_path / "keys" / "painted_1010.png")
+    assert placed(sequence(FRAMES, tmp_path / "in", first=1001), tmp_path / "keys") == [(9, "number")]
+
+
+def test_content_decides_without_a_number_or_against_one_that_counts_files(tmp_path):
+    for name, number in (("a.png", 0), ("b.png", 4), ("take 2.png", 14)):
+        save(inked(FRAMES[number]), tmp_path / "keys" / name)
+    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys") == [
+        (0, "content"),
+        (4, "content"),
+        (14, "content"),
+    ]
+
+
+def test_in_a_pan_a_number_that_counts_files_is_overruled_and_a_shifted_image_keeps_its_own(tmp_path):
+    wide = scene(1)
+    frames = [wide[10:130, 2 * number : 2 * number + 160] for number in range(8)]
+    save(inked(frames[6]), tmp_path / "keys" / "001.png")
+    save(inked(wide[6:126, 6:166]), tmp_path / "keys" / "003.png")
+    assert placed(sequence(frames, tmp_path / "in"), tmp_path / "keys") == [(6, "content"), (3, "number")]
+
+
+def test_one_small_stroke_counts_as_painted():
+    stroke = FRAMES[0].copy()
+    stroke[30:34, 70:80] = 0
+    assert is_unpainted(FRAMES[0], FRAMES[0] + 1) and not is_unpainted(FRAMES[0], stroke)
+
+
+@pytest.mark.parametrize(
+    ("case", "source", "keys", "frames"),
+    [("numbered-keys", "talk.mp4", "keys", [0, 11, 22]), ("transparent-key", "in.mp4", "figure.png", [0])],
+)
+def test_the_reported_cases_are_placed(case, source, keys, frames):
+    folder = Path(os.environ.get("SCENIVID_TEST_DATA", "missing")) / "cases" / case
+    if not folder.is_dir():
+        pytest.skip("needs $SCENIVID_TEST_DATA")
+    assert [number for number, _ in placed(folder / source, folder / keys)] == frames
