@@ -94,7 +94,7 @@ def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
 def export_onnx(name_or_path: str, path: Path) -> float:
     """Write a style as ONNX: float32 "image" in, "styled" out, [N, 3, H, W] in [0, 1], any N, H and W.
 
-    Styles with a line field give it as a fourth channel behind flat colours (see `scenivid.imaging.ink.compose`).
+    Styles with a line field give it as a fourth channel behind flat colours (see `ink.compose`).
 
     A network with a dial is exported at full strength. Of a style file, the colour grade, the LUT, `ink` and
     `paint` are exported; a warning names its other keys.

@@ -10,7 +10,7 @@ paint and letters can show through:
 
 where base is the image under a flat brush (`brush`), or middle grey for networks without one. A
 separate map can turn each colour of base into one of paint, independent of its surroundings, so it
-generalises from few pictures. The network also returns a line field, which `scenivid.imaging.ink.compose` draws over
+generalises from few pictures. The network also returns a line field, which `ink.compose` draws over
 the colours.
 
 Convolutions pad with zeros, which is free. To hide the border, the frame is first extended by `BORDER`
