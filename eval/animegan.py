@@ -11,7 +11,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.styles.onnx.export import Unit, trace
+from scenivid.styles.onnx.export import UnitRange, trace
 from scenivid.styles.onnx.session import open_session
 
 
@@ -64,7 +64,7 @@ def animegan_fps(width: int, height: int) -> float:
     """Frames per second of inference alone, timed on one frame after a warm-up; sides are multiples of 4."""
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         path = Path(scratch) / "animegan.onnx"
-        trace(Unit(Generator().eval()), 4, path)
+        trace(UnitRange(Generator().eval()), 4, path)
         session = open_session(path, torch.device("cpu"))
         feed = {"image": np.random.default_rng(0).random((1, 3, height, width), np.float32)}
         session.run(None, feed)

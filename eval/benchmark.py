@@ -20,7 +20,7 @@ from functools import cache
 from importlib.metadata import version
 from pathlib import Path
 
-import compare_steadying
+import compare_deflickering
 from benchmarks import flicker, speed
 from benchmarks.clips import SAMPLE, excerpt, flicker_clips
 
@@ -79,7 +79,7 @@ def _sections(work: Path, toy: bool) -> dict[str, Callable[[], str]]:
 
     def methods() -> str:
         chosen = [clip for name, clip in clips().items() if name != "passer-by"]
-        return compare_steadying.compare(chosen, 10 if toy else 20, 320, flicker.STYLES[0])
+        return compare_deflickering.compare(chosen, 10 if toy else 20, 320, flicker.STYLES[0])
 
     def file_sizes() -> str:
         return table(speed.size_rows(work, excerpt(SAMPLE, work / "sized.mp4", *next(iter(sizes.items())))))
@@ -100,7 +100,7 @@ def _machine(work: Path) -> str:
     chosen, here = report.as_json()["settings"], processor()
     has = ", ".join(name for name, there in here.instructions.items() if there)
     return (
-        f"The machine has {cores.available()} cores of an {here.name} ({has}) and runs {platform.system()}.\n"
+        f"The machine has {cores.available_cores()} cores of an {here.name} ({has}) and runs {platform.system()}.\n"
         f"Inference ran on the device `{chosen['device']}` in {chosen['precision']}, with OpenVINO"
         f" {version('openvino')} and PyAV {version('av')}."
     )

@@ -18,8 +18,8 @@ import tempfile
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+from scenivid.engine.bench.baselines import ResourceUsage, make_clip, measure_command, time_ffmpeg
 from scenivid.engine.bench.measure import SIZES
-from scenivid.engine.bench.yardsticks import Used, ffmpeg_alone, make_clip, run
 from scenivid.video.open import open_video, probe
 
 HERE = Path(__file__).resolve().parents[1]
@@ -64,8 +64,8 @@ def compare(clip: Path, before: Path, repeats: int, work: Path) -> Compared:
     with open_video(clip) as reader:
         frames = sum(len(part) for part in reader.clips(1))
     trees = {"before": before, "now": HERE}
-    firsts: dict[str, list[Used]] = {name: [] for name in trees}
-    wholes: dict[str, list[Used]] = {name: [] for name in trees}
+    firsts: dict[str, list[ResourceUsage]] = {name: [] for name in trees}
+    wholes: dict[str, list[ResourceUsage]] = {name: [] for name in trees}
     for tree in trees.values():
         _stylize(tree, clip, work, "--duration", "0.03")  # what is measured and kept at first use
     for _ in range(repeats):
@@ -73,19 +73,19 @@ def compare(clip: Path, before: Path, repeats: int, work: Path) -> Compared:
             firsts[name].append(_stylize(tree, clip, work, "--duration", "0.03"))
             wholes[name].append(_stylize(tree, clip, work))
     costs = {name: _cost(firsts[name], wholes[name], frames) for name in trees}
-    alone = min(ffmpeg_alone(clip) for _ in range(repeats))
+    alone = min(time_ffmpeg(clip) for _ in range(repeats))
     size = f"{info.width}x{info.height}"
     return Compared(clip.name, size, frames, costs["before"], costs["now"], 1000 * alone / frames)
 
 
-def _stylize(tree: Path, clip: Path, work: Path, *more: str) -> Used:
+def _stylize(tree: Path, clip: Path, work: Path, *more: str) -> ResourceUsage:
     words = [sys.executable, "-m", "scenivid", "stylize", str(clip), str(work / "out.mp4")]
     words += ["--overwrite"]
     environment = os.environ | {"PYTHONPATH": str(tree)}
-    return run([*words, *more], environment, tree)
+    return measure_command([*words, *more], environment, tree)
 
 
-def _cost(firsts: list[Used], wholes: list[Used], frames: int) -> Cost:
+def _cost(firsts: list[ResourceUsage], wholes: list[ResourceUsage], frames: int) -> Cost:
     cpu, wall = (min(getattr(used, name) for used in wholes) for name in ("cpu_s", "wall_s"))
     start_cpu, start_wall = (min(getattr(used, name) for used in firsts) for name in ("cpu_s", "wall_s"))
     count = max(1, frames - 1)

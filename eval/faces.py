@@ -19,10 +19,10 @@ from people_motion import read_frames
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import face_models
 from scenivid.effects.people.eyes import SHUT
-from scenivid.effects.people.geometry import Array, inverted, warped
-from scenivid.effects.people.layer import Drawing, People
+from scenivid.effects.people.geometry import Array, invert, warp_affine
+from scenivid.effects.people.layer import People, PeopleState
 from scenivid.effects.scene import Scene
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.motion.dis import Dis, Effort
@@ -51,12 +51,12 @@ def new_layer() -> People:
     return People(people_parser(), models)
 
 
-def lit_skin(source: Array, result: Array, drawing: Drawing) -> Array | None:
+def lit_skin(source: Array, result: Array, drawing: PeopleState) -> Array | None:
     """L*, chroma and hue of source and result where skin is between its median and 90th percentile."""
     skin = (
-        warped(
+        warp_affine(
             drawing.parts.probabilities[SKIN],
-            inverted(drawing.parts.grid.matrix),
+            invert(drawing.parts.grid.matrix),
             source.shape[:2],
             cv2.BORDER_CONSTANT,
         )
@@ -85,7 +85,7 @@ def tile_of(source: Array, result: Array, name: str) -> Array:
 
 
 def sheets(folder: Path, out: Path, step: int) -> None:
-    layer, loaded, tiles, tones, faceless = new_layer(), Loaded(), [], [], []
+    layer, loaded, tiles, tones, faceless = new_layer(), ModelCache(), [], [], []
     for path in sorted(folder.glob("*.jpg"))[::step]:
         photo = np.asarray(cv2.imread(str(path), cv2.IMREAD_COLOR_RGB))
         if photo.shape[0] < 1.1 * photo.shape[1] < _SIDE:

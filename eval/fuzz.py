@@ -45,7 +45,7 @@ _LOADED_ONCE = (
     "scenivid.cli.workers",
     "scenivid.cli.forecast",
     "scenivid.cli.progress",
-    "scenivid.cluster.film",
+    "scenivid.cluster.split",
     "scenivid.styles.onnx.stylizer",
     "scenivid.styles.zoo",
     "scenivid.weights.torch_file",

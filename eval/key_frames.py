@@ -26,18 +26,18 @@ from torch import Tensor
 
 import scenivid
 from scenivid.evaluation.fidelity import fine_energy, psnr
-from scenivid.evaluation.warping import field, pair_flow, warp_error
+from scenivid.evaluation.warping import pair_flow, to_flow, warp_error
 from scenivid.motion.dis import Dis, Effort
-from scenivid.styles.interface import Wrapper
+from scenivid.styles.interface import StylizerWrapper
 from scenivid.styles.zoo import load_style
-from scenivid.video.reading.pictures.images import read_image
+from scenivid.video.reading.images.stills import read_image
 
 Frames = NDArray[np.uint8]
 """[T, H, W, 3]."""
 HEADINGS = "Clip", "Inferred", "PSNR (mean, min)", "Change without", "Change with", "Fine contrast"
 
 
-class Watched(Wrapper):
+class Watched(StylizerWrapper):
     """A style that notes which frames it has painted."""
 
     def __init__(self, style: str, frames: Frames) -> None:
@@ -73,7 +73,9 @@ def row(name: str, frames: Frames, style: str) -> Sequence[str]:
     behind = [t - max(key for key in keys if key <= t) for t in range(len(frames))]
     source, one, other = (np.moveaxis(clip, 3, 1).astype(np.float32) / 255 for clip in (frames, whole, drawn))
     flow, images = Dis(Effort.MEDIUM), torch.from_numpy(source)[:, None]
-    motion = [pair_flow(field(flow(now, after)), field(flow(after, now))) for now, after in pairwise(images)]
+    motion = [
+        pair_flow(to_flow(flow(now, after)), to_flow(flow(after, now))) for now, after in pairwise(images)
+    ]
     between = [t for t in range(len(frames)) if behind[t]]
     likeness = psnr(one, other)[between or slice(None)]
     spans = []

@@ -16,7 +16,7 @@ import numpy as np
 from people.faces import canvas_of
 from people.labels import SKIN_OR_FACIAL_HAIR, UNKNOWN, read_label, read_rgb
 
-from scenivid.effects.people.geometry import Array, inverted, warped
+from scenivid.effects.people.geometry import Array, invert, warp_affine
 from scenivid.effects.people.parsing import parse
 from scenivid.perception import people_parser as parser
 
@@ -40,7 +40,7 @@ def classes_of(rgb: Array) -> Array:
     parts = update.parts
     planes = np.array(
         [
-            warped(plane, inverted(parts.grid.matrix), rgb.shape[:2], cv2.BORDER_CONSTANT)
+            warp_affine(plane, invert(parts.grid.matrix), rgb.shape[:2], cv2.BORDER_CONSTANT)
             for plane in parts.probabilities * parts.opacity
         ]
     )

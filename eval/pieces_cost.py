@@ -18,8 +18,8 @@ import numpy as np
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
-from scenivid.engine.segments.work import piece_lengths
-from scenivid.stages.shots import Pieces
+from scenivid.engine.segments.journal import segment_lengths
+from scenivid.stages.shots import SegmentLengths
 from scenivid.video.open import open_video
 
 
@@ -44,9 +44,9 @@ def main() -> None:
     settings = StylizeSettings(style=args.style, codec=args.codec, device="cpu", overwrite=True)
     rows = []
     with tempfile.TemporaryDirectory() as scratch:
-        for name, lengths in (("one piece", lambda rate: Pieces(10**9)), ("pieces", piece_lengths)):
+        for name, lengths in (("one piece", lambda rate: SegmentLengths(10**9)), ("pieces", segment_lengths)):
             output, times = Path(scratch) / f"{name}.mp4", []
-            with mock.patch.object(session, "piece_lengths", lengths):
+            with mock.patch.object(session, "segment_lengths", lengths):
                 for _ in range(args.repeat):
                     began = time.process_time()
                     stylize(args.clip, output, settings)

@@ -24,8 +24,8 @@ import numpy as np
 from benchmarks.clips import excerpt
 
 import scenivid
-from scenivid.engine.bench.yardsticks import Used, run
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.engine.bench.baselines import ResourceUsage, measure_command
+from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.evaluation.warping import pair_flow, warp_error
 from scenivid.motion.dis import Dis
 from scenivid.video.open import probe
@@ -46,10 +46,10 @@ class Program:
     """{source} and {result} are replaced."""
     tree: Path = HERE
 
-    def used(self, source: Path) -> Used:
+    def used(self, source: Path) -> ResourceUsage:
         """Run it on a clip."""
         words = [word.format(source=source, result=source.with_name("out.mp4")) for word in self.words]
-        return run(words, os.environ | {"PYTHONPATH": str(self.tree)}, self.tree)
+        return measure_command(words, os.environ | {"PYTHONPATH": str(self.tree)}, self.tree)
 
 
 def programs(style: str, before: Path | None) -> dict[str, Program]:
@@ -68,9 +68,11 @@ def programs(style: str, before: Path | None) -> dict[str, Program]:
 
 def costs(
     chosen: Mapping[str, Program], clip: Path, short: Path, frames: int, rounds: int
-) -> dict[str, Used]:
+) -> dict[str, ResourceUsage]:
     """Processor and wall time for each frame of `clip` beyond those of `short`, and the peak memory."""
-    runs: dict[tuple[str, Path], list[Used]] = {(name, path): [] for name in chosen for path in (short, clip)}
+    runs: dict[tuple[str, Path], list[ResourceUsage]] = {
+        (name, path): [] for name in chosen for path in (short, clip)
+    }
     for _ in range(rounds):
         for (name, path), used in runs.items():
             used.append(chosen[name].used(path))
@@ -80,7 +82,7 @@ def costs(
         return float(whole - start) / (frames - _START)
 
     return {
-        name: Used(
+        name: ResourceUsage(
             per_frame(name, "cpu_s"), per_frame(name, "wall_s"), max(u.peak_mb for u in runs[name, clip])
         )
         for name in chosen
@@ -92,10 +94,10 @@ def fidelity(clip: Path, style: str) -> tuple[float, float]:
     results = [clip.with_name(f"{quality}.y4m") for quality in QUALITIES[:2]]
     for quality, result in zip(QUALITIES, results, strict=False):
         scenivid.stylize(clip, result, scenivid.StylizeSettings(style, overwrite=True, quality=quality))
-    with open_together(results, Window()) as together:
+    with open_lockstep(results, Window()) as together:
         error = fmean(float(np.mean(np.square(moment.frames[0] - moment.frames[1]))) for moment in together)
     flow, sums, last = Dis(), np.zeros(2), None
-    with open_together([clip, *results], Window(long_side=_MEASURED_AT)) as together:
+    with open_lockstep([clip, *results], Window(long_side=_MEASURED_AT)) as together:
         for moment in together:
             grey = np.rint(255 * moment.frames[0].mean(0)).astype(np.uint8)
             if last is not None:

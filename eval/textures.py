@@ -18,7 +18,7 @@ import cv2
 import numpy as np
 
 from scenivid import StylizeSettings, Window, stylize
-from scenivid.evaluation.lockstep import open_together
+from scenivid.evaluation.lockstep import open_lockstep
 from scenivid.evaluation.warping import Frames, pair_flow, warp_error
 from scenivid.motion.dis import Dis
 
@@ -32,7 +32,7 @@ def warping_errors(clip: Path, outputs: list[Path], duration: Fraction, blur: fl
         blur: standard deviation, in pixels, of a Gaussian blur of the source and the outputs.
     """
     flow, errors = Dis(), []
-    with open_together([clip, *outputs], Window(duration=duration)) as together:
+    with open_lockstep([clip, *outputs], Window(duration=duration)) as together:
         for pair in pairwise(moment.frames for moment in together):
             first, second = (np.rint(255 * np.tensordot(LUMA, one[0], 1)).astype(np.uint8) for one in pair)
             motion = pair_flow(flow.between(first, second), flow.between(second, first))

@@ -21,7 +21,7 @@ from steady_any_network import Restless
 
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet
-from scenivid.keyframes.film import painted_settings
+from scenivid.keyframes.prepare import keyframe_settings
 
 AT = Fraction(1)
 SHOWN = ("aozora", "cel", "gouache")
@@ -104,7 +104,7 @@ def keyframe(clip: Path, place: Path, pictures: Path) -> None:
         pen.ellipse((x - 20, y - 26, x + 20, y + 26), colour, "#3a2a30", 2)
     painting.save(key)
     source = frames(short, place / "unpainted", StylizeSettings(style="none"))
-    result = frames(short, place / "propagated", painted_settings(short, key, StylizeSettings()))
+    result = frames(short, place / "propagated", keyframe_settings(short, key, StylizeSettings()))
     shown = [
         ("first frame", source[0]),
         ("painted keyframe", painting),

@@ -28,7 +28,7 @@ for _variable, _no in (
 
 if TYPE_CHECKING:
     from scenivid.batch.jobs import Job, Result, find_jobs, run_jobs
-    from scenivid.batch.sources import PassedOver
+    from scenivid.batch.sources import SkippedPath
     from scenivid.effects.settings import Effects
     from scenivid.effects.textures.parameters import (
         Film,
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
         Wash,
     )
     from scenivid.engine import Report, StylizeSettings, stylize
-    from scenivid.engine.prestylized.film import steady_film
+    from scenivid.engine.prestylized.deflicker import deflicker_video
     from scenivid.engine.stream import FrameStylizer, StyledFrame, frames
     from scenivid.errors import (
         Cancelled,
@@ -58,13 +58,13 @@ if TYPE_CHECKING:
     from scenivid.evaluation.lockstep import Window
     from scenivid.evaluation.results import FlickerReport, Row
     from scenivid.imaging.colour import Matrix
-    from scenivid.keyframes.film import painted_settings
-    from scenivid.keyframes.rendering.coverage import Doubt, Keyframe, Keyframes
+    from scenivid.keyframes.prepare import keyframe_settings
+    from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame
     from scenivid.machine.cores import Threads
     from scenivid.motion.consistency import Motion, estimate_motion
     from scenivid.motion.estimators import FlowEstimator, open_estimator
     from scenivid.pixels import Clip, Layout, StoredClip
-    from scenivid.stages.deflicker.tensors import Memory, steady
+    from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
     from scenivid.styles.card import ModelCard, read_card
     from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
     from scenivid.styles.interface import Stylizer
@@ -75,7 +75,7 @@ if TYPE_CHECKING:
     from scenivid.video.reading.reader import VideoReader
     from scenivid.video.reading.settings import ReadSettings
     from scenivid.video.side_data import HdrLevels, SideData, SphericalMapping
-    from scenivid.video.writing.picture.pieces import Piece, WorkPlace
+    from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
     from scenivid.video.writing.writer import VideoWriter, WriterSettings, open_writer
 
 _PUBLIC = (
@@ -83,11 +83,11 @@ _PUBLIC = (
     "scenivid.batch.jobs.Result",
     "scenivid.batch.jobs.find_jobs",
     "scenivid.batch.jobs.run_jobs",
-    "scenivid.batch.sources.PassedOver",
+    "scenivid.batch.sources.SkippedPath",
     "scenivid.imaging.colour.Matrix",
     "scenivid.engine.Report",
     "scenivid.engine.StylizeSettings",
-    "scenivid.engine.prestylized.film.steady_film",
+    "scenivid.engine.prestylized.deflicker.deflicker_video",
     "scenivid.engine.stream.FrameStylizer",
     "scenivid.engine.stream.StyledFrame",
     "scenivid.engine.stream.frames",
@@ -114,7 +114,7 @@ _PUBLIC = (
     "scenivid.motion.estimators.FlowEstimator",
     "scenivid.motion.estimators.open_estimator",
     "scenivid.machine.cores.Threads",
-    "scenivid.keyframes.film.painted_settings",
+    "scenivid.keyframes.prepare.keyframe_settings",
     "scenivid.pixels.Clip",
     "scenivid.pixels.Layout",
     "scenivid.pixels.StoredClip",
@@ -126,9 +126,9 @@ _PUBLIC = (
     "scenivid.effects.textures.parameters.Screentone",
     "scenivid.effects.textures.parameters.Textures",
     "scenivid.effects.textures.parameters.Wash",
-    "scenivid.stages.deflicker.tensors.Memory",
-    "scenivid.stages.deflicker.tensors.steady",
-    "scenivid.keyframes.rendering.coverage.Doubt",
+    "scenivid.stages.deflicker.tensors.DeflickerState",
+    "scenivid.stages.deflicker.tensors.deflicker",
+    "scenivid.keyframes.rendering.coverage.UncertainFrame",
     "scenivid.keyframes.rendering.coverage.Keyframe",
     "scenivid.keyframes.rendering.coverage.Keyframes",
     "scenivid.styles.card.ModelCard",
@@ -148,13 +148,14 @@ _PUBLIC = (
     "scenivid.video.side_data.HdrLevels",
     "scenivid.video.side_data.SideData",
     "scenivid.video.side_data.SphericalMapping",
-    "scenivid.video.writing.picture.pieces.Piece",
-    "scenivid.video.writing.picture.pieces.WorkPlace",
+    "scenivid.video.writing.video_track.segments.Segment",
+    "scenivid.video.writing.video_track.segments.WorkDirectory",
     "scenivid.video.writing.writer.VideoWriter",
     "scenivid.video.writing.writer.WriterSettings",
     "scenivid.video.writing.writer.open_writer",
 )
 _HOME = {name.rpartition(".")[2]: name for name in _PUBLIC}
+_HOME |= {old.split(".")[1]: new for old, new in aliases.ALIASES.items() if old.count(".") == 1}
 
 __all__ = [
     "AudioInfo",
@@ -164,6 +165,7 @@ __all__ = [
     "ColorInfo",
     "ConfigError",
     "DataError",
+    "DeflickerState",
     "DependencyError",
     "DivergedError",
     "Doubt",
@@ -198,7 +200,9 @@ __all__ = [
     "Row",
     "ScenividError",
     "Screentone",
+    "Segment",
     "SideData",
+    "SkippedPath",
     "SphericalMapping",
     "StoredClip",
     "StyledFrame",
@@ -206,18 +210,23 @@ __all__ = [
     "Stylizer",
     "Textures",
     "Threads",
+    "UncertainFrame",
     "VideoInfo",
     "VideoReader",
     "VideoWriter",
     "Wash",
     "Window",
+    "WorkDirectory",
     "WorkPlace",
     "WriterSettings",
+    "deflicker",
+    "deflicker_video",
     "estimate_motion",
     "evaluate_flicker",
     "evaluate_images",
     "find_jobs",
     "frames",
+    "keyframe_settings",
     "load_checkpoint",
     "load_style",
     "open_estimator",
@@ -240,9 +249,11 @@ def __getattr__(name: str) -> Any:
     try:
         return aliases.load(_HOME[name])
     except ModuleNotFoundError as error:
-        from scenivid.machine.lazy import understood
+        from scenivid.machine.lazy import explain_import_error
 
-        raise understood(error, "eval" if ".evaluation.images." in _HOME[name] else "torch") from error
+        raise explain_import_error(
+            error, "eval" if ".evaluation.images." in _HOME[name] else "torch"
+        ) from error
 
 
 def __dir__() -> list[str]:

@@ -15,8 +15,15 @@ from types import ModuleType
 from typing import Any
 
 ALIASES = {
-    "scenivid.engine.painted_film.film.settings_for": "scenivid.engine.prestylized.film.settings_for",
-    "scenivid.engine.painted_film.film.steady_film": "scenivid.engine.prestylized.film.steady_film",
+    "scenivid.Doubt": "scenivid.keyframes.rendering.coverage.UncertainFrame",
+    "scenivid.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
+    "scenivid.PassedOver": "scenivid.batch.sources.SkippedPath",
+    "scenivid.Piece": "scenivid.video.writing.video_track.segments.Segment",
+    "scenivid.WorkPlace": "scenivid.video.writing.video_track.segments.WorkDirectory",
+    "scenivid.engine.painted_film.film.settings_for": (
+        "scenivid.engine.prestylized.deflicker.deflicker_settings"
+    ),
+    "scenivid.engine.painted_film.film.steady_film": "scenivid.engine.prestylized.deflicker.deflicker_video",
     "scenivid.flow.consistency.Motion": "scenivid.motion.consistency.Motion",
     "scenivid.flow.consistency.estimate_motion": "scenivid.motion.consistency.estimate_motion",
     "scenivid.flow.estimators.open_estimator": "scenivid.motion.estimators.open_estimator",
@@ -24,13 +31,19 @@ ALIASES = {
     "scenivid.nets.checkpoint.ModelCard": "scenivid.styles.card.ModelCard",
     "scenivid.nets.checkpoint.load_checkpoint": "scenivid.styles.checkpoint.load_checkpoint",
     "scenivid.nets.checkpoint.save_checkpoint": "scenivid.styles.checkpoint.save_checkpoint",
-    "scenivid.painted.film.painted_settings": "scenivid.keyframes.film.painted_settings",
+    "scenivid.painted.film.painted_settings": "scenivid.keyframes.prepare.keyframe_settings",
     "scenivid.painted.suggest.suggest": "scenivid.keyframes.suggest.suggest",
+    "scenivid.painted_settings": "scenivid.keyframes.prepare.keyframe_settings",
     "scenivid.stages.composite.effects.SKIES": "scenivid.styles.style_file.SKIES",
-    "scenivid.stages.steady.tensors.Memory": "scenivid.stages.deflicker.tensors.Memory",
-    "scenivid.stages.steady.tensors.steady": "scenivid.stages.deflicker.tensors.steady",
-    "scenivid.temporal.steady.Memory": "scenivid.stages.deflicker.tensors.Memory",
-    "scenivid.temporal.steady.steady": "scenivid.stages.deflicker.tensors.steady",
+    "scenivid.stages.deflicker.tensors.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
+    "scenivid.stages.deflicker.tensors.steady": "scenivid.stages.deflicker.tensors.deflicker",
+    "scenivid.stages.steady.tensors.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
+    "scenivid.stages.steady.tensors.steady": "scenivid.stages.deflicker.tensors.deflicker",
+    "scenivid.steady": "scenivid.stages.deflicker.tensors.deflicker",
+    "scenivid.steady_film": "scenivid.engine.prestylized.deflicker.deflicker_video",
+    "scenivid.styles.zoo.embedded": "scenivid.styles.zoo.built_in_names",
+    "scenivid.temporal.steady.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
+    "scenivid.temporal.steady.steady": "scenivid.stages.deflicker.tensors.deflicker",
 }
 """Each former name, and the current one."""
 MODULES = {

@@ -5,35 +5,35 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from scenivid.engine.loaded import Loaded
-from scenivid.engine.run import Progress, Report, stylize_with
-from scenivid.engine.segments.work import left_in_parts
+from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.run import Progress, Report, stylize_cached
+from scenivid.engine.segments.journal import has_unfinished_parts
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
 
 if TYPE_CHECKING:
-    from scenivid.cluster.film import Doers
+    from scenivid.cluster.split import TaskRunner
 
 
-def stylize_film(
+def stylize_video(
     source: Path,
     output: Path,
     settings: StylizeSettings,
     progress: Progress | None = None,
     *,
-    pool: Doers | None = None,
-    loaded: Loaded | None = None,
+    pool: TaskRunner | None = None,
+    cache: ModelCache | None = None,
     stylizer: Stylizer | None = None,
 ) -> Report:
     """`engine.stylize`, in parts if there is a pool or if one has left parts to resume.
 
     Args:
-        loaded: a cache of styles that several runs share.
+        cache: a cache of styles that several runs share.
     """
-    loaded = loaded or Loaded()
-    if pool is None and not (settings.resume and left_in_parts(output)):
-        return stylize_with(loaded, source, output, settings, progress, stylizer)
-    from scenivid.cluster.film import stylize_in_parts
-    from scenivid.cluster.pool import Alone
+    cache = cache or ModelCache()
+    if pool is None and not (settings.resume and has_unfinished_parts(output)):
+        return stylize_cached(cache, source, output, settings, progress, stylizer)
+    from scenivid.cluster.pool import InlinePool
+    from scenivid.cluster.split import stylize_in_parts
 
-    return stylize_in_parts(source, output, settings, pool or Alone(loaded), progress)
+    return stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress)

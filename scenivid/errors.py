@@ -57,12 +57,12 @@ class Cancelled(ScenividError):
         self.status = status
 
 
-def counted(number: int, noun: str) -> str:
+def count_noun(number: int, noun: str) -> str:
     """'1 frame' or '2 frames', for a noun whose plural ends in s."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
-def listed(names: Sequence[str], most: int) -> str:
+def join_names(names: Sequence[str], most: int) -> str:
     """The first `most` of some names, and how many there are beyond them."""
     more = f" and {len(names) - most} more" if len(names) > most else ""
     return ", ".join(names[:most]) + more
@@ -83,6 +83,6 @@ def one_line(error: BaseException) -> str:
     return f"{type(error).__name__}: {text} (a fault of scenivid: please report it; --debug shows where)"
 
 
-def foreseen(error: BaseException) -> bool:
+def is_user_error(error: BaseException) -> bool:
     """Whether `one_line` names something that the user can fix."""
     return "(a fault of scenivid" not in one_line(error)

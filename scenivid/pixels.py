@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 Pixels = NDArray[Any]
 """uint8 (0..255) or uint16 (0..65535)."""
-Picture = NDArray[np.float32]
+PlanarImage = NDArray[np.float32]
 """RGB in [0, 1], [3, H, W]; a painting may have a fourth plane, of lines."""
 Bitmap = NDArray[np.uint8]
 """RGB, [H, W, 3], as image files and OpenCV have it."""
@@ -25,7 +25,7 @@ Depth = type[np.uint8] | type[np.uint16]
 """Number type of a picture's values."""
 
 
-class _Planes:
+class _TensorField:
     """A field that holds an array and is read as a tensor on the same memory, which needs torch.
 
     A descriptor as the default of a dataclass's field is given what the constructor gets.
@@ -44,7 +44,7 @@ class _Planes:
         vars(clip)[self._name] = value if isinstance(value, np.ndarray) else value.numpy()
 
 
-class _MaybePlanes(_Planes):
+class _OptionalTensorField(_TensorField):
     """The same, or None, which is the default."""
 
     def __get__(self, clip: Clip | None, owner: type | None = None) -> Tensor | None:  # type: ignore[override]
@@ -58,23 +58,23 @@ class _MaybePlanes(_Planes):
 
 
 if TYPE_CHECKING:
-    _Shown = _Planes
-    _MaybeShown = _MaybePlanes
+    _PixelsType = _TensorField
+    _AlphaType = _OptionalTensorField
 else:  # what people read in help()
-    _Shown, _MaybeShown = "Tensor", "Tensor | None"
+    _PixelsType, _AlphaType = "Tensor", "Tensor | None"
 
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Clip:
     """Consecutive frames of one video; made from tensors or NumPy's arrays, and read as either."""
 
-    pixels: _Shown = _Planes()
+    pixels: _PixelsType = _TensorField()
     """Full-range RGB, uint8 (0..255) or uint16 (0..65535), [T, 3, H, W], T ≥ 1, on the CPU."""
     pts: tuple[Fraction, ...]  # type: ignore[misc]  # `pixels` has no default, though mypy takes it for one
     """Presentation time of each frame, in seconds, strictly as in the container (start offset kept)."""
     durations: tuple[Fraction | None, ...] | None = None
     """How long each frame is shown, in seconds, where the container says so; same length as `pts`."""
-    alpha: _MaybeShown = _MaybePlanes()
+    alpha: _AlphaType = _OptionalTensorField()
     """Opacity, [T, 1, H, W] of the pixels' dtype; None where all is opaque. `pixels` are not multiplied by
     it, but black where it is 0: colour that nobody sees stays unseen."""
 
@@ -115,7 +115,7 @@ class Clip:
         )
 
 
-class OfOneDepth:
+class HasBitDepth:
     """Base of classes that take clips of one bit depth."""
 
     depth: Depth
@@ -174,7 +174,7 @@ class Padding:
     right: int
 
 
-def of_depth(pixels: Pixels, depth: Depth) -> Pixels:
+def convert_depth(pixels: Pixels, depth: Depth) -> Pixels:
     """Convert a picture to another bit depth, rounded to nearest."""
     if pixels.dtype == depth:
         return pixels
@@ -183,14 +183,14 @@ def of_depth(pixels: Pixels, depth: Depth) -> Pixels:
     return ((pixels.astype(np.uint32) + 128) // 257).astype(np.uint8)
 
 
-def interleaved(planes: Pixels) -> Pixels:
+def interleave(planes: Pixels) -> Pixels:
     """[C, H, W] to [H, W, C], as other programs want pictures."""
     return np.asarray(cv2.merge([*planes]))
 
 
 def to_float(pixels: Tensor) -> Tensor:
     """Integer pixels to float32 in [0, 1], same shape and device."""
-    return pixels.to(torch.float32) / _scale(pixels.dtype)
+    return pixels.to(torch.float32) / _max_value(pixels.dtype)
 
 
 def to_pixels(image: Tensor, dtype: torch.dtype | None = None) -> Tensor:
@@ -200,7 +200,7 @@ def to_pixels(image: Tensor, dtype: torch.dtype | None = None) -> Tensor:
         dtype: torch.uint8 or torch.uint16; None for the former.
     """
     dtype = dtype or torch.uint8
-    scaled = image.float().clamp(0, 1).mul(_scale(dtype)).round_()
+    scaled = image.float().clamp(0, 1).mul(_max_value(dtype)).round_()
     if dtype is torch.uint16:  # torch converts float to uint16 only through int32 on some devices
         return scaled.to(torch.int32).to(torch.uint16)
     return scaled.to(dtype)
@@ -235,7 +235,7 @@ def pad(image: Tensor, multiple: int) -> tuple[Tensor, Padding]:
     return functional.pad(image, (0, padding.right, 0, padding.bottom), mode=mode), padding
 
 
-def resampled(planes: Picture, size: tuple[int, int]) -> Picture:
+def resize_bilinear(planes: PlanarImage, size: tuple[int, int]) -> PlanarImage:
     """[C, H, W] at another height and width, bilinearly; it aliases below half the size."""
     result = np.empty((len(planes), *size), np.float32)
     for plane, place in zip(planes, result, strict=True):
@@ -243,7 +243,7 @@ def resampled(planes: Picture, size: tuple[int, int]) -> Picture:
     return result
 
 
-def pad_planes(planes: Picture, multiple: int) -> Picture:
+def pad_planes(planes: PlanarImage, multiple: int) -> PlanarImage:
     """`pad` for [C, H, W]."""
     _, height, width = planes.shape
     below, beside = -height % multiple, -width % multiple
@@ -259,5 +259,5 @@ def unpad(image: Tensor, padding: Padding) -> Tensor:
     return image[..., : height - padding.bottom, : width - padding.right]
 
 
-def _scale(dtype: torch.dtype) -> float:
+def _max_value(dtype: torch.dtype) -> float:
     return 255.0 if dtype is torch.uint8 else 65535.0

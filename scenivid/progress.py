@@ -15,18 +15,18 @@ from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from scenivid.errors import counted
+from scenivid.errors import count_noun
 
 _WINDOW_S = 15.0
 """Seconds over which the rate is measured: long enough to be steady, short enough to notice a change."""
-_WAITS = 3
+_WARM_UP_INTERVALS = 3
 """The rate is known after so many times the longest wait for a unit: it is then right within a third."""
-_LEAST_S = 1.0
+_MIN_WARM_UP_S = 1.0
 """And after so many seconds: the first units may come all at once."""
 
 
 @dataclass(frozen=True)
-class State:
+class ProgressState:
     """Progress of the current file and of the whole run."""
 
     name: str
@@ -67,18 +67,18 @@ class State:
         if self.rate is not None and self.unit != "s" and self.total != 1:  # seconds take a second each
             parts.append(f"{self.rate:.{1 if self.rate >= 1 else 3}f} {self.unit}/s")
         if self.finished:
-            parts.append(f"done in {_clock(self.seconds)}")
+            parts.append(f"done in {_format_clock(self.seconds)}")
         elif self.eta_seconds is not None:
-            parts.append(f"{_clock(self.eta_seconds)} left")
+            parts.append(f"{_format_clock(self.eta_seconds)} left")
             if self.files > 1 and self.whole_eta_seconds is not None:
-                parts.append(f"{_clock(self.whole_eta_seconds)} in total")
+                parts.append(f"{_format_clock(self.whole_eta_seconds)} in total")
         return ", ".join(parts)
 
 
-Show = Callable[[State], None]
+ProgressDisplay = Callable[[ProgressState], None]
 
 
-class Pace:
+class RateEstimator:
     """How quickly units are done, lately.
 
     What came before the first of them, such as loading a style, doesn't count. Nothing is guessed from too
@@ -90,7 +90,7 @@ class Pace:
         self._before, self._longest = before, 0.0
         self._times: deque[tuple[float, int]] = deque()
 
-    def at(self, now: float, done: int) -> float | None:
+    def update(self, now: float, done: int) -> float | None:
         """Units a second, once so many are `done`; None while that can't be known."""
         if done <= self._before:
             return None
@@ -100,18 +100,25 @@ class Pace:
         times.append((now, done))
         while len(times) > 2 and times[1][0] <= now - _WINDOW_S:
             times.popleft()
-        (before, had), enough = times[0], max(_LEAST_S, min(_WAITS * self._longest, _WINDOW_S))
+        (before, had), enough = (
+            times[0],
+            max(_MIN_WARM_UP_S, min(_WARM_UP_INTERVALS * self._longest, _WINDOW_S)),
+        )
         return (done - had) / (now - before) if now - before >= enough and done > had else None
 
 
 class Meter:
-    """Turns each (done, expected) into a `State` and shows it."""
+    """Turns each (done, expected) into a `ProgressState` and shows it."""
 
     def __init__(
-        self, show: Show, unit: str = "frames", files: int = 1, clock: Callable[[], float] = time.monotonic
+        self,
+        show: ProgressDisplay,
+        unit: str = "frames",
+        files: int = 1,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._show, self._unit, self._files, self._clock = show, unit, files, clock
-        self._last: State | None = None
+        self._last: ProgressState | None = None
         self._before = 0
         self._over: int | None = None
         self._took = 0.0
@@ -125,20 +132,22 @@ class Meter:
         """
         self.end()
         self._before = done
-        began, pace, first = self._clock(), Pace(done), self._over is None
+        began, pace, first = self._clock(), RateEstimator(done), self._over is None
         loading: float | None = None if first else 0.0  # what comes before the run's first unit
 
         def tell(done: int, expected: int | None) -> None:
             nonlocal loading
             now = self._clock()
-            rate, seconds = pace.at(now, done), now - began
+            rate, seconds = pace.update(now, done), now - began
             loading = seconds if loading is None else loading
             eta = whole = None
             if expected is not None and (rate or done >= expected):
                 eta = max(0, expected - done) / (rate or 1)
                 mean = self._took / self._over if self._over else seconds - loading + eta
                 whole = eta + mean * (self._files - file) if mean > 0 else None
-            state = State(name, self._unit, done, expected, rate, eta, seconds, file, self._files, whole)
+            state = ProgressState(
+                name, self._unit, done, expected, rate, eta, seconds, file, self._files, whole
+            )
             self._last = state
             self._show(state)
 
@@ -163,16 +172,20 @@ class Meter:
         self._last = None
 
 
-class Crowd:
+class ParallelMeter:
     """A `Meter` for files processed in parallel; may be called from any thread."""
 
     def __init__(
-        self, show: Show, unit: str = "frames", files: int = 1, clock: Callable[[], float] = time.monotonic
+        self,
+        show: ProgressDisplay,
+        unit: str = "frames",
+        files: int = 1,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._show, self._unit, self._files, self._clock = show, unit, files, clock
         self._lock = threading.Lock()
         self._began = clock()
-        self._pace = Pace()
+        self._pace = RateEstimator()
         self._at: dict[str, tuple[int, int | None, float]] = {}
         """Done, expected and beginning of each file at hand."""
         self._over = self._made = 0
@@ -202,13 +215,15 @@ class Crowd:
             seconds = self._clock() - began
             rate = done / seconds if seconds > 0 else None
             number, files = self._over, self._files
-            self._show(State(name, self._unit, done, done, rate, 0.0, seconds, number, files, finished=True))
+            self._show(
+                ProgressState(name, self._unit, done, done, rate, 0.0, seconds, number, files, finished=True)
+            )
 
-    def _state(self) -> State:
+    def _state(self) -> ProgressState:
         now = self._clock()
         done, known = sum(done for done, _, _ in self._at.values()), [of for _, of, _ in self._at.values()]
         total = None if None in known else sum(of for of in known if of is not None)
-        rate = self._pace.at(now, done + self._made)
+        rate = self._pace.update(now, done + self._made)
         eta = whole = None
         if rate and total is not None:
             eta = max(0, total - done) / rate
@@ -217,20 +232,22 @@ class Crowd:
         names = list(self._at)
         name = names[0] if len(names) == 1 else f"{names[0]} and {len(names) - 1} more"
         number = min(self._files, self._over + 1)
-        return State(name, self._unit, done, total, rate, eta, now - self._began, number, self._files, whole)
+        return ProgressState(
+            name, self._unit, done, total, rate, eta, now - self._began, number, self._files, whole
+        )
 
 
-def spoken(seconds: float) -> str:
+def describe_duration(seconds: float) -> str:
     """A span as people say it: "40 seconds", "4 minutes", "2.5 hours"."""
     if seconds < 95:
         count = round(seconds, -1) if seconds >= 15 else max(1, round(seconds))
-        return counted(round(count), "second")
+        return count_noun(round(count), "second")
     if seconds < 95 * 60:
         return f"{seconds / 60:.0f} minutes"
     return f"{round(seconds / 1800) / 2:g} hours"
 
 
-def _clock(seconds: float) -> str:
+def _format_clock(seconds: float) -> str:
     whole = round(seconds)
     hours, minutes = whole // 3600, whole // 60 % 60
     return f"{hours}:{minutes:02d}:{whole % 60:02d}" if hours else f"{minutes}:{whole % 60:02d}"

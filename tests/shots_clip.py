@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 from small_runs import Stop
 
-from scenivid.cluster.film import stylize_in_parts
-from scenivid.cluster.pool import Alone
+from scenivid.cluster.pool import InlinePool
+from scenivid.cluster.split import stylize_in_parts
 from scenivid.engine import StylizeSettings, stylize
 
 LENGTHS = (9, 5, 13, 3, 8, 10)
@@ -80,5 +80,5 @@ def check_ways(film: Path, settings: StylizeSettings) -> None:
     with pytest.raises(Stop):
         stylize(film, resumed, replace(settings, resume=True), stop)
     stylize(film, resumed, replace(settings, resume=True))
-    stylize_in_parts(film, parts, settings, Alone())
+    stylize_in_parts(film, parts, settings, InlinePool())
     assert whole.read_bytes() == resumed.read_bytes() == parts.read_bytes()

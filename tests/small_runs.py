@@ -24,8 +24,8 @@ SMALL = LiteParams((8, 8, 8), (0, 0), (1,), (0, 0), head=8)
 SHORT_PIECES = """
 import time
 from scenivid.engine import session
-from scenivid.engine.segments.work import Work
-from scenivid.stages.shots import Pieces
+from scenivid.engine.segments.journal import Journal
+from scenivid.stages.shots import SegmentLengths
 
 session.piece_lengths = lambda rate: Pieces({frames})
 if {slow}:

@@ -18,7 +18,7 @@ import pytest
 from scenivid.cli import COMMANDS, main
 from scenivid.cli.command import Command
 from scenivid.cli.parameters import Seconds
-from scenivid.evaluation.tally import Networks
+from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.styles.zoo import find
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -111,15 +111,17 @@ def test_every_example_of_the_help_works(
     if words[0] == "ui":  # would serve until somebody stops it
         monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: ready("http://127.0.0.1/"))
     if words[:2] == ["weights", "fetch"]:  # would need the network
-        monkeypatch.setattr("scenivid.styles.published.obtain", lambda entry: Path(entry.name))
+        monkeypatch.setattr("scenivid.styles.install.obtain", lambda entry: Path(entry.name))
     if words[:2] == ["eval", "flicker"]:  # would download and run DINO
-        monkeypatch.setattr("scenivid.evaluation.flicker._networks", lambda settings, device: Networks())
+        monkeypatch.setattr(
+            "scenivid.evaluation.flicker._load_networks", lambda settings, device: MetricNetworks()
+        )
     if "--dry-run" in words:
         request.getfixturevalue("unweighed")
         request.getfixturevalue("unlearnt")
     if words[0] == "bench":
         monkeypatch.setattr("scenivid.engine.bench.measure.SIZES", ((64, 96),))
-        monkeypatch.setattr("scenivid.engine.bench.yardsticks._SIDE", 64)
+        monkeypatch.setattr("scenivid.engine.bench.baselines._MATRIX_SIDE", 64)
     if words[:2] == ["styles", "learn"]:
         request.getfixturevalue("short_learning")
     if "--minutes" in words:

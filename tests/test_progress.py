@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from scenivid.progress import Meter, State
+from scenivid.progress import Meter, ProgressState
 
 
 class Clock:
@@ -19,7 +19,7 @@ class Clock:
         return self.now
 
 
-def _meter(files: int = 1) -> tuple[Clock, list[State], Meter]:
+def _meter(files: int = 1) -> tuple[Clock, list[ProgressState], Meter]:
     clock, seen = Clock(), []  # type: Clock, list[State]
     return clock, seen, Meter(seen.append, files=files, clock=clock)
 
@@ -94,7 +94,7 @@ def test_what_nobody_knows_is_left_open() -> None:
     tell(0, None)
     assert seen[-1].rate is None and seen[-1].eta_seconds is None
     assert seen[-1].line() == "pipe: 0 frames"
-    assert "s/s" not in State("learning", "s", 20, 60, 1.0, 40.0, 20.0).line()
+    assert "s/s" not in ProgressState("learning", "s", 20, 60, 1.0, 40.0, 20.0).line()
     for done in (5, 10, 15, 20):
         clock.now += 1
         tell(done, None)

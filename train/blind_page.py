@@ -21,7 +21,7 @@ from string import Template
 
 import av
 import torch
-from measure.pictures import load_photos, read_frames, translate
+from measure.images import load_photos, read_frames, translate
 from PIL import Image
 from torch import Tensor
 

@@ -17,19 +17,19 @@ from paint_sheet import find_pictures, read_picture
 from PIL import Image
 
 from scenivid.pixels import to_pixels
-from scenivid.training.painter.looks import LOOKS, look_named
 from scenivid.training.painter.painter import paint_composed
+from scenivid.training.painter.styles import PAINTER_STYLES, painter_style
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("photos", type=Path)
-    parser.add_argument("--look", default="aozora", choices=sorted(LOOKS))
+    parser.add_argument("--look", default="aozora", choices=sorted(PAINTER_STYLES))
     parser.add_argument("--side", type=int, default=216, help="shorter side of a painting, in pixels")
     parser.add_argument("--bold", type=float, default=1.75, help="how much larger brushes are")
     parser.add_argument("--out", type=Path, required=True)
     args = parser.parse_args()
-    look = look_named(args.look)
+    look = painter_style(args.look)
     for kind in ("paintings", "photos"):
         (args.out / kind).mkdir(parents=True, exist_ok=True)
     for number, path in enumerate(find_pictures([args.photos])):

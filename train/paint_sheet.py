@@ -18,8 +18,8 @@ from torch import Tensor
 
 from scenivid.imaging.ink import compose
 from scenivid.pixels import to_float, to_pixels
-from scenivid.training.painter.looks import LOOKS, look_named
 from scenivid.training.painter.painter import SHORT_SIDE, paint
+from scenivid.training.painter.styles import PAINTER_STYLES, painter_style
 
 _PICTURES = {".jpg", ".jpeg", ".png", ".webp"}
 
@@ -55,7 +55,7 @@ def row(photo: Tensor, looks: Sequence[str], strength: float, layers: bool, crop
     """
     cells = [photo]
     for name in looks:
-        look = look_named(name)
+        look = painter_style(name)
         painting = paint(photo, look, strength, short_side=min(photo.shape[-2:]))
         cells.append(compose(painting.flat, painting.line, look.ink))
         if layers:
@@ -84,7 +84,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("pictures", type=Path, nargs="+", help="photographs, or folders of them")
     parser.add_argument("--out", type=Path, required=True, help="PNG or JPEG to write")
-    parser.add_argument("--looks", nargs="+", default=sorted(LOOKS), help="which looks (default: all)")
+    parser.add_argument(
+        "--looks", nargs="+", default=sorted(PAINTER_STYLES), help="which looks (default: all)"
+    )
     parser.add_argument("--strength", type=float, default=1.0, help="of the painter, 0..1")
     parser.add_argument("--short-side", type=int, default=SHORT_SIDE, help="size to paint at, in pixels")
     parser.add_argument("--layers", action="store_true", help="show flat colour and lines apart too")

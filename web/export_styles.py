@@ -22,15 +22,15 @@ from torch import Tensor, nn
 
 from scenivid import StylizeSettings, frames
 from scenivid.imaging import ink
-from scenivid.stages.deflicker.tensors import MOVING_PX, OLDEST, rates
+from scenivid.stages.deflicker.tensors import MAX_AGE, MOVING_PX, blend_rates
 from scenivid.stages.finish import planes as finish_planes
-from scenivid.styles.card import GENTLEST
-from scenivid.styles.colour_table import NODES, tabulate
-from scenivid.styles.onnx.export import export_onnx, left_out, load_graded, trace
+from scenivid.styles.card import MIN_MODEL_STRENGTH
+from scenivid.styles.colour_lut import NODES, bake_lut
+from scenivid.styles.onnx.export import export_onnx, load_graded, trace, unexported_keys
 from scenivid.styles.presets import built_in
-from scenivid.styles.pyramid.network import Drawing, Pyramid
+from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
 
-STRENGTHS = GENTLEST, 0.5, 0.7, 0.85, 1.0
+STRENGTHS = MIN_MODEL_STRENGTH, 0.5, 0.7, 0.85, 1.0
 """For which the page gets a table of a look's colours; between them it mixes two."""
 ROOT = Path(__file__).resolve().parents[1]
 CLIP = ROOT / "examples" / "clip.mp4"
@@ -60,8 +60,8 @@ def export_styles(styles: list[str], folder: Path) -> None:
             for name in ("NEARLY", "NOISE", "FOLLOWS", "MOST", "BOOST", "STEEPEN", "CRISP", "AROUND")
         },
         "deflicker": [
-            {"still": still, "moving": moving, "moving_px": MOVING_PX, "oldest": OLDEST}
-            for still, moving in (rates(step / 20) for step in range(21))
+            {"still": still, "moving": moving, "moving_px": MOVING_PX, "oldest": MAX_AGE}
+            for still, moving in (blend_rates(step / 20) for step in range(21))
         ],
     }
     known = {"styles": [export_style(style, folder) for style in styles], "engine": engine}
@@ -70,7 +70,7 @@ def export_styles(styles: list[str], folder: Path) -> None:
 
 def export_style(style: str, folder: Path) -> dict[str, object]:
     """Write a style, and return its entry of styles.json."""
-    if keys := left_out(style):
+    if keys := unexported_keys(style):
         sys.exit(f"the browser app can't run {style}: remove {', '.join(keys)} from its style file")
     network, card = load_graded(style)
     name, look = re.sub(r"[^\w.-]", "-", Path(style).stem), None
@@ -103,13 +103,13 @@ class Flat(nn.Module):
 
     def forward(self, image: Tensor) -> Tensor:
         """[N, 3, H, W] to flat RGB and the line field, [N, 4, H, W]."""
-        return Drawing.forward(self.network, image)[:, :4].clamp(0, 1)
+        return UngradedPyramid.forward(self.network, image)[:, :4].clamp(0, 1)
 
 
 def export_look(network: Pyramid, path: Path) -> dict[str, object]:
     """Write the tables of a look, one for each of `STRENGTHS`, and give what the page has to know of them."""
-    looks = [network.params.at(strength).look for strength in STRENGTHS]
-    tables = np.stack([tabulate(look) for look in looks])
+    looks = [network.params.with_strength(strength).look for strength in STRENGTHS]
+    tables = np.stack([bake_lut(look) for look in looks])
     colours = np.rint(255 * tables.clip(0, 1)).astype(np.uint8).reshape(-1, 3)
     steps = np.diff(colours, axis=0, prepend=np.uint8(0))  # modulo 256; packed, a third of the colours' size
     pack(steps.tobytes(), path)
@@ -141,7 +141,10 @@ def write_installation(path: Path) -> None:
 
 
 if __name__ == "__main__":
-    site, offered = Path(sys.argv[1]), [*(name for name in built_in() if not left_out(name)), *sys.argv[2:]]
+    site, offered = (
+        Path(sys.argv[1]),
+        [*(name for name in built_in() if not unexported_keys(name)), *sys.argv[2:]],
+    )
     for earlier in site.glob("styles/*.gz"):
         earlier.unlink()
     export_styles(offered, site / "styles")

@@ -14,8 +14,8 @@ import torch
 
 import scenivid
 from scenivid.evaluation.fidelity import sharpness
-from scenivid.evaluation.lockstep import Window, open_together
-from scenivid.evaluation.warping import Frames, PairFlow, field, pair_flow, warp_error
+from scenivid.evaluation.lockstep import Window, open_lockstep
+from scenivid.evaluation.warping import Frames, PairFlow, pair_flow, to_flow, warp_error
 from scenivid.motion.dis import Dis
 
 STYLES = ("aozora", "cel", "gouache", "anime")
@@ -51,13 +51,15 @@ def interpolation_rows(clips: Mapping[str, Path]) -> Iterator[list[str]]:
 
 
 def _read(path: Path) -> Frames:
-    with open_together([path], Window()) as together:
+    with open_lockstep([path], Window()) as together:
         return np.concatenate([moment.frames for moment in together])
 
 
 def _motion(source: Frames) -> list[PairFlow]:
     flow, frames = Dis(), torch.from_numpy(source)[:, None]
-    return [pair_flow(field(flow(one, other)), field(flow(other, one))) for one, other in pairwise(frames)]
+    return [
+        pair_flow(to_flow(flow(one, other)), to_flow(flow(other, one))) for one, other in pairwise(frames)
+    ]
 
 
 def _e_warp(frames: Frames, motion: Sequence[PairFlow]) -> float:

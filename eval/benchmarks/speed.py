@@ -12,7 +12,7 @@ import imageio_ffmpeg
 
 import scenivid
 from benchmarks.clips import SAMPLE, excerpt
-from scenivid.engine.bench.yardsticks import run
+from scenivid.engine.bench.baselines import measure_command
 
 Size = tuple[int, int]
 SIZES = {(960, 540): 49, (1920, 1080): 33, (3840, 2160): 21}
@@ -97,7 +97,9 @@ def _measure(work: Path, program: Program, size: Size, frames: int) -> tuple[flo
         clip = work / f"{size[1]}p-{count}.mp4"
         if not clip.exists():
             excerpt(SAMPLE, clip, size, count)
-        used.append(run([word.format(source=clip, result=work / "result.mp4") for word in program.words]))
+        used.append(
+            measure_command([word.format(source=clip, result=work / "result.mp4") for word in program.words])
+        )
     start, whole = used
     seconds = whole.wall_s - start.wall_s
     return (frames - few) / seconds if seconds > 0 else float("nan"), whole.peak_mb

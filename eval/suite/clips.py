@@ -12,9 +12,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.pixels import to_float, to_pixels
-from scenivid.video.reading.pictures.images import read_image
+from scenivid.video.reading.images.stills import read_image
 from suite.spec import ClipSpec, Look, StyleSpec, Suite
 from suite.synthetic import Scene
 
@@ -45,7 +45,7 @@ def prepare(clip: ClipSpec, spec: StyleSpec, suite: Suite, data: Path, work: Pat
         look = look or _behind(scene)
     else:
         window = Window(start=Fraction(clip.start), max_frames=count, long_side=side)
-        with open_together([data / clip.path], window) as together:
+        with open_lockstep([data / clip.path], window) as together:
             save_frames(folder, (torch.from_numpy(moment.frames) for moment in together))
     return Prepared(folder, scene, look)
 

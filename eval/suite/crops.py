@@ -8,7 +8,7 @@ from pathlib import Path
 import torch
 from torch import Tensor
 
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.pixels import to_pixels
 from suite.spec import Look
 
@@ -30,7 +30,7 @@ class Crop:
 
 def crop_of(clip: str, style: str, look: Look, videos: dict[str, Path]) -> Crop | None:
     """What each video shows there; None where they end before."""
-    with open_together(list(videos.values()), Window(max_frames=look.frame + 1)) as together:
+    with open_lockstep(list(videos.values()), Window(max_frames=look.frame + 1)) as together:
         frames = next((moment.frames for moment in together if moment.index == look.frame), None)
     if frames is None:
         return None

@@ -12,7 +12,7 @@ from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.stylizer import LiteStylizer, StyleState, Stylizer, stylizer_for
+from scenivid.styles.stylizer import LiteStylizer, StyleState, Stylizer, make_stylizer
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.zoo import SMOOTHING
 
@@ -83,7 +83,7 @@ def fixed_translator(device: torch.device, precision: str = "auto", seed: int = 
                 module.bias.zero_()
         convolutions[-1].weight.mul_(0.3)
     card = ModelCard(name=f"translator-random-{seed}", architecture="translator")
-    return stylizer_for(network, card, device, precision, SMOOTHING)
+    return make_stylizer(network, card, device, precision, SMOOTHING)
 
 
 @contextmanager

@@ -9,7 +9,7 @@ import numpy as np
 import torch
 
 from scenivid.evaluation.fidelity import fine_energy, psnr
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.lockstep import Window, open_lockstep
 from suite.synthetic import Scene
 
 _TRAIL = 6
@@ -35,7 +35,7 @@ def ghost(scene: Scene | None, output: Path, per_frame: Path) -> float | None:
     if scene is None or scene.walker is None:
         return None
     sums = torch.zeros(2, 2, dtype=torch.float64)
-    with open_together([per_frame, output], Window()) as together:
+    with open_lockstep([per_frame, output], Window()) as together:
         for moment in together:
             t = moment.index
             if t < _TRAIL:
@@ -53,7 +53,7 @@ def ghost(scene: Scene | None, output: Path, per_frame: Path) -> float | None:
 def against(clean: Path, output: Path, per_frame: Path) -> Clean:
     """Means over all but the first `_TRAIL` frames, which have no past to be steadied by."""
     sums, count = np.zeros(3), 0
-    with open_together([clean, output, per_frame], Window()) as together:
+    with open_lockstep([clean, output, per_frame], Window()) as together:
         for moment in together:
             if moment.index < _TRAIL:
                 continue

@@ -13,7 +13,7 @@ from torch import Tensor
 from scenivid.engine import Report, StylizeSettings, stylize
 from scenivid.errors import DataError, ScenividError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.machine.devices import resolve_device
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.styles.stylizer import Stylizer
@@ -146,7 +146,7 @@ def _blended(per_frame: Path, folder: Path, share: float) -> Path:
 
     def frames() -> Iterator[Tensor]:
         last: Tensor | None = None
-        with open_together([per_frame], Window()) as together:
+        with open_lockstep([per_frame], Window()) as together:
             for moment in together:
                 now = torch.from_numpy(moment.frames)
                 last = now if last is None else torch.lerp(now, last, share)

@@ -66,7 +66,7 @@ class ScenividSteadyPainted:
         Returns:
             [T, H, W, 3], float32 in [0, 1].
         """
-        from scenivid.engine.prestylized.film import settings_for
+        from scenivid.engine.prestylized.deflicker import deflicker_settings
 
         if len(painted) * painted_every < len(images) - _MISSING:
             raise ValueError(
@@ -75,7 +75,7 @@ class ScenividSteadyPainted:
             )
         with _folders(images[..., :3], painted[..., :3], painted_every) as (source, film):
             wanted = scenivid.StylizeSettings(consistency=consistency, device=device)
-            settings = settings_for(source, film, wanted, checked=True)
+            settings = deflicker_settings(source, film, wanted, checked=True)
             return (_made(source, settings, images[..., :3]),)
 
 
@@ -154,13 +154,13 @@ class ScenividPaintLike:
         Returns:
             [T, H, W, 3], float32 in [0, 1].
         """
-        from scenivid.keyframes.film import painted_settings
+        from scenivid.keyframes.prepare import keyframe_settings
 
         with _folders(images[..., :3], painted[..., :3]) as (source, pictures):
             for file in sorted(pictures.iterdir()):  # digits in a name would be read as a frame number
                 file.rename(file.with_stem(file.stem.translate(str.maketrans("0123456789", "abcdefghij"))))
             wanted = scenivid.StylizeSettings(consistency=consistency, device=device)
-            settings = painted_settings(source, pictures, wanted, minutes, _shown)
+            settings = keyframe_settings(source, pictures, wanted, minutes, _shown)
             return (_made(source, settings, images[..., :3]),)
 
 

@@ -7,30 +7,30 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from scenivid.batch.job import Job
-from scenivid.batch.records import FOLDER, read_record, record_path
-from scenivid.engine.fingerprint import edition_of
-from scenivid.engine.segments.work import begun_as
-from scenivid.styles.places import earlier_editions
+from scenivid.batch.records import RECORDS_FOLDER, read_record, record_path
+from scenivid.engine.fingerprint import model_version_of
+from scenivid.engine.segments.journal import interrupted_fingerprint
+from scenivid.styles.paths import earlier_versions
 
 _log = logging.getLogger(__name__)
 
 
-def as_begun(jobs: Sequence[Job]) -> list[Job]:
+def pin_model_versions(jobs: Sequence[Job]) -> list[Job]:
     """The jobs, with the editions of their styles that the records or journals of their outputs name."""
     editions = {
-        job.settings.style: job.settings.style for job in jobs if earlier_editions(job.settings.style)
+        job.settings.style: job.settings.style for job in jobs if earlier_versions(job.settings.style)
     }
     for job in jobs:
         style = job.settings.style
         if editions.get(style) != style:
             continue
         # A stopped job has its record taken back, so the first one of a batch leaves only its journal.
-        before = begun_as(job.output) if job.settings.resume else None
+        before = interrupted_fingerprint(job.output) if job.settings.resume else None
         if before is None and not job.settings.overwrite:
-            record = read_record(record_path(job.records or job.output.parent / FOLDER, job.output))
+            record = read_record(record_path(job.records or job.output.parent / RECORDS_FOLDER, job.output))
             before = record.done or record.begun
         if before is not None:
-            editions[style] = edition_of(style, before)
+            editions[style] = model_version_of(style, before)
             if editions[style] != style:
                 _log.warning(
                     "this batch started with an earlier model version of %s and continues with it (%s): "

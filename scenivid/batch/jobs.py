@@ -13,24 +13,24 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, Literal
 
-from scenivid.batch.editions import as_begun
+from scenivid.batch.editions import pin_model_versions
 from scenivid.batch.job import Job as Job  # its public place is here
 from scenivid.batch.records import (
-    FOLDER,
-    Record,
+    RECORDS_FOLDER,
+    JobRecord,
     occupied,
     read_record,
     record_path,
     write_record,
 )
-from scenivid.batch.sources import PassedOver, find_sources, outputs_for
-from scenivid.dispatch import stylize_film
+from scenivid.batch.sources import SkippedPath, find_sources, outputs_for
+from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
-from scenivid.engine.fingerprint import Fingerprint, network_of
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import Progress
 from scenivid.engine.session import expected_frames
-from scenivid.errors import Cancelled, InputError, OutputError, foreseen, one_line
+from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
 from scenivid.video.open import probe
 
@@ -43,15 +43,15 @@ _NEAR_S = 0.1
 _log = logging.getLogger(__name__)
 
 
-def make_room(output: Path) -> None:
+def prepare_output_folder(output: Path) -> None:
     """Create the folder of results, and check that files can be written there.
 
     Raises:
         OutputError: they can't.
     """
-    with atomic.writing(output):
-        (output / FOLDER).mkdir(parents=True, exist_ok=True)
-        with TemporaryFile(dir=output / FOLDER), TemporaryFile(dir=output):
+    with atomic.output_errors(output):
+        (output / RECORDS_FOLDER).mkdir(parents=True, exist_ok=True)
+        with TemporaryFile(dir=output / RECORDS_FOLDER), TemporaryFile(dir=output):
             pass
 
 
@@ -86,7 +86,7 @@ def find_jobs(
     output: Path | str,
     settings: StylizeSettings,
     kind: str = "auto",
-    passed_over: list[PassedOver] | None = None,
+    passed_over: list[SkippedPath] | None = None,
 ) -> list[Job]:
     """Every video, folder of frames and picture below `source`, with mirrored names below `output`.
 
@@ -111,16 +111,16 @@ def find_jobs(
         raise OutputError(f"{output} is the input itself: choose another folder for the results")
     if output.exists() and not output.is_dir():
         raise OutputError(f"{output} is not a folder: batch writes a folder of results")
-    others: list[PassedOver] = [] if passed_over is None else passed_over
+    others: list[SkippedPath] = [] if passed_over is None else passed_over
     found = find_sources(source, output, kind, others)
     if not found:
         there = f" ({others[0].path.name}: {others[0].why})" if others else ""
         raise InputError(f"{source} contains no videos, image sequences or images{there}")
     targets = outputs_for(found, source, output)
-    settings = replace(settings, agreed=output / FOLDER)
+    settings = replace(settings, agreed=output / RECORDS_FOLDER)
     plain = replace(settings, codec=None, crf=None, preset=None, pixel_format=None, hdr="sdr", encoder="auto")
     return [
-        Job(one.path, target, plain if one.picture else settings, output / FOLDER)
+        Job(one.path, target, plain if one.picture else settings, output / RECORDS_FOLDER)
         for one, target in zip(found, targets, strict=True)
     ]
 
@@ -148,18 +148,18 @@ def run_jobs(
             failure of that job.
     """
     networks: dict[str, str | None] = {}
-    make = partial(stylize_film, loaded=Loaded(), stylizer=stylizer)
+    make = partial(stylize_video, cache=ModelCache(), stylizer=stylizer)
     waiting = []
-    for index, job in enumerate(as_begun(jobs)):
-        result = attempt(index, job, networks, make, begun)
+    for index, job in enumerate(pin_model_versions(jobs)):
+        result = try_job(index, job, networks, make, begun)
         if result is None:
             waiting.append((index, job))
         else:
             yield result
-    yield from come_back(waiting, lambda index, job: attempt(index, job, networks, make, begun))
+    yield from retry_locked_jobs(waiting, lambda index, job: try_job(index, job, networks, make, begun))
 
 
-def come_back(
+def retry_locked_jobs(
     waiting: list[tuple[int, Job]],
     run: Callable[[int, Job], Result | None],
     pause_s: float | None = None,
@@ -179,19 +179,19 @@ def come_back(
 
 
 @contextmanager
-def locked(record: Path) -> Iterator[Check | None]:
+def local_lock(record: Path) -> Iterator[Check | None]:
     """Lock a job against other processes of this machine; None if one of them holds it."""
     with locks.hold(record.with_suffix(".lock")) as mine:
         yield (lambda: None) if mine else None
 
 
-def attempt(
+def try_job(
     index: int,
     job: Job,
     networks: dict[str, str | None],
     make: Make,
     begun: Begun | None,
-    hold: Hold = locked,
+    hold: Hold = local_lock,
     take_up: bool = False,
 ) -> Result | None:
     """Run one job, or say why not; None if another process holds it.
@@ -208,9 +208,9 @@ def attempt(
     """
     began = time.perf_counter()
     try:
-        record = record_path(job.records or job.output.parent / FOLDER, job.output)
+        record = record_path(job.records or job.output.parent / RECORDS_FOLDER, job.output)
         with ExitStack() as held:
-            with atomic.writing(record.parent.parent):
+            with atomic.output_errors(record.parent.parent):
                 check = held.enter_context(hold(record))
             if check is None:
                 return None
@@ -218,7 +218,7 @@ def attempt(
     except Cancelled:
         raise
     except Exception as error:  # whatever it is, it must not cost the other jobs
-        if not foreseen(error):
+        if not is_user_error(error):
             _log.debug("%s", job.source, exc_info=True)
         message = one_line(error)
     if "memory" in message:
@@ -240,7 +240,7 @@ def _run(
         raise InputError(f"{job.source} is a pipe, a socket or a device: a batch takes files and folders")
     style = job.settings.style
     if style not in networks:
-        networks[style] = network_of(style)
+        networks[style] = weights_digest(style)
     now = Fingerprint.of(job.source, job.settings, networks[style])
     record, there = read_record(path), occupied(job.output)
     settings = job.settings
@@ -254,10 +254,10 @@ def _run(
         left = record.begun is not None and not record.begun.differences(now) and there != record.before
         if left and not job.output.is_dir():  # killed after the rename
             size = job.output.stat().st_size
-            write_record(path, Record(done=now, size=size))
+            write_record(path, JobRecord(done=now, size=size))
             return Result(job.source, job.output, "skipped", "already exists", 0, 0.0)
         if not left:
-            if record == Record() and _shows_the_whole(job):
+            if record == JobRecord() and _shows_the_whole(job):
                 return Result(job.source, job.output, "skipped", _UNRECORDED, 0, 0.0)
             _check_done(job.output, record, now)
             if record.done is not None and record.done.state != now.state:
@@ -285,7 +285,7 @@ def _run(
             job.output.rmdir()
         raise
     size = job.output.stat().st_size if job.output.is_file() else 0
-    write_record(path, Record(done=now, frames=report.frames, size=size))
+    write_record(path, JobRecord(done=now, frames=report.frames, size=size))
     return Result(job.source, job.output, "done", " ".join(report.notes), report.frames, report.seconds)
 
 
@@ -307,7 +307,7 @@ def _shows_the_whole(job: Job) -> bool:
     return lengths[0] is not None and lengths[1] is not None and abs(lengths[0] - lengths[1]) < _NEAR_S
 
 
-def _check_done(output: Path, record: Record, now: Fingerprint) -> None:
+def _check_done(output: Path, record: JobRecord, now: Fingerprint) -> None:
     """Raise OutputError unless what stands at `output` was made from what `now` says."""
     advice = "pass --overwrite to replace it, or choose another folder"
     if record.done is None:

@@ -13,16 +13,16 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from scenivid.engine.fingerprint import Fingerprint, frames_in, state_of
+from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest
 from scenivid.errors import OutputError
 
-FOLDER = ".scenivid"
+RECORDS_FOLDER = ".scenivid"
 VERSION = 1
 """Version of a record; one without it has version 1."""
 
 
 @dataclass(frozen=True)
-class Record:
+class JobRecord:
     """The record of one output."""
 
     done: Fingerprint | None = None
@@ -40,7 +40,7 @@ class Record:
         if self.done is None:
             return False
         if output.is_dir():
-            return len(frames_in(output)) >= self.frames
+            return len(list_images(output)) >= self.frames
         return output.is_file() and output.stat().st_size == self.size
 
 
@@ -51,7 +51,7 @@ def record_path(folder: Path, output: Path) -> Path:
     return folder / (hashlib.sha256(os.fsencode(inside)).hexdigest()[:20] + ".json")
 
 
-def read_record(path: Path) -> Record:
+def read_record(path: Path) -> JobRecord:
     """The record at `path`; an empty one where there is none or it is damaged.
 
     Raises:
@@ -63,12 +63,12 @@ def read_record(path: Path) -> Record:
             raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
         for name in ("done", "begun"):
             values[name] = Fingerprint(**values[name]) if values[name] else None
-        return Record(**values)
+        return JobRecord(**values)
     except (OSError, ValueError, TypeError, KeyError, RecursionError):
-        return Record()
+        return JobRecord()
 
 
-def write_record(path: Path, record: Record) -> None:
+def write_record(path: Path, record: JobRecord) -> None:
     """Keep `record`, whole or not at all.
 
     Raises:
@@ -89,5 +89,5 @@ def write_record(path: Path, record: Record) -> None:
 def occupied(output: Path) -> str:
     """A short digest of what is at `output`; empty if there is nothing to lose."""
     if output.is_dir():
-        return state_of(output) if frames_in(output) else ""
-    return state_of(output) if os.path.lexists(output) else ""
+        return stat_digest(output) if list_images(output) else ""
+    return stat_digest(output) if os.path.lexists(output) else ""

@@ -23,10 +23,10 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from scenivid.batch.editions import as_begun
-from scenivid.batch.jobs import Begun, Check, Job, Result, attempt, come_back, locked
-from scenivid.dispatch import stylize_film
-from scenivid.engine.loaded import Loaded
+from scenivid.batch.editions import pin_model_versions
+from scenivid.batch.jobs import Begun, Check, Job, Result, local_lock, retry_locked_jobs, try_job
+from scenivid.dispatch import stylize_video
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import ConfigError, OutputError
 
 EXPIRES_S = 60.0
@@ -77,14 +77,14 @@ class Claims:
     expires_s: float = EXPIRES_S
 
     @property
-    def pause_s(self) -> float:
+    def poll_s(self) -> float:
         """Seconds between two looks at claims held by others."""
         return min(5.0, self.expires_s / _BEATS)
 
     @contextmanager
     def __call__(self, record: Path) -> Iterator[Check | None]:
         """Hold a job; None where another has it."""
-        with locked(record) as mine:
+        with local_lock(record) as mine:
             claim = None if mine is None else self._claim(record)
             if claim is None:
                 yield None
@@ -154,11 +154,11 @@ def run_shard(
         One result for every job; "skipped" for what others have done.
     """
     networks: dict[str, str | None] = {}
-    make = partial(stylize_film, loaded=Loaded())
-    yield from come_back(
-        list(enumerate(shard.order(as_begun(jobs)))),
-        lambda index, job: attempt(index, job, networks, make, begun, claims, take_up=True),
-        claims.pause_s,
+    make = partial(stylize_video, cache=ModelCache())
+    yield from retry_locked_jobs(
+        list(enumerate(shard.order(pin_model_versions(jobs)))),
+        lambda index, job: try_job(index, job, networks, make, begun, claims, take_up=True),
+        claims.poll_s,
     )
 
 

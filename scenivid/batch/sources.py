@@ -10,13 +10,13 @@ from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
-from scenivid.errors import ConfigError, listed
+from scenivid.errors import ConfigError, join_names
 from scenivid.machine import cloud
 from scenivid.video.formats import VIDEO_SUFFIXES
-from scenivid.video.kinds import Kind, is_text, kind_of
-from scenivid.video.reading.pictures.images import SUFFIXES as IMAGE_SUFFIXES
-from scenivid.video.reading.pictures.images import frame_paths, picture_size
-from scenivid.video.sequences import described, sequences_in
+from scenivid.video.kinds import FileKind, detect_kind, is_text
+from scenivid.video.reading.images.stills import SUFFIXES as IMAGE_SUFFIXES
+from scenivid.video.reading.images.stills import frame_paths, read_image_size
+from scenivid.video.sequences import describe_sequences, find_sequences
 
 _log = logging.getLogger(__name__)
 KINDS = ("auto", "frames", "pictures")
@@ -45,7 +45,7 @@ _NAMED = 5
 
 
 @dataclass(frozen=True)
-class Found:
+class BatchSource:
     """One thing to stylize."""
 
     path: Path
@@ -56,7 +56,7 @@ class Found:
 
 
 @dataclass(frozen=True)
-class PassedOver:
+class SkippedPath:
     """A file or folder that is skipped."""
 
     path: Path
@@ -64,8 +64,8 @@ class PassedOver:
 
 
 def find_sources(
-    source: Path, output: Path, kind: str = "auto", passed_over: list[PassedOver] | None = None
-) -> list[Found]:
+    source: Path, output: Path, kind: str = "auto", passed_over: list[SkippedPath] | None = None
+) -> list[BatchSource]:
     """Every video, every folder of frames and every picture below `source`, in order.
 
     What a file is, its suffix says if that is a usual one, else its content. Pictures that lie together are
@@ -83,7 +83,7 @@ def find_sources(
     """
     if kind not in KINDS:
         raise ConfigError(f"as must be one of {', '.join(KINDS)}, got {kind!r}")
-    others: list[PassedOver] = []
+    others: list[SkippedPath] = []
     apart: list[_Apart] = []
     found = list(_walk(source, output, kind, others, apart))
     _tell_apart(apart)
@@ -103,8 +103,8 @@ class _Apart:
 
 
 def _walk(
-    source: Path, output: Path, kind: str, others: list[PassedOver], apart: list[_Apart]
-) -> Iterator[Found]:
+    source: Path, output: Path, kind: str, others: list[SkippedPath], apart: list[_Apart]
+) -> Iterator[BatchSource]:
     excluded, root = output.resolve(), source.resolve()
     seen = {root, *root.parents}
     unreadable: list[str] = []
@@ -116,20 +116,20 @@ def _walk(
         for name in sorted(shown, key=lambda name: (here / name).is_symlink()):  # what is linked to, first
             real = (here / name).resolve()
             if real in seen:
-                others.append(PassedOver(here / name, "a link to a folder that is already included"))
+                others.append(SkippedPath(here / name, "a link to a folder that is already included"))
             elif real != excluded:
                 folders.append(name)
             seen.add(real)
-        absent = sorted({cloud.stands_for(name) or name for name in files} - set(files))
-        others += [PassedOver(here / name, cloud.NOT_DOWNLOADED) for name in absent]
-        there = [name for name in files if not name.startswith(".") and not cloud.stands_for(name)]
+        absent = sorted({cloud.placeholder_target(name) or name for name in files} - set(files))
+        others += [SkippedPath(here / name, cloud.NOT_DOWNLOADED) for name in absent]
+        there = [name for name in files if not name.startswith(".") and not cloud.placeholder_target(name)]
         yield from _in_folder(here, there, kind, others, apart)
-    yield from (Found(Path(name)) for name in unreadable)  # running them says why
+    yield from (BatchSource(Path(name)) for name in unreadable)  # running them says why
 
 
 def _in_folder(
-    here: Path, files: list[str], kind: str, others: list[PassedOver], apart: list[_Apart]
-) -> Iterator[Found]:
+    here: Path, files: list[str], kind: str, others: list[SkippedPath], apart: list[_Apart]
+) -> Iterator[BatchSource]:
     videos: list[str] = []
     alone: list[str] = []
     stills: list[str] = []
@@ -147,30 +147,30 @@ def _in_folder(
             unknown.append(name)
     for name in unknown:
         found = _look(here / name, bool(videos))
-        if found.what == "other":
-            others.append(PassedOver(here / name, found.why))
+        if found.category == "other":
+            others.append(SkippedPath(here / name, found.why))
         else:
-            (videos if found.what == "video" else odd).append(name)
-    yield from (Found(here / name) for name in sorted(videos))
-    yield from (Found(here / name, picture=True) for name in sorted(alone + odd))
+            (videos if found.category == "video" else odd).append(name)
+    yield from (BatchSource(here / name) for name in sorted(videos))
+    yield from (BatchSource(here / name, picture=True) for name in sorted(alone + odd))
     if not stills:
         return
     if kind == "pictures" or (kind == "auto" and (videos or alone or _unrelated(here, stills, apart))):
-        yield from (Found(path, picture=True) for path in frame_paths(here))
+        yield from (BatchSource(path, picture=True) for path in frame_paths(here))
     else:
-        yield Found(here, frames=True)
+        yield BatchSource(here, frames=True)
 
 
-def _look(path: Path, beside_videos: bool) -> Kind:
+def _look(path: Path, beside_videos: bool) -> FileKind:
     suffix = path.suffix.lower()
     if suffix in _RAW:
-        return Kind("other", "a camera raw file: convert it first")
+        return FileKind("other", "a camera raw file: convert it first")
     if suffix in _PREVIEWS and beside_videos:
-        return Kind("other", "a camera's low-resolution proxy file")
+        return FileKind("other", "a camera's low-resolution proxy file")
     try:
-        return kind_of(path) if path.is_file() else Kind("other", "not a regular file")
+        return detect_kind(path) if path.is_file() else FileKind("other", "not a regular file")
     except OSError as exc:
-        return Kind("other", f"can't be read ({exc.strerror})")
+        return FileKind("other", f"can't be read ({exc.strerror})")
 
 
 def _is_program(path: Path) -> bool:
@@ -182,14 +182,14 @@ def _is_program(path: Path) -> bool:
     return bool(head) and is_text(head)
 
 
-def _report_skipped(others: Sequence[PassedOver], source: Path) -> None:
+def _report_skipped(others: Sequence[SkippedPath], source: Path) -> None:
     """A line for each reason."""
     reasons: dict[str, list[str]] = {}
     for one in others:
         reasons.setdefault(one.why, []).append(str(one.path.relative_to(source)))
     for why, names in reasons.items():
         level = logging.WARNING if why == cloud.NOT_DOWNLOADED else logging.INFO
-        _log.log(level, "skipped (%s): %s", why, listed(names, _NAMED))
+        _log.log(level, "skipped (%s): %s", why, join_names(names, _NAMED))
 
 
 def _tell_apart(apart: Sequence[_Apart]) -> None:
@@ -197,7 +197,7 @@ def _tell_apart(apart: Sequence[_Apart]) -> None:
     for why in dict.fromkeys(one.why for one in apart):
         alike = [one for one in apart if one.why == why]
         folders, count = (
-            listed([str(one.folder) for one in alike], _NAMED),
+            join_names([str(one.folder) for one in alike], _NAMED),
             sum(one.pictures for one in alike),
         )
         _log.info(
@@ -212,10 +212,12 @@ def _tell_apart(apart: Sequence[_Apart]) -> None:
 def _unrelated(folder: Path, names: Sequence[str], apart: list[_Apart]) -> bool:
     """Whether pictures are no frames of one video; kept in `apart` where there are several."""
     why = ""
-    if not counts_up(names):
-        several = sequences_in(names)
+    if not is_numbered_sequence(names):
+        several = find_sequences(names)
         why = (
-            f"they are {described(several)}" if several[1:] else "their names are not numbered consecutively"
+            f"they are {describe_sequences(several)}"
+            if several[1:]
+            else "their names are not numbered consecutively"
         )
     elif _sizes_differ([folder / name for name in names]):
         why = "their sizes differ"
@@ -224,7 +226,7 @@ def _unrelated(folder: Path, names: Sequence[str], apart: list[_Apart]) -> bool:
     return bool(why)
 
 
-def counts_up(names: Sequence[str]) -> bool:
+def is_numbered_sequence(names: Sequence[str]) -> bool:
     """Whether file names are the same but for a number that counts frames.
 
     One name does where it is nothing but a number.
@@ -245,11 +247,11 @@ def counts_up(names: Sequence[str]) -> bool:
 
 def _sizes_differ(paths: Sequence[Path]) -> bool:
     step = max(1, len(paths) // _LOOKED_AT)
-    sizes = {picture_size(path) for path in [*paths[::step], paths[-1]]}
+    sizes = {read_image_size(path) for path in [*paths[::step], paths[-1]]}
     return len(sizes - {None}) > 1
 
 
-def outputs_for(found: Sequence[Found], source: Path, output: Path) -> list[Path]:
+def outputs_for(found: Sequence[BatchSource], source: Path, output: Path) -> list[Path]:
     """Mirrored names. What becomes .mp4 or .png gives way to what has that name already.
 
     Frames beside which other things lie get a folder of their own, `frames`.
@@ -282,7 +284,7 @@ def outputs_for(found: Sequence[Found], source: Path, output: Path) -> list[Path
     return targets
 
 
-def _keeps_name(found: Found) -> bool:
+def _keeps_name(found: BatchSource) -> bool:
     suffix = found.path.suffix.lower()
     if found.picture:
         return suffix in IMAGE_SUFFIXES or suffix in _MOVING

@@ -11,12 +11,12 @@ from importlib import import_module
 
 import click
 
-from scenivid.cli.command import UNREAD
+from scenivid.cli.command import BROKEN_PIPE
 from scenivid.cli.config import read_defaults
-from scenivid.cli.stopping import NOTHING_LEFT, leave, stopping_promptly
+from scenivid.cli.stopping import NOTHING_LEFT, exit_now, stop_watchdog
 from scenivid.cli.terminal import close, configure, fail, say
 from scenivid.errors import Cancelled, one_line
-from scenivid.machine.lazy import understood
+from scenivid.machine.lazy import explain_import_error
 from scenivid.machine.signals import INTERRUPTED, cancellable
 
 COMMANDS = {
@@ -37,7 +37,7 @@ COMMANDS = {
     "doctor": "Check the installation and suggest fixes.",
 }
 
-_ASKING = {"-h", "--help", "--help-all", "--version"}
+_HELP_OPTIONS = {"-h", "--help", "--help-all", "--version"}
 """Options that work even if the user's defaults are broken."""
 _COMPLETION = "_SCENIVID_COMPLETE"
 """Set by the shell that wants a word completed."""
@@ -46,7 +46,7 @@ _ALIASES = {"models": "styles"}
 """Former names, still understood."""
 
 
-class _Lazy(click.Group):
+class _LazyGroup(click.Group):
     """A group that imports a command's file only when the command is asked for: `--help` stays quick."""
 
     def list_commands(self, context: click.Context) -> list[str]:
@@ -81,7 +81,7 @@ class _Lazy(click.Group):
             formatter.write_dl(list(COMMANDS.items()))
 
 
-@click.group(cls=_Lazy, context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(cls=_LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="scenivid")
 def cli() -> None:
     """Turn real footage into anime-style video, with deflickering.
@@ -115,15 +115,15 @@ def main(arguments: Sequence[str] | None = None) -> None:
     configure(verbose="--verbose" in words or "-v" in words, debug=debug)
     prompt = arguments is None and words[:1] in (["stylize"], ["steady"], ["batch"], ["live"])
     try:
-        with cancellable(), stopping_promptly() if prompt else nullcontext():
+        with cancellable(), stop_watchdog() if prompt else nullcontext():
             status = _run(words, debug)
     except (Cancelled, KeyboardInterrupt) as stop:  # between two lines of ours
         status = stop.status if isinstance(stop, Cancelled) else INTERRUPTED
     finally:
         close()
-    if arguments is None and status > 128 and (prompt or status != UNREAD):
-        leave(status)
-    if status == UNREAD:  # what stdout still holds has nowhere to go
+    if arguments is None and status > 128 and (prompt or status != BROKEN_PIPE):
+        exit_now(status)
+    if status == BROKEN_PIPE:  # what stdout still holds has nowhere to go
         with suppress(OSError, ValueError):
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     sys.exit(status)
@@ -138,7 +138,7 @@ def _is_file(word: str) -> bool:
 
 def _run(words: list[str], debug: bool) -> int:
     try:
-        defaults = {} if _ASKING & {*words} or _COMPLETION in os.environ else read_defaults(COMMANDS)
+        defaults = {} if _HELP_OPTIONS & {*words} or _COMPLETION in os.environ else read_defaults(COMMANDS)
         status = cli.main(args=words, prog_name="scenivid", standalone_mode=False, default_map=defaults)
         return status if isinstance(status, int) else 0
     except click.UsageError as error:
@@ -158,7 +158,7 @@ def _run(words: list[str], debug: bool) -> int:
             raise
         if isinstance(error, ModuleNotFoundError):
             wanted = [extra for word, extra in _EXTRAS.items() if word in words[:2]]
-            fail(one_line(understood(error, *wanted[:1])))
+            fail(one_line(explain_import_error(error, *wanted[:1])))
         else:
             fail(one_line(error))
         return 1

@@ -11,13 +11,13 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from scenivid.machine.names import as_stored
+from scenivid.machine.filenames import resolve_unicode_form
 
-UNREAD = 141
+BROKEN_PIPE = 141
 """Exit status when nobody reads the output any more: as if SIGPIPE had ended the process."""
-_TERM = 30
+_TERM_WIDTH = 30
 """Width of the column of options in the help, so that all descriptions begin at the same one."""
-_ALL = "scenivid.help_all"
+_HELP_ALL = "scenivid.help_all"
 """Key in the context's `meta`: --help-all was given."""
 
 
@@ -46,7 +46,7 @@ class Command(click.Command):
         self.params.append(_flag("--debug", help="Show the traceback of an error."))
         for option in self.params:
             if isinstance(option, click.Option) and option.envvar is None and option.name is not None:
-                option.envvar = _variables(self.name or "", option)
+                option.envvar = _environment_names(self.name or "", option)
         self._help_all = click.Option(
             ["--help-all"],
             is_flag=True,
@@ -75,7 +75,7 @@ class Command(click.Command):
                 text = f"{error.message} (from the environment: {used})"
                 raise click.BadParameter(text, context, error.param) from error
             raise
-        context.params = {name: _found(value) for name, value in context.params.items()}
+        context.params = {name: _resolve_paths(value) for name, value in context.params.items()}
         return rest
 
     def invoke(self, context: click.Context) -> Any:
@@ -83,12 +83,12 @@ class Command(click.Command):
         try:
             return super().invoke(context)
         except BrokenPipeError:  # click would make it an error like any other
-            context.exit(UNREAD)
+            context.exit(BROKEN_PIPE)
 
     def sections(self, context: click.Context) -> list[tuple[str, list[tuple[str, str]]]]:
         """Headings, each with its options: how they are written, and what they do."""
         options = [each for each in self.get_params(context) if isinstance(each, click.Option)]
-        records = {spelled(option): option.get_help_record(context) for option in options}
+        records = {option_name(option): option.get_help_record(context) for option in options}
         left = {name: record for name, record in records.items() if record is not None}
         found = [
             (heading, [left.pop(name) for name in names.split() if name in left])
@@ -105,14 +105,14 @@ class Command(click.Command):
             for example in self.examples:
                 formatter.write(f"  {example}\n")
         sections, others = self.sections(context), []
-        if self.common and not context.meta.get(_ALL):
+        if self.common and not context.meta.get(_HELP_ALL):
             named = {_long_name(row[0]): row for _, rows in sections for row in rows}
             sections = [("Common options", [named.pop(f"--{name}") for name in self.common])]
             others = sorted(named.keys() - {"--help", "--help-all"})
         for heading, rows in sections:
             with formatter.section(heading):
                 formatter.write_dl(
-                    [(term.ljust(_TERM) if text else term, text) for term, text in rows], _TERM
+                    [(term.ljust(_TERM_WIDTH) if text else term, text) for term, text in rows], _TERM_WIDTH
                 )
         if others:
             with formatter.section("More options, explained by --help-all"):
@@ -122,7 +122,7 @@ class Command(click.Command):
 
 def _show_all(context: click.Context, parameter: click.Parameter, value: bool) -> None:
     if value and not context.resilient_parsing:
-        context.meta[_ALL] = True
+        context.meta[_HELP_ALL] = True
         click.echo(context.get_help(), color=context.color)
         context.exit()
 
@@ -132,26 +132,26 @@ def _long_name(term: str) -> str:
     return next(word for word in term.split() if word.startswith("--"))
 
 
-def _found(value: Any) -> Any:
+def _resolve_paths(value: Any) -> Any:
     """A value with the paths in it as they are stored."""
     if isinstance(value, tuple):
-        return tuple(_found(each) for each in value)
-    return as_stored(value) if isinstance(value, Path) else value
+        return tuple(_resolve_paths(each) for each in value)
+    return resolve_unicode_form(value) if isinstance(value, Path) else value
 
 
-def spelled(option: click.Option) -> str:
+def option_name(option: click.Option) -> str:
     """An option's name as people write it, without dashes before it."""
     return max(option.opts, key=len).lstrip("-")
 
 
-def _variables(command: str, option: click.Option) -> list[str]:
+def _environment_names(command: str, option: click.Option) -> list[str]:
     """Names in the environment that set an option: SCENIVID_BATCH_STYLE before SCENIVID_STYLE.
 
     The short ones are for what the commands that stylize share.
     """
-    names = [f"SCENIVID_{command}_{spelled(option)}"]
+    names = [f"SCENIVID_{command}_{option_name(option)}"]
     if getattr(option, "shared", False):
-        names.append(f"SCENIVID_{spelled(option)}")
+        names.append(f"SCENIVID_{option_name(option)}")
     return [name.upper().replace("-", "_") for name in names]
 
 

@@ -22,11 +22,11 @@ from typing import Any
 
 import click
 
-from scenivid.cli.command import spelled
+from scenivid.cli.command import option_name
 from scenivid.cli.options import SHARED
 from scenivid.errors import ConfigError
-from scenivid.machine.names import from_home
-from scenivid.machine.places import config_file, misnamed_config
+from scenivid.machine.filenames import expand_home
+from scenivid.machine.paths import config_file, misnamed_config
 from scenivid.machine.toml import read_toml
 
 _log = logging.getLogger(__name__)
@@ -57,19 +57,19 @@ def read_defaults(names: Mapping[str, object], path: Path | None = None) -> dict
     everywhere = {_dashed(key): value for key, value in values.items() if not isinstance(value, dict)}
     for key in everywhere:
         if key not in SHARED:
-            raise _unknown(path, key, [*SHARED, *names])
+            raise _unknown_key(path, key, [*SHARED, *names])
     found = {}
     for name, command in commands.items():
         table = values.get(name, {})
         table = table if isinstance(table, dict) else {}  # `batch` is an option, too
-        found[name] = _of_command(path, name, command, everywhere, table)
+        found[name] = _command_defaults(path, name, command, everywhere, table)
     for key, value in values.items():
         if isinstance(value, dict) and key not in names:
-            raise _unknown(path, key, names)
+            raise _unknown_key(path, key, names)
     return found
 
 
-def _of_command(
+def _command_defaults(
     path: Path, name: str, command: click.Command, everywhere: Mapping[str, Any], table: Mapping[str, Any]
 ) -> dict[str, Any]:
     """The defaults of one command, or of all commands of a group."""
@@ -79,31 +79,31 @@ def _of_command(
             lower = table.get(sub, {})
             if not isinstance(lower, dict):
                 raise ConfigError(f"{path}: {name} {sub} is a command: put its options under [{name}.{sub}]")
-            found[sub] = _of_command(path, f"{name}.{sub}", inner, everywhere, lower)
+            found[sub] = _command_defaults(path, f"{name}.{sub}", inner, everywhere, lower)
         for key in table.keys() - found.keys():
-            raise _unknown(path, f"{name}.{key}", [f"{name}.{sub}" for sub in found])
+            raise _unknown_key(path, f"{name}.{key}", [f"{name}.{sub}" for sub in found])
         return found
-    options = {spelled(option): option for option in command.params if isinstance(option, click.Option)}
+    options = {option_name(option): option for option in command.params if isinstance(option, click.Option)}
     own = {_dashed(key): value for key, value in table.items()}
     for key in own:
         if key not in options:
-            raise _unknown(path, f"{name}.{key}", [f"{name}.{each}" for each in options])
+            raise _unknown_key(path, f"{name}.{key}", [f"{name}.{each}" for each in options])
     shared = {
         key: value for key, value in everywhere.items() if getattr(options.get(key), "shared", False)
     }  # not another option of the same name
     given = {**shared, **own}
-    return {options[key].name or "": _checked(path, options[key], given[key]) for key in given}
+    return {options[key].name or "": _validate(path, options[key], given[key]) for key in given}
 
 
-def _checked(path: Path, option: click.Option, value: Any) -> Any:
+def _validate(path: Path, option: click.Option, value: Any) -> Any:
     """The value as a word of the command line would be, once it is known to make sense."""
-    name = spelled(option)
+    name = option_name(option)
     if option.is_flag:
         if not isinstance(value, bool):
             raise ConfigError(f"{path}: {name} = {value!r}: expected true or false")
         return value
     many = option.multiple or option.nargs != 1
-    words = [from_home(str(word)) for word in _words(value)]
+    words = [expand_home(str(word)) for word in _words(value)]
     if isinstance(value, bool | dict) or not words or (not many and isinstance(value, list)):
         raise ConfigError(f"{path}: {name} = {value!r}: expected {'a list' if many else 'one value'}")
     given: Any = words if many else words[0]
@@ -122,7 +122,7 @@ def _dashed(key: str) -> str:
     return key.replace("_", "-")
 
 
-def _unknown(path: Path, key: str, known: Mapping[str, object] | list[str]) -> ConfigError:
+def _unknown_key(path: Path, key: str, known: Mapping[str, object] | list[str]) -> ConfigError:
     close = difflib.get_close_matches(key, list(known), n=1)
     hint = f"did you mean {close[0]}?" if close else f"valid keys: {', '.join(sorted(known))}"
     return ConfigError(f"{path}: unknown {key!r}; {hint}")

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 from scenivid.cli import terminal
-from scenivid.cli.progress import Tell
+from scenivid.cli.progress import ProgressCallback
 from scenivid.errors import ScenividError
-from scenivid.progress import Pace, spoken
+from scenivid.progress import RateEstimator, describe_duration
 from scenivid.video.open import probe
 from scenivid.video.reading.settings import ReadSettings
 
@@ -21,17 +21,17 @@ _LONG_S = 180.0
 """Seconds left from which a forecast is worth a line."""
 
 
-def foretold(
-    tell: Tell,
+def with_forecast(
+    tell: ProgressCallback,
     source: Path,
     how: ReadSettings,
     clock: Callable[[], float] = time.monotonic,
     advice: str | None = None,
-) -> Tell:
+) -> ProgressCallback:
     """`tell`, extended so that it also prints once how long a long run will take, and `advice` for it."""
     began: tuple[float, int] | None = None
-    pace = Pace()
-    waiting = sys.stderr.isatty() and terminal.for_people()
+    pace = RateEstimator()
+    waiting = sys.stderr.isatty() and terminal.is_human_readable()
 
     def update(done: int, expected: int | None) -> None:
         nonlocal began, waiting
@@ -39,25 +39,25 @@ def foretold(
         if not waiting or expected is None:
             return
         now = clock()
-        rate = pace.at(now, done)
+        rate = pace.update(now, done)
         began = began or (now, done)
         if rate is None or now - began[0] < _LEAST_S or done - began[1] < _LEAST:
             return
         waiting = False
         each = 1 / rate
         if each * (expected - done) >= _LONG_S:
-            terminal.say(_sentence(source, how, each, expected - done), "forecast")
+            terminal.say(_forecast_text(source, how, each, expected - done), "forecast")
             if advice is not None:
                 terminal.say(advice, "forecast")
 
     return update
 
 
-def _sentence(source: Path, how: ReadSettings, each_s: float, left: int) -> str:
-    rest = f"{source.name} will be done in about {spoken(each_s * left)}"
+def _forecast_text(source: Path, how: ReadSettings, each_s: float, left: int) -> str:
+    rest = f"{source.name} will be done in about {describe_duration(each_s * left)}"
     try:
         info = probe(source, how)
     except ScenividError:  # a pipe
         return rest
-    minute = spoken(each_s * 60 * float(info.rate_hz))
+    minute = describe_duration(each_s * 60 * float(info.rate_hz))
     return f"a minute of {min(info.width, info.height)}p footage takes about {minute} on this machine: {rest}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from scenivid.engine.settings import OPTIONS
 
-MESSAGES = {"Logging": "json progress quiet log-file verbose debug help help-all"}
+LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 
 _MORE = {
     "Style": "painted",
@@ -18,10 +18,10 @@ _MORE = {
     "ONNX models": "onnx-layout onnx-range onnx-channels onnx-tensorrt",
 }
 """The order of the headings, each with its options that aren't declared in `engine.settings`."""
-FILMS = {
+VIDEO_HEADINGS = {
     heading: " ".join(
         [name.replace("_", "-") for name in OPTIONS if OPTIONS[name].heading == heading] + [more]
     )
     for heading, more in _MORE.items()
-} | MESSAGES
+} | LOGGING_HEADINGS
 """Headings of the commands that make films."""

@@ -10,36 +10,36 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
-from scenivid.cli.parameters import Count, FrameSize, Name, Number, Rate, Seconds
-from scenivid.engine.look import LOOK_OPTIONS
+from scenivid.cli.parameters import CountOrWord, FiniteRange, FrameRate, FrameSize, NonEmptyPath, Seconds
+from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
-from scenivid.machine.names import as_stored
+from scenivid.machine.filenames import resolve_unicode_form
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 
 def progress_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    """--progress, --quiet and --log-file; `progress.metered` and `terminal` heed them."""
-    return _shared(function, _PROGRESS)
+    """--progress, --quiet and --log-file; `progress.progress_meter` and `terminal` heed them."""
+    return _add_shared(function, _PROGRESS)
 
 
 def stylize_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """All options of `stylize` that `batch` shares."""
-    return _shared(function, _STYLIZE)
+    return _add_shared(function, _STYLIZE)
 
 
-def some_options(names: str) -> Decorator:
+def shared_options(names: str) -> Decorator:
     """Those of them that have these names, with spaces between."""
-    return lambda function: _shared(function, {name: _STYLIZE[name] for name in names.split()})
+    return lambda function: _add_shared(function, {name: _STYLIZE[name] for name in names.split()})
 
 
-def declared(name: str, default: object = None) -> Decorator:
+def setting_option(name: str, default: object = None) -> Decorator:
     """A setting of films as an option, with the setting's own default unless one is given."""
     option, usual = OPTIONS[name], default or getattr(StylizeSettings, name)
     flag = name.replace("_", "-")
     return click.option(
-        f"--{flag}/--no-{flag}" if option.kind == "flag" and name in LOOK_OPTIONS else f"--{flag}",
-        type=_type(option),
+        f"--{flag}/--no-{flag}" if option.kind == "flag" and name in STYLE_OPTIONS else f"--{flag}",
+        type=_parameter_type(option),
         is_flag=option.kind == "flag",
         default=usual,
         show_default=usual is not None and option.kind != "flag",
@@ -48,37 +48,39 @@ def declared(name: str, default: object = None) -> Decorator:
     )
 
 
-def chosen(values: Mapping[str, Any]) -> dict[str, Any]:
+def without_style_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
     """The values of options, without those that a style file can set and the user has not."""
     context = click.get_current_context(silent=True)
     return {
         name: value
         for name, value in values.items()
         if not (
-            context and name in LOOK_OPTIONS and context.get_parameter_source(name) is ParameterSource.DEFAULT
+            context
+            and name in STYLE_OPTIONS
+            and context.get_parameter_source(name) is ParameterSource.DEFAULT
         )
     }
 
 
-def _type(option: Option) -> click.ParamType[Any] | None:
+def _parameter_type(option: Option) -> click.ParamType[Any] | None:
     """What reads the words of the command line."""
     if option.kind == "number":
-        return Number(option.least, option.most)
+        return FiniteRange(option.minimum, option.maximum)
     if option.kind == "whole":
-        return Count(*option.words) if option.words else click.IntRange(int(option.least))
-    if option.words:
-        return click.Choice(option.words)
+        return CountOrWord(*option.choices) if option.choices else click.IntRange(int(option.minimum))
+    if option.choices:
+        return click.Choice(option.choices)
     types = {
-        "file": Name(folder=False),
-        "path": Name(),
+        "file": NonEmptyPath(folder=False),
+        "path": NonEmptyPath(),
         "time": Seconds(),
-        "rate": Rate(),
+        "rate": FrameRate(),
         "size": FrameSize(),
     }
     return types.get(option.kind)
 
 
-def _shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:
+def _add_shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:
     """Add options, marked as those that several commands have."""
     for option in reversed([*options.values()]):
         function = option(function)
@@ -89,7 +91,7 @@ def _shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> C
 def _progress(context: click.Context, parameter: click.Parameter, value: str) -> None:
     context.meta["scenivid.progress"] = value
     if value == "json":
-        terminal.as_json()
+        terminal.use_json()
 
 
 def _quiet(context: click.Context, parameter: click.Parameter, value: bool) -> None:
@@ -99,7 +101,7 @@ def _quiet(context: click.Context, parameter: click.Parameter, value: bool) -> N
 
 def _log_file(context: click.Context, parameter: click.Parameter, value: Path | None) -> None:
     if value is not None and not context.resilient_parsing:
-        terminal.also_to(as_stored(value))
+        terminal.add_log_file(resolve_unicode_form(value))
 
 
 _PROGRESS = {
@@ -113,9 +115,9 @@ _PROGRESS = {
         "--log-file", type=click.Path(path_type=Path, dir_okay=False), expose_value=False,
         callback=_log_file, help="Append all messages to this file, with timestamps."),
 }  # fmt: skip
-_OF_ONE = ("start", "duration", "stream")
+_SINGLE_VIDEO = ("start", "duration", "stream")
 """Settings that make sense for one film only."""
-_STYLIZE = {name.replace("_", "-"): declared(name) for name in OPTIONS if name not in _OF_ONE} | {
+_STYLIZE = {name.replace("_", "-"): setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
                                 help="Tensor layout of an ONNX model."),

@@ -10,11 +10,11 @@ from typing import Any
 import click
 
 from scenivid.errors import ConfigError
-from scenivid.machine.names import from_home
-from scenivid.video.size import Size
+from scenivid.machine.filenames import expand_home
+from scenivid.video.size import OutputSize
 
 
-class Name(click.Path):
+class NonEmptyPath(click.Path):
     """A path that isn't empty: an empty one would stand for the current folder."""
 
     def __init__(self, folder: bool = True) -> None:
@@ -25,7 +25,7 @@ class Name(click.Path):
         """The path; a usage error for an empty one."""
         if not str(value):
             self.fail("the name is empty")
-        return super().convert(from_home(value) if isinstance(value, str) else value, param, context)
+        return super().convert(expand_home(value) if isinstance(value, str) else value, param, context)
 
 
 class Seconds(click.ParamType):  # type: ignore[type-arg]
@@ -52,7 +52,7 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]
         return total
 
 
-class Rate(click.ParamType):  # type: ignore[type-arg]
+class FrameRate(click.ParamType):  # type: ignore[type-arg]
     """A frame rate: 25, 23.976 or 30000/1001."""
 
     name = "rate"
@@ -76,13 +76,13 @@ class FrameSize(click.ParamType):  # type: ignore[type-arg]
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> str:
         """The text; a usage error unless it is a size."""
         try:
-            Size.parse(value)
+            OutputSize.parse(value)
         except ConfigError as exc:
             self.fail(str(exc))
         return str(value)
 
 
-class Count(click.ParamType):  # type: ignore[type-arg]
+class CountOrWord(click.ParamType):  # type: ignore[type-arg]
     """A positive whole number, or one of a few words."""
 
     name = "N"
@@ -103,7 +103,7 @@ class Count(click.ParamType):  # type: ignore[type-arg]
         return number
 
 
-class Number(click.FloatRange):
+class FiniteRange(click.FloatRange):
     """A number in a range, without inf and nan, which a range alone doesn't exclude."""
 
     name = "number"

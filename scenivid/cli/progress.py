@@ -21,52 +21,52 @@ from rich.progress import (
 from rich.text import Text
 
 from scenivid.cli import terminal
-from scenivid.cli.terminal import Mode, clean
-from scenivid.progress import Crowd, Meter, Show, State
+from scenivid.cli.terminal import Mode, escape_controls
+from scenivid.progress import Meter, ParallelMeter, ProgressDisplay, ProgressState
 
-Tell = Callable[[int, int | None], None]
+ProgressCallback = Callable[[int, int | None], None]
 _PLAIN_S, _JSON_S = 10.0, 1.0
 """Least seconds between two progress lines, as text and as JSON."""
 
 
 @contextmanager
-def metered(unit: str = "frames", files: int = 1) -> Iterator[Meter]:
+def progress_meter(unit: str = "frames", files: int = 1) -> Iterator[Meter]:
     """A meter whose states are shown as the options of the command say (see `options.progress_options`)."""
-    with _showing() as show:
+    with _display() as show:
         yield Meter(show, unit, files)
 
 
 @contextmanager
-def crowded(files: int) -> Iterator[Crowd]:
-    """`metered` for files processed in parallel."""
-    with _showing() as show:
-        yield Crowd(show, files=files)
+def parallel_meter(files: int) -> Iterator[ParallelMeter]:
+    """`progress_meter` for files processed in parallel."""
+    with _display() as show:
+        yield ParallelMeter(show, files=files)
 
 
 @contextmanager
-def _showing() -> Iterator[Show]:
+def _display() -> Iterator[ProgressDisplay]:
     mode = _mode()
     if terminal.formatter() is None:  # --quiet; the log file still gets its lines
-        yield _lines(_PLAIN_S, on_stderr=False)
+        yield _line_display(_PLAIN_S, on_stderr=False)
     elif mode == "json":
-        yield _lines(_JSON_S)
+        yield _line_display(_JSON_S)
     elif mode == "plain" or not sys.stderr.isatty():
-        yield _lines(_PLAIN_S)
+        yield _line_display(_PLAIN_S)
     else:
-        with _bar() as show:
-            also = _lines(_PLAIN_S, on_stderr=False)
+        with _bar_display() as show:
+            also = _line_display(_PLAIN_S, on_stderr=False)
             yield lambda state: (show(state), also(state))[0]
 
 
 @contextmanager
-def shown(title: str, unit: str = "frames", resumed: bool = False) -> Iterator[Tell]:
+def show_progress(title: str, unit: str = "frames", resumed: bool = False) -> Iterator[ProgressCallback]:
     """The progress of one thing: call what this yields with (done, expected or None).
 
     Args:
         resumed: the first call may come in the middle; the rate counts from there.
     """
-    with metered(unit) as meter:
-        tell: Tell | None = None
+    with progress_meter(unit) as meter:
+        tell: ProgressCallback | None = None
 
         def update(done: int, expected: int | None) -> None:
             nonlocal tell
@@ -85,11 +85,13 @@ def _mode() -> Mode:
     return mode
 
 
-def _lines(every_s: float, on_stderr: bool = True, clock: Callable[[], float] = time.monotonic) -> Show:
+def _line_display(
+    every_s: float, on_stderr: bool = True, clock: Callable[[], float] = time.monotonic
+) -> ProgressDisplay:
     """The first state, then one in so many seconds, and each file's last."""
     due = clock()
 
-    def show(state: State) -> None:
+    def show(state: ProgressState) -> None:
         nonlocal due
         if state.finished or clock() >= due:
             due = clock() + every_s
@@ -98,7 +100,7 @@ def _lines(every_s: float, on_stderr: bool = True, clock: Callable[[], float] = 
     return show
 
 
-class _Words(ProgressColumn):
+class _RateColumn(ProgressColumn):
     """Rate and time left, as the meter has them."""
 
     def render(self, task: Task) -> Text:
@@ -106,19 +108,23 @@ class _Words(ProgressColumn):
 
 
 @contextmanager
-def _bar() -> Iterator[Show]:
+def _bar_display() -> Iterator[ProgressDisplay]:
     columns = [
         TextColumn("{task.description}", markup=False), BarColumn(), MofNCompleteColumn(),
-        TimeElapsedColumn(), _Words(),
+        TimeElapsedColumn(), _RateColumn(),
     ]  # fmt: skip
     with Progress(*columns, console=Console(stderr=True), transient=False) as progress:
         file = progress.add_task("", total=None)
         whole = progress.add_task("files", total=None, visible=False)
 
-        def show(state: State) -> None:
+        def show(state: ProgressState) -> None:
             words = state.line().partition(", ")[2]
             progress.update(
-                file, description=clean(state.name), completed=state.done, total=state.total, words=words
+                file,
+                description=escape_controls(state.name),
+                completed=state.done,
+                total=state.total,
+                words=words,
             )
             if state.files > 1:
                 finished = state.file if state.finished else state.file - 1

@@ -13,36 +13,36 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import NoReturn
 
-from scenivid.cli.terminal import last_word
+from scenivid.cli.terminal import format_stop_message
 from scenivid.errors import Cancelled
-from scenivid.machine.signals import INTERRUPTED, end_by
+from scenivid.machine.signals import INTERRUPTED, exit_immediately
 
 _GRACE_S = 1.7
 """Seconds that `finally` and `with` get to close what is open."""
 NOTHING_LEFT = "nothing was left half-written"
-_kept: list[Callable[[], str]] = [lambda: NOTHING_LEFT]
+_hints: list[Callable[[], str]] = [lambda: NOTHING_LEFT]
 """The last one says what a stop keeps now."""
 
 
 @contextmanager
-def keeping(kept: Callable[[], str]) -> Iterator[None]:
+def resume_hint(kept: Callable[[], str]) -> Iterator[None]:
     """If a run is stopped inside `with`, the last word ends with what `kept` says: how to go on, say.
 
     Args:
         kept: may be called from another thread, while the main one hangs.
     """
-    _kept.append(kept)
+    _hints.append(kept)
     try:
         yield
     except (KeyboardInterrupt, Cancelled) as stop:
         word, status = (str(stop), stop.status) if isinstance(stop, Cancelled) else ("stopped", INTERRUPTED)
         raise Cancelled(f"{word}; {kept()}", status) from stop
     finally:
-        _kept.pop()
+        _hints.pop()
 
 
 @contextmanager
-def stopping_promptly() -> Iterator[None]:
+def stop_watchdog() -> Iterator[None]:
     """After the first Ctrl-C, SIGTERM or SIGHUP, give the process just under two seconds to end by itself.
 
     Python handles signals between two of its own instructions, so a network that takes a minute a frame, or
@@ -74,11 +74,11 @@ def _watch(receiver: socket.socket, _: socket.socket) -> None:
         number = received[0]
     threading.Event().wait(_GRACE_S)
     with suppress(OSError, ValueError):  # not through logging: the main thread may hold its locks
-        sys.stderr.write(last_word(f"stopped; {_kept[-1]()}"))
-    leave(128 + number)
+        sys.stderr.write(format_stop_message(f"stopped; {_hints[-1]()}"))
+    exit_now(128 + number)
 
 
-def leave(status: int) -> NoReturn:
+def exit_now(status: int) -> NoReturn:
     """End the process at once: an orderly shutdown may take seconds."""
     from scenivid.machine import atomic
 
@@ -89,4 +89,4 @@ def leave(status: int) -> NoReturn:
     for stream in (sys.stdout, sys.stderr):
         with suppress(OSError, ValueError):  # nobody may be listening any more
             stream.flush()
-    end_by(status)
+    exit_immediately(status)

@@ -20,7 +20,7 @@ from typing import Literal
 import click
 
 from scenivid.errors import OutputError
-from scenivid.progress import State
+from scenivid.progress import ProgressState
 
 Mode = Literal["auto", "plain", "json"]
 _log = logging.getLogger(__name__)
@@ -28,7 +28,7 @@ _BIDI = frozenset("\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u202e\u2066\u2067\
 """Characters that change the direction of text, and so what a line seems to say."""
 
 
-def clean(text: str) -> str:
+def escape_controls(text: str) -> str:
     """`text` with control characters, and those that a terminal can't print, written as escapes."""
     return "".join(_escape(char) if _is_control(char) else char for char in text)
 
@@ -45,17 +45,17 @@ def fail(line: str) -> None:
 
 def out(line: str) -> None:
     """Write a result on stdout."""
-    click.echo(clean(line))
+    click.echo(escape_controls(line))
 
 
-def picture(lines: Sequence[str]) -> None:
+def print_blocks(lines: Sequence[str]) -> None:
     """Print a picture of our own block characters on stderr, where people and their terminal can see it."""
     text = "\n".join(lines)
     try:
         text.encode(sys.stderr.encoding or "ascii")
     except UnicodeEncodeError:
         return
-    if for_people():
+    if is_human_readable():
         click.echo(text, err=True)
 
 
@@ -67,7 +67,7 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequen
         colours: one a row, for its first cell; empty for none.
         err: on stderr, for people only; left out under --quiet and --progress json.
     """
-    if err and not for_people():
+    if err and not is_human_readable():
         return
     from rich.console import Console  # half of the time that --help takes
     from rich.table import Column, Table
@@ -76,64 +76,64 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequen
     grid = Table(*(Column(name, overflow="fold") for name in columns), box=None)  # a path is never cut
     for index, row in enumerate(rows):
         styles = [colours[index] if colours else "", *[""] * len(row)]
-        grid.add_row(*(Text(clean(cell), style) for cell, style in zip(row, styles, strict=False)))
+        grid.add_row(*(Text(escape_controls(cell), style) for cell, style in zip(row, styles, strict=False)))
     Console(stderr=err).print(grid)
 
 
-def working(what: str) -> AbstractContextManager[object]:
+def spinner(what: str) -> AbstractContextManager[object]:
     """Show that work of unknown length goes on: by a spinner on a terminal, by a line elsewhere."""
-    if not (for_people() and sys.stderr.isatty()):
+    if not (is_human_readable() and sys.stderr.isatty()):
         say(what, "begun")
         return nullcontext()
     from rich.console import Console
     from rich.text import Text
 
-    return Console(stderr=True).status(Text(clean(what)))
+    return Console(stderr=True).status(Text(escape_controls(what)))
 
 
 def configure(*, verbose: bool = False, debug: bool = False) -> None:
     """Begin: messages go to stderr, as lines."""
-    _fill_in()
+    _open_missing_streams()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):  # Windows' code pages lack most characters
             stream.reconfigure(errors="backslashreplace")
     close()
     logger = logging.getLogger("scenivid")
-    handler = _Stderr()
-    handler.setFormatter(_Lines())
+    handler = _StderrHandler()
+    handler.setFormatter(_TextFormatter())
     logger.addHandler(handler)
     logger.setLevel(logging.DEBUG if verbose or debug else logging.INFO)
 
 
-def as_json() -> None:
+def use_json() -> None:
     """From now on, every line on stderr is one JSON value."""
-    for handler in _stderr():
-        handler.setFormatter(_Json())
+    for handler in _stderr_handlers():
+        handler.setFormatter(_JsonFormatter())
 
 
 def quiet() -> None:
     """From now on, print only errors."""
-    for handler in _stderr():
+    for handler in _stderr_handlers():
         handler.setLevel(logging.ERROR)
 
 
-def also_to(path: Path) -> None:
+def add_log_file(path: Path) -> None:
     """Append every message to a file as well.
 
     Raises:
         OutputError: it can't be written, or what is there is no text (the video itself, say).
     """
-    if path.is_fifo() or (path.is_file() and _other(path)):
+    if path.is_fifo() or (path.is_file() and _is_binary(path)):
         raise OutputError(f"--log-file {path} is not a text file, so nothing was appended to it")
     try:
         handler = logging.FileHandler(path, encoding="utf-8", errors="backslashreplace")
     except OSError as exc:
         raise OutputError(f"--log-file {path} can't be written: {exc.strerror or exc}") from exc
-    handler.setFormatter(_Stamped("%(asctime)s %(levelname)s %(message)s"))
+    handler.setFormatter(_FileFormatter("%(asctime)s %(levelname)s %(message)s"))
     logging.getLogger("scenivid").addHandler(handler)
 
 
-def _fill_in() -> None:
+def _open_missing_streams() -> None:
     """Put the null device where a standard stream is missing, as for daemons, `pythonw` and `2>&-`.
 
     Otherwise the next file that is opened, a video perhaps, would take the number of the missing one, and get
@@ -157,7 +157,7 @@ def close() -> None:
         handler.close()
 
 
-def progress_line(state: State, on_stderr: bool) -> None:
+def progress_line(state: ProgressState, on_stderr: bool) -> None:
     """A line for the log file, and for stderr unless a bar is shown there."""
     line = " ".join(state.line().splitlines())  # a name may have several
     _log.info(line, extra={"event": "progress", "values": state.as_json(), "hidden": not on_stderr})
@@ -165,21 +165,23 @@ def progress_line(state: State, on_stderr: bool) -> None:
 
 def formatter() -> logging.Formatter | None:
     """How messages on stderr are written; None where nothing but errors is."""
-    loud = [handler.formatter for handler in _stderr() if handler.level < logging.ERROR]
+    loud = [handler.formatter for handler in _stderr_handlers() if handler.level < logging.ERROR]
     return loud[0] if loud else None
 
 
-def for_people() -> bool:
+def is_human_readable() -> bool:
     """Whether stderr gets lines: not under --quiet or --progress json."""
-    return isinstance(formatter(), _Lines)
+    return isinstance(formatter(), _TextFormatter)
 
 
-def last_word(text: str) -> str:
+def format_stop_message(text: str) -> str:
     """A line for stderr on a stop, as other lines are there; takes no lock."""
-    return (json.dumps({"event": "stopped", "text": text}) if isinstance(formatter(), _Json) else text) + "\n"
+    return (
+        json.dumps({"event": "stopped", "text": text}) if isinstance(formatter(), _JsonFormatter) else text
+    ) + "\n"
 
 
-class _Stderr(logging.Handler):
+class _StderrHandler(logging.Handler):
     """Writes to whatever stderr is now: a progress bar may have put itself in front of it.
 
     Not by `click.echo`, which looks for the stream behind and so writes across the bar.
@@ -197,30 +199,32 @@ class _Stderr(logging.Handler):
             pass
 
 
-class _Lines(logging.Formatter):
+class _TextFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
-        text = clean(super().format(record))
+        text = escape_controls(super().format(record))
         event = getattr(record, "event", "")
         return f"{event}: {text}" if event in ("note", "error") else text
 
 
-class _Json(logging.Formatter):
+class _JsonFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         event = getattr(record, "event", "warning" if record.levelno >= logging.WARNING else "note")
         values = getattr(record, "values", None) or {"text": super().format(record)}
         return json.dumps({"event": event, **values})
 
 
-class _Stamped(logging.Formatter):
+class _FileFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
-        return clean(super().format(record))
+        return escape_controls(super().format(record))
 
 
-def _stderr() -> list[logging.Handler]:
-    return [handler for handler in logging.getLogger("scenivid").handlers if isinstance(handler, _Stderr)]
+def _stderr_handlers() -> list[logging.Handler]:
+    return [
+        handler for handler in logging.getLogger("scenivid").handlers if isinstance(handler, _StderrHandler)
+    ]
 
 
-def _other(path: Path) -> bool:
+def _is_binary(path: Path) -> bool:
     """Whether a file holds something else than text."""
     try:
         with path.open("rb") as file:

@@ -12,13 +12,13 @@ from types import TracebackType
 from typing import Any, Protocol
 
 from scenivid.cluster.tasks import Message, Task, WorkerContext
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, OutputError, ScenividError
 
 _DEATHS = 3
 """Workers that may die during a task before it fails: one may have died for another reason."""
 _log = logging.getLogger(__name__)
-Tell = Callable[[Any], None]
+MessageCallback = Callable[[Any], None]
 
 
 class Worker(Protocol):
@@ -38,7 +38,7 @@ class Worker(Protocol):
         """Ask it to stop, or kill it, without waiting."""
 
 
-class Place(Protocol):
+class WorkerProvider(Protocol):
     """Where workers come from."""
 
     size: int
@@ -64,7 +64,7 @@ class Place(Protocol):
 @dataclass(eq=False)
 class _Job:
     task: Task
-    tell: Tell | None
+    tell: MessageCallback | None
     future: Future[Any] = field(default_factory=Future)
     deaths: int = 0
 
@@ -72,7 +72,7 @@ class _Job:
 class WorkerPool:
     """Runs tasks on workers. Use it in `with`: leaving that ends the workers, busy or not."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: WorkerProvider) -> None:
         self.size = place.size
         self._place = place
         self._waiting: deque[_Job] = deque()
@@ -83,7 +83,7 @@ class WorkerPool:
         self._thread = threading.Thread(target=self._run, name="scenivid-pool", daemon=True)
         self._thread.start()
 
-    def submit(self, task: Task, tell: Tell | None = None) -> Future[Any]:
+    def submit(self, task: Task, tell: MessageCallback | None = None) -> Future[Any]:
         """Have a task done.
 
         Args:
@@ -245,15 +245,15 @@ class WorkerPool:
                 job.future.set_exception(error)
 
 
-class Alone:
+class InlinePool:
     """A pool of one, in this very thread."""
 
     size = 1
 
-    def __init__(self, loaded: Loaded | None = None) -> None:
-        self._loaded = loaded or Loaded()
+    def __init__(self, loaded: ModelCache | None = None) -> None:
+        self._loaded = loaded or ModelCache()
 
-    def submit(self, task: Task, tell: Tell | None = None) -> Future[Any]:
+    def submit(self, task: Task, tell: MessageCallback | None = None) -> Future[Any]:
         """Do the task before returning."""
         future: Future[Any] = Future()
         try:

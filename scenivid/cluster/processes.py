@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 from multiprocessing.connection import Connection, wait
 
 from scenivid.cluster.pool import Worker
-from scenivid.cluster.tasks import Message, Task, WorkerContext, perform
-from scenivid.engine.loaded import Loaded
+from scenivid.cluster.tasks import Message, Task, WorkerContext, run_task
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled
 from scenivid.machine import cores
 from scenivid.machine.devices import is_cpu, resolve_device
@@ -27,14 +27,14 @@ _CORES_EACH = 4
 _spawn = multiprocessing.get_context("spawn")
 
 
-class Processes:
-    """`pool.Place` on this machine."""
+class ProcessProvider:
+    """`pool.WorkerProvider` on this machine."""
 
     def __init__(self, size: int, device: str = "auto") -> None:
         """`device`: as in the settings; workers share out the GPUs unless it names one, or the cores."""
         self.size = size
         self._gpus = _gpus(device)
-        self._cores = max(1, cores.available() // size)
+        self._cores = max(1, cores.available_cores() // size)
         self._woken, self._waker = _spawn.Pipe(duplex=False)
 
     def hire(self, number: int) -> Worker:
@@ -116,9 +116,9 @@ class _Process:
         self.connection.close()
 
 
-def automatic(device: str = "auto") -> int:
+def auto_worker_count(device: str = "auto") -> int:
     """How many workers 'auto' is: one for each GPU; without one, one for some cores."""
-    return _gpus(device) or max(1, cores.available() // _CORES_EACH)
+    return _gpus(device) or max(1, cores.available_cores() // _CORES_EACH)
 
 
 def _gpus(device: str) -> int:
@@ -146,7 +146,7 @@ def _environment(values: Mapping[str, str]) -> Iterator[None]:
 def _work(connection: Connection) -> None:
     """The life of a process: one task after the other, until nobody is there any more."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # it reaches all; who has started this one says what to do
-    loaded = Loaded()
+    loaded = ModelCache()
     with suppress(EOFError, OSError, Cancelled), cancellable():
         while True:
             task, again = connection.recv()
@@ -154,7 +154,7 @@ def _work(connection: Connection) -> None:
             def tell(content: object) -> None:
                 connection.send(Message(content))
 
-            message = perform(task, WorkerContext(loaded, tell, again))
+            message = run_task(task, WorkerContext(loaded, tell, again))
             connection.send(message)
             if message.trouble is not None and message.trouble.kind == Cancelled.__name__:
                 return

@@ -12,16 +12,16 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from scenivid.cluster.tasks import Message, Task, Trouble, WorkerContext, perform
-from scenivid.engine.loaded import Loaded
+from scenivid.cluster.tasks import Message, RemoteError, Task, WorkerContext, run_task
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, ConfigError, OutputError
 
 _SHARED = "source and output must be on storage that all nodes share, under the same path"
 _METHODS_AT_ONCE = 4
-"""Calls that an actor serves at once: `live`, `perform`, a repeated `perform`, and a short one."""
+"""Calls that an actor serves at once: `live`, `run_task`, a repeated `run_task`, and a short one."""
 
 
-class Actor:
+class RayWorker:
     """One actor, as seen from here; see `pool.Worker`.
 
     One that can't be reached for a moment isn't dead, and goes on with its part: nobody else may write it. So
@@ -31,7 +31,7 @@ class Actor:
 
     def __init__(self, ray: Any, options: Mapping[str, Any]) -> None:
         held = {"max_restarts": 0, "max_concurrency": _METHODS_AT_ONCE}
-        self.actor = ray.remote(Body).options(**options, **held).remote()
+        self.actor = ray.remote(WorkerActor).options(**options, **held).remote()
         self.running: Any = None
         self._ray = ray
         self._life = self.actor.live.remote()
@@ -75,7 +75,7 @@ class Actor:
             except ray.exceptions.RayActorError:
                 pass  # `alive` says so
             except Exception as exc:  # it could not even take the task
-                return [Message(done=True, trouble=Trouble.of(exc))]
+                return [Message(done=True, trouble=RemoteError.of(exc))]
         self._heard += len(found)
         if any(message.done for message in found):
             self.running = None
@@ -89,7 +89,7 @@ class Actor:
                 self.actor.stop.remote()
 
 
-class Candidate:
+class PendingWorker:
     """An actor that was asked for: a worker, once it runs and has shown that it sees the same storage."""
 
     def __init__(
@@ -115,11 +115,11 @@ class Candidate:
                 self._mark.write_text(token)
         except OSError as exc:
             raise OutputError(f"{folder} can't be written: {exc.strerror or exc}") from exc
-        self._worker = Actor(ray, options)
+        self._worker = RayWorker(ray, options)
         self._question = list(sources), self._mark, self._reply, token
         self._seen = self._worker.actor.sees.remote(*self._question)
 
-    def worker(self, wait: bool = False) -> Actor | None:
+    def worker(self, wait: bool = False) -> RayWorker | None:
         """The worker; None while the cluster still looks for room.
 
         Raises:
@@ -162,11 +162,11 @@ class Candidate:
                     path.unlink(missing_ok=True)
 
 
-class Body:
-    """The actor itself, on its node. Each method may be called again with the same arguments; see `Actor`."""
+class WorkerActor:
+    """The actor itself, on its node. Each method may be called again with the same arguments; see `RayWorker`."""
 
     def __init__(self) -> None:
-        self._loaded = Loaded()
+        self._loaded = ModelCache()
         self._said: list[Message] = []
         self._forgotten = self._begun = 0
         self._working = threading.Lock()
@@ -187,7 +187,7 @@ class Body:
         with self._working:
             if number > self._begun:
                 self._begun = number
-                self._said.append(perform(task, WorkerContext(self._loaded, tell, again)))
+                self._said.append(run_task(task, WorkerContext(self._loaded, tell, again)))
 
     def news(self, heard: int) -> list[Message]:
         """Messages after the first `heard`, which are dropped."""

@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import Any, Literal
 
 from scenivid.cluster.pool import Worker
-from scenivid.cluster.processes import automatic
-from scenivid.cluster.ray_actor import Actor, Candidate, size_of
-from scenivid.errors import Cancelled, ConfigError, DependencyError, ScenividError, counted
+from scenivid.cluster.processes import auto_worker_count
+from scenivid.cluster.ray_actor import PendingWorker, RayWorker, size_of
+from scenivid.errors import Cancelled, ConfigError, DependencyError, ScenividError, count_noun
 from scenivid.machine import cores
 
 _PAUSE_S = 0.3
@@ -33,8 +33,8 @@ _AGAIN_S = 30.0
 _log = logging.getLogger(__name__)
 
 
-class RayPlace:
-    """`pool.Place` on a cluster."""
+class RayProvider:
+    """`pool.WorkerProvider` on a cluster."""
 
     def __init__(
         self,
@@ -63,9 +63,9 @@ class RayPlace:
         self._woken = threading.Event()
         self._sources = [(path.absolute(), size_of(path)) for path in sources]
         self._folder = None if folder is None else folder.absolute()
-        self._coming: Candidate | None = None
+        self._coming: PendingWorker | None = None
         self._not_before = 0.0
-        own = {"include_dashboard": False, "num_cpus": max(2, cores.available())}
+        own = {"include_dashboard": False, "num_cpus": max(2, cores.available_cores())}
         try:
             with _own_signals():
                 self._ray.init(
@@ -81,7 +81,7 @@ class RayPlace:
             raise ConfigError(f"no Ray cluster can {failed}: {exc}") from exc
         # Ray tells of a lost node on the standard output, which is the command's, and has no public switch.
         self._ray._private.worker._worker_logs_enabled = False
-        candidates: list[Candidate] = []
+        candidates: list[PendingWorker] = []
         try:
             self._measure(address, size, device)
             for _ in range(self.size):
@@ -145,11 +145,11 @@ class RayPlace:
         gpus = int(sum(node.get("GPU", 0) for node in nodes)) if device in ("auto", "cuda") else 0
         room = int(sum(node["CPU"] for node in nodes))
         if size == "auto":
-            size = gpus or (automatic("cpu") if address == "local" else len(nodes) or 1)
+            size = gpus or (auto_worker_count("cpu") if address == "local" else len(nodes) or 1)
         if size > room or (gpus and size > gpus):
             raise ConfigError(
-                f"the cluster has {counted(room, 'core')} and {counted(gpus, 'GPU')}, which is not "
-                f"enough for {counted(size, 'worker')}"
+                f"the cluster has {count_noun(room, 'core')} and {count_noun(gpus, 'GPU')}, which is not "
+                f"enough for {count_noun(size, 'worker')}"
             )
         self.size = size
         each_node = -(-size // len(nodes))
@@ -161,9 +161,9 @@ class RayPlace:
             "runtime_env": {"env_vars": {"OMP_NUM_THREADS": str(threads)}},
         }
 
-    def _started(self, candidates: Sequence[Candidate]) -> list[Actor]:
+    def _started(self, candidates: Sequence[PendingWorker]) -> list[RayWorker]:
         """Those that start: where a node is lost meanwhile, the run begins with fewer."""
-        ready: list[Actor] = []
+        ready: list[RayWorker] = []
         refused: list[ConfigError] = []
         for one in candidates:
             try:
@@ -178,8 +178,8 @@ class RayPlace:
             self._not_before = time.monotonic() + _AGAIN_S
         return ready
 
-    def _candidate(self) -> Candidate:
-        return Candidate(self._ray, self._options, self._sources, self._folder, _START_S)
+    def _candidate(self) -> PendingWorker:
+        return PendingWorker(self._ray, self._options, self._sources, self._folder, _START_S)
 
 
 @contextmanager
@@ -202,7 +202,7 @@ def _own_signals() -> Iterator[None]:
 
 
 def _running(workers: Sequence[Worker]) -> list[Any]:
-    return [each.running for each in workers if isinstance(each, Actor) and each.running is not None]
+    return [each.running for each in workers if isinstance(each, RayWorker) and each.running is not None]
 
 
 def _import_ray() -> Any:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from scenivid import errors
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, ScenividError, one_line
 
 
@@ -25,7 +25,7 @@ class Task:
 class WorkerContext:
     """The worker that does a task, as the task sees it."""
 
-    loaded: Loaded
+    loaded: ModelCache
     """The worker's cache of styles."""
     tell: Callable[[Any], None]
     """Sends a message to the submitter of the task; messages arrive in order."""
@@ -34,7 +34,7 @@ class WorkerContext:
 
 
 @dataclass(frozen=True)
-class Trouble:
+class RemoteError:
     """An error on its way between processes."""
 
     kind: str
@@ -42,7 +42,7 @@ class Trouble:
     status: int = 0
 
     @classmethod
-    def of(cls, error: BaseException) -> Trouble:
+    def of(cls, error: BaseException) -> RemoteError:
         """An error as a plain value: its class, if it is one of ours, and its message."""
         kind = type(error).__name__ if isinstance(error, ScenividError) else ""
         return cls(kind, one_line(error), error.status if isinstance(error, Cancelled) else 0)
@@ -63,12 +63,12 @@ class Message:
     told: Any = None
     done: bool = False
     result: Any = None
-    trouble: Trouble | None = None
+    trouble: RemoteError | None = None
 
 
-def perform(task: Task, context: WorkerContext) -> Message:
+def run_task(task: Task, context: WorkerContext) -> Message:
     """Do a task; whatever goes wrong is in the last message."""
     try:
         return Message(done=True, result=task.work(context, *task.arguments))
     except Exception as error:
-        return Message(done=True, trouble=Trouble.of(error))
+        return Message(done=True, trouble=RemoteError.of(error))

@@ -8,14 +8,14 @@ import numpy as np
 
 from scenivid.effects.scene import Scene
 from scenivid.imaging import colour
-from scenivid.styles.colour_table import Array, apply_to_planes, table_image, tabulate
+from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, lut_to_image
 
 
 class Grading:
     """Applies a colour grade as a 3D LUT."""
 
     def __init__(self, grade: Callable[[Array], Array]) -> None:
-        self._table = table_image(tabulate(grade))
+        self._table = lut_to_image(bake_lut(grade))
 
     def __call__(self, scene: Scene) -> None:
         canvas = scene.result

@@ -42,9 +42,9 @@ def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Lay
 
         layers.append(Grading(effects.grade))
     if effects.textures:
-        from scenivid.effects.textures.layer import Medium
+        from scenivid.effects.textures.layer import TextureLayer
 
-        layers.append(Medium(effects.textures, ink, consistency))
+        layers.append(TextureLayer(effects.textures, ink, consistency))
     return layers
 
 

@@ -8,34 +8,34 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from scenivid.effects.outcomes import Outcomes
-from scenivid.engine.agreed import agree
 from scenivid.engine.chain import Chain
-from scenivid.engine.loaded import Loaded, loaded_style, painter_for
+from scenivid.engine.model_cache import ModelCache, loaded_style, painter_for
 from scenivid.engine.order import Styled, on_planes, on_tensors
-from scenivid.engine.quality import inference_side, inference_size, reuse_for, with_interpolation
+from scenivid.engine.plan import inference_side, inference_size, plan_reuse, with_interpolation
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import ConfigError
-from scenivid.keyframes.rendering.carried import Carried
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.machine import cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
-from scenivid.stages.analyse.key_frames import FARTHEST
+from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import Analyse
-from scenivid.stages.pipeline import DEPTH, Stage
+from scenivid.stages.passthrough import Count, PassOn
+from scenivid.stages.pipeline import QUEUE_DEPTH, Stage
 from scenivid.stages.plan import Plan
-from scenivid.stages.shots import Pieces, Shots
-from scenivid.stages.stylize.like import Untouched
-from scenivid.stages.unchanged import Count, PassOn
-from scenivid.styles.families import enlarged_size
+from scenivid.stages.shots import SegmentLengths, ShotTracker
+from scenivid.stages.stylize.palette_transfer import IdentityStylizer
+from scenivid.styles.families import upscaled_size
 from scenivid.styles.interface import Stylizer, as_stylizer
-from scenivid.styles.onnx.options import OnnxOptions, no_style_wanted
+from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
 from scenivid.styles.tiling import auto_tile
-from scenivid.video.reading.pictures.images import RATE_HZ
+from scenivid.video.reading.images.stills import RATE_HZ
 
 if TYPE_CHECKING:
-    from scenivid.engine.prestylized.painting import Painting
+    from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.stages.composite.stage import Composite
     from scenivid.video.reading.reader import VideoReader
 
@@ -61,16 +61,16 @@ class Request:
     """Bit depth of the pixels wanted, if frames are passed as RGB; None for the source's."""
     stylizer: Stylizer | None = None
     """Used in place of `settings.style`."""
-    painting: Painting | None = None
+    prestylized: PrestylizedReader | None = None
     """The frames of `settings.painted_film`, in place of a style."""
     stored: Layout | None = None
     """Layout of the result, if frames can be passed as files store them: `Chain.stored` says if they are."""
     tensors: bool | None = None
     """Whether frames go as whole tensors rather than planes; None: everywhere but on the CPU, unless the
     settings want what only planes can."""
-    pieces: Pieces | None = None
+    segment_lengths: SegmentLengths | None = None
     """Length of the pieces of the result; None: a single piece."""
-    loaded: Loaded = field(default_factory=Loaded)
+    model_cache: ModelCache = field(default_factory=ModelCache)
     """Cache of styles, shared between runs."""
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""
@@ -94,15 +94,15 @@ def build(request: Request) -> Chain:
         ConfigError: settings that don't go together.
     """
     _refuse(request)
-    settings, device, size, painting = request.settings, request.device, request.size, request.painting
-    on_cpu, tensors, pieces = str(device) == "cpu", request.tensors, request.pieces
+    settings, device, size, painting = request.settings, request.device, request.size, request.prestylized
+    on_cpu, tensors, pieces = str(device) == "cpu", request.tensors, request.segment_lengths
     if request.stylizer is not None and pieces is not None:  # who knows what it remembers across cuts
         pieces = replace(pieces, least=0)
-    shots = Shots(pieces)
-    made: Painting | Carried | None = painting
+    shots = ShotTracker(pieces)
+    made: PrestylizedReader | KeyframeRenderer | None = painting
     if painting is None and settings.carried is not None:
-        made = Carried(settings.carried)
-    layer = made if isinstance(made, Carried) and made.transparent else None
+        made = KeyframeRenderer(settings.carried)
+    layer = made if isinstance(made, KeyframeRenderer) and made.transparent else None
     if layer is not None:  # it is composited over the style, or over the video if there is none
         style_below = "none" if settings.style == str(settings.carried) else settings.style
         made, request = None, replace(request, settings=replace(settings, style=style_below))
@@ -114,12 +114,12 @@ def build(request: Request) -> Chain:
     composite = _composite(request, layer)
     usual = inference_side(settings, style.paint_size) if made is None else made.short_side
     small = inference_size(settings, size, usual)
-    reuse = reuse_for(settings, style.context, size, small)
+    reuse = plan_reuse(settings, style.context, size, small)
     live = request.reader is None  # it can't wait for later frames
     if on_cpu and made is None and reuse is None and not live:
         settings = with_interpolation(settings)
     apart = _apart(settings, style, on_cpu)
-    if by_planes(replace(settings, key_frames=apart)):
+    if needs_planes(replace(settings, key_frames=apart)):
         settings = replace(settings, flow="dis" if settings.flow == "auto" else settings.flow)
     elif tensors is None:
         tensors = not on_cpu
@@ -129,7 +129,7 @@ def build(request: Request) -> Chain:
     can = flow == "dis" and not tensors
     twos = _twos(request, can and painting is None)
     reuse = reuse if can and sizes.larger is None else None
-    loaded, window = request.loaded, None
+    loaded, window = request.model_cache, None
     if reuse is not None:
         painter, threads, engine = painter_for(
             style, settings, reuse.grid.band, sizes.tile, device, loaded, True
@@ -169,7 +169,7 @@ def build(request: Request) -> Chain:
     }
     if composite is not None and settings.effects.faces > 0:  # or faces would change where a run resumes
         settled["face_models"] = "loaded" if composite.has_face_models else "missing"
-    waiting = 1 if size[0] * size[1] > (_LARGE_BATCHED if tensors else _LARGE) else DEPTH
+    waiting = 1 if size[0] * size[1] > (_LARGE_BATCHED if tensors else _LARGE) else QUEUE_DEPTH
     styled = Styled(painter, sizes.larger, settings.like, made, composite, window)
     common = (threads, device, settings.serial, settled, waiting)
     if tensors:
@@ -182,28 +182,32 @@ def build(request: Request) -> Chain:
     return Chain(row, 1, *common, shots=shots, stored=request.stored is not None, scout=scout)
 
 
-def _style(request: Request, made: Painting | Carried | None) -> tuple[Stylizer | None, StylizeSettings]:
+def _style(
+    request: Request, made: PrestylizedReader | KeyframeRenderer | None
+) -> tuple[Stylizer | None, StylizeSettings]:
     """What paints, None for nothing, and the settings as they are then.
 
     Args:
         made: paintings that there are already.
     """
     settings = request.settings
-    untouched = Untouched(stateless=settings.carried is not None)
-    if isinstance(made, Carried):  # its strokes lie still on what they show: a mean would only blur them
+    untouched = IdentityStylizer(stateless=settings.carried is not None)
+    if isinstance(
+        made, KeyframeRenderer
+    ):  # its strokes lie still on what they show: a mean would only blur them
         return untouched, replace(settings, consistency=0.0, key_frames=1)
     if made is not None:
         return untouched, replace(settings, key_frames=made.key_frames)
     style = None if request.stylizer is None else as_stylizer(request.stylizer)
     if style is None and settings.model != "none" and settings.strength > 0:
         graph = str(request.device) == "cpu" and not request.tensors
-        style, settings = loaded_style(settings, request.device, graph, request.loaded)
+        style, settings = loaded_style(settings, request.device, graph, request.model_cache)
     if style is None and settings.paints:  # a palette or compositing alone is as steady as the source
         return untouched, replace(settings, consistency=0.0, paint="full")
     return style, settings
 
 
-def _composite(request: Request, layer: Carried | None) -> Composite | None:
+def _composite(request: Request, layer: KeyframeRenderer | None) -> Composite | None:
     """The compositing stage, if the settings ask for any of its layers."""
     settings = request.settings
     if not (effects := settings.effects) and layer is None:
@@ -233,25 +237,25 @@ def _composite(request: Request, layer: Carried | None) -> Composite | None:
     )
 
 
-def _unchanged(request: Request, shots: Shots) -> Chain:
+def _unchanged(request: Request, shots: ShotTracker) -> Chain:
     """A chain that changes no picture."""
     _twos(request, False)
     settled = {"device": str(request.device), "flow": "none", "batch": 1, "tile": "none", "paint": "none"}
     row: list[Stage] = [PassOn(request.depth, request.stored, shots)]
     return Chain(
-        row, 1, cores.divide(False), request.device, request.settings.serial, settled,
+        row, 1, cores.allocate_threads(False), request.device, request.settings.serial, settled,
         shots=shots, stored=request.stored is not None, scout=Count(shots),
     )  # fmt: skip
 
 
-def by_planes(settings: StylizeSettings) -> bool:
+def needs_planes(settings: StylizeSettings) -> bool:
     """Whether something is asked for that only planes can, whatever the device."""
     drawn = settings.twos or settings.key_frames not in ("auto", 1)
     moved = settings.consistency > 0 and settings.flow in ("auto", "dis")
     return (drawn and moved) or settings.carried is not None
 
 
-def device_of(name: str) -> torch.device | str:
+def select_device(name: str) -> torch.device | str:
     """`resolve_device`, but the CPU comes as 'cpu', without loading torch."""
     return "cpu" if is_cpu(name) else resolve_device(name)
 
@@ -260,11 +264,11 @@ def _refuse(request: Request) -> None:
     """Raise ConfigError for settings that don't go together."""
     settings = request.settings
     if settings.model == "none" and (settings.style_image or settings.style_predictor):
-        raise no_style_wanted("none")
+        raise unexpected_style_image("none")
     network = settings.model.lower().endswith(".onnx")
     if request.stylizer is None and settings.onnx != OnnxOptions() and not network:
         raise ConfigError(f"--onnx-* options apply only to ONNX models, and {settings.style} is not one")
-    if settings.painted_film is not None and request.painting is None:
+    if settings.painted_film is not None and request.prestylized is None:
         raise ConfigError("painted_film applies only to whole videos: use scenivid.steady_film")
 
 
@@ -272,7 +276,7 @@ def _estimator(settings: StylizeSettings, device: torch.device | str) -> FlowEst
     """The one that all runs of a batch agree on."""
     estimator = open_estimator(settings.flow, device, settings.flow_weights)
     found = estimator.name if estimator else "none"
-    if settings.flow == "auto" and (flow := agree(settings.agreed, "flow", found)) != found:
+    if settings.flow == "auto" and (flow := share_choice(settings.agreed, "flow", found)) != found:
         return open_estimator(flow, device, settings.flow_weights)
     return estimator
 
@@ -306,7 +310,7 @@ class _Sizes:
         if tile == "auto":
             place = None if str(device) == "cpu" else torch.device(device)
             tile = auto_tile(*small, batch, style.bytes_per_pixel, place)
-        larger = enlarged_size(style.card, size) if settings.paint == "auto" and small == size else None
+        larger = upscaled_size(style.card, size) if settings.paint == "auto" and small == size else None
         return cls(small, larger, tile if isinstance(tile, int) else None, batch)
 
 
@@ -327,9 +331,9 @@ def _apart(settings: StylizeSettings, style: Stylizer, on_cpu: bool) -> int:
     if settings.key_frames != "auto":
         return settings.key_frames
     if on_cpu:
-        return FARTHEST
+        return MAX_INTERVAL
     # A large GPU runs a small, stateless network in 2 or 3 ms: the host would take longer to draw one.
-    return 1 if style.stateless else FARTHEST
+    return 1 if style.stateless else MAX_INTERVAL
 
 
 def _key_frames(request: Request, apart: int, can: bool) -> int:

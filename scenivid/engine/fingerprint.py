@@ -10,11 +10,11 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.settings import StylizeSettings, values_of
-from scenivid.styles.places import earlier_editions, find_here
+from scenivid.engine.settings import StylizeSettings, field_values
+from scenivid.styles.paths import earlier_versions, find_local
 from scenivid.video.container import is_pipe
-from scenivid.video.patterns import is_pattern, matching
-from scenivid.video.reading.pictures.images import SUFFIXES
+from scenivid.video.patterns import is_pattern, match_pattern
+from scenivid.video.reading.images.stills import SUFFIXES
 
 _NO_DIFFERENCE = frozenset(
     (
@@ -61,7 +61,7 @@ class Fingerprint:
 
     source: str
     state: str
-    """Digest of the source, see `state_of`."""
+    """Digest of the source, see `stat_digest`."""
     settings: Mapping[str, Any]
     content: str = ""
     """Digest of the source's bytes, see `with_content`; empty where they weren't read."""
@@ -73,14 +73,14 @@ class Fingerprint:
         Raises:
             OSError: the source can't be looked at.
         """
-        shown = values_of(settings)
-        shown["painted_film"] = settings.painted_film and state_of(settings.painted_film)
+        shown = field_values(settings)
+        shown["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
         effects, grade = settings.effects, settings.look.grade
         shown |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         shown |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
-        shown["mask"] = effects.mask and state_of(effects.mask)
+        shown["mask"] = effects.mask and stat_digest(effects.mask)
         values = {name: _plain(value) for name, value in shown.items() if name not in _NO_DIFFERENCE}
-        return cls(_text(source), state_of(source), {**values, "network": network})
+        return cls(_text(source), stat_digest(source), {**values, "network": network})
 
     def with_content(self, source: Path) -> Fingerprint:
         """The fingerprint, able to recognise its source after copying or synchronising has changed its time.
@@ -98,7 +98,7 @@ class Fingerprint:
         if self.state != now.state and not (self.content and self.content == now.content):
             same = self.source == now.source
             changed.append("the source has changed" if same else f"it was made from {self.source}")
-        usual = {name: _plain(value) for name, value in values_of(StylizeSettings()).items()}
+        usual = {name: _plain(value) for name, value in field_values(StylizeSettings()).items()}
         # Older records lack newer settings. Their results have the best quality, which satisfies the default.
         if now.settings.get("quality") == "best":
             usual["quality"] = "best"
@@ -109,20 +109,20 @@ class Fingerprint:
         return changed
 
 
-def edition_of(style: str, before: Fingerprint) -> str:
+def model_version_of(style: str, before: Fingerprint) -> str:
     """`style`, or its earlier edition if `before` was made with that one."""
     network = before.settings.get("network")
-    return next((name for name in earlier_editions(style) if network_of(name) == network), style)
+    return next((name for name in earlier_versions(style) if weights_digest(name) == network), style)
 
 
-def network_of(style: str) -> str | None:
+def weights_digest(style: str) -> str | None:
     """A digest of a style's weights; None for a style that isn't on this machine."""
-    path = find_here(style)
+    path = find_local(style)
     digest = _digest(path) if path else None
     return digest and _RELEASED_AS.get(digest, digest)
 
 
-def frames_in(folder: Path) -> list[os.DirEntry[str]]:
+def list_images(folder: Path) -> list[os.DirEntry[str]]:
     """The pictures that lie directly in a folder."""
     with os.scandir(folder) as entries:
         return [
@@ -132,7 +132,7 @@ def frames_in(folder: Path) -> list[os.DirEntry[str]]:
         ]
 
 
-def state_of(path: Path) -> str:
+def stat_digest(path: Path) -> str:
     """A short digest of a file, or of the pictures in a folder; the same for every pipe."""
     if is_pipe(path):
         return "pipe"
@@ -149,9 +149,9 @@ def state_of(path: Path) -> str:
 def _frames_of(path: Path) -> list[os.DirEntry[str]]:
     """The pictures of a folder or a pattern, by name."""
     if not is_pattern(path):
-        return sorted(frames_in(path), key=lambda entry: entry.name)
-    frames = {entry.name: entry for entry in frames_in(path.parent)}
-    return [frames[name] for name in sorted(matching(path, list(frames)))]
+        return sorted(list_images(path), key=lambda entry: entry.name)
+    frames = {entry.name: entry for entry in list_images(path.parent)}
+    return [frames[name] for name in sorted(match_pattern(path, list(frames)))]
 
 
 @lru_cache(maxsize=8)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.keyframes.rendering.coverage import keyframes_of
+from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.video.writing.writer import is_standard_output
 
 
 def layer_output(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:
     """Whether the output gets transparent keyframes' paint alone, with its alpha; and a note on that."""
-    keyframes = keyframes_of(settings.carried)
+    keyframes = read_keyframes(settings.carried)
     if keyframes is None or not keyframes.transparent or settings.strength == 0:
         return False, []
     said = "the keyframes have transparency"

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from scenivid.keyframes.rendering.carried import Carried
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.machine.lazy import torch
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.stages.analyse.stage import Analyse
@@ -17,14 +17,14 @@ from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
 from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
-from scenivid.stages.stylize.fetch import Carry, Fetch
+from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
-from scenivid.stages.stylize.like import LikeStylizer, palette_in
+from scenivid.stages.stylize.palette_transfer import PaletteStylizer, read_palette
 from scenivid.stages.stylize.stage import Stylize
-from scenivid.styles.interface import EnlargedPainter, Stylizer
+from scenivid.styles.interface import Stylizer, UpscalingStylizer
 
 if TYPE_CHECKING:
-    from scenivid.engine.prestylized.painting import Painting
+    from scenivid.engine.prestylized.reader import PrestylizedReader
 
 
 @dataclass(frozen=True, eq=False)
@@ -36,7 +36,7 @@ class Styled:
     """Height and width to which frames are enlarged before they are painted, if they are."""
     like: Path | None = None
     """A picture whose palette the paintings get."""
-    made: Painting | Carried | None = None
+    made: PrestylizedReader | KeyframeRenderer | None = None
     """Paintings that there are already: `painter` then leaves them as they are."""
     composite: Stage | None = None
     """The compositing stage, if the run has one."""
@@ -45,8 +45,8 @@ class Styled:
 
     def stylizer(self) -> Stylizer:
         """`painter` with the enlargement and the palette."""
-        style = self.painter if self.larger is None else EnlargedPainter(self.painter, self.larger)
-        return style if self.like is None else LikeStylizer(style, palette_in(self.like))
+        style = self.painter if self.larger is None else UpscalingStylizer(self.painter, self.larger)
+        return style if self.like is None else PaletteStylizer(style, read_palette(self.like))
 
 
 def on_planes(
@@ -59,8 +59,8 @@ def on_planes(
     """The stages for planes: only networks run on `device`, the rest on the host."""
     made = styled.made
     row: list[Stage] = [Analyse(plan, estimator, device)]
-    if isinstance(made, Carried):
-        row.append(Carry(plan, made))
+    if isinstance(made, KeyframeRenderer):
+        row.append(PropagateKeyframes(plan, made))
     elif made is not None:
         row.append(Fetch(plan, made))
     if plan.reuse is not None and styled.window is not None:
@@ -95,7 +95,9 @@ def on_tensors(
     made = styled.made
     row: list[Stage] = [tensors.Analyse(plan, estimator, torch.device(device))]
     if made is not None:
-        assert not isinstance(made, Carried), "carried strokes are for planes, see `build.by_planes`"
+        assert not isinstance(made, KeyframeRenderer), (
+            "carried strokes are for planes, see `build.needs_planes`"
+        )
         row.append(tensors.Fetch(plan, made))
     row.append(tensors.Stylize(plan, styled.stylizer(), notes))
     if plan.guard:

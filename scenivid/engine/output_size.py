@@ -6,13 +6,15 @@ from fractions import Fraction
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
-from scenivid.video.size import Shape, Size
+from scenivid.video.size import FrameShape, OutputSize
 
 DRAFT_SIDE = 540
 """Shorter side, in pixels, to which `--quality draft` reduces a video unless `--size` is given."""
 
 
-def output_shape(settings: StylizeSettings, source: tuple[int, int, Fraction], image: bool = False) -> Shape:
+def output_shape(
+    settings: StylizeSettings, source: tuple[int, int, Fraction], image: bool = False
+) -> FrameShape:
     """The size at which frames are processed and written.
 
     Args:
@@ -22,15 +24,15 @@ def output_shape(settings: StylizeSettings, source: tuple[int, int, Fraction], i
     Raises:
         ConfigError: it would have more than `settings.max_pixels`.
     """
-    source = Shape(*source)
+    source = FrameShape(*source)
     short = min(source.width, source.height)
     if settings.size is not None:
-        size = Size.parse(settings.size)
+        size = OutputSize.parse(settings.size)
     elif settings.quality == "draft" and short > DRAFT_SIDE and not image:
-        size = Size(scale=Fraction(DRAFT_SIDE, short))
+        size = OutputSize(scale=Fraction(DRAFT_SIDE, short))
     else:
         return source
-    shape = size.applied(source, even=not image)
+    shape = size.apply_to(source, even=not image)
     if shape.width * shape.height > settings.max_pixels:
         raise ConfigError(
             f"--size {settings.size} gives {shape.width}x{shape.height}, more than {settings.max_pixels}"

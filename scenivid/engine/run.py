@@ -13,14 +13,14 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from scenivid.engine.fingerprint import Fingerprint, edition_of, network_of
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.fingerprint import Fingerprint, model_version_of, weights_digest
+from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.keyframed import with_keyframes_of
-from scenivid.engine.segments.work import Work, begun_as, open_work
 from scenivid.engine.session import Progress, Session, expected_frames
-from scenivid.engine.settings import StylizeSettings, values_of
+from scenivid.engine.settings import StylizeSettings, field_values
 from scenivid.errors import ConfigError, InputError
-from scenivid.keyframes.rendering.coverage import Keyframes, keyframes_of
+from scenivid.keyframes.rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
 from scenivid.styles.onnx.options import OnnxOptions
@@ -35,7 +35,7 @@ __all__ = [
     "fingerprint_of",
     "resolved",
     "stylize",
-    "stylize_with",
+    "stylize_cached",
 ]
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class Report:
     def keyframes(self) -> Keyframes | None:
         """For a run with painted keyframes: where they are, and where another would help most."""
         carried = self.settings.get("carried")
-        return keyframes_of(Path(carried)) if carried else None
+        return read_keyframes(Path(carried)) if carried else None
 
     def as_json(self) -> dict[str, Any]:
         """Plain values; the keys of the CLI contract."""
@@ -105,11 +105,11 @@ def stylize(
         ConfigError: settings that don't go together.
     """
     settings = settings or StylizeSettings()
-    return stylize_with(Loaded(), Path(source), Path(output), settings, progress, stylizer)
+    return stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
 
 
-def stylize_with(
-    loaded: Loaded,
+def stylize_cached(
+    cache: ModelCache,
     source: Path,
     output: Path,
     settings: StylizeSettings,
@@ -122,10 +122,10 @@ def stylize_with(
     if settings.resume and (piped or str(source) == "-"):
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
-    settings = as_begun(target, settings)
+    settings = settings_for_resume(target, settings)
     with (
         _work(target, fingerprint_of(source, settings, stylizer), settings) as work,
-        Session(source, output, settings, _resumable(work), stylizer, loaded) as session,
+        Session(source, output, settings, _resumable(work), stylizer, cache) as session,
     ):
         frames = session.make(progress=progress)
     seconds = time.perf_counter() - began
@@ -142,7 +142,7 @@ def stylize_with(
     )
 
 
-def _resumable(work: Work) -> Work:
+def _resumable(work: Journal) -> Journal:
     """The work, begun anew if a pool has left it where nobody noted what is remembered there."""
     if work.at is not None and not work.states():
         work.pieces, work.at = [], None
@@ -151,24 +151,24 @@ def _resumable(work: Work) -> Work:
 
 def resolved(session: Session) -> dict[str, Any]:
     """The settings of a run with every 'auto' resolved."""
-    return {name: _plain(value) for name, value in values_of(session.settings).items()} | session.settled
+    return {name: _plain(value) for name, value in field_values(session.settings).items()} | session.resolved
 
 
-def as_begun(target: Path, settings: StylizeSettings) -> StylizeSettings:
+def settings_for_resume(target: Path, settings: StylizeSettings) -> StylizeSettings:
     """The settings, with the model version and the quality that an interrupted run began with."""
-    before = begun_as(target) if settings.resume else None
+    before = interrupted_fingerprint(target) if settings.resume else None
     if before is None:
         return settings
     if settings.quality == "standard" and before.settings.get("quality", "best") == "best":
         settings = replace(settings, quality="best")  # earlier releases reused nothing
-    return with_keyframes_of(before, replace(settings, style=edition_of(settings.style, before)))
+    return with_keyframes_of(before, replace(settings, style=model_version_of(settings.style, before)))
 
 
-def _work(target: Path, made: Fingerprint, settings: StylizeSettings) -> AbstractContextManager[Work]:
+def _work(target: Path, made: Fingerprint, settings: StylizeSettings) -> AbstractContextManager[Journal]:
     """Where the run keeps what is finished; on the standard output nothing can be."""
     if is_standard_output(target):
-        return nullcontext(Work(target, made))
-    return open_work(target, made, settings.resume)
+        return nullcontext(Journal(target, made))
+    return open_journal(target, made, settings.resume)
 
 
 def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None) -> Fingerprint:
@@ -179,11 +179,11 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
     """
     try:
         made = Fingerprint.of(
-            source, settings, network_of(settings.style) if stylizer is None else type(stylizer).__name__
+            source, settings, weights_digest(settings.style) if stylizer is None else type(stylizer).__name__
         )
         return made.with_content(source) if settings.resume else made
     except OSError as exc:
-        if source.name in cloud.missing_in(source.parent):
+        if source.name in cloud.undownloaded_files(source.parent):
             raise InputError(f"{source}: {cloud.NOT_DOWNLOADED}") from exc
         raise InputError(f"{source} can't be read: {exc.strerror or exc}") from exc
 

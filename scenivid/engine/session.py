@@ -18,26 +18,26 @@ from typing import TYPE_CHECKING
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine import green_screen
-from scenivid.engine.agreed import agree
-from scenivid.engine.build import Request, build, by_planes
-from scenivid.engine.chain import Chain, Finished
+from scenivid.engine.build import Request, build, needs_planes
+from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.layer_output import layer_output
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.prestylized.painting import opened
-from scenivid.engine.segments.work import Boundary, Work, piece_lengths
+from scenivid.engine.prestylized.reader import open_prestylized
+from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.still import still
-from scenivid.machine.cores import frame_memory, release_memory, set_up
+from scenivid.engine.shared_choices import share_choice
+from scenivid.engine.still import still_settings
+from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.shots import States, mark_of
-from scenivid.video.grade import Grade
+from scenivid.stages.shots import States, frame_checksum
+from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
-from scenivid.video.reading.pictures.images import SUFFIXES
+from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -53,7 +53,7 @@ Progress = Callable[[int, int | None], None]
 
 
 @dataclass(frozen=True)
-class Shot:
+class ShotStart:
     """Where a shot begins: nothing is remembered across it but these states."""
 
     at: Boundary
@@ -71,20 +71,20 @@ class Session:
         source: Path,
         output: Path,
         settings: StylizeSettings,
-        work: Work,
+        work: Journal,
         stylizer: Stylizer | None = None,
-        loaded: Loaded | None = None,
+        cache: ModelCache | None = None,
     ) -> None:
         """Open the source, the output and the style; go to where `work` goes on.
 
         Args:
             stylizer: used in place of `settings.style`.
-            loaded: styles from runs before.
+            cache: styles from runs before.
 
         Raises:
             InputError, OutputError, CheckpointError, ConfigError: as `run.stylize`.
         """
-        self.settings = settings = work.pinned(settings)
+        self.settings = settings = work.pin(settings)
         self.watch = Stopwatch()
         self._work, self._source = work, source
         self._reading = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
@@ -100,7 +100,7 @@ class Session:
             undo.callback(lambda: self._reader.close())
             reader = self._reader
             painted = stylizer is not None or settings.paints
-            self._grade = Grade(reader.info, settings.hdr, settings.lut, painted)
+            self._grade = ColourConversion(reader.info, settings.hdr, settings.lut, painted)
             layer_alone, notes = layer_output(settings, output)
             self._notes += notes
             info = replace(self._grade.info, alpha=True) if layer_alone else self._grade.info
@@ -133,21 +133,21 @@ class Session:
                     work=work.place,
                 )
             )
-            painting = undo.enter_context(opened(settings, reader, output))
+            painting = undo.enter_context(open_prestylized(settings, reader, output))
             self._notes += painting.notes if painting is not None else []
             storable = reader.stores and not (
                 self._grade.changes or layer_alone or shape.width % 2 or shape.height % 2
             )
             request = Request(
-                still(settings) if one else settings,
+                still_settings(settings) if one else settings,
                 (info.height, info.width),
                 device,
                 self.writer.depth,
                 stylizer,
                 painting,
                 stored=self.writer.stored if storable else None,
-                pieces=piece_lengths(info.rate_hz),
-                loaded=loaded or Loaded(),
+                segment_lengths=segment_lengths(info.rate_hz),
+                model_cache=cache or ModelCache(),
                 notes=self._notes,
                 reader=reader,
                 layer_alone=layer_alone,
@@ -155,15 +155,15 @@ class Session:
                 outcomes=self._outcomes,
             )
             self._chain = build(request)
-            self.settled = {
-                **self._chain.settled,
+            self.resolved = {
+                **self._chain.resolved,
                 "decoder": reader.decoder,
                 "encoder": self.writer.encoder,
             }
             if self._size is not None:
-                self.settled["output_size"] = f"{shape.width}x{shape.height}"
+                self.resolved["output_size"] = f"{shape.width}x{shape.height}"
             self.expected = expected_frames(info, settings.start, settings.duration)
-            work.settle(self.settled)
+            work.record_resolved(self.resolved)
             self._chain.restore(work.states())
             if settings.resume and not self.writer.restartable:
                 kind = f"{output.suffix} ({self.writer.encoder})"
@@ -190,32 +190,32 @@ class Session:
         with self._running(self._chain, frames) as parts:
             for part in parts:
                 with self.watch.stage("encode"):
-                    if part.edges.begins:
-                        self._end_piece(done, part.edges.before)
+                    if part.segment.begins:
+                        self._end_piece(done, part.segment.before)
                     self.writer.write(result := self._grade.after(part.result))
                     if observe := frame_observer.get():
                         observe(result.part(0, 1), self._info)
                     done += len(part.result)
-                    self._last = part.result.pts[-1], part.edges.mark
-                    if part.edges.ends:
-                        self._end_piece(done, part.edges.after)
+                    self._last = part.result.pts[-1], part.segment.mark
+                    if part.segment.ends:
+                        self._end_piece(done, part.segment.after)
                 if progress is not None:
                     progress(done, self.expected)
         if not self._work.whole:
             self._end_piece(done, ())
         return done
 
-    def look(self, progress: Progress | None = None) -> Generator[Shot, None, Boundary]:
+    def look(self, progress: Progress | None = None) -> Generator[ShotStart, None, Boundary]:
         """Find the pieces that depend on nothing before them, without stylizing; returns the end."""
         done = self._work.frames
-        with self._running(self._chain.scouting, None) as parts:
+        with self._running(self._chain.boundary_scan, None) as parts:
             for part in parts:
-                if part.edges.begins and part.edges.before:
-                    yield Shot(self._boundary(done), part.edges.before)
+                if part.segment.begins and part.segment.before:
+                    yield ShotStart(self._boundary(done), part.segment.before)
                 self._grade.forget(part.result)
                 self.writer.skip(part.result)
                 done += len(part.result)
-                self._last = part.result.pts[-1], part.edges.mark
+                self._last = part.result.pts[-1], part.segment.mark
                 if progress is not None:
                     progress(done, self.expected)
         return self._boundary(done)
@@ -249,15 +249,15 @@ class Session:
             settings.duration,
             self._reading,
             None if at is None else Fraction(at),
-            batches=str(self._device).startswith("cuda") and not by_planes(settings),
+            batches=str(self._device).startswith("cuda") and not needs_planes(settings),
         )
 
     @contextmanager
-    def _running(self, chain: Chain, frames: int | None) -> Iterator[Iterator[Finished]]:
+    def _running(self, chain: Chain, frames: int | None) -> Iterator[Iterator[FinishedFrames]]:
         clips = self._clips() if frames is None else _first(self._clips(), frames)
         with (
             closing(chain.parts(clips, self._work.frames)) as parts,
-            set_up(chain.threads),
+            use_threads(chain.threads),
             chain.running(parts, self.watch) as results,
         ):
             yield results
@@ -271,7 +271,7 @@ class Session:
         last = Fraction(at.last)
         clips = self._read()
         head = next(clips, None)
-        if at.seeks and (head is None or head.pts[0] != last or mark_of(head.part(0, 1)) != at.mark):
+        if at.seeks and (head is None or head.pts[0] != last or frame_checksum(head.part(0, 1)) != at.mark):
             clips.close()  # a decoder that begins there gives something else: begin at the beginning
             self._reader.close()
             self._reader = self._open(None)
@@ -309,7 +309,9 @@ class Session:
 def _device(settings: StylizeSettings) -> str | torch.device:
     """The one that is asked for, or agreed on; 'cpu' without loading torch."""
     found = "cpu" if is_cpu(settings.device) else resolve_device(settings.device)
-    if settings.device != "auto" or (agreed := agree(settings.agreed, "device", str(found))) == str(found):
+    if settings.device != "auto" or (agreed := share_choice(settings.agreed, "device", str(found))) == str(
+        found
+    ):
         return found
     return "cpu" if is_cpu(agreed) else resolve_device(agreed)
 

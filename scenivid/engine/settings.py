@@ -17,22 +17,22 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from scenivid.effects.settings import SKIES, Effects
-from scenivid.engine.look import LOOK_OPTIONS, Look, look_of
+from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
-from scenivid.styles.offered import spelled
+from scenivid.styles.names import canonical_name
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.style_file import StyleFile
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, ReadSettings
-from scenivid.video.size import Size
+from scenivid.video.size import OutputSize
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
 if TYPE_CHECKING:
     from scenivid.styles.colour_grade import ColourGrade
 
-Kind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate", "size"]
+OptionKind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate", "size"]
 T = TypeVar("T")
 _NUMBERS = ("number", "whole", "time")
-_UNREAD = Look("", StyleFile("none"))
+_UNREAD = ResolvedStyle("", StyleFile("none"))
 
 
 @dataclass(frozen=True)
@@ -41,31 +41,35 @@ class Option:
 
     heading: str
     """In the help."""
-    kind: Kind = "text"
-    least: float = 0
-    most: float = inf
-    words: tuple[str, ...] = ()
+    kind: OptionKind = "text"
+    minimum: float = 0
+    maximum: float = inf
+    choices: tuple[str, ...] = ()
     """All that a text may be; what a number may be besides."""
     metavar: str | None = None
     """What stands for the value in the help, where its kind doesn't say enough."""
     help: str = ""
 
     def check(self, name: str, value: Any) -> None:
-        """Make sure that a number is in the range, and a word one of `words`.
+        """Make sure that a number is in the range, and a word one of `choices`.
 
         Raises:
             ConfigError: it isn't.
         """
         if self.kind == "size":
-            Size.parse(value)
-        words = ", ".join(self.words)
-        if value in self.words or not (words or self.kind in _NUMBERS):
+            OutputSize.parse(value)
+        words = ", ".join(self.choices)
+        if value in self.choices or not (words or self.kind in _NUMBERS):
             return
         if self.kind in _NUMBERS:
-            right = _is_number(value) and self.least <= value <= self.most
+            right = _is_number(value) and self.minimum <= value <= self.maximum
             if right and (self.kind != "whole" or value % 1 == 0):
                 return
-            span = f"{self.least:g} to {self.most:.9g}" if self.most < inf else f"at least {self.least:g}"
+            span = (
+                f"{self.minimum:g} to {self.maximum:.9g}"
+                if self.maximum < inf
+                else f"at least {self.minimum:g}"
+            )
             allowed = f"{words} or {span}" if words else span
         else:
             allowed = f"one of {words}"
@@ -79,15 +83,15 @@ def _is_number(value: object) -> bool:
 def option(
     default: T,
     heading: str,
-    kind: Kind = "text",
-    least: float = 0,
-    most: float = inf,
-    words: tuple[str, ...] = (),
+    kind: OptionKind = "text",
+    minimum: float = 0,
+    maximum: float = inf,
+    choices: tuple[str, ...] = (),
     metavar: str | None = None,
     help: str = "",
 ) -> T:
     """A field that is an option, too."""
-    told = Option(heading, kind, least, most, words, metavar, help)
+    told = Option(heading, kind, minimum, maximum, choices, metavar, help)
     return field(default=default, metadata={"option": told})
 
 
@@ -108,7 +112,7 @@ class StylizeSettings:
     other styles, frames are blended with the source in the encoded (perceptually even) RGB."""
     ink: float | None = option(None, "Style", "number", 0, 1,
         help="Darkness of the outlines. [default: from the style]")
-    guard: str = option("off", "Style", words=("off", "on"),
+    guard: str = option("off", "Style", choices=("off", "on"),
         help="Restore the source where a model hallucinates, such as foliage in the sky.")
     style_image: Path | None = option(None, "ONNX models", "file", metavar="IMAGE",
         help="Reference image for ONNX models that take one.")
@@ -118,26 +122,26 @@ class StylizeSettings:
         help="Apply the palette and tone of this image on top of the style.")
     consistency: float = option(0.7, "Deflickering", "number", 0, 1,
         help="Amount of deflickering; 0 turns it off, 1 is the most stable.")
-    flow: str = option("auto", "Deflickering", words=("auto", "raft-large", "raft-small", "dis", "none"),
+    flow: str = option("auto", "Deflickering", choices=("auto", "raft-large", "raft-small", "dis", "none"),
         help="Optical flow method; auto is DIS, or RAFT on CUDA if its weights have been downloaded.")
     flow_weights: Path | None = option(None, "Deflickering", "file",
         help="Load the RAFT weights from this file.")
     device: str = option("auto", "Performance", metavar="auto|cpu|cuda[:N]|mps|xpu[:N]",
         help="Device for inference; auto is a GPU if one is available.")
-    precision: str = option("auto", "Performance", words=("auto", "fp32", "bf16", "fp16", "int8"),
+    precision: str = option("auto", "Performance", choices=("auto", "fp32", "bf16", "fp16", "int8"),
         help="Numeric precision of inference.")
-    batch: int | Literal["auto"] = option("auto", "Performance", "whole", 1, words=("auto",),
+    batch: int | Literal["auto"] = option("auto", "Performance", "whole", 1, choices=("auto",),
         help="Frames per batch on a GPU. It does not affect the output.")
-    tile: int | Literal["auto", "none"] = option("auto", "Performance", "whole", 1, words=("auto", "none"),
+    tile: int | Literal["auto", "none"] = option("auto", "Performance", "whole", 1, choices=("auto", "none"),
         help="Run inference in tiles of N pixels to save memory; none disables tiling.")
-    engine: str = option("auto", "Performance", words=("auto", "torch", "openvino", "onnx"),
+    engine: str = option("auto", "Performance", choices=("auto", "torch", "openvino", "onnx"),
         metavar="[auto|torch|openvino]",  # onnx is still accepted, and means auto
         help="Inference backend on the CPU; auto prefers OpenVINO.")
     paint: int | Literal["auto", "full"] = option("auto", "Time and size", "whole", 64,
-        words=("auto", "full"),
+        choices=("auto", "full"),
         help="Inference resolution, as the shorter side in pixels, or full. It does not change the output"
              " size; auto is 720 for the built-in styles.")
-    codec: str | None = option(None, "Output", words=tuple(CODECS),
+    codec: str | None = option(None, "Output", choices=tuple(CODECS),
         help="Video codec. [default: h264, or vp9 for .webm]")
     crf: float | None = option(None, "Output", "number", 0, 63,
         help="Encoder quality; lower is better and larger. [default: 17 for h264]")
@@ -145,20 +149,20 @@ class StylizeSettings:
         help="Encoder speed preset, by its x264 name. [default: veryfast for h264]")
     pixel_format: str | None = option(None, "Output", metavar="NAME",
         help="FFmpeg pixel format, such as yuv420p10. [default: the most compatible one]")
-    stream: str | None = option(None, "Output", words=("y4m", "png", "ppm", "jpeg"),
+    stream: str | None = option(None, "Output", choices=("y4m", "png", "ppm", "jpeg"),
         help="Format written to stdout when OUTPUT is -. [default: y4m]")
-    start: Fraction | None = option(None, "Time and size", "time", most=1e8,
+    start: Fraction | None = option(None, "Time and size", "time", maximum=1e8,
         help="Start at this time, such as 12.5 or 1:30.")
-    duration: Fraction | None = option(None, "Time and size", "time", most=1e8,
+    duration: Fraction | None = option(None, "Time and size", "time", maximum=1e8,
         help="Stop after this duration.")
-    decoder: str = option("auto", "Input", words=("auto", "decord", "pyav"),
+    decoder: str = option("auto", "Input", choices=("auto", "decord", "pyav"),
         help="Video decoder; auto is PyAV on a CPU, and decord on CUDA unless its frames differ from"
              " PyAV's.")
     max_pixels: int = option(MAX_PIXELS, "Input", "whole", 1,
         help="Refuse frames with more pixels than this.")
-    deinterlace: str = option("auto", "Input", words=DEINTERLACE,
+    deinterlace: str = option("auto", "Input", choices=DEINTERLACE,
         help="Deinterlace interlaced video.")
-    on_error: str = option("stop", "Damaged files", words=ON_ERROR,
+    on_error: str = option("stop", "Damaged files", choices=ON_ERROR,
         help="stop: end with an error. skip or keep: omit damaged frames, and pass a frame through"
              " unstylized if the model fails on it.")
     """Where the network returns NaN or infinity, 'stop' stops the run too; 'skip' and 'keep' both keep the
@@ -172,12 +176,12 @@ class StylizeSettings:
     resume: bool = option(False, "Long videos and clusters", "flag",
         help="Save progress, and continue an interrupted run that also used --resume.")
     agreed: Path | None = None
-    """Folder through which several runs agree on the values of 'auto' (see `engine.agreed`)."""
+    """Folder through which several runs agree on the values of 'auto' (see `engine.shared_choices`)."""
     serial: bool = False
     """Run without threads between the stages, for debugging; the result is the same."""
     onnx: OnnxOptions = field(default_factory=OnnxOptions)
     _: KW_ONLY
-    hdr: str = option("sdr", "Output", words=("sdr", "keep"),
+    hdr: str = option("sdr", "Output", choices=("sdr", "keep"),
         help="Tone-map HDR to SDR, or keep it as 10-bit HEVC or AV1.")
     lut: Path | None = option(None, "Input", "file", metavar="FILE.cube",
         help="Apply this LUT before stylizing, for example to convert log footage.")
@@ -192,7 +196,7 @@ class StylizeSettings:
         help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
     twos: bool = option(False, "Style", "flag",
         help="Animate on twos: hold each drawing for two or three frames while the camera moves smoothly.")
-    encoder: str = option("auto", "Performance", words=ENCODERS,
+    encoder: str = option("auto", "Performance", choices=ENCODERS,
         help="gpu uses a hardware encoder (NVENC, Quick Sync, AMF, VideoToolbox); auto uses one only if"
              " inference runs on that GPU.")
     strip_location: bool = option(False, "Output", "flag",
@@ -201,25 +205,25 @@ class StylizeSettings:
         help="Replace the sky with a painted one or your own image. [default: from the style]")
     glow: float | None = option(None, "Style", "number", 0, 1,
         help="Bloom around bright areas. [default: from the style]")
-    faces: str | None = option(None, "Style", words=("keep", "anime"),
+    faces: str | None = option(None, "Style", choices=("keep", "anime"),
         help="Draw people as anime characters; downloads face models at first use. [default: from the"
              " style]")
     face_strength: float = option(1.0, "Style", "number", 0, 1,
         help="Strength of --faces anime.")
-    only: str | None = option(None, "Style", words=("people", "background"),
+    only: str | None = option(None, "Style", choices=("people", "background"),
         help="Stylize only this part and leave the rest as filmed.")
     mask: Path | None = option(None, "Style", "path", metavar="FILE|DIR",
         help="Matte as an image, image sequence or video; white, opaque or any class but 0 is stylized.")
-    quality: str = option("standard", "Time and size", words=("draft", "standard", "best"),
+    quality: str = option("standard", "Time and size", choices=("draft", "standard", "best"),
         help="draft is fastest and at most 540p; standard reuses what has not changed; best reuses nothing.")
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
         help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
              " [default: source; at most 540p for video with --quality draft]")
     # The style as read from its file. It is no field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
-        look: Look = _UNREAD
+        look: ResolvedStyle = _UNREAD
     else:
-        look: InitVar[Look] = _UNREAD
+        look: InitVar[ResolvedStyle] = _UNREAD
     # fmt: on
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
@@ -234,7 +238,7 @@ class StylizeSettings:
         own = cls.__post_init__
 
         def post_init(self: Self, *values: Any) -> None:
-            if values and isinstance(values[0], Look):
+            if values and isinstance(values[0], ResolvedStyle):
                 self._inherit(values[0])
                 values = values[1:]
             own(self, *values)
@@ -242,12 +246,12 @@ class StylizeSettings:
         if "look" not in signature(own).parameters:
             cls.__post_init__ = post_init  # type: ignore[method-assign,assignment]
 
-    def __post_init__(self, look: Look = _UNREAD) -> None:  # noqa: RUF033 (mypy sees no InitVar)
+    def __post_init__(self, look: ResolvedStyle = _UNREAD) -> None:  # noqa: RUF033 (mypy sees no InitVar)
         self._inherit(self.look if look is _UNREAD else look)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
-        check(self)
+        check_options(self)
         if self.twos and self.hdr == "keep":
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"
@@ -258,13 +262,13 @@ class StylizeSettings:
             raise ConfigError("duration must be more than 0 seconds")
         _ = self.reading
 
-    def _inherit(self, before: Look) -> None:
+    def _inherit(self, before: ResolvedStyle) -> None:
         """Fill in the options that are left to the style. A subclass's own defaults count as passed."""
-        object.__setattr__(self, "style", spelled(os.fspath(self.style)))
-        passed = vars(self).pop("_passed", LOOK_OPTIONS)
-        look = before if before.style == self.style else look_of(self.style, _check_in_file)
+        object.__setattr__(self, "style", canonical_name(os.fspath(self.style)))
+        passed = vars(self).pop("_passed", STYLE_OPTIONS)
+        look = before if before.style == self.style else resolve_style(self.style, _check_in_file)
         inherited = {}
-        for name in LOOK_OPTIONS:
+        for name in STYLE_OPTIONS:
             value, default = getattr(self, name), getattr(StylizeSettings, name)
             carried = name in before.inherited and value == before.inherited[name]
             if (name not in passed and value == default) or value is None is default or carried:
@@ -306,7 +310,7 @@ class StylizeSettings:
             only=self.only,
             mask=self.mask and Path(self.mask),
             textures=self.look.textures,
-            grade=None if grade is None else grade.over(None),
+            grade=None if grade is None else grade.combine_with(None),
         )
 
     @property
@@ -325,7 +329,7 @@ OPTIONS: Mapping[str, Option] = {
 """What is said of those settings that are options."""
 
 
-def values_of(settings: StylizeSettings) -> dict[str, Any]:
+def field_values(settings: StylizeSettings) -> dict[str, Any]:
     """The fields of some settings, by name."""
     return {one.name: getattr(settings, one.name) for one in fields(settings)}
 
@@ -340,7 +344,7 @@ def _check_in_file(name: str, value: Any) -> None:
     OPTIONS[name].check(key, value)
 
 
-def check(settings: Any) -> None:
+def check_options(settings: Any) -> None:
     """Check the fields of a dataclass that are called like options; None is right where it is the default.
 
     But `codec`, as some outputs have one that isn't offered: gif, say.

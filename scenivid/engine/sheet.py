@@ -16,7 +16,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine import atomic
-from scenivid.pixels import Clip, interleaved, of_depth
+from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.styles.zoo import entries
 from scenivid.video.open import open_video
 from scenivid.video.poster import poster_time
@@ -71,29 +71,29 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
     settings = settings or SheetSettings()
     if output.suffix.lower() not in SUFFIXES:
         raise ConfigError(f"{output}: a contact sheet must be one of {', '.join(SUFFIXES)}")
-    atomic.check(output, source, settings.overwrite)
+    atomic.check_output(output, source, settings.overwrite)
     at = settings.at or poster_time(source, settings.look.reading)
-    frame, size = first_frame(source, at, settings.look)
+    frame, size = read_frame(source, at, settings.look)
     pictures = [("source", _picture(frame, size))]
-    for name, styled in styled_frames(frame, settings.styles or styles_here(), settings.look, size):
+    for name, styled in styled_frames(frame, settings.styles or available_styles(), settings.look, size):
         pictures.append((name, _picture(styled, size)))
     image = contact_sheet(pictures, settings.width, settings.columns, settings.labels)
     kind = {".jpg": "JPEG", ".jpeg": "JPEG"}.get(output.suffix.lower(), output.suffix[1:].upper())
-    with atomic.whole(output) as part:
+    with atomic.atomic_write(output) as part:
         image.save(part, kind, quality=_QUALITY)
     return tuple(name for name, _ in pictures[1:])
 
 
-def styles_here() -> tuple[str, ...]:
+def available_styles() -> tuple[str, ...]:
     """Every style that runs without a download."""
     return tuple(
         entry.name
         for entry in entries()
-        if entry.path is not None and (FACES.here or not StylizeSettings(entry.name).effects.faces)
+        if entry.path is not None and (FACES.is_cached or not StylizeSettings(entry.name).effects.faces)
     )
 
 
-def first_frame(source: Path, at: Fraction, look: StylizeSettings) -> tuple[Clip, tuple[int, int]]:
+def read_frame(source: Path, at: Fraction, look: StylizeSettings) -> tuple[Clip, tuple[int, int]]:
     """The first frame that begins `at` seconds or later, HDR tone-mapped.
 
     Returns:
@@ -171,5 +171,5 @@ def _columns(count: int, shape: float) -> int:
 def _picture(frame: Clip, size: tuple[int, int]) -> Image.Image:
     """As it looks on black, at that width and height."""
     pixels = frame.array[0] if frame.opacity is None else over_black(frame.array[0], frame.opacity[0])
-    picture = Image.fromarray(interleaved(of_depth(pixels, np.uint8)))
+    picture = Image.fromarray(interleave(convert_depth(pixels, np.uint8)))
     return picture if picture.size == size else picture.resize(size, Image.Resampling.LANCZOS)

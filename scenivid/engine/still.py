@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from scenivid.engine.build import Request, build, device_of
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.build import Request, build, select_device
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
-from scenivid.machine.cores import set_up
+from scenivid.machine.cores import use_threads
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.video.reading.reader import VideoReader
 
 
-def still(settings: StylizeSettings) -> StylizeSettings:
+def still_settings(settings: StylizeSettings) -> StylizeSettings:
     """The settings without what needs motion."""
     return replace(settings, consistency=0.0, twos=False)
 
@@ -21,7 +21,7 @@ def still(settings: StylizeSettings) -> StylizeSettings:
 def stylize_frame(
     frame: Clip,
     settings: StylizeSettings,
-    loaded: Loaded | None = None,
+    cache: ModelCache | None = None,
     notes: list[str] | None = None,
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
@@ -29,7 +29,7 @@ def stylize_frame(
     """A clip of one frame as a run paints it, 8 bits.
 
     Args:
-        loaded: cache of styles, shared between calls.
+        cache: cache of styles, shared between calls.
         notes: messages for the user are appended to it.
         pixel_aspect, origin: as in `Request`.
 
@@ -38,17 +38,17 @@ def stylize_frame(
         ConfigError: settings that don't go together.
     """
     height, width = frame.array.shape[2:]
-    device = device_of(settings.device)
+    device = select_device(settings.device)
     request = Request(
-        still(settings),
+        still_settings(settings),
         (height, width),
         device,
-        loaded=loaded or Loaded(),
+        model_cache=cache or ModelCache(),
         pixel_aspect=pixel_aspect,
         origin=origin,
     )
     chain = build(request)
-    with set_up(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:
+    with use_threads(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:
         (painted,) = [part.result for part in results]
     assert isinstance(painted, Clip)
     if notes is not None:

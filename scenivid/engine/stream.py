@@ -15,22 +15,22 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from scenivid.engine.build import Request, build, device_of
+from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.prestylized.painting import opened
+from scenivid.engine.prestylized.reader import open_prestylized
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
-from scenivid.machine.cores import Threads, available, set_up
-from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleaved
+from scenivid.machine.cores import Threads, available_cores, use_threads
+from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleave
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.video.grade import Grade
+from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.open import open_video
-from scenivid.video.reading.pictures.images import RATE_HZ
+from scenivid.video.reading.images.stills import RATE_HZ
 from scenivid.video.reading.resize import Resizer
-from scenivid.video.size import Shape
+from scenivid.video.size import FrameShape
 
 if TYPE_CHECKING:
-    from scenivid.engine.prestylized.painting import Painting
+    from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.styles.interface import Stylizer
     from scenivid.video.reading.reader import VideoReader
 
@@ -78,16 +78,16 @@ def frames(
     path = Path(source)
     with (
         open_video(path, settings.decoder, settings.start, settings.duration, settings.reading) as reader,
-        opened(settings, reader) as painting,
+        open_prestylized(settings, reader) as painting,
     ):
-        grade = Grade(reader.info, lut=settings.lut)
+        grade = ColourConversion(reader.info, lut=settings.lut)
         shape = output_shape(settings, reader.info.shape, reader.info.frames == 1)
         reader.size = shape.height, shape.width
         clips = map(grade.before, reader.clips(1))
         yield from _stylized(clips, settings, stylizer, painting, reader, float(shape.sample_aspect))
 
 
-def frames_of(
+def stylize_clips(
     clips: Iterator[Clip],
     settings: StylizeSettings,
     pixel_aspect: float = 1.0,
@@ -130,10 +130,13 @@ class FrameStylizer:
         """
         if not 0 < pixel_aspect < inf:
             raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
-        if settings.size is not None and output_shape(settings, Shape(width, height))[:2] != (width, height):
+        if settings.size is not None and output_shape(settings, FrameShape(width, height))[:2] != (
+            width,
+            height,
+        ):
             raise ConfigError("frames that are stylized one by one keep their size: scale them first")
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)
-        device = device_of(settings.device)
+        device = select_device(settings.device)
         plain = replace(
             settings, serial=True, batch=1, key_frames=1, twos=False
         )  # each frame comes back at once
@@ -141,7 +144,7 @@ class FrameStylizer:
             plain, self._shape, device, _DEPTHS[self._dtype], stylizer, pixel_aspect=pixel_aspect
         )
         self._chain = build(self._request)
-        cores = available()
+        cores = available_cores()
         self._threads = Threads(1, cores, max(1, cores // 2))  # there is one frame at a time
         self._blank = tuple((stage.name, stage.state()) for stage in self._chain.stages)
         self._lock, self._stack = threading.Lock(), ExitStack()
@@ -169,7 +172,7 @@ class FrameStylizer:
                 f"expected {height}x{width} pixels of RGB or RGBA in {self._dtype}, got "
                 f"{'x'.join(map(str, pixels.shape))} of {pixels.dtype}"
             )
-        with self._lock, set_up(self._threads):
+        with self._lock, use_threads(self._threads):
             if self._results is None:
                 running = self._chain.running(self._chain.parts(self._fed()), Stopwatch())
                 self._results = self._stack.enter_context(running)
@@ -216,7 +219,7 @@ def _stylized(
     clips: Iterator[Clip],
     settings: StylizeSettings,
     stylizer: Stylizer | None,
-    painting: Painting | None = None,
+    painting: PrestylizedReader | None = None,
     reader: VideoReader | None = None,
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
@@ -226,13 +229,13 @@ def _stylized(
         first = next(left, None)
         if first is None:
             raise InputError("the source has no frames")
-        device = device_of(settings.device)
+        device = select_device(settings.device)
         _, _, *size = first.array.shape
         depth = _DEPTHS[first.array.dtype]
         request = Request(settings, (size[0], size[1]), device, depth, stylizer, painting, reader=reader)
         chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin))
         whole = _joined(first, left, chain.batch)
-        with set_up(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
+        with use_threads(chain.threads), chain.running(chain.parts(whole), Stopwatch()) as results:
             for part in results:
                 yield from _pictures(part.result)
 
@@ -243,7 +246,7 @@ def _resized(clips: Iterator[Clip], settings: StylizeSettings) -> Generator[Clip
     with closing(_closable(clips)) as source:
         for clip in source:
             if resize is None:
-                shape = output_shape(settings, Shape(clip.array.shape[3], clip.array.shape[2]))
+                shape = output_shape(settings, FrameShape(clip.array.shape[3], clip.array.shape[2]))
                 resize = Resizer((shape.height, shape.width))
             yield resize(clip)
 
@@ -301,4 +304,4 @@ def _clip(pixels: Pixels, pts: Fraction) -> Clip:
 def _pictures(clip: Clip | StoredClip) -> list[StyledFrame]:
     assert isinstance(clip, Clip)
     planes = clip.array if clip.opacity is None else np.concatenate([clip.array, clip.opacity], axis=1)
-    return [StyledFrame(interleaved(frame), time) for frame, time in zip(planes, clip.pts, strict=True)]
+    return [StyledFrame(interleave(frame), time) for frame, time in zip(planes, clip.pts, strict=True)]

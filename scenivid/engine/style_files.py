@@ -9,13 +9,13 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.look import LOOK_OPTIONS
+from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
-from scenivid.styles.card import check_kind
-from scenivid.styles.offered import check_name
-from scenivid.styles.places import embedded_dir, models_dir, preset_of
+from scenivid.styles.card import check_safetensors
+from scenivid.styles.names import check_name
+from scenivid.styles.paths import built_in_dir, models_dir, resolve_style_file
 from scenivid.styles.style_file import OPTION_KEYS, REMOVABLE, as_toml, is_style_file
 from scenivid.styles.zoo import find, model_values
 
@@ -65,7 +65,7 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
         if not file.is_relative_to(folder):
             copy = folder / f"{path.stem}.files" / f"{key}{file.suffix}"
             copy.parent.mkdir(exist_ok=True)
-            with file.open("rb") as source, atomic.whole(copy) as part, part.open("wb") as target:
+            with file.open("rb") as source, atomic.atomic_write(copy) as part, part.open("wb") as target:
                 shutil.copyfileobj(source, target)
             file = copy
         return file.relative_to(folder).as_posix()
@@ -74,7 +74,7 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
     try:
         folder.mkdir(parents=True, exist_ok=True)
         text = as_toml(_with_files(values, copied))
-        with atomic.whole(path) as part:
+        with atomic.atomic_write(path) as part:
             part.write_text(text, encoding="utf-8")
     except OSError as exc:
         raise OutputError(f"{path} can't be saved: {exc.filename}: {exc.strerror or exc}") from exc
@@ -88,7 +88,7 @@ def install_style(path: Path, name: str | None = None) -> str:
         OutputError: the models folder can't be written.
     """
     name = check_name(name or "-".join(path.stem.split()))
-    if (embedded_dir() / f"{name.lower()}.safetensors").is_file():
+    if (built_in_dir() / f"{name.lower()}.safetensors").is_file():
         raise ConfigError(f"{name} is a built-in style: choose another name with --as NAME")
     save_style(models_dir() / f"{name}.toml", StylizeSettings(str(path)))
     return name
@@ -103,9 +103,9 @@ def _values(settings: StylizeSettings, description: str) -> dict[str, Any]:
         if not base.is_file():
             raise ConfigError(f"{model}: no such file")
         if base.suffix.lower() != ".onnx":
-            check_kind(base)
+            check_safetensors(base)
     values = _overlaid(model_values(model), look.file.values) | {"base": base}
-    for key, name in zip(OPTION_KEYS, LOOK_OPTIONS, strict=True):
+    for key, name in zip(OPTION_KEYS, STYLE_OPTIONS, strict=True):
         value = getattr(settings, name)
         if value != getattr(StylizeSettings, name):
             values[key] = Path(value) if key in ("like", "style-image") else value
@@ -118,7 +118,7 @@ def _values(settings: StylizeSettings, description: str) -> dict[str, Any]:
     }
     values |= {"textures": textures} if textures else {}
     if isinstance(base, str):  # the name may lead to a style file with values that this look has removed
-        values = _overlaid(_removed(preset_of(base).values), values)
+        values = _overlaid(_removed(resolve_style_file(base).values), values)
     description = " ".join(description.split()) or look.file.description
     return values | ({"description": description} if description else {})
 

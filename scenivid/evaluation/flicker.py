@@ -20,11 +20,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.evaluation.lockstep import Window, open_together
+from scenivid.evaluation.accumulator import APART, FlowBetween, MetricNetworks, Shown, Tally
+from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.evaluation.results import FlickerReport
-from scenivid.evaluation.summary import summarise
-from scenivid.evaluation.tally import APART, FlowBetween, Networks, Shown, Tally
-from scenivid.evaluation.warping import Flow, Frames, field
+from scenivid.evaluation.summary_rows import summarise
+from scenivid.evaluation.warping import Flow, Frames, to_flow
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
@@ -91,7 +91,7 @@ def evaluate_flicker(
     tally, detector = Tally(names), CutDetector()
     last: Shown | None = None
     shot: deque[Shown] = deque(maxlen=APART)
-    with open_together(videos, window) as together:
+    with open_lockstep(videos, window) as together:
         height, width = together.size
         if min(height, width) < _SMALLEST:
             raise DataError(
@@ -99,7 +99,7 @@ def evaluate_flicker(
                 "needed"
             )
         name, flow = ("exact", _exactly(exact)) if exact else _estimated(settings, device)
-        networks = _networks(settings, device)
+        networks = _load_networks(settings, device)
         for moment in together:
             frames = moment.frames
             cut = detector.cuts(moment.original)[0]
@@ -131,13 +131,13 @@ def evaluate_flicker(
     )
 
 
-def _networks(settings: FlickerSettings, device: torch.device | str) -> Networks:
+def _load_networks(settings: FlickerSettings, device: torch.device | str) -> MetricNetworks:
     """Those that are wanted and can be had here."""
     if not settings.perceptual:
-        return Networks()
+        return MetricNetworks()
     if find_spec("torch") is None:
         _log.info('not measured: LPIPS, CLIP, DINO; for these, pip install "scenivid[eval]"')
-        return Networks()
+        return MetricNetworks()
     from scenivid.evaluation.networks import load_networks
 
     return load_networks(torch.device(device), settings.download)
@@ -152,7 +152,7 @@ def _estimated(settings: FlickerSettings, device: torch.device | str) -> tuple[s
 
     def between(one: Shown, other: Shown) -> Flow:
         pair = (torch.from_numpy(shown.frames[:1]).to(device) for shown in (one, other))
-        return field(estimator(*pair).cpu())
+        return to_flow(estimator(*pair).cpu())
 
     return estimator.name, between
 
@@ -164,4 +164,4 @@ def _grey(frames: Frames) -> NDArray[np.uint8]:
 
 
 def _exactly(exact: Callable[[int, int], Any]) -> FlowBetween:
-    return lambda one, other: field(exact(one.index, other.index))
+    return lambda one, other: to_flow(exact(one.index, other.index))

@@ -27,7 +27,7 @@ from scenivid.machine.devices import resolve_device
 from scenivid.perception.distances import frechet_distance, kernel_distance
 from scenivid.perception.perceptual import PairDistance
 from scenivid.pixels import to_float
-from scenivid.video.reading.pictures.images import frame_paths, read_image
+from scenivid.video.reading.images.stills import frame_paths, read_image
 
 EFFNET_SIDE = 256
 """Side, in pixels, of the square to which images are squeezed for EfficientNet, as FID does with 299."""
@@ -121,7 +121,7 @@ def evaluate_images(
     for name, found in paths.items():
         if len(found) < 2:
             raise DataError(f"the {name} folder contains only one image: a set needs at least two")
-    pairs, warnings = pair_names(paths["generated"], paths["content"])
+    pairs, warnings = pair_by_name(paths["generated"], paths["content"])
     inception = try_load(load_inception, device, settings.download) if settings.published else None
     lpips = try_load(load_lpips, device, settings.download) if settings.published else None
     tell = _Progress(progress, sum(map(len, paths.values())) + len(pairs))
@@ -156,7 +156,7 @@ def evaluate_images(
     )
 
 
-def pair_names(
+def pair_by_name(
     generated: Sequence[Path], content: Sequence[Path]
 ) -> tuple[list[tuple[Path, Path, tuple[int, int]]], list[str]]:
     """Match files by name without suffix; where no name matches but the counts agree, by natural order.

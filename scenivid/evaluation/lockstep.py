@@ -11,7 +11,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.errors import DataError, counted
+from scenivid.errors import DataError, count_noun
 from scenivid.evaluation.warping import Frames
 from scenivid.pixels import Clip
 from scenivid.video.open import open_video
@@ -36,7 +36,7 @@ class Window:
 
 
 @dataclass(frozen=True, eq=False)
-class Moment:
+class FrameSet:
     """One instant, in every video."""
 
     index: int
@@ -48,7 +48,7 @@ class Moment:
 
 
 @contextmanager
-def open_together(videos: Sequence[Path], window: Window) -> Iterator[LockStep]:
+def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepReader]:
     """Open the source and its versions; the first path is the source.
 
     Raises:
@@ -69,10 +69,10 @@ def open_together(videos: Sequence[Path], window: Window) -> Iterator[LockStep]:
                     f"{first.width}×{first.height}: flicker is measured on videos of the same size"
                 )
         _check_lengths(readers, window.max_frames)
-        yield LockStep(readers, window)
+        yield LockstepReader(readers, window)
 
 
-class LockStep:
+class LockstepReader:
     """Open readers that advance together."""
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
@@ -88,7 +88,7 @@ class LockStep:
         known = [count for count in counts if count is not None]
         return min(known) if known else None
 
-    def __iter__(self) -> Iterator[Moment]:
+    def __iter__(self) -> Iterator[FrameSet]:
         """Raises:
         DataError: one video ends before the others.
         """
@@ -101,7 +101,7 @@ class LockStep:
                     return
                 self._check(clips, index)
                 present = [clip for clip in clips if clip is not None]
-                yield Moment(index, present[0], np.stack([self._shrunk(clip) for clip in present]))
+                yield FrameSet(index, present[0], np.stack([self._shrunk(clip) for clip in present]))
                 index += 1
         finally:
             for stream in streams:
@@ -133,7 +133,7 @@ def _check_lengths(readers: Sequence[VideoReader], most: int | None) -> None:
 
 def _ended(path: Path, count: int, other: str) -> DataError:
     return DataError(
-        f"{path} ends after {counted(count, 'frame')} but {other}: "
+        f"{path} ends after {count_noun(count, 'frame')} but {other}: "
         "they don't show the same frames; for a part of the source give --start and --duration"
     )
 

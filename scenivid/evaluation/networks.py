@@ -19,12 +19,12 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, DependencyError
-from scenivid.evaluation.tally import Networks
+from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.perception import dino, perceptual
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.weights.catalogue import ALEXNET, CLIP, DINO, INCEPTION
-from scenivid.weights.entry import Published
-from scenivid.weights.published import fetch_published, load_published
+from scenivid.weights.download import fetch_published, load_published
+from scenivid.weights.entry import PublishedWeights
 from scenivid.weights.torch_file import open_script
 
 _log = logging.getLogger(__name__)
@@ -37,9 +37,9 @@ _SIDE = 224
 _T = TypeVar("_T")
 
 
-def load_networks(device: torch.device, download: bool = True) -> Networks:
+def load_networks(device: torch.device, download: bool = True) -> MetricNetworks:
     """Load each network whose published weights are cached or can be fetched; log what is missing."""
-    networks = Networks(
+    networks = MetricNetworks(
         lpips=_on_arrays(try_load(load_lpips, device, download)),
         clip=_on_arrays(try_load(load_clip, device, download)),
         dino=_on_arrays(try_load(load_dino, device, download)),
@@ -65,7 +65,7 @@ def try_load(load: Callable[[torch.device, bool], _T], device: torch.device, dow
         return None
 
 
-def _fetch_for(package: str, weights: Published, download: bool) -> None:
+def _fetch_for(package: str, weights: PublishedWeights, download: bool) -> None:
     """Have the weights before `package` is imported: that takes seconds, in vain where there are none.
 
     Raises:

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.evaluation.lockstep import open_together
+from scenivid.evaluation.lockstep import open_lockstep
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.warping import Frames
-from scenivid.pixels import Bitmap, interleaved
+from scenivid.pixels import Bitmap, interleave
 
 STRIP_FRAMES = 8
 """Consecutive frames in a strip."""
@@ -24,7 +24,7 @@ _SLICE_WIDTH = 420
 
 
 @dataclass(frozen=True)
-class Box:
+class CropBox:
     """Part of a frame, in pixels."""
 
     top: int
@@ -37,7 +37,7 @@ class Box:
 class Pictures:
     """What to look at: uint8 RGB, [H, W, 3], one entry a video in the order source, per-frame, output."""
 
-    box: Box
+    box: CropBox
     """The place where the strips were cut."""
     times: tuple[int, ...]
     """Frame numbers of the strips."""
@@ -53,20 +53,20 @@ class Pictures:
     """The output at the first of `times`, whole."""
 
 
-def take_pictures(report: FlickerReport) -> Pictures:
+def extract_figures(report: FlickerReport) -> Pictures:
     """Read the videos of `report` again and cut out what shows the flicker best.
 
     The crop is where the warping error was largest, the times are those around its worst pair of frames.
     """
     videos = [path for path in (report.source, report.per_frame, report.styled) if path is not None]
-    box, line = hottest_box(report), _hottest_line(report)
+    box, line = worst_region(report), _hottest_line(report)
     worst = _worst_pair(report)
     times = _around(worst, STRIP_FRAMES, report.frames)
     span = _around(worst, _SLICE_FRAMES, report.frames)
     strips: list[list[Bitmap]] = [[] for _ in videos]
     lines: list[list[Frames]] = [[] for _ in videos]
     poster = None
-    with open_together(videos, report.window) as together:
+    with open_lockstep(videos, report.window) as together:
         for moment in together:
             if moment.index >= max(times.stop, span.stop):
                 break
@@ -89,14 +89,14 @@ def take_pictures(report: FlickerReport) -> Pictures:
     )
 
 
-def hottest_box(report: FlickerReport) -> Box:
+def worst_region(report: FlickerReport) -> CropBox:
     """A third of the height by a quarter of the width, where the mean of `report.heat` is largest."""
     heat = np.array(report.heat)
     window = (heat.shape[0] // _CROP_SHARE[0], heat.shape[1] // _CROP_SHARE[1])
     means = np.lib.stride_tricks.sliding_window_view(heat, window).mean((2, 3))
     row, column = divmod(int(means.argmax()), means.shape[1])
     height, width = report.height // _CROP_SHARE[0], report.width // _CROP_SHARE[1]
-    return Box(
+    return CropBox(
         top=min(row * report.height // heat.shape[0], report.height - height),
         left=min(column * report.width // heat.shape[1], report.width - width),
         height=height,
@@ -121,7 +121,7 @@ def _around(centre: int, count: int, frames: int) -> range:
     return range(start, min(frames, start + count))
 
 
-def _crop(frame: Frames, box: Box) -> Frames:
+def _crop(frame: Frames, box: CropBox) -> Frames:
     part = frame[:, box.top : box.top + box.height, box.left : box.left + box.width]
     return _shrunk(part, _CROP_WIDTH)
 
@@ -139,4 +139,4 @@ def _shrunk_width(image: Frames, width: int, height: int | None = None) -> Frame
 
 
 def _picture(image: Frames) -> Bitmap:
-    return interleaved(np.rint(image.clip(0, 1) * 255).astype(np.uint8))
+    return interleave(np.rint(image.clip(0, 1) * 255).astype(np.uint8))

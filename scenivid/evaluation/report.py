@@ -9,7 +9,7 @@ from importlib import resources
 from pathlib import Path
 
 from scenivid.errors import DependencyError, OutputError
-from scenivid.evaluation.pictures import Pictures, take_pictures
+from scenivid.evaluation.pictures import Pictures, extract_figures
 from scenivid.evaluation.plots import COLOURS, NAMES, line_chart
 from scenivid.evaluation.results import COLUMNS, FlickerReport
 from scenivid.pixels import Bitmap
@@ -44,7 +44,7 @@ def write_report(report: FlickerReport, folder: Path) -> Path:
         OutputError: the folder can't be written.
         InputError: a video is gone by now.
     """
-    page = render(report, take_pictures(report))
+    page = render(report, extract_figures(report))
     try:
         folder.mkdir(parents=True, exist_ok=True)
         (folder / DATA).write_text(json.dumps(report.to_dict(), indent=2, allow_nan=False), encoding="utf-8")

@@ -35,7 +35,7 @@ class PairFlow:
         return float(self.visible.mean())
 
 
-def fetch(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
+def warp_backward(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
     """Bilinear out[y, x] = image[y+v, x+u] with the taps clamped to the frame, as published (Resample2d).
 
     Whole-pixel flow gives exact copies, so a static video has an error of exactly zero.
@@ -59,7 +59,7 @@ def pair_flow(forward: Flow, backward: Flow) -> PairFlow:
         forward: flow first → second.
         backward: flow second → first.
     """
-    back = np.moveaxis(fetch(np.moveaxis(backward, 2, 0), forward), 0, 2)
+    back = np.moveaxis(warp_backward(np.moveaxis(backward, 2, 0), forward), 0, 2)
     length = _squared(forward)
     occluded = _squared(back + forward) > 0.01 * (_squared(back) + length) + 0.5
     steep = np.zeros_like(length)
@@ -90,7 +90,7 @@ def masked_error(
     """
     maps = np.empty((len(first), *pair.visible.shape), np.float32)
     for one, other, out in zip(first, second, maps, strict=True):
-        difference = fetch(other, pair.flow) - one
+        difference = warp_backward(other, pair.flow) - one
         error = np.square(difference, out=difference) if norm == "squared" else np.abs(difference)
         np.multiply(error.mean(0), pair.visible, out=out)
     return MaskedError(maps, maps.sum((1, 2), dtype=np.float64) / max(1, int(pair.visible.sum())))
@@ -103,7 +103,7 @@ def warp_error(
     return masked_error(first, second, pair, norm).mean
 
 
-def field(flow: Any) -> Flow:
+def to_flow(flow: Any) -> Flow:
     """What estimators give, an array or a tensor on the CPU, [1, 2, H, W], as `Flow`."""
     return np.ascontiguousarray(np.moveaxis(np.asarray(flow, np.float32)[0], 0, 2))
 

@@ -71,18 +71,18 @@ def levels(full_range: bool) -> tuple[Levels, Levels]:
     return (FULL_LUMA, FULL_CHROMA) if full_range else (LIMITED_LUMA, LIMITED_CHROMA)
 
 
-def to_values(numbers: Plane, held: Levels, out: Plane | None = None) -> Plane:
+def to_values(numbers: Plane, stored: Levels, out: Plane | None = None) -> Plane:
     """Bytes to float32 values, any shape of one or two axes."""
     if out is None:
         out = np.empty(numbers.shape, np.float32)
-    factor = 1 / held.scale
-    cv2.addWeighted(numbers, factor, numbers, 0, -held.offset * factor, dst=out, dtype=cv2.CV_32F)
+    factor = 1 / stored.scale
+    cv2.addWeighted(numbers, factor, numbers, 0, -stored.offset * factor, dst=out, dtype=cv2.CV_32F)
     return out
 
 
-def to_bytes(values: Plane, wanted: Levels, out: Plane) -> None:
+def to_bytes(values: Plane, stored: Levels, out: Plane) -> None:
     """Float32 values to bytes, rounded and clamped; both [H, W]."""
-    cv2.addWeighted(values, wanted.scale, values, 0, wanted.offset, dst=out, dtype=cv2.CV_8U)
+    cv2.addWeighted(values, stored.scale, values, 0, stored.offset, dst=out, dtype=cv2.CV_8U)
 
 
 def to_planes(rgb: Plane, matrix: Matrix, whole: bool = False) -> tuple[Plane, Plane]:
@@ -123,7 +123,9 @@ def to_rgb(luma: Plane, chroma: Plane, matrix: Matrix, clamped: bool = False) ->
         float32, [3, H, W].
     """
     height, width = luma.shape
-    blue, red = (plane if plane.shape == luma.shape else _enlarged(plane, height, width) for plane in chroma)
+    blue, red = (
+        plane if plane.shape == luma.shape else _upsample_chroma(plane, height, width) for plane in chroma
+    )
     rgb = np.empty((3, height, width), np.float32)
     for rows in _strips(height, width):
         grey, (first, second, third) = luma[rows], rgb[:, rows]
@@ -143,7 +145,7 @@ def _strips(height: int, width: int) -> Iterator[slice]:
         yield slice(top, min(top + rows, height))
 
 
-def _enlarged(plane: Plane, height: int, width: int) -> Plane:
+def _upsample_chroma(plane: Plane, height: int, width: int) -> Plane:
     """2 × enlargement with the same centres for odd sizes, whose last sample is half beyond the border."""
     rows, columns = plane.shape
     even = cv2.resize(plane, (2 * columns, 2 * rows), interpolation=cv2.INTER_LINEAR)

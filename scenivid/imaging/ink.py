@@ -43,7 +43,7 @@ def _tint(dtype: torch.dtype, device: torch.device) -> Tensor:
         return torch.tensor(TINT, dtype=dtype, device=device)[:, None, None]
 
 
-def inked(styled: Tensor, ink: float | None = None) -> Tensor:
+def apply_ink(styled: Tensor, ink: float | None = None) -> Tensor:
     """What a stylizer gave as a picture: its lines, if it has any, drawn over its colours.
 
     Args:

@@ -27,9 +27,9 @@ _LIT = 0.5
 """Share of other pixels from which lines belong to the picture: letters cover less of most."""
 _ENTERED = 0.25
 """The same for lines of a bar that is known already."""
-_DEEPEST = 0.4
+_MAX_WIDTH = 0.4
 """Widest bar, as a share of the side: an upright film in a wide one has 0.34."""
-_ALONE = 0.01
+_MAX_UNPAIRED = 0.01
 """Widest bar without a partner."""
 _UNEVEN = 0.12
 """Difference of two partners, as a share of the wider one."""
@@ -37,7 +37,7 @@ _SMEARED = 4
 """Lines over which an edge may spread."""
 _SAMPLES = 480
 """Pixels of a line that are looked at, about."""
-_SMALLEST = 48
+_MIN_SIDE = 48
 """Shorter side of frames that can have bars, in pixels."""
 _INNER = 2
 """Lines of the picture beside a bar that may be darker than the rest of it."""
@@ -55,7 +55,7 @@ class Bars:
     def __bool__(self) -> bool:
         return any(astuple(self))
 
-    def picture(self, size: tuple[int, int], of: tuple[int, int] | None = None) -> tuple[slice, slice]:
+    def content(self, size: tuple[int, int], of: tuple[int, int] | None = None) -> tuple[slice, slice]:
         """Rows and columns that surely show the picture.
 
         Args:
@@ -75,7 +75,7 @@ def _within(first: int, last: int, length: int, copy: int) -> slice:
 
 
 @dataclass(frozen=True)
-class Light:
+class LumaSampler:
     """The luma of a frame, of which only parts are needed."""
 
     size: tuple[int, int]
@@ -84,7 +84,7 @@ class Light:
     """Gives some rows and columns, 0 (black) to 255 (white)."""
 
 
-def light_of(planes: Pixels) -> Light:
+def rgb_luma_sampler(planes: Pixels) -> LumaSampler:
     """The luma of RGB, [3, H, W]."""
     weights = np.array([0.2126, 0.7152, 0.0722]) * (255 / np.iinfo(planes.dtype).max)
 
@@ -92,89 +92,89 @@ def light_of(planes: Pixels) -> Light:
         red, green, blue = (
             plane[rows, columns] * np.float32(w) for plane, w in zip(planes, weights, strict=True)
         )
-        light: NDArray[np.float32] = np.rint(red + green + blue)
-        return light.astype(np.uint8)
+        luma: NDArray[np.float32] = np.rint(red + green + blue)
+        return luma.astype(np.uint8)
 
-    return Light((planes.shape[1], planes.shape[2]), part)
+    return LumaSampler((planes.shape[1], planes.shape[2]), part)
 
 
 @dataclass(frozen=True)
-class Watched:
+class BarDetector:
     """What is known of the bars of a film after some of its frames."""
 
     bars: Bars = Bars()
     """Those of the last frame."""
     settled: bool = False
     """Whether an edge, or the picture itself, has been seen at the border since the shot began."""
-    film: Bars = Bars()
+    last_seen: Bars = Bars()
     """The last that were seen: in the dark, they are taken to be there still."""
 
-    def after(self, light: Light, cut: bool) -> Watched:
+    def after(self, luma: LumaSampler, cut: bool) -> BarDetector:
         """The same after one more frame; `cut`: it begins a shot."""
         if cut or not self.settled:
-            found = _found(light)
+            found = _detect(luma)
             if found is not None:
-                return Watched(found, True, found)
-            dark = self.film if _clean(self.film, light) else Bars()
-            return Watched(dark, False, dark)
-        if not self.bars or _still(self.bars, light):
+                return BarDetector(found, True, found)
+            dark = self.last_seen if _are_empty(self.last_seen, luma) else Bars()
+            return BarDetector(dark, False, dark)
+        if not self.bars or _bars_persist(self.bars, luma):
             return self
-        found = _found(light) or Bars()
+        found = _detect(luma) or Bars()
         narrower = Bars(*map(min, astuple(self.bars), astuple(found)))
-        return Watched(narrower, True, narrower)
+        return BarDetector(narrower, True, narrower)
 
     def as_array(self) -> NDArray[np.int64]:
         """This as numbers, to be saved."""
-        return np.array([*astuple(self.bars), self.settled, *astuple(self.film)])
+        return np.array([*astuple(self.bars), self.settled, *astuple(self.last_seen)])
 
     @classmethod
-    def of_array(cls, numbers: NDArray[np.int64]) -> Watched:
+    def of_array(cls, numbers: NDArray[np.int64]) -> BarDetector:
         """What `as_array` returned."""
         values = numbers.tolist()
         return cls(Bars(*values[:4]), bool(values[4]), Bars(*values[5:]))
 
 
-def bars_of(light: Light) -> Bars:
+def detect_bars(luma: LumaSampler) -> Bars:
     """The bars or margins of a single picture."""
-    return Watched().after(light, True).bars
+    return BarDetector().after(luma, True).bars
 
 
-def _found(light: Light) -> Bars | None:
+def _detect(luma: LumaSampler) -> Bars | None:
     """The bars of a frame, looked at alone; None where it is too dark at the border to tell."""
-    height, width = light.size
-    if min(height, width) < _SMALLEST:
+    height, width = luma.size
+    if min(height, width) < _MIN_SIDE:
         return Bars()
-    beside = _pair(light, 1, slice(0, height))
+    beside = _pair(luma, 1, slice(0, height))
     left, right = beside or (0, 0)
-    above = _pair(light, 0, slice(left, width - right))
+    above = _pair(luma, 0, slice(left, width - right))
     if above is not None and any(above) and beside != (0, 0):  # between bars, more is lit of each column
-        beside = _pair(light, 1, slice(above[0], height - above[1]))
+        beside = _pair(luma, 1, slice(above[0], height - above[1]))
     if (above is None or beside is None) and not any((*(above or ()), *(beside or ()))):
         return None
     return Bars(*(above or (0, 0)), *(beside or (0, 0)))
 
 
-def _pair(light: Light, axis: int, across: slice) -> tuple[int, int] | None:
+def _pair(luma: LumaSampler, axis: int, across: slice) -> tuple[int, int] | None:
     """Widths of the bars at both ends of an axis; None where no edge is seen.
 
     Args:
         axis: 0 for rows, 1 for columns.
         across: part of the other axis that is looked at.
     """
-    length = light.size[axis]
-    deep = round(_DEEPEST * length)
+    length = luma.size[axis]
+    deep = round(_MAX_WIDTH * length)
     step = max(1, (across.stop - across.start) // _SAMPLES)
     others = slice(across.start, across.stop, step)
     found: list[tuple[int | None, bool]] = []
     for lines in (slice(0, deep), slice(length - deep, length)):
         first = lines.start if lines.start == 0 else length - 1
-        if not _uniform(_lines(light, axis, slice(first, first + 1), others)):
+        if not _uniform(_lines(luma, axis, slice(first, first + 1), others)):
             found.append((0, True))
             continue
-        part = _lines(light, axis, lines, others)
+        part = _lines(luma, axis, lines, others)
         found.append(_edge(part if first == 0 else part[::-1]))
     (one, one_clean), (two, two_clean) = found
-    alone = _ALONE * length
+    alone = _MAX_UNPAIRED * length
     if one is None or two is None:
         return (0, 0) if 0 in (one, two) else None
     if max(one, two) > alone:
@@ -184,18 +184,18 @@ def _pair(light: Light, axis: int, across: slice) -> tuple[int, int] | None:
     return one, two
 
 
-def _lines(light: Light, axis: int, lines: slice, across: slice) -> NDArray[np.uint8]:
+def _lines(luma: LumaSampler, axis: int, lines: slice, across: slice) -> NDArray[np.uint8]:
     """Rows, or columns as rows."""
-    return light.part(lines, across) if axis == 0 else light.part(across, lines).T
+    return luma.part(lines, across) if axis == 0 else luma.part(across, lines).T
 
 
 def _uniform(line: NDArray[np.uint8]) -> bool:
     """Whether a line may be one of a bar."""
     level = np.median(line)
-    return bool((level <= _BLACK or level >= _WHITE) and _other(line, level)[0] <= _STRAY)
+    return bool((level <= _BLACK or level >= _WHITE) and _deviating(line, level)[0] <= _STRAY)
 
 
-def _other(lines: NDArray[np.uint8], level: np.floating) -> NDArray[np.float64]:
+def _deviating(lines: NDArray[np.uint8], level: np.floating) -> NDArray[np.float64]:
     """Share of pixels of each line that aren't of a level."""
     low, high = max(0, int(level) - _NOISE), min(255, int(level) + _NOISE)
     return np.asarray(((lines < low) | (lines > high)).mean(axis=1))
@@ -203,7 +203,7 @@ def _other(lines: NDArray[np.uint8], level: np.floating) -> NDArray[np.float64]:
 
 def _edge(lines: NDArray[np.uint8]) -> tuple[int | None, bool]:
     """Width of the bar that lines begin with, None where it doesn't end sharply; and whether it is clean."""
-    other = _other(lines, np.median(lines[0]))
+    other = _deviating(lines, np.median(lines[0]))
     lit = np.flatnonzero(sliding_window_view(other, _SMEARED).min(axis=1) >= _LIT)
     if not len(lit):
         return None, True
@@ -228,24 +228,24 @@ def _strips(bars: Bars, size: tuple[int, int]) -> list[tuple[int, slice, int]]:
     return [strip for strip in strips if strip[1].stop > strip[1].start]
 
 
-def _clean(bars: Bars, light: Light) -> bool:
+def _are_empty(bars: Bars, luma: LumaSampler) -> bool:
     """Whether there is nothing at all within them."""
-    for axis, lines, _ in _strips(bars, light.size):
-        length = light.size[1 - axis]
-        part = _lines(light, axis, lines, slice(0, length, max(1, length // _SAMPLES)))
+    for axis, lines, _ in _strips(bars, luma.size):
+        length = luma.size[1 - axis]
+        part = _lines(luma, axis, lines, slice(0, length, max(1, length // _SAMPLES)))
         if not _uniform(part.reshape(1, -1)):
             return False
     return True
 
 
-def _still(bars: Bars, light: Light) -> bool:
+def _bars_persist(bars: Bars, luma: LumaSampler) -> bool:
     """Whether the picture still ends at known bars: their outermost and innermost lines tell."""
-    for axis, lines, inner in _strips(bars, light.size):
-        whole = slice(0, light.size[1 - axis])
+    for axis, lines, inner in _strips(bars, luma.size):
+        whole = slice(0, luma.size[1 - axis])
         outer = lines.start if lines.start == 0 else lines.stop - 1
-        border = _lines(light, axis, slice(outer, outer + 1), whole)
+        border = _lines(luma, axis, slice(outer, outer + 1), whole)
         level = np.median(border)
-        beside = _lines(light, axis, slice(inner, inner + 1), whole)
-        if max(_other(border, level)[0], _other(beside, level)[0]) > _ENTERED:
+        beside = _lines(luma, axis, slice(inner, inner + 1), whole)
+        if max(_deviating(border, level)[0], _deviating(beside, level)[0]) > _ENTERED:
             return False
     return True

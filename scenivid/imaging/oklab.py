@@ -30,12 +30,12 @@ def rgb_to_oklab(rgb: Image) -> Image:
     """sRGB to (L, a, b)."""
     curved = power((rgb.clip(0.04045, None) + 0.055) / 1.055, 2.4)
     linear = module_of(rgb).where(rgb <= 0.04045, rgb / 12.92, curved)
-    return _mixed(power(_mixed(linear, _TO_LMS).clip(1e-9, None), 1 / 3), _TO_LAB)
+    return _transform(power(_transform(linear, _TO_LMS).clip(1e-9, None), 1 / 3), _TO_LAB)
 
 
 def oklab_to_linear(lab: Image) -> Image:
     """(L, a, b) to linear RGB; colours outside the gamut come out below 0 or above 1."""
-    return _mixed(cubed(_mixed(lab, _FROM_LAB)), _FROM_LMS)
+    return _transform(cube(_transform(lab, _FROM_LAB)), _FROM_LMS)
 
 
 def linear_to_srgb(linear: Image) -> Image:
@@ -52,10 +52,10 @@ def oklab_to_rgb(lab: Image) -> Image:
 def to_gamut(lab: Image) -> Image:
     """(L, a, b) to sRGB in [0, 1]: what lies outside is pulled towards its own grey; hue and light stay."""
     light = lab[..., :1, :, :].clip(0, 1)
-    return pulled(oklab_to_rgb(lab), linear_to_srgb(cubed(light)))
+    return pull_into_gamut(oklab_to_rgb(lab), linear_to_srgb(cube(light)))
 
 
-def pulled(rgb: Image, grey: Image) -> Image:
+def pull_into_gamut(rgb: Image, grey: Image) -> Image:
     """Colours drawn so far towards their own grey, [..., 1, h, w], that they lie within [0, 1]."""
     xp = module_of(rgb)
     above = (1 - grey) / (rgb - grey).clip(1e-6, None)
@@ -90,12 +90,12 @@ def exp(image: Image) -> Image:
     return cv2.exp(image.reshape(-1, image.shape[-1])).reshape(image.shape)
 
 
-def cubed(image: Image) -> Image:
+def cube(image: Image) -> Image:
     """`image ** 3`, for which NumPy takes ten times as long."""
     return image * image * image
 
 
-def rise(value: Image, low: float, high: float) -> Image:
+def smooth_step(value: Image, low: float, high: float) -> Image:
     """0 below `low`, 1 above `high`, smooth between."""
     t = ((value - low) / (high - low)).clip(0, 1)
     return t * t * (3 - 2 * t)
@@ -106,7 +106,7 @@ def module_of(image: Any) -> Any:
     return sys.modules[type(image).__module__.partition(".")[0]]
 
 
-def _mixed(image: Image, rows: Rows) -> Image:
+def _transform(image: Image, rows: Rows) -> Image:
     planes = [image[..., channel : channel + 1, :, :] for channel in range(3)]
     mixed = [sum(share * plane for share, plane in zip(row, planes, strict=True)) for row in rows]
     return module_of(image).concatenate(mixed, -3)

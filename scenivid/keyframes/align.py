@@ -17,13 +17,13 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.keyframes.frame import at_size
+from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
 
 Map = NDArray[np.float32]
 Move = NDArray[np.float32]
 """Affine map [2, 3] from places in the frame to places in the painting, as shares of width and height."""
-FITS = 0.25
+MIN_CORRELATION = 0.25
 """Correlation from which a painting shows a frame: of the same shot 0.4 to 0.95, of others at most 0.15."""
 SIDES = (96, 256)
 """Longer sides, in pixels, at which edge maps are aligned: first roughly, then exactly."""
@@ -42,23 +42,25 @@ _WHOLE: Move = np.eye(2, 3, dtype=np.float32)
 
 
 @dataclass(frozen=True, eq=False)
-class Fit:
+class Alignment:
     """The place of a painting on a frame."""
 
-    likeness: float
+    correlation: float
     """Correlation of edges, up to 1."""
     move: Move
 
 
-def shapes_agree(before: Bitmap, after: Bitmap) -> bool:
+def aspect_ratios_match(before: Bitmap, after: Bitmap) -> bool:
     """Whether the shapes allow that both show the same picture, one of them slightly cropped."""
     return max(ratio := _shape_ratio(before, after), 1 / ratio) <= _SHAPE
 
 
-def fit(before: Bitmap, after: Bitmap) -> Fit:
+def align(before: Bitmap, after: Bitmap) -> Alignment:
     """Find a painting's place on a frame."""
     rough, exact = ((edges_of(before, side), edges_of(after, side)) for side in SIDES)
-    found = max((_refined(*rough, guess) for guess in _guesses(before, after)), key=lambda one: one.likeness)
+    found = max(
+        (_refined(*rough, guess) for guess in _guesses(before, after)), key=lambda one: one.correlation
+    )
     return _refined(*exact, found.move)
 
 
@@ -73,8 +75,8 @@ def likeness(before: Map, after: Map, move: Move = _WHOLE) -> float:
     return float(np.vdot(first, second)) / math.sqrt(max(1e-9, power))
 
 
-def brought_together(
-    before: Bitmap, after: Bitmap, found: Fit
+def crop_to_overlap(
+    before: Bitmap, after: Bitmap, found: Alignment
 ) -> tuple[Bitmap, Bitmap, tuple[slice, slice] | None]:
     """Frame and painting aligned pixel by pixel, cropped to what both show.
 
@@ -85,11 +87,11 @@ def brought_together(
     corners = _matrix([[0, 0, 1], [1, 0, 1], [0, 1, 1], [1, 1, 1]])
     apart = (found.move - _WHOLE) @ corners.T * _matrix([[width], [height]])
     if float(np.abs(apart).max()) < _STILL + 0.002 * max(height, width):
-        return before, at_size(after, (height, width)), None
+        return before, resize_image(after, (height, width)), None
     scale = np.sqrt(abs(np.linalg.det(found.move[:, :2])))
     size = round(height / scale), round(width / scale)
     if size[0] < after.shape[0]:
-        after = at_size(after, size)
+        after = resize_image(after, size)
     moved, known = _moved(after, (height, width), found.move, cv2.INTER_CUBIC)
     rows, columns = _inside(known)
     return before[rows, columns], np.ascontiguousarray(moved[rows, columns]), (rows, columns)
@@ -100,7 +102,7 @@ def edges_of(picture: Bitmap, side: int) -> Map:
     side."""
     scale = side / max(picture.shape[:2])
     size = tuple(max(8, round(length * scale)) for length in picture.shape[:2])
-    lab = cv2.cvtColor(at_size(picture, size).astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
+    lab = cv2.cvtColor(resize_image(picture, size).astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
     lab = cv2.GaussianBlur(lab, (0, 0), 1.0)
     steep = np.hypot(cv2.Sobel(lab, -1, 1, 0), cv2.Sobel(lab, -1, 0, 1)).max(2)
     steep = cv2.GaussianBlur(steep, (0, 0), 1.0)
@@ -109,7 +111,7 @@ def edges_of(picture: Bitmap, side: int) -> Map:
 
 def laid_on(before: Bitmap, after: Bitmap, move: Move) -> Bitmap:
     """A painting as it lies on a frame, at the frame's size."""
-    return np.asarray(_moved(at_size(after, before.shape[:2]), before.shape[:2], move)[0], np.uint8)
+    return np.asarray(_moved(resize_image(after, before.shape[:2]), before.shape[:2], move)[0], np.uint8)
 
 
 def _matrix(rows: list[list[float]]) -> Move:
@@ -136,9 +138,9 @@ def _guesses(before: Bitmap, after: Bitmap) -> Iterator[Move]:
         yield _matrix([[scale, 0, (1 - scale) / 2 + right], [0, scale, (1 - scale) / 2 + down]])
 
 
-def _refined(before: Map, after: Map, guess: Move) -> Fit:
+def _refined(before: Map, after: Map, guess: Move) -> Alignment:
     """The guess, or what ECC makes of it if that is better and no more than a little movement."""
-    start = Fit(likeness(before, after, guess), guess)
+    start = Alignment(likeness(before, after, guess), guess)
     to_pixels, from_pixels = _units(after.shape), np.linalg.inv(_units(before.shape))
     warp = (to_pixels @ np.vstack([guess, [0, 0, 1]]) @ from_pixels)[:2].astype(np.float32)
     ends = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 40, 1e-4)
@@ -150,8 +152,8 @@ def _refined(before: Map, after: Map, guess: Move) -> Fit:
     move = whole[:2].astype(np.float32)
     if not _little(move):
         return start
-    found = Fit(likeness(before, after, move), move)
-    return found if found.likeness > start.likeness else start
+    found = Alignment(likeness(before, after, move), move)
+    return found if found.correlation > start.correlation else start
 
 
 def _little(move: Move) -> bool:

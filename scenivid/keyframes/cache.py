@@ -11,11 +11,11 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from scenivid.engine.fingerprint import state_of
+from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframes.rendering import frame_cache
-from scenivid.machine.atomic import whole
-from scenivid.machine.places import cache_dir
+from scenivid.machine.atomic import atomic_write
+from scenivid.machine.paths import cache_dir
 
 _INPUTS = 7
 """Part of every digest. It must stay: a stopped run recognises the same inputs across releases by the
@@ -40,7 +40,7 @@ def file_for(source: Path, settings: StylizeSettings, parts: Sequence[object]) -
     """The file for what is made of a video, read with these settings, and of some more values."""
     own = (settings.start, settings.duration, settings.paint, settings.lut, settings.reading)
     digest = hashlib.sha256()
-    for part in (_INPUTS, str(source), state_of(source), repr(own), *parts):
+    for part in (_INPUTS, str(source), stat_digest(source), repr(own), *parts):
         data = part if isinstance(part, bytes) else repr(part).encode()
         digest.update(f"{len(data)} ".encode() + data)
     return cache_dir() / "painted" / f"{digest.hexdigest()[:24]}.{_METHOD}.npz"
@@ -61,7 +61,7 @@ def record_of(index: Path) -> Record | None:
 
 def save_record(record: Record, index: Path) -> None:
     """Mark an index as complete."""
-    with whole(index.with_suffix(".json")) as part:
+    with atomic_write(index.with_suffix(".json")) as part:
         part.write_text(json.dumps(asdict(record)), encoding="utf-8")
 
 

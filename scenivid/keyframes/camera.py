@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.rendering.places import Mask
+from scenivid.keyframes.rendering.correspondences import Mask
 
 _APART = 6
 """Distance, in pixels, between the places that are asked."""
@@ -19,7 +19,7 @@ _SHARES = 0.45, 0.2
 enlarged."""
 
 
-def camera(shift: Plane, some: Mask) -> Plane | None:
+def camera_offsets(shift: Plane, some: Mask) -> Plane | None:
     """Where all places would lie if only the camera had moved, [2, h, w]; None if that can't be told.
 
     Args:

@@ -17,20 +17,20 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.resampling import resize
 from scenivid.machine import atomic
-from scenivid.pixels import Bitmap, Clip, interleaved, of_depth
-from scenivid.stages.finish.planes import painting_size
-from scenivid.styles.card import PAINTED_AT
-from scenivid.video.grade import Grade
+from scenivid.pixels import Bitmap, Clip, convert_depth, interleave
+from scenivid.stages.finish.planes import size_for_inference
+from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
+from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.open import open_video
 from scenivid.video.rgb import over_black
 
-TIME, SOURCE = "scenivid time", "scenivid source"
+TIME_KEY, SOURCE_KEY = "scenivid time", "scenivid source"
 """Keys of the texts in the PNG: seconds after the film's first frame, and the film's name."""
 _NAMED = re.compile(r"(\d+\.\d{3})s")
 
 
 @dataclass(frozen=True, eq=False)
-class Seen:
+class StillFrame:
     """One frame, as it is handed to a style or a painter."""
 
     picture: Bitmap
@@ -38,15 +38,15 @@ class Seen:
     """Seconds after the film's first frame."""
 
 
-def frame_at(source: Path, at: Fraction, look: StylizeSettings) -> Seen:
+def read_frame(source: Path, at: Fraction, look: StylizeSettings) -> StillFrame:
     """The first frame that begins `at` seconds or later after the first.
 
     Raises:
         InputError: the source can't be read, or has no frame there.
     """
     with open_video(source, look.decoder, at or None, None, look.reading) as reader:
-        clip = Grade(reader.info, lut=look.lut).before(next(reader.clips(1)))
-        return Seen(picture_of(clip, look, reader.info.sample_aspect), clip.pts[0] - reader.info.start)
+        clip = ColourConversion(reader.info, lut=look.lut).before(next(reader.clips(1)))
+        return StillFrame(picture_of(clip, look, reader.info.sample_aspect), clip.pts[0] - reader.info.start)
 
 
 def picture_of(clip: Clip, look: StylizeSettings, aspect: Fraction = Fraction(1)) -> Bitmap:
@@ -57,13 +57,13 @@ def picture_of(clip: Clip, look: StylizeSettings, aspect: Fraction = Fraction(1)
     """
     pixels = clip.array[0] if clip.opacity is None else over_black(clip.array[0], clip.opacity[0])
     size = squared(pixels.shape[1], pixels.shape[2], aspect)
-    return at_size(interleaved(of_depth(pixels, np.uint8)), painted_size(*size, look.paint))
+    return resize_image(interleave(convert_depth(pixels, np.uint8)), painted_size(*size, look.paint))
 
 
 def painted_size(height: int, width: int, paint: int | str) -> tuple[int, int]:
     """Height and width at which frames of this size are painted, for a value of `StylizeSettings.paint`."""
-    short = {"auto": PAINTED_AT, "full": None}[paint] if isinstance(paint, str) else paint
-    return painting_size(height, width, short)
+    short = {"auto": DEFAULT_INFERENCE_SIZE, "full": None}[paint] if isinstance(paint, str) else paint
+    return size_for_inference(height, width, short)
 
 
 def squared(height: int, width: int, aspect: Fraction) -> tuple[int, int]:
@@ -72,16 +72,18 @@ def squared(height: int, width: int, aspect: Fraction) -> tuple[int, int]:
     return round(height / min(aspect, one)), round(width * max(aspect, one))
 
 
-def at_size(picture: Any, size: tuple[int, ...]) -> Bitmap:
+def resize_image(picture: Any, size: tuple[int, ...]) -> Bitmap:
     """A picture at another height and width."""
     return np.ascontiguousarray(resize(picture, size), np.uint8)
 
 
-def save_frame(source: Path, at: Fraction, output: Path | None, look: StylizeSettings) -> tuple[Path, Seen]:
+def save_frame(
+    source: Path, at: Fraction, output: Path | None, look: StylizeSettings
+) -> tuple[Path, StillFrame]:
     """Write the frame at a time as PNG, with that time as text.
 
     Args:
-        output: a .png, or a folder for a file named by `name_for`, made if it isn't there; None for the
+        output: a .png, or a folder for a file named by `frame_file_name`, made if it isn't there; None for the
             current folder.
 
     Returns:
@@ -96,40 +98,40 @@ def save_frame(source: Path, at: Fraction, output: Path | None, look: StylizeSet
     into = folder.is_dir() or not (folder.suffix or folder.exists())
     if not into:
         _check(folder, source, look.overwrite)
-    seen = frame_at(source, at, look)
+    seen = read_frame(source, at, look)
     output = folder
     if into:
-        with atomic.writing(folder):
+        with atomic.output_errors(folder):
             folder.mkdir(parents=True, exist_ok=True)
-        output = folder / name_for(source, seen.time)
+        output = folder / frame_file_name(source, seen.time)
         _check(output, source, look.overwrite)
     write_frame(seen, source, output)
     return output, seen
 
 
-def write_frame(seen: Seen, source: Path, output: Path) -> None:
+def write_frame(seen: StillFrame, source: Path, output: Path) -> None:
     """Write a frame as PNG, with its time as text."""
-    with atomic.whole(output) as part:
-        part.write_bytes(png(seen, source))
+    with atomic.atomic_write(output) as part:
+        part.write_bytes(encode_png(seen, source))
 
 
-def png(seen: Seen, source: Path) -> bytes:
+def encode_png(seen: StillFrame, source: Path) -> bytes:
     """A frame as PNG, with its time as text."""
     text, file = PngInfo(), io.BytesIO()
-    text.add_itxt(TIME, f"{float(seen.time):.6f}")
-    text.add_itxt(SOURCE, source.name.encode(errors="replace").decode())
+    text.add_itxt(TIME_KEY, f"{float(seen.time):.6f}")
+    text.add_itxt(SOURCE_KEY, source.name.encode(errors="replace").decode())
     Image.fromarray(seen.picture).save(file, "PNG", pnginfo=text)
     return file.getvalue()
 
 
-def name_for(source: Path, time: Fraction) -> str:
+def frame_file_name(source: Path, time: Fraction) -> str:
     """A file name that holds the time, for programs that drop the text: `clip-5.005s.png`."""
     stem = re.sub(r"%0?\d*d|[*?\[\]]", "", source.stem).strip(".-_ ") or "frame"
     return f"{stem}-{float(time):.3f}s.png"
 
 
-def time_in(name: str) -> Fraction | None:
-    """The time in a name made by `name_for`, even if something was added to it."""
+def time_in_name(name: str) -> Fraction | None:
+    """The time in a name made by `frame_file_name`, even if something was added to it."""
     found = _NAMED.findall(name)
     return Fraction(found[-1]) if found else None
 
@@ -137,4 +139,4 @@ def time_in(name: str) -> Fraction | None:
 def _check(output: Path, source: Path, overwrite: bool) -> None:
     if output.suffix.lower() != ".png":
         raise ConfigError(f"{output}: frames are exported as lossless PNG: end the name with .png")
-    atomic.check(output, source, overwrite)
+    atomic.check_output(output, source, overwrite)

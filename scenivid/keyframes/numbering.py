@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from scenivid.keyframes.frame import time_in
+from scenivid.keyframes.frame import time_in_name
 
 
 @dataclass(frozen=True)
-class Number:
+class FrameNumber:
     """The number in a file name."""
 
     value: int
@@ -19,13 +19,13 @@ class Number:
     """Whether it has leading zeros. Other numbers often count versions or files rather than frames."""
 
 
-def number_in(name: str) -> Number | None:
+def parse_frame_number(name: str) -> FrameNumber | None:
     """The most likely frame number: one with leading zeros, then the longest, then the last."""
-    found = [] if time_in(name) is not None else re.findall(r"[0-9]+", Path(name).stem)
+    found = [] if time_in_name(name) is not None else re.findall(r"[0-9]+", Path(name).stem)
     if not found:
         return None
     padded, _, _, digits = max((one[0] == "0", len(one), place, one) for place, one in enumerate(found))
-    return Number(int(digits), padded)
+    return FrameNumber(int(digits), padded)
 
 
 def sequence_numbers(names: Sequence[str]) -> dict[int, int]:

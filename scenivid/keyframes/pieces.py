@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.rendering.places import Mask, Places
+from scenivid.keyframes.rendering.correspondences import Correspondences, Mask
 from scenivid.pixels import Bitmap
 
 Cells = Sequence[tuple[int, float]]
@@ -40,7 +40,7 @@ Indices = NDArray[np.intp]
 
 
 @dataclass(frozen=True, eq=False)
-class Source:
+class PatchSource:
     """A painted frame as pieces are looked for in it."""
 
     key: int
@@ -51,7 +51,7 @@ class Source:
     """Where the painting is known, [h, w]."""
 
 
-def guide_of(picture: Bitmap) -> Plane:
+def guide_channels(picture: Bitmap) -> Plane:
     """What places are compared by, [h, w, 10]."""
     lab = cv2.cvtColor(picture.astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
     close, around = (cv2.GaussianBlur(lab, (0, 0), sigma) for sigma in (_CLOSE, _AROUND))
@@ -61,9 +61,9 @@ def guide_of(picture: Bitmap) -> Plane:
     return np.asarray(np.dstack([close, around, *edges, columns, rows]) * _WEIGHTS, np.float32)
 
 
-def pieced(
-    picture: Bitmap, sources: Sequence[Source], wanted: Mask, seed: int = 0, cells: Cells = CELLS
-) -> Places:
+def match_patches(
+    picture: Bitmap, sources: Sequence[PatchSource], wanted: Mask, seed: int = 0, cells: Cells = CELLS
+) -> Correspondences:
     """Where each pixel of a frame finds paint that suits it.
 
     Args:
@@ -72,7 +72,11 @@ def pieced(
         cells: their sides, the largest first.
     """
     size = picture.shape[:2]
-    looks, random, known = guide_of(picture), np.random.default_rng(seed), [_Known.of(one) for one in sources]
+    looks, random, known = (
+        guide_channels(picture),
+        np.random.default_rng(seed),
+        [_Known.of(one) for one in sources],
+    )
     pixels = np.stack(np.nonzero(wanted)[::-1], axis=1)
     mine = looks[wanted]
     best, at, key = np.full(len(pixels), np.inf, np.float32), pixels.copy(), np.zeros(len(pixels), np.int16)
@@ -90,7 +94,9 @@ def pieced(
         error = _around(error, wanted) + np.float32(finer)
         better = error < best
         best[better], at[better], key[better] = error[better], there[better], which[better]
-    places = Places(np.zeros((2, *size), np.float32), np.zeros(size, np.int16), np.zeros(size, np.bool_))
+    places = Correspondences(
+        np.zeros((2, *size), np.float32), np.zeros(size, np.int16), np.zeros(size, np.bool_)
+    )
     places.shift[:, wanted], places.key[wanted] = (at - pixels).T, key
     return places
 
@@ -106,7 +112,7 @@ class _Known:
     """Column and row of each, [places, 2]."""
 
     @classmethod
-    def of(cls, source: Source) -> _Known:
+    def of(cls, source: PatchSource) -> _Known:
         rows, columns = np.nonzero(source.usable[::_APART, ::_APART])
         rows, columns = rows * _APART, columns * _APART
         return cls(source.key, source.guide[rows, columns], np.stack([columns, rows], axis=1))

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.frame import at_size
+from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
 
 _SIDE = 512
@@ -43,7 +43,7 @@ class Edges:
         height, width = (picture if like is None else like).shape[:2]
         scale = min(1.0, _SIDE / max(height, width))
         soft = np.asarray(
-            cv.GaussianBlur(at_size(picture, (round(height * scale), round(width * scale))), (3, 3), 0)
+            cv.GaussianBlur(resize_image(picture, (round(height * scale), round(width * scale))), (3, 3), 0)
         )
         along, down = (cv2.Sobel(soft, cv2.CV_32F, *way) for way in ((1, 0), (0, 1)))
         mean = np.full((1, soft.shape[2]), 1 / 3, np.float32)

@@ -15,11 +15,11 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.resampling import resize
-from scenivid.keyframes.frame import at_size, painted_size
-from scenivid.keyframes.rendering.places import Places
-from scenivid.keyframes.rendering.tracks import station_size
-from scenivid.pixels import Bitmap, Pixels, interleaved, of_depth
-from scenivid.stages.analyse.cuts import Image
+from scenivid.keyframes.frame import painted_size, resize_image
+from scenivid.keyframes.rendering.correspondences import Correspondences
+from scenivid.keyframes.rendering.storage import tracking_size
+from scenivid.pixels import Bitmap, Pixels, convert_depth, interleave
+from scenivid.stages.analyse.cuts import BgrThumbnail
 
 _GAP_S = Fraction(1, 5)
 """Seconds from one station to the next."""
@@ -36,7 +36,7 @@ will do."""
 
 
 @dataclass(frozen=True)
-class Stop:
+class SampledFrame:
     """A station whose picture lies on the disk."""
 
     time: Fraction
@@ -45,16 +45,16 @@ class Stop:
     name: str
 
 
-class Stations:
+class FrameSampler:
     """Chooses stations while a film is read, and holds them."""
 
     def __init__(self, folder: Path, paint: int | str = "auto") -> None:
         """`folder`: an empty one, the caller's; `paint`: see `StylizeSettings.paint`."""
-        self.stops: list[Stop] = []
+        self.stops: list[SampledFrame] = []
         """In the order of the film."""
         self._folder, self._paint, self._last = folder, paint, np.zeros(0, np.float32)
 
-    def look(self, pixels: Pixels, small: Image, time: Fraction, shot: int) -> None:
+    def look(self, pixels: Pixels, small: BgrThumbnail, time: Fraction, shot: int) -> None:
         """Keep a frame, RGB [3, H, W], if it is needed, which its thumbnail tells."""
         parts = cv2.resize(small, _PARTS, interpolation=cv2.INTER_AREA).astype(np.float32)
         if self.stops and self.stops[-1].shot == shot:
@@ -65,40 +65,40 @@ class Stations:
         self._last = parts
         size = painted_size(pixels.shape[1], pixels.shape[2], self._paint)
         picture = np.stack([np.asarray(resize(plane, size)) for plane in pixels])
-        self.add(interleaved(of_depth(picture, np.uint8)), time, shot)
+        self.add(interleave(convert_depth(picture, np.uint8)), time, shot)
 
-    def add(self, picture: Bitmap, time: Fraction, shot: int) -> Stop:
+    def add(self, picture: Bitmap, time: Fraction, shot: int) -> SampledFrame:
         """Keep a picture as a station, in place of one at its time."""
         place = bisect.bisect_left([stop.time for stop in self.stops], time)
         same = place < len(self.stops) and self.stops[place].time == time
-        stop = Stop(time, shot, f"{time.numerator}-{time.denominator}")
+        stop = SampledFrame(time, shot, f"{time.numerator}-{time.denominator}")
         self.stops[place : place + same] = [stop]
-        np.save(self._folder / f"{stop.name}.npy", at_size(picture, station_size(*picture.shape[:2])))
+        np.save(self._folder / f"{stop.name}.npy", resize_image(picture, tracking_size(*picture.shape[:2])))
         cv2.imencode(".jpg", picture, _JPEG)[1].tofile(self._folder / f"{stop.name}.jpg")
         return stop
 
-    def picture(self, stop: Stop) -> Bitmap:
+    def picture(self, stop: SampledFrame) -> Bitmap:
         """A station's frame at the size of stations."""
         found: Bitmap = np.load(self._folder / f"{stop.name}.npy")
         return found
 
-    def full_picture(self, stop: Stop) -> Bitmap:
+    def full_picture(self, stop: SampledFrame) -> Bitmap:
         """A station's frame at the size at which it was added."""
         data = np.fromfile(self._folder / f"{stop.name}.jpg", np.uint8)
         return np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR), np.uint8)
 
-    def put_by(self, stop: Stop, places: Places) -> None:
+    def put_by(self, stop: SampledFrame, places: Correspondences) -> None:
         """Keep places of a station for later."""
         np.savez(self._folder / f"{stop.name}.npz", **vars(places))
 
-    def fetch(self, stop: Stop) -> Places:
+    def fetch(self, stop: SampledFrame) -> Correspondences:
         """The places put by for a station."""
         with np.load(self._folder / f"{stop.name}.npz") as held:
-            return Places(held["shift"], held["key"], held["own"])
+            return Correspondences(held["shift"], held["key"], held["own"])
 
 
 @contextmanager
-def gathering(paint: int | str) -> Iterator[Stations]:
+def gathering(paint: int | str) -> Iterator[FrameSampler]:
     """Stations that are gone afterwards."""
     with TemporaryDirectory(prefix="scenivid-") as folder:
-        yield Stations(Path(folder), paint)
+        yield FrameSampler(Path(folder), paint)

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid.keyframes.follow import Follower, Stretch
-from scenivid.keyframes.manner import Example, Manner
-from scenivid.keyframes.rendering.tracks import Station, reading, save_carried
-from scenivid.keyframes.stations import Stations, Stop
-from scenivid.keyframes.survey import Progress
+from scenivid.keyframes.propagate import IntervalPropagator, KeyframeInterval
+from scenivid.keyframes.rendering.storage import TrackedFrame, reading, save_interval
+from scenivid.keyframes.scan import Progress
+from scenivid.keyframes.stations import FrameSampler, SampledFrame
+from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
 from scenivid.pixels import Bitmap
 
 _MODELS = 3
@@ -31,8 +31,8 @@ _AS_BAD = 0.97
 class PaintedFrame:
     """A painted keyframe as a station."""
 
-    stop: Stop
-    example: Example
+    stop: SampledFrame
+    example: ExamplePair
 
     @cached_property
     def digest(self) -> bytes:
@@ -42,7 +42,7 @@ class PaintedFrame:
 
 
 def followed(
-    film: Stations,
+    film: FrameSampler,
     painted: Sequence[PaintedFrame],
     file_for: Callable[[Sequence[object]], Path],
     tell: Progress,
@@ -56,7 +56,7 @@ def followed(
     planned = list(_stretches(film, painted))
     done, total = 0, sum(len(stretch.stops) for stretch, _ in planned)
 
-    def counted(stations: Iterator[Station]) -> Iterator[Station]:
+    def counted(stations: Iterator[TrackedFrame]) -> Iterator[TrackedFrame]:
         nonlocal done
         for station in stations:
             yield station
@@ -70,14 +70,14 @@ def followed(
             tell(done := done + len(stretch.stops), total)
             continue
         if manner is None or like != fitted:
-            manner, fitted = Manner([one.example for one in like]), like
-        follower = Follower(film, manner)
-        save_carried(follower.artworks(), counted(follower.stations(stretch)), file, manner.model)
+            manner, fitted = KeyframeSynthesizer([one.example for one in like]), like
+        follower = IntervalPropagator(film, manner)
+        save_interval(follower.artworks(), counted(follower.stations(stretch)), file, manner.model)
     return files, reused
 
 
 def least_certain(files: Sequence[Path]) -> tuple[Fraction, float] | None:
-    """Time and `Station.unmatched` of the station that the keyframes explain least, if there is one."""
+    """Time and `TrackedFrame.unmatched` of the station that the keyframes explain least, if there is one."""
     times, shares = list[str](), list[float]()
     for file in files:
         with reading(file) as entries:
@@ -93,24 +93,27 @@ def least_certain(files: Sequence[Path]) -> tuple[Fraction, float] | None:
 
 
 def _stretches(
-    film: Stations, painted: Sequence[PaintedFrame]
-) -> Iterator[tuple[Stretch, list[PaintedFrame]]]:
+    film: FrameSampler, painted: Sequence[PaintedFrame]
+) -> Iterator[tuple[KeyframeInterval, list[PaintedFrame]]]:
     """Each stretch with the keyframes that it follows."""
     by_stop = {one.stop: one for one in painted}
     for _, shot in groupby(film.stops, lambda stop: stop.shot):
         stops = tuple(shot)
         keys = [place for place, stop in enumerate(stops) if stop in by_stop]
         if not keys:
-            yield Stretch(stops, False, False), _nearest(film, film.picture(stops[0]), painted)
+            yield KeyframeInterval(stops, False, False), _nearest(film, film.picture(stops[0]), painted)
             continue
         if keys[0] > 0:
-            yield Stretch(stops[: keys[0] + 1], False, True), [by_stop[stops[keys[0]]]]
+            yield KeyframeInterval(stops[: keys[0] + 1], False, True), [by_stop[stops[keys[0]]]]
         for first, last in pairwise(keys):
-            yield Stretch(stops[first : last + 1], True, True), [by_stop[stops[first]], by_stop[stops[last]]]
-        yield Stretch(stops[keys[-1] :], True, False), [by_stop[stops[keys[-1]]]]
+            yield (
+                KeyframeInterval(stops[first : last + 1], True, True),
+                [by_stop[stops[first]], by_stop[stops[last]]],
+            )
+        yield KeyframeInterval(stops[keys[-1] :], True, False), [by_stop[stops[keys[-1]]]]
 
 
-def _nearest(film: Stations, picture: Bitmap, painted: Sequence[PaintedFrame]) -> list[PaintedFrame]:
+def _nearest(film: FrameSampler, picture: Bitmap, painted: Sequence[PaintedFrame]) -> list[PaintedFrame]:
     """The keyframes whose sources have the colours nearest to a frame's, in order of time."""
 
     def colours(image: Bitmap) -> Bitmap:

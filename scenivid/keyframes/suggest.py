@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
-from scenivid.keyframes.frame import frame_at, name_for, write_frame
-from scenivid.keyframes.survey import Glance, Progress, Survey, survey
+from scenivid.keyframes.frame import frame_file_name, read_frame, write_frame
+from scenivid.keyframes.scan import Progress, ScanThumbnail, VideoScan, scan_video
 from scenivid.machine import atomic
 
 _PLACES = (12, 8)
@@ -61,19 +61,19 @@ def suggest(
         raise ConfigError(f"the number of frames to suggest must be at least 1, got {count}")
     if folder.exists() and not folder.is_dir():
         raise ConfigError(f"{folder} is a file: --suggest needs a folder")
-    atomic.check(folder, source, look.overwrite)
-    seen = survey(source, look, progress)
+    atomic.check_output(folder, source, look.overwrite)
+    seen = scan_video(source, look, progress)
     chosen, shown = choose(seen, count)
     files = []
     for glance in chosen:
-        frame = frame_at(source, glance.time, look)
-        files.append(folder / name_for(source, frame.time))
+        frame = read_frame(source, glance.time, look)
+        files.append(folder / frame_file_name(source, frame.time))
         write_frame(frame, source, files[-1])
     times, shots = tuple(one.time for one in chosen), tuple(one.shot for one in chosen)
     return Suggestion(tuple(files), times, shots, len(seen.begins), shown)
 
 
-def choose(seen: Survey, count: int) -> tuple[list[Glance], float]:
+def choose(seen: VideoScan, count: int) -> tuple[list[ScanThumbnail], float]:
     """The glances that together cover most of the film, in order, and the share they cover, 0..1."""
     places = [places_of(glance.small) for glance in seen.glances]
     allowed = [not _beside_a_cut(seen, glance) for glance in seen.glances]
@@ -104,6 +104,6 @@ def shown_in(places: Sequence[Array], other: Array) -> Array:
     return np.exp(-np.maximum(near, 0) / _UNLIKE**2)
 
 
-def _beside_a_cut(seen: Survey, glance: Glance) -> bool:
+def _beside_a_cut(seen: VideoScan, glance: ScanThumbnail) -> bool:
     begin, end = seen.span(glance.shot)
     return end - begin > 4 * _EDGE_S and min(glance.time - begin, end - glance.time) < _EDGE_S

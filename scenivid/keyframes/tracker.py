@@ -14,20 +14,27 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.camera import camera
-from scenivid.keyframes.rendering.even import SURROUNDINGS, backdrop, calm, mean_around, settled, textured
-from scenivid.keyframes.rendering.figure import with_figure
-from scenivid.keyframes.rendering.places import (
+from scenivid.keyframes.camera import camera_offsets
+from scenivid.keyframes.rendering.correspondences import (
+    Correspondences,
     Mask,
-    Places,
+    compose,
     flow,
+    identity_map,
     inside,
     keys_of,
-    moved,
+    sample_exemplars,
     sampled,
-    shown,
     unlike,
-    unmoved,
+)
+from scenivid.keyframes.rendering.figure import with_figure
+from scenivid.keyframes.rendering.flow import (
+    SURROUNDINGS,
+    backdrop,
+    fill_flat_areas,
+    mean_around,
+    settled,
+    texture_confidence,
 )
 from scenivid.keyframes.rendering.redraw import changed, widened
 from scenivid.motion.dis import Dis, Effort
@@ -75,11 +82,11 @@ class Tracked:
     """The state of tracking at one station."""
 
     picture: Bitmap
-    places: Places
+    places: Correspondences
     """Where each pixel takes its paint."""
     holds: Mask
     """Where that paint shows what the frame shows."""
-    anchor: Places | None
+    anchor: Correspondences | None
     """Where each pixel lies in the keyframe; None if only drawings are tracked."""
 
 
@@ -101,21 +108,23 @@ class Tracker:
 
     def at(self, number: int) -> Tracked:
         """The state at a keyframe or a drawing."""
-        places = unmoved(self.sources[number].shape[:2], number)
+        places = identity_map(self.sources[number].shape[:2], number)
         return Tracked(
             self.sources[number], places, places.own, places if number < len(self._strokes) else None
         )
 
     def found_in(self, picture: Bitmap, number: int) -> Tracked:
         """The state at a frame of another shot, which may resemble a keyframe."""
-        anchor = moved(unmoved(picture.shape[:2], number), flow(self._search, picture, self.sources[number]))
+        anchor = compose(
+            identity_map(picture.shape[:2], number), flow(self._search, picture, self.sources[number])
+        )
         return Tracked(picture, anchor, self._match(picture, anchor).within(*_SAME), anchor)
 
     def step(self, last: Tracked, picture: Bitmap) -> Tracked:
         """The state at a frame that is close to the last one."""
-        sure = textured(picture)
-        way = settled(calm(flow(self._search, picture, last.picture), sure), sure)
-        places = moved(last.places, way)
+        sure = texture_confidence(picture)
+        way = settled(fill_flat_areas(flow(self._search, picture, last.picture), sure), sure)
+        places = compose(last.places, way)
         drawn = places.key >= len(self._strokes)
         holds = np.zeros_like(drawn)
         if drawn.mean() > _LITTLE:
@@ -124,7 +133,7 @@ class Tracker:
             holds = self._match(picture, places).within(*_DRAWN)
         if last.anchor is None:
             return Tracked(picture, places, holds, None)
-        anchor = self._anchored(picture, moved(last.anchor, way), sure)
+        anchor = self._anchored(picture, compose(last.anchor, way), sure)
         number = int(anchor.key[0, 0])
         if self._figures:
             anchor.shift[:] = with_figure(
@@ -139,43 +148,47 @@ class Tracker:
         holds = np.where(drawn, holds, kept | match.within(*_ALIKE))
         return Tracked(picture, anchor.where(drawn, places), holds, anchor)
 
-    def _smoothed(self, picture: Bitmap, anchor: Places, sure: Plane) -> Places:
+    def _smoothed(self, picture: Bitmap, anchor: Correspondences, sure: Plane) -> Correspondences:
         """The anchor without ripples, and continued from its surroundings where it doesn't match."""
         within = inside(anchor.shift)
-        trust = np.exp(-np.square(unlike(picture, shown(self.sources, anchor)) / _MISMATCH))
+        trust = np.exp(-np.square(unlike(picture, sample_exemplars(self.sources, anchor)) / _MISMATCH))
         if (trust * within).mean() < 0.05:
             return anchor
         ripples = anchor.shift - np.stack([_blurred(part, _RIPPLES[0]) for part in anchor.shift])
         shift = anchor.shift - ripples * (np.abs(ripples).max(axis=0) < _RIPPLES[1])
         lost = np.clip(1.5 - 3 * trust, 0, 1) * within
         shift += lost * (mean_around(shift, trust**2 * within * (sure + np.float32(0.1))) - shift)
-        return Places(shift, anchor.key, anchor.own)
+        return Correspondences(shift, anchor.key, anchor.own)
 
-    def _registered(self, picture: Bitmap, places: Places, sure: Plane) -> Places:
+    def _registered(self, picture: Bitmap, places: Correspondences, sure: Plane) -> Correspondences:
         """Places corrected by the flow to the sources as they look through them, wherever that helps."""
-        seen = shown(self.sources, places)
+        seen = sample_exemplars(self.sources, places)
         off = [cv2.GaussianBlur(part * sure, (0, 0), _SMOOTH) for part in flow(self._search, picture, seen)]
-        other = moved(places, np.stack(off))
-        better = unlike(picture, shown(self.sources, other)) < unlike(picture, seen) - _GAIN
+        other = compose(places, np.stack(off))
+        better = unlike(picture, sample_exemplars(self.sources, other)) < unlike(picture, seen) - _GAIN
         return places.where(better & (places.key == other.key), other)
 
-    def _anchored(self, picture: Bitmap, anchor: Places, sure: Plane) -> Places:
+    def _anchored(self, picture: Bitmap, anchor: Correspondences, sure: Plane) -> Correspondences:
         """The anchor of the last station, moved here, without the errors that it has gathered."""
         fresh = self._registered(picture, self._smoothed(picture, anchor, sure), sure)
-        lead = unlike(picture, shown(self.sources, anchor)) - unlike(picture, shown(self.sources, fresh))
+        lead = unlike(picture, sample_exemplars(self.sources, anchor)) - unlike(
+            picture, sample_exemplars(self.sources, fresh)
+        )
         anchor = anchor.where(cv2.blur(lead, (9, 9)) > -_SMOOTHER, fresh)
         # The flow crumples an open eye to make it look shut. Such areas follow their surroundings.
-        change = widened(changed(picture, shown(self.sources, anchor)), 9) / np.float32(255)
+        change = widened(changed(picture, sample_exemplars(self.sources, anchor)), 9) / np.float32(255)
         around = mean_around(anchor.shift, (change == 0) * (sure + np.float32(0.1))) - anchor.shift
         anchor.shift[:] += around * (change * (np.abs(around).max(axis=0) < _CRUMPLED))
         for _ in range(2):
-            anchor = moved(
+            anchor = compose(
                 anchor,
-                _subpixel(picture, shown(self.sources, anchor), np.subtract(1, change, dtype=np.float32)),
+                _subpixel(
+                    picture, sample_exemplars(self.sources, anchor), np.subtract(1, change, dtype=np.float32)
+                ),
             )
         return self._with_camera(picture, anchor, sure)
 
-    def _with_camera(self, picture: Bitmap, places: Places, sure: Plane) -> Places:
+    def _with_camera(self, picture: Bitmap, places: Correspondences, sure: Plane) -> Correspondences:
         """Places that move with the camera wherever that explains the frame equally well.
 
         Otherwise the errors of single pixels add up from frame to frame and bend strokes.
@@ -183,19 +196,21 @@ class Tracker:
         still = places.shift.copy()
         for number in keys_of(places):
             mine = places.key == number
-            if (way := camera(places.shift, mine & (sure > _CLEAR))) is not None:
+            if (way := camera_offsets(places.shift, mine & (sure > _CLEAR))) is not None:
                 np.copyto(still, way, where=mine)
         weight = np.square(np.square(sure)) + np.float32(1e-3)  # edges tell more than noise
         error, other = (
-            _blurred(weight * (unlike(picture, shown(self.sources, one), 3) + _NOISE), SURROUNDINGS)
-            for one in (places, Places(still, places.key, places.own))
+            _blurred(
+                weight * (unlike(picture, sample_exemplars(self.sources, one), 3) + _NOISE), SURROUNDINGS
+            )
+            for one in (places, Correspondences(still, places.key, places.own))
         )
         least, most = _WORSE
         share = np.clip((most - other / error) / (most - least), 0, 1)
-        return Places(places.shift + share * (still - places.shift), places.key, places.own)
+        return Correspondences(places.shift + share * (still - places.shift), places.key, places.own)
 
-    def _match(self, picture: Bitmap, places: Places) -> _Match:
-        seen = shown(self.sources, places)
+    def _match(self, picture: Bitmap, places: Correspondences) -> _Match:
+        seen = sample_exemplars(self.sources, places)
         usable = inside(places.shift) & ~_distorted(places)
         return _Match(unlike(_soft(picture), _soft(seen)), _shapes_apart(picture, seen), usable)
 
@@ -258,7 +273,7 @@ def _soft(picture: Bitmap) -> Bitmap:
     return np.asarray(cv2.GaussianBlur(picture, (0, 0), 2.0), np.uint8)
 
 
-def _distorted(places: Places) -> Mask:
+def _distorted(places: Correspondences) -> Mask:
     """Where paint is stretched or pressed together too much to look like strokes."""
     # Two paintings that meet say nothing of each other.
     meeting = cv2.morphologyEx(places.key, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) > 0

@@ -14,15 +14,15 @@ from importlib.resources import files
 from types import TracebackType
 
 from scenivid.errors import ConfigError, OutputError
-from scenivid.live.dials import Dials
-from scenivid.live.watch import Status
-from scenivid.machine.addresses import opened_here
+from scenivid.live.controls import LiveControls
+from scenivid.live.loop import Status
+from scenivid.machine.addresses import local_url
 
-_EDGE = "frame"
+_BOUNDARY = "frame"
 _LOOPBACK = ("127.0.0.1", "localhost", "::1")
-_MOST_JSON = 1000
+_MAX_BODY_BYTES = 1000
 """Bytes of a request, at most: the dials need fewer."""
-_QUIET_S = 30.0
+_KEEPALIVE_S = 30.0
 """Seconds without a new frame after which the last one is sent again: this shows whether the browser is
 still there."""
 
@@ -35,7 +35,7 @@ class LiveServer:
     """
 
     def __init__(
-        self, name: str, style: str, host: str = "127.0.0.1", port: int = 0, dials: Dials | None = None
+        self, name: str, style: str, host: str = "127.0.0.1", port: int = 0, dials: LiveControls | None = None
     ) -> None:
         """
         Args:
@@ -61,7 +61,7 @@ class LiveServer:
             raise OutputError(
                 f"can't listen on {host}:{port}: {getattr(exc, 'strerror', None) or exc}"
             ) from exc
-        self.address = opened_here(host, self._server.server_address[1], f"{self._secret}/")
+        self.address = local_url(host, self._server.server_address[1], f"{self._secret}/")
         """What the browser opens."""
         self._thread = threading.Thread(target=self._server.serve_forever, args=(0.1,), daemon=True)
 
@@ -75,7 +75,7 @@ class LiveServer:
     def after(self, number: int) -> tuple[bytes, int]:
         """The newest picture and its number, once there is one after `number`; b"" at the end."""
         with self._wake:
-            self._wake.wait_for(lambda: self._ended or self._number > number, _QUIET_S)
+            self._wake.wait_for(lambda: self._ended or self._number > number, _KEEPALIVE_S)
             return (b"" if self._ended else self._jpeg), self._number
 
     def status(self) -> bytes:
@@ -144,7 +144,7 @@ def _handler(live: LiveServer, page: bytes, host: str) -> type[BaseHTTPRequestHa
                 self.send_error(403)
             elif live.belongs(self.path) != "dials" or live.dials is None:
                 self.send_error(404)
-            elif not length.isdecimal() or int(length) > _MOST_JSON:
+            elif not length.isdecimal() or int(length) > _MAX_BODY_BYTES:
                 self.send_error(413)
             else:
                 try:
@@ -171,14 +171,14 @@ def _handler(live: LiveServer, page: bytes, host: str) -> type[BaseHTTPRequestHa
         def _stream(self) -> None:
             self.close_connection = True
             self.send_response(200)
-            self.send_header("Content-Type", f"multipart/x-mixed-replace; boundary={_EDGE}")
+            self.send_header("Content-Type", f"multipart/x-mixed-replace; boundary={_BOUNDARY}")
             self.send_header("Cache-Control", "no-store")
             self.send_header("Connection", "close")
             self.end_headers()
             if self.command == "HEAD":
                 return
             number = 0
-            edge = f"--{_EDGE}\r\n".encode()
+            edge = f"--{_BOUNDARY}\r\n".encode()
             with suppress(OSError):  # the browser has gone
                 self.wfile.write(edge)
                 while True:

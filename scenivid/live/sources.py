@@ -21,7 +21,7 @@ from av.container import InputContainer
 from av.video.frame import VideoFrame
 
 from scenivid.errors import InputError
-from scenivid.pixels import Clip, interleaved, of_depth
+from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.video.container import (
     DEMUXERS,
     TEXT_ERRORS,
@@ -33,9 +33,9 @@ from scenivid.video.container import (
 from scenivid.video.describe import describe
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
-from scenivid.video.reading.clips import clips_of
+from scenivid.video.reading.clips import frames_to_clips
 from scenivid.video.reading.decoding import decode
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.tonemap import as_sdr
 
@@ -43,13 +43,13 @@ SCHEMES = ("http", "https", "rtsp")
 """Addresses that may be opened: only ever the one that the user has typed."""
 _PROTOCOLS = "http,https,httpproxy,tls,tcp,rtsp,rtp,udp"
 """Protocols that FFmpeg may use for them; never files."""
-_ADDRESS = re.compile(r"([a-z][a-z0-9+.-]+)://", re.IGNORECASE)
-_PATIENCE_S = 10.0
+_URL = re.compile(r"([a-z][a-z0-9+.-]+)://", re.IGNORECASE)
+_TIMEOUT_S = 10.0
 """Seconds without an answer after which an address counts as unreachable."""
 
 
 @dataclass(frozen=True, eq=False)
-class Shot:
+class LiveFrame:
     """One frame of a stream."""
 
     pixels: npt.NDArray[Any]
@@ -58,7 +58,7 @@ class Shot:
     """When it is to be shown, in seconds after the first; None where it comes when it is due."""
 
 
-def shots(source: str, how: ReadSettings | None = None) -> Generator[Shot, None, None]:
+def open_stream(source: str, how: ReadSettings | None = None) -> Generator[LiveFrame, None, None]:
     """The frames of a camera ('0', '/dev/video0'), an address, a file or `-`.
 
     Files say when each frame is due; cameras and live addresses give it when it is.
@@ -67,20 +67,20 @@ def shots(source: str, how: ReadSettings | None = None) -> Generator[Shot, None,
         InputError: it can't be opened, or the address is of a kind that is not.
     """
     how = how or ReadSettings()
-    found = _ADDRESS.match(source)
+    found = _URL.match(source)
     if found is not None:
         scheme = found[1].lower()
         if scheme not in SCHEMES:
-            raise InputError(f"{shown(source)}: only {', '.join(SCHEMES)} addresses are supported")
-        return _address(source, how)
+            raise InputError(f"{display_name(source)}: only {', '.join(SCHEMES)} addresses are supported")
+        return _url(source, how)
     if source.isdecimal() or Path(source).is_char_device():
         return _camera(source)
     return _file(Path(source), how)
 
 
-def shown(source: str) -> str:
+def display_name(source: str) -> str:
     """The name of a source for people: without the password that an address may hold."""
-    if _ADDRESS.match(source) is None:
+    if _URL.match(source) is None:
         return source
     with suppress(ValueError):
         parts = urlsplit(source)
@@ -90,7 +90,7 @@ def shown(source: str) -> str:
     return "the address"
 
 
-def _camera(name: str) -> Generator[Shot, None, None]:
+def _camera(name: str) -> Generator[LiveFrame, None, None]:
     level = cv2.utils.logging.getLogLevel()
     cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_SILENT)  # our error tells
     try:
@@ -108,19 +108,19 @@ def _camera(name: str) -> Generator[Shot, None, None]:
             came, picture = camera.read()
             if not came:
                 return
-            yield Shot(np.ascontiguousarray(picture[..., ::-1]), None)
+            yield LiveFrame(np.ascontiguousarray(picture[..., ::-1]), None)
     finally:
         camera.release()
 
 
-def _file(path: Path, how: ReadSettings) -> Generator[Shot, None, None]:
+def _file(path: Path, how: ReadSettings) -> Generator[LiveFrame, None, None]:
     live = is_pipe(path)
     with open_video(path, how=how) as reader:
-        yield from _shots(reader.sdr_clips(1), reader.info, live)
+        yield from _live_frames(reader.sdr_clips(1), reader.info, live)
 
 
-def _address(url: str, how: ReadSettings) -> Generator[Shot, None, None]:
-    name, scheme = Path(shown(url)), url.partition(":")[0].lower()
+def _url(url: str, how: ReadSettings) -> Generator[LiveFrame, None, None]:
+    name, scheme = Path(display_name(url)), url.partition(":")[0].lower()
     options = {
         "format_whitelist": f"{DEMUXERS},rtsp,sdp,rtp",
         "protocol_whitelist": _PROTOCOLS,
@@ -128,21 +128,21 @@ def _address(url: str, how: ReadSettings) -> Generator[Shot, None, None]:
     if scheme == "rtsp":
         options["rtsp_flags"] = "prefer_tcp"  # UDP doesn't come through most routers
     else:
-        options |= _certified()
+        options |= _tls_options()
     try:
         container = av.open(
-            url, "r", options=decoder_limits(how.max_pixels), container_options=options, timeout=_PATIENCE_S,
+            url, "r", options=decoder_limits(how.max_pixels), container_options=options, timeout=_TIMEOUT_S,
             **TEXT_ERRORS,
         )  # fmt: skip
     except (av.FFmpegError, OSError, ValueError) as exc:
         reason = getattr(exc, "strerror", None) or exc
         own = "; a self-signed certificate must be given in SSL_CERT_FILE" if scheme == "https" else ""
-        raise InputError(f"{shown(url)}: can't be opened ({reason}){own}") from exc
+        raise InputError(f"{display_name(url)}: can't be opened ({reason}){own}") from exc
     with closing(container):
-        yield from _contained(container, name, how)
+        yield from _container_frames(container, name, how)
 
 
-def _certified() -> dict[str, str]:
+def _tls_options() -> dict[str, str]:
     """Options by which FFmpeg checks certificates, as it does by itself from version 9 on.
 
     http addresses get them too: they may lead on to https.
@@ -151,7 +151,7 @@ def _certified() -> dict[str, str]:
     return {"tls_verify": "1"} | ({"ca_file": known} if known else {})
 
 
-def _contained(container: InputContainer, name: Path, how: ReadSettings) -> Iterator[Shot]:
+def _container_frames(container: InputContainer, name: Path, how: ReadSettings) -> Iterator[LiveFrame]:
     stream = video_stream(container, name)
     check_size(stream, name, how.max_pixels)
     live = container.duration is None
@@ -162,24 +162,24 @@ def _contained(container: InputContainer, name: Path, how: ReadSettings) -> Iter
     info = describe(container, stream, head, name)
 
     def timed() -> Iterator[VideoFrame]:
-        yield _stamped(head, 0)
+        yield _with_pts(head, 0)
         for number, frame in zip(count(1), frames, strict=False):
-            yield _stamped(frame, number)
+            yield _with_pts(frame, number)
 
-    clips = clips_of(timed(), info, 1, Findings(name))
-    yield from _shots((as_sdr(clip, info) for clip in clips), info, live)
+    clips = frames_to_clips(timed(), info, 1, ReadDiagnostics(name))
+    yield from _live_frames((as_sdr(clip, info) for clip in clips), info, live)
 
 
-def _stamped(frame: VideoFrame, number: int) -> VideoFrame:
+def _with_pts(frame: VideoFrame, number: int) -> VideoFrame:
     if frame.pts is None:
         frame.pts = number
     return frame
 
 
-def _shots(clips: Iterator[Clip], info: VideoInfo, live: bool) -> Iterator[Shot]:
+def _live_frames(clips: Iterator[Clip], info: VideoInfo, live: bool) -> Iterator[LiveFrame]:
     """The frames with square pixels, which the viewer and the effects assume."""
     for clip in clips:
-        pixels = interleaved(of_depth(clip.array[0], np.uint8))
+        pixels = interleave(convert_depth(clip.array[0], np.uint8))
         if info.sample_aspect != 1:
             pixels = np.asarray(cv2.resize(pixels, info.square_size), np.uint8)
-        yield Shot(pixels, None if live else max(Fraction(0), clip.pts[0] - info.start))
+        yield LiveFrame(pixels, None if live else max(Fraction(0), clip.pts[0] - info.start))

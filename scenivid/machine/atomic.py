@@ -16,22 +16,22 @@ from av.error import FFmpegError
 
 from scenivid.errors import OutputError
 
-_FULL = {errno.ENOSPC, errno.EDQUOT}
-_LONGEST = 259 if os.name == "nt" else 32_767
+_DISK_FULL = {errno.ENOSPC, errno.EDQUOT}
+_MAX_PATH = 259 if os.name == "nt" else 32_767
 """Longest path, in characters, that Windows opens by default."""
-_MORE = 40
+_TEMP_PATH_EXTRA = 40
 """Characters by which the longest path of unfinished work exceeds the output's."""
 _unfinished: dict[Path, int] = {}
 """Temporary files and folders not yet published or discarded, and the process that made each."""
 
 
 @contextlib.contextmanager
-def writing(output: Path) -> Iterator[None]:
+def output_errors(output: Path) -> Iterator[None]:
     """Turn errors of the system or of FFmpeg while `output` is written into one clear OutputError."""
     try:
         yield
     except (OSError, FFmpegError) as exc:
-        if exc.errno == errno.ENOENT and len(str(output.absolute())) + _MORE > _LONGEST:
+        if exc.errno == errno.ENOENT and len(str(output.absolute())) + _TEMP_PATH_EXTRA > _MAX_PATH:
             raise OutputError(
                 f"{output} can't be written: its path is too long for Windows; "
                 "choose a shorter one, or turn on long paths"
@@ -39,7 +39,7 @@ def writing(output: Path) -> Iterator[None]:
         raise OutputError(f"{output} can't be written: {_reason(exc)}") from exc
 
 
-def check(output: Path, source: Path, overwrite: bool) -> Path:
+def check_output(output: Path, source: Path, overwrite: bool) -> Path:
     """Check that `output` may be written, before any work is done.
 
     Returns:
@@ -54,33 +54,33 @@ def check(output: Path, source: Path, overwrite: bool) -> Path:
         raise OutputError(f"{output} can't be written: there is no folder {target.parent}; create it first")
     if not target.exists():
         return target
-    _spare(target, source, output)
+    _protect_input(target, source, output)
     if not (target.is_file() or target.is_dir()):
         raise OutputError(f"{output} is a device, a pipe or a socket: it is never replaced")
-    if not overwrite and not _free(target):
+    if not overwrite and not _is_empty_folder(target):
         raise OutputError(f"{output} already exists: pass --overwrite to replace it, or choose another name")
     return target
 
 
-def make_file(target: Path) -> Path:
+def create_temp_file(target: Path) -> Path:
     """Create an empty file with a name of its own next to `target`."""
-    part = _part(target)
+    part = _temp_path(target)
     _unfinished[part] = os.getpid()  # first: a signal may come between any two lines
-    with writing(target):
+    with output_errors(target):
         os.close(os.open(part, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))  # the umask applies
     return part
 
 
-def make_folder(target: Path) -> Path:
+def create_temp_folder(target: Path) -> Path:
     """Create an empty folder with a name of its own next to `target`."""
-    part = _part(target)
+    part = _temp_path(target)
     _unfinished[part] = os.getpid()
-    with writing(target):
+    with output_errors(target):
         part.mkdir()
     return part
 
 
-def adopt(folder: Path) -> None:
+def remove_at_exit(folder: Path) -> None:
     """Remove `folder` when this program ends, if it is still there."""
     _unfinished[folder] = os.getpid()
 
@@ -93,7 +93,7 @@ def publish(part: Path, target: Path, overwrite: bool) -> None:
     Raises:
         OutputError: something has appeared at `target` meanwhile, or the system refuses.
     """
-    with writing(target):
+    with output_errors(target):
         if part.is_dir() and target.is_dir() and any(target.iterdir()):
             _merge(part, target, overwrite)
         else:
@@ -108,7 +108,7 @@ def publish(part: Path, target: Path, overwrite: bool) -> None:
 
 
 @contextlib.contextmanager
-def whole(path: Path) -> Iterator[Path]:
+def atomic_write(path: Path) -> Iterator[Path]:
     """Write a file aside: the block fills the file it is given, which then takes the name `path`, whatever is
     there; its folder is made if need be. After an error nothing has changed.
 
@@ -117,11 +117,11 @@ def whole(path: Path) -> Iterator[Path]:
     """
     if path.is_dir():
         raise OutputError(f"{path} can't be written: a folder with this name exists")
-    with writing(path):
+    with output_errors(path):
         path.parent.mkdir(parents=True, exist_ok=True)
-    part = make_file(path)
+    part = create_temp_file(path)
     try:
-        with writing(path):
+        with output_errors(path):
             yield part
             sync(part)
         publish(part, path, overwrite=True)
@@ -135,18 +135,18 @@ def sync(path: Path) -> None:
         os.fsync(file.fileno())
 
 
-def beside(target: Path, suffix: str) -> Path:
+def hidden_sibling(target: Path, suffix: str) -> Path:
     """A hidden name next to `target` that begins with its own."""
     name = os.fsencode(target.name)[:200].decode(errors="ignore")  # names end at 255 bytes
     return target.with_name(f".{os.fsdecode(name.encode())}.{suffix}")  # the system's encoding may be ASCII
 
 
-def address(path: Path) -> str:
+def ffmpeg_url(path: Path) -> str:
     """`path` as FFmpeg takes it for a file whatever its name: `12:30.mp4`, `concat:a`, `-`."""
     return f"file:{path}"
 
 
-def left_over(folder: Path, seconds: float) -> list[Path]:
+def find_leftovers(folder: Path, seconds: float) -> list[Path]:
     """Unfinished outputs that killed runs left in `folder`: those not touched for so many seconds."""
     before = time.time() - seconds
     found = []
@@ -175,7 +175,7 @@ def discard_all() -> None:
             discard(part)
 
 
-def _spare(target: Path, source: Path, output: Path) -> None:
+def _protect_input(target: Path, source: Path, output: Path) -> None:
     """Refuse an output whose making would cost the input, or a frame of it."""
     if not source.exists():
         return
@@ -188,12 +188,12 @@ def _spare(target: Path, source: Path, output: Path) -> None:
         raise OutputError(f"{output} is a part of the input {source}: choose another name for the output")
 
 
-def _free(target: Path) -> bool:
+def _is_empty_folder(target: Path) -> bool:
     """Whether writing to `target` replaces nothing: a folder without files of its own."""
-    return target.is_dir() and not any(_shown(path) for path in target.iterdir())
+    return target.is_dir() and not any(_is_visible_file(path) for path in target.iterdir())
 
 
-def _shown(path: Path) -> bool:
+def _is_visible_file(path: Path) -> bool:
     return not path.name.startswith(".") and not path.is_dir()
 
 
@@ -209,12 +209,12 @@ def _merge(part: Path, target: Path, overwrite: bool) -> None:
     part.rmdir()
 
 
-def _part(target: Path) -> Path:
-    return beside(target, f"{secrets.token_hex(4)}.part")
+def _temp_path(target: Path) -> Path:
+    return hidden_sibling(target, f"{secrets.token_hex(4)}.part")
 
 
 def _reason(exc: OSError | FFmpegError) -> str:
-    if exc.errno in _FULL:
+    if exc.errno in _DISK_FULL:
         return "the disk is full; free some space or choose another location"
     if exc.errno == errno.EFBIG:
         return "the file exceeds the size limit of the file system or the process"

@@ -11,16 +11,16 @@ _PLACEHOLDER = re.compile(r"\.(.+)\.icloud|([^.].*\..+)\.(?:nextcloud|owncloud|c
 """iCloud Drive's, Nextcloud's, ownCloud's and odrive's. Other services download a file when it is opened."""
 
 
-def stands_for(name: str) -> str | None:
+def placeholder_target(name: str) -> str | None:
     """The name of the file that a placeholder replaces; None for any other name."""
     found = _PLACEHOLDER.fullmatch(name)
     return None if found is None else found[1] or found[2]
 
 
-def missing_in(folder: Path) -> list[str]:
+def undownloaded_files(folder: Path) -> list[str]:
     """Names of the files of which a folder holds only a placeholder, sorted; none if it can't be read."""
     try:
         names = set(os.listdir(folder))  # noqa: PTH208 (names only)
     except (OSError, ValueError):
         return []
-    return sorted({stands_for(name) or name for name in names} - names)
+    return sorted({placeholder_target(name) or name for name in names} - names)

@@ -22,8 +22,8 @@ _TRIM, _PAD, _MMAP, _ARENAS = -1, -2, -3, -8
 _FRAME_MEMORY = ((_MMAP, 32 << 20), (_TRIM, 64 << 20), (_PAD, 16 << 20), (_ARENAS, 1))
 """Freed memory is kept for the next frame: handing it back and asking again costs a tenth of the time. One
 arena: a frame is made in one thread and freed in another, and each arena would keep its own."""
-_USUAL_MEMORY = ((_MMAP, 128 << 10), (_TRIM, 128 << 10), (_PAD, 128 << 10), (_ARENAS, 0))
-_MOST_PAINTERS = 4
+_DEFAULT_MEMORY = ((_MMAP, 128 << 10), (_TRIM, 128 << 10), (_PAD, 128 << 10), (_ARENAS, 0))
+_MAX_PARALLEL_FRAMES = 4
 """Frames painted in parallel, at most: each needs working memory of its own."""
 
 
@@ -39,19 +39,19 @@ class Threads:
     """Threads of OpenCV in each stage."""
 
 
-def divide(stateless: bool, cores: int | None = None) -> Threads:
+def allocate_threads(stateless: bool, cores: int | None = None) -> Threads:
     """Share out the cores among painting and the stages beside it.
 
     Args:
         stateless: whether the style may paint frames side by side.
         cores: number of cores; None for as many as this process may use.
     """
-    cores = cores or available()
-    painters = min(_MOST_PAINTERS, max(1, cores // 2) + (cores == 2)) if stateless else 1
+    cores = cores or available_cores()
+    painters = min(_MAX_PARALLEL_FRAMES, max(1, cores // 2) + (cores == 2)) if stateless else 1
     return Threads(painters, max(1, cores // painters), max(1, cores // 4))
 
 
-def available() -> int:
+def available_cores() -> int:
     """Cores that this process may use; OMP_NUM_THREADS can only lower it."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     wanted = os.environ.get("OMP_NUM_THREADS", "")
@@ -59,7 +59,7 @@ def available() -> int:
 
 
 @contextlib.contextmanager
-def set_up(threads: Threads) -> Iterator[None]:
+def use_threads(threads: Threads) -> Iterator[None]:
     """Set the threads of torch and OpenCV and keep freed memory for reuse; undone on leaving."""
     loaded = "torch" in sys.modules
     before = torch.get_num_threads() if loaded else 1, cv2.getNumThreads()
@@ -82,7 +82,7 @@ def frame_memory() -> Iterator[None]:
     try:
         yield
     finally:
-        _tune_malloc(_USUAL_MEMORY)
+        _tune_malloc(_DEFAULT_MEMORY)
 
 
 def release_memory() -> None:

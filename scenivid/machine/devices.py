@@ -9,8 +9,8 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from scenivid.errors import ConfigError
-from scenivid.machine.cards import TURING, nvidia_cards
 from scenivid.machine.lazy import torch
+from scenivid.machine.nvidia import TURING, nvidia_gpus
 
 
 def is_cpu(name: str) -> bool:
@@ -29,41 +29,43 @@ def resolve_device(name: str) -> torch.device:
         ConfigError: no such device here.
     """
     if name == "auto":
-        return torch.device("cuda" if torch.cuda.is_available() and not why_idle(0) else "cpu")
-    if not re.fullmatch(rf"({'|'.join(_COUNTS)})(:(0|[1-9][0-9]?))?", name):  # before torch is asked for
-        raise ConfigError(f"unknown device {name!r}: use {_KNOWN}")
+        return torch.device("cuda" if torch.cuda.is_available() and not why_unusable(0) else "cpu")
+    if not re.fullmatch(
+        rf"({'|'.join(_DEVICE_COUNTS)})(:(0|[1-9][0-9]?))?", name
+    ):  # before torch is asked for
+        raise ConfigError(f"unknown device {name!r}: use {_DEVICE_NAMES}")
     device = torch.device(name)
-    count = _COUNTS[device.type]()
+    count = _DEVICE_COUNTS[device.type]()
     if (device.index or 0) >= count:
         kind = device.type.upper()
-        cards = nvidia_cards() if device.type == "cuda" and not count else None
-        if cards is not None and (reason := cards.idle(torch.version.cuda)):
+        cards = nvidia_gpus() if device.type == "cuda" and not count else None
+        if cards is not None and (reason := cards.why_unusable(torch.version.cuda)):
             raise ConfigError(f"{cards.names[0]} was found, but {reason}")
         raise ConfigError(f"device {name!r} is not available: torch sees {count} {kind} devices")
-    if device.type == "cuda" and (reason := why_idle(device.index or 0)):
+    if device.type == "cuda" and (reason := why_unusable(device.index or 0)):
         raise ConfigError(f"{torch.cuda.get_device_name(device)} was found, but {reason}")
     return device
 
 
-def why_idle(index: int) -> str | None:
+def why_unusable(index: int) -> str | None:
     """Why torch can't compute on a card that it sees, and what to do; None if it can."""
     if torch.version.cuda is None or torch.cuda.get_device_capability(index) >= TURING:
         return None
-    cards = nvidia_cards()
-    return cards.idle(torch.version.cuda) if cards else None
+    cards = nvidia_gpus()
+    return cards.why_unusable(torch.version.cuda) if cards else None
 
 
-def _xpus() -> int:
+def _xpu_count() -> int:
     xpu = getattr(torch, "xpu", None)  # builds of torch for Intel's GPUs have it
     return int(xpu.device_count()) if xpu is not None and xpu.is_available() else 0
 
 
-_KNOWN = "auto, cpu, cuda, cuda:N, mps, xpu or xpu:N"
-_COUNTS = {
+_DEVICE_NAMES = "auto, cpu, cuda, cuda:N, mps, xpu or xpu:N"
+_DEVICE_COUNTS = {
     "cpu": lambda: 1,
     "cuda": lambda: torch.cuda.device_count(),
     "mps": lambda: int(torch.backends.mps.is_available()),
-    "xpu": _xpus,
+    "xpu": _xpu_count,
 }
 """How many devices of each type torch sees."""
 
@@ -78,7 +80,7 @@ def choose_dtype(precision: str, device: torch.device) -> torch.dtype:
     """
     known = {"fp32": torch.float32, "bf16": torch.bfloat16, "fp16": torch.float16}
     if precision == "auto":
-        if multiplies_bfloat16(device):
+        if has_native_bf16(device):
             return torch.bfloat16
         return torch.float16 if device.type == "cuda" else torch.float32
     if precision == "int8":
@@ -98,11 +100,11 @@ def check_cpu_precision(precision: str) -> None:
         raise ConfigError("fp16 is not supported on CPUs; use --precision bf16 or fp32")
 
 
-def multiplies_bfloat16(device: torch.device) -> bool:
+def has_native_bf16(device: torch.device) -> bool:
     """Whether the device multiplies bfloat16 itself; others emulate it, at a tenth of float32's speed."""
     if device.type == "cuda":
         return torch.cuda.get_device_capability(device) >= (8, 0) or torch.version.hip is not None
-    return device.type == "xpu" or (device.type == "cpu" and _cpu_multiplies_bf16())
+    return device.type == "xpu" or (device.type == "cpu" and _cpu_has_bf16())
 
 
 def free_memory(device: torch.device) -> int:
@@ -125,7 +127,7 @@ def available_memory() -> int:
         return int(psutil.virtual_memory().available)
 
 
-def _cpu_multiplies_bf16() -> bool:
+def _cpu_has_bf16() -> bool:
     """Whether there are bf16 instructions (avx512_bf16 or AMX); asked in a way that survives renames."""
     if not torch.backends.mkldnn.is_available():  # type: ignore[no-untyped-call]
         return False

@@ -11,16 +11,18 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from scenivid.errors import DependencyError
-from scenivid.machine.cards import torch_command
+from scenivid.machine.nvidia import torch_install_command
 
 _TORCH = ("torch", "torchvision")
 
 
-def understood(error: ModuleNotFoundError, extra: str = "torch") -> ModuleNotFoundError | DependencyError:
+def explain_import_error(
+    error: ModuleNotFoundError, extra: str = "torch"
+) -> ModuleNotFoundError | DependencyError:
     """The error for a failed import: if torch is missing, how to install it, with an extra."""
     if (error.name or "").split(".")[0] not in _TORCH:
         return error
-    return DependencyError(f"this needs torch, which isn't installed: {torch_command(extra)}")
+    return DependencyError(f"this needs torch, which isn't installed: {torch_install_command(extra)}")
 
 
 if TYPE_CHECKING:
@@ -38,11 +40,11 @@ else:
             try:
                 module = import_module(self._name)
             except ModuleNotFoundError as error:
-                raise understood(error) from error
+                raise explain_import_error(error) from error
             value = getattr(module, name)
             setattr(self, name, value)
             return value
 
     torch, functional = _Module("torch"), _Module("torch.nn.functional")
 
-__all__ = ["functional", "torch", "understood"]
+__all__ = ["explain_import_error", "functional", "torch"]

@@ -12,7 +12,7 @@ import filelock
 
 _NO_LOCKS = {errno.ENOLCK, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP}
 """Errors of file systems that have no locks."""
-_TRIES = 10
+_RETRIES = 10
 """Attempts at a lock file that another machine keeps deleting (NFS reports a stale handle)."""
 
 
@@ -28,7 +28,7 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     lock = _lock(path, wait)
-    mine = _acquired(lock)
+    mine = _acquire(lock)
     try:
         yield mine
     finally:
@@ -37,8 +37,8 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
         lock.release()
 
 
-def _acquired(lock: filelock.BaseFileLock) -> bool:
-    for last in (*[False] * _TRIES, True):
+def _acquire(lock: filelock.BaseFileLock) -> bool:
+    for last in (*[False] * _RETRIES, True):
         try:
             lock.acquire()
             return True

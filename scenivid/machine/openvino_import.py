@@ -13,13 +13,13 @@ from scenivid.machine.cores import Threads
 
 _CONVERTER = "openvino.tools.ovc"
 """`import openvino` brings it along where it is installed, and does without where it isn't."""
-_LATER = ("convert_model", "tools")
+_LAZY_ATTRIBUTES = ("convert_model", "tools")
 """What others find in `openvino` through it."""
 _TELEMETRY = "openvino_telemetry"
 """Tells the converter's makers that it is used; before its version of 2026 no variable forbids that."""
 
 
-def openvino_lean() -> Any:
+def import_openvino() -> Any:
     """The module `openvino`, imported without the converter unless somebody imported it before.
 
     For others in this process nothing is missing: it is imported as soon as they ask for it.
@@ -29,10 +29,10 @@ def openvino_lean() -> Any:
     """
     if "openvino" in sys.modules or _CONVERTER in sys.modules:
         return importlib.import_module("openvino")
-    with _missing(_CONVERTER):
+    with _hide_module(_CONVERTER):
         module: Any = importlib.import_module("openvino")
     if not hasattr(module, "convert_model"):
-        module.__getattr__ = _imported_now
+        module.__getattr__ = _lazy_attribute
     return module
 
 
@@ -47,11 +47,11 @@ def core() -> Any:
     Raises:
         ImportError: OpenVINO isn't installed, or doesn't load.
     """
-    return openvino_lean().Core()
+    return import_openvino().Core()
 
 
 @contextlib.contextmanager
-def _missing(name: str) -> Iterator[None]:
+def _hide_module(name: str) -> Iterator[None]:
     """Within, nobody who imports the module `name` finds it, unless it was imported before."""
     modules: Any = sys.modules
     if name in modules:
@@ -74,10 +74,10 @@ def cpu_settings(bf16: bool, threads: Threads) -> dict[str, Any]:
     }
 
 
-def _imported_now(name: str) -> Any:
+def _lazy_attribute(name: str) -> Any:
     """`__getattr__` of the module: what it lacks."""
-    if name in _LATER:
-        with _missing(_TELEMETRY):
+    if name in _LAZY_ATTRIBUTES:
+        with _hide_module(_TELEMETRY):
             converter = importlib.import_module(_CONVERTER)  # which makes it `openvino.tools`, too
         module = sys.modules["openvino"]
         module.__dict__.setdefault("convert_model", converter.convert_model)

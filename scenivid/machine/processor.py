@@ -43,7 +43,7 @@ class Processor:
 def processor() -> Processor:
     """This machine's processor, as Linux reports it; elsewhere as torch does."""
     try:
-        name, flags = _linux(_CPUINFO.read_text())
+        name, flags = _parse_cpuinfo(_CPUINFO.read_text())
     except OSError:
         asked: Mapping[str, object] = (
             getattr(torch.cpu, "get_capabilities", dict)() if find_spec("torch") else {}  # older ones lack it
@@ -56,7 +56,7 @@ def processor() -> Processor:
     return Processor(name or platform.processor() or platform.machine(), found)
 
 
-def _linux(text: str) -> tuple[str, set[str]]:
+def _parse_cpuinfo(text: str) -> tuple[str, set[str]]:
     """Name and flags of the first core."""
     lines = (line.partition(":") for line in text.partition("\n\n")[0].splitlines())
     values = {key.strip().lower(): value.strip() for key, _, value in lines}

@@ -49,7 +49,7 @@ def cancellable() -> Iterator[None]:
             signal.signal(number, handler if handler is not None else signal.SIG_DFL)
 
 
-def end_by(status: int) -> NoReturn:
+def exit_immediately(status: int) -> NoReturn:
     """End the process at once; 130, 143 and 129 as SIGINT, SIGTERM and SIGHUP themselves would.
 
     A shell ends its loop only if a program died of Ctrl-C, not if it exits with 130; `$?` is the same. May be

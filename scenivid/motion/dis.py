@@ -53,7 +53,7 @@ class Dis:
 
     def __call__(self, first: Tensor, second: Tensor) -> Tensor:
         """Flow from `first` to `second`, [N, 3, H, W] in [0, 1]: [N, 2, H, W] float32, same device."""
-        fields = _side_by_side(
+        fields = _in_parallel(
             [(self._effort, *pair) for pair in zip(_grey(first), _grey(second), strict=True)]
         )
         return _stacked(fields, first.device)
@@ -63,19 +63,19 @@ class Dis:
         pairs = list(zip(_grey(now), _grey(before), strict=True))
         there = [(Effort.BRISK, one, other) for one, other in pairs]
         back = [(Effort.ROUGH, other, one) for one, other in pairs]
-        fields = _side_by_side(there + back)
+        fields = _in_parallel(there + back)
         return _stacked(fields[: len(pairs)], now.device), _stacked(fields[len(pairs) :], now.device)
 
     def between(self, first: Grey, second: Grey) -> Field:
         """Flow from `first` to `second`, 8-bit greys [H, W]; returns [H, W, 2]."""
         height, width = first.shape
-        flow = self._search.calc(_large_enough(first), _large_enough(second), None)
+        flow = self._search.calc(_pad_to_minimum(first), _pad_to_minimum(second), None)
         return np.ascontiguousarray(flow[:height, :width])
 
 
-def _side_by_side(searches: Sequence[tuple[Effort, Grey, Grey]]) -> list[Field]:
+def _in_parallel(searches: Sequence[tuple[Effort, Grey, Grey]]) -> list[Field]:
     """Searches, one on each core: a single one would hold up a fast graphics card."""
-    with ThreadPoolExecutor(min(len(searches), cores.available())) as pool:
+    with ThreadPoolExecutor(min(len(searches), cores.available_cores())) as pool:
         return list(pool.map(lambda search: Dis(search[0]).between(*search[1:]), searches))
 
 
@@ -90,7 +90,7 @@ def _grey(image: Tensor) -> Grey:
     return grey
 
 
-def _large_enough(grey: Grey) -> Grey:
+def _pad_to_minimum(grey: Grey) -> Grey:
     """Repeat the border where a side is too small to search."""
     below, beside = (max(0, _SMALLEST - side) for side in grey.shape)
     if not (below or beside):

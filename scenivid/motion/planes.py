@@ -38,7 +38,7 @@ class MotionFrame:
 
 
 @dataclass(frozen=True, eq=False)
-class Match:
+class FlowMatch:
     """The pixels of a frame, found in another frame."""
 
     flow: Plane
@@ -73,22 +73,22 @@ class Matcher:
         now = np.stack([weighted_sum(small, row) for row in YCBCR_TO_RGB])
         return MotionFrame(np.clip(now, 0, 1, out=now))
 
-    def match(self, one: MotionFrame, other: MotionFrame) -> Match:
+    def match(self, one: MotionFrame, other: MotionFrame) -> FlowMatch:
         """Find the pixels of `one` in `other`."""
         if self._search is None:
             flow = np.zeros((2, *self._size), np.float32)
-            return Match(flow, other.rgb, _likeness(one.rgb, other.rgb), flow)
+            return FlowMatch(flow, other.rgb, _similarity(one.rgb, other.rgb), flow)
         found = _parts(self._search.between(one.grey, other.grey))
-        flow = _settled(found, self._still_px)
-        moved = _moved(other.rgb, flow)
-        return Match(flow, moved, _likeness(one.rgb, moved), found)
+        flow = _zero_noise(found, self._still_px)
+        moved = _warp(other.rgb, flow)
+        return FlowMatch(flow, moved, _similarity(one.rgb, moved), found)
 
-    def motion(self, one: MotionFrame, other: MotionFrame, match: Match) -> PlaneMotion:
+    def motion(self, one: MotionFrame, other: MotionFrame, match: FlowMatch) -> PlaneMotion:
         """The match of `one` in `other` as motion, checked by the flow in the other direction."""
         flow, confidence, assumed = match.flow, match.likeness, None
         if self._search is not None:
             forth = _parts(self._check.between(other.grey, one.grey))
-            trip = _round_trip(flow, forth)
+            trip = _forward_backward_check(flow, forth)
             flow, assumed = assume_motion(one.rgb, other.rgb, match.moved, flow, trip)
             confidence = confidence * trip
             if assumed is not None:
@@ -132,7 +132,7 @@ def _parts(flow: Plane) -> Plane:
     return np.ascontiguousarray(flow.transpose(2, 0, 1))
 
 
-def _moved(planes: Plane, flow: Plane) -> Plane:
+def _warp(planes: Plane, flow: Plane) -> Plane:
     """[c, h, w] sampled along a flow, [2, h, w]; the border repeated."""
     moved = np.empty_like(planes)
     for plane, out in zip(planes, moved, strict=True):
@@ -140,10 +140,10 @@ def _moved(planes: Plane, flow: Plane) -> Plane:
     return moved
 
 
-def _round_trip(back: Plane, forth: Plane) -> Plane:
+def _forward_backward_check(back: Plane, forth: Plane) -> Plane:
     """As `motion.consistency.forward_backward_check`, [2, h, w] to [h, w]."""
     _, height, width = back.shape
-    met = _moved(forth, back)
+    met = _warp(forth, back)
     square = _sum_of_squares(back)
     error = _sum_of_squares(back + met)
     tolerance = cv.addWeighted(square, 0.01, _sum_of_squares(met), 0.01, 0.5)
@@ -164,13 +164,13 @@ def _grey(image: Plane) -> NDArray[np.uint8]:
     return np.asarray(cv.convertScaleAbs(weighted_sum(list(image), _LUMA_601)), np.uint8)
 
 
-def _settled(flow: Plane, threshold_px: float) -> Plane:
+def _zero_noise(flow: Plane, threshold_px: float) -> Plane:
     """As `motion.consistency.zero_noise`, [2, h, w]."""
     speed = np.sqrt(_sum_of_squares(flow))
     return flow * np.clip(speed * np.float32(1 / threshold_px) - 1, 0, 1)
 
 
-def _likeness(image: Plane, other: Plane) -> Plane:
+def _similarity(image: Plane, other: Plane) -> Plane:
     """As `motion.consistency.similarity`, RGB [3, h, w] to [h, w]."""
     difference = image - other
     sample = [np.abs(plane[::5, ::5] - mean3(plane)[::5, ::5]) for plane in difference]

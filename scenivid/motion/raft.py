@@ -13,11 +13,11 @@ from scenivid.errors import CheckpointError
 from scenivid.motion.raft_steps import bidirectional_flow
 from scenivid.pixels import to_signed
 from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
-from scenivid.weights.published import load_published
+from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state
 
 _PUBLISHED = {weights.name: weights for weights in (RAFT_LARGE, RAFT_SMALL)}
-_EMBEDDED = {"raft-small": "raft_small.safetensors"}
+_BUILT_IN = {"raft-small": "raft_small.safetensors"}
 _MULTIPLE = 8
 """Frames are padded to multiples of this side, in pixels: RAFT works at an eighth of the size."""
 _SMALLEST = 128
@@ -98,7 +98,7 @@ def cached_weights(name: str) -> Path | None:
 
 def built_in_weights(name: str) -> Path | None:
     """Weights that ship with this package, or None."""
-    if name not in _EMBEDDED:
+    if name not in _BUILT_IN:
         return None
-    path = Path(str(resources.files("scenivid.weights") / _EMBEDDED[name]))
+    path = Path(str(resources.files("scenivid.weights") / _BUILT_IN[name]))
     return path if path.is_file() else None

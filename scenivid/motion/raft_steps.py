@@ -38,13 +38,13 @@ def bidirectional_flow(network: Any, now: Tensor, before: Tensor, updates: int) 
     start = _grid(rows, columns, frames.device)
     flow = torch.zeros(2 * count, 2, rows, columns, device=frames.device)
     for _ in range(updates):
-        near = _near(pyramid, start + flow, network.corr_block.radius)
+        near = _lookup(pyramid, start + flow, network.corr_block.radius)
         with half:
             hidden, change = network.update_block(hidden, context, near, flow)
         flow = flow + change.float()
     with half:
         mask = None if network.mask_predictor is None else network.mask_predictor(hidden)
-    fields = _enlarged(flow, mask)
+    fields = _upsample_flow(flow, mask)
     return fields[:count], fields[count:]
 
 
@@ -58,7 +58,7 @@ def _pyramid(one: Tensor, other: Tensor, levels: int) -> list[Tensor]:
     return pyramid
 
 
-def _near(pyramid: list[Tensor], places: Tensor, radius: int) -> Tensor:
+def _lookup(pyramid: list[Tensor], places: Tensor, radius: int) -> Tensor:
     """Correlations around `places`, [N, 2, h, w] in pixels: [N, levels · (2 · radius + 1)², h, w]."""
     count, _, rows, columns = places.shape
     around = _window(radius, places.device)
@@ -72,7 +72,7 @@ def _near(pyramid: list[Tensor], places: Tensor, radius: int) -> Tensor:
     return torch.cat(found, -1).permute(0, 3, 1, 2).contiguous()
 
 
-def _enlarged(flow: Tensor, mask: Tensor | None) -> Tensor:
+def _upsample_flow(flow: Tensor, mask: Tensor | None) -> Tensor:
     """Eight times as large; as the mask's shares of neighbours say, if there is one."""
     count, _, rows, columns = flow.shape
     if mask is None:

@@ -13,7 +13,7 @@ from torch import Tensor
 from scenivid.errors import CheckpointError
 from scenivid.perception.boxes import crop_boxes
 from scenivid.weights.catalogue import CLIP
-from scenivid.weights.published import load_published
+from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import open_script, read_state
 
 MODEL = "ViT-B-32-quickgelu"
@@ -90,7 +90,7 @@ def load_clip(
     return ClipEncoder(network.requires_grad_(False).eval().to(device))
 
 
-def unlearnt_clip() -> ClipEncoder:
+def untrained_clip() -> ClipEncoder:
     """CLIP with random weights on the CPU, to measure sizes and memory."""
     network = open_clip.CLIP(**open_clip.get_model_config(MODEL))
     return ClipEncoder(network.requires_grad_(False).eval())

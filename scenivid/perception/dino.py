@@ -14,14 +14,14 @@ from scenivid.perception.boxes import pool_boxes
 from scenivid.perception.perceptual import unit_distance
 from scenivid.perception.vgg import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.weights.catalogue import DINO
-from scenivid.weights.published import load_published
+from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state
 
 PATCH = 14
 """Side of a patch, in pixels."""
 _TRAINED_SIDE, _BLOCKS = 518, 12
-_TOGETHER = ("query", "key", "value")
-_NAMES = {
+_QKV = ("query", "key", "value")
+_TIMM_NAMES = {
     "embeddings.cls_token": "cls_token",
     "embeddings.position_embeddings": "pos_embed",
     "embeddings.patch_embeddings.projection.": "patch_embed.proj.",
@@ -89,13 +89,13 @@ def load_dino(
     path, state = load_published(DINO, read_state, download, weights)
     network = _architecture()
     try:
-        network.load_state_dict(_renamed(state))
+        network.load_state_dict(_to_timm_names(state))
     except (KeyError, RuntimeError) as exc:
         raise CheckpointError(f"{path} doesn't contain DINOv2-small's weights") from exc
     return DinoEncoder(network.requires_grad_(False).eval().to(device), side)
 
 
-def unlearnt_dino(side: int = 224) -> DinoEncoder:
+def untrained_dino(side: int = 224) -> DinoEncoder:
     """The same with random weights on the CPU, to measure sizes and memory."""
     return DinoEncoder(_architecture().requires_grad_(False).eval(), side)
 
@@ -112,16 +112,16 @@ def _architecture() -> nn.Module:
     return network
 
 
-def _renamed(state: dict[str, Tensor]) -> dict[str, Tensor]:
+def _to_timm_names(state: dict[str, Tensor]) -> dict[str, Tensor]:
     """Hugging Face's state dict under timm's names, with query, key and value in one matrix."""
     renamed = {}
     for name, value in state.items():
-        for theirs, ours in _NAMES.items():
+        for theirs, ours in _TIMM_NAMES.items():
             name = name.replace(theirs, ours)
         renamed[name] = value
     del renamed["embeddings.mask_token"]
     for block in range(_BLOCKS):
         for kind in ("weight", "bias"):
-            parts = [renamed.pop(f"blocks.{block}.attention.attention.{one}.{kind}") for one in _TOGETHER]
+            parts = [renamed.pop(f"blocks.{block}.attention.attention.{one}.{kind}") for one in _QKV]
             renamed[f"blocks.{block}.attn.qkv.{kind}"] = torch.cat(parts)
     return renamed

@@ -29,23 +29,23 @@ def frechet_distance(first: Tensor, second: Tensor) -> float:
         )
     a, b = first.double(), second.double()
     means = (a.mean(dim=0) - b.mean(dim=0)).square().sum()
-    root_a, root_b = _root(a), _root(b)
+    root_a, root_b = _covariance_root(a), _covariance_root(b)
     cross = torch.linalg.svdvals(root_a @ root_b.T).sum()
     spread = root_a.square().sum() + root_b.square().sum()
     return max(0.0, float(means + spread - 2 * cross))
 
 
 def kernel_distance(
-    first: Tensor, second: Tensor, subsets: int = 100, largest: int = 1000, seed: int = 0
+    first: Tensor, second: Tensor, subsets: int = 100, max_subset_size: int = 1000, seed: int = 0
 ) -> float:
     """Unbiased squared MMD with the kernel (x·y/D + 1)³, mean over random subsets (Bińkowski et al. 2018).
 
     Args:
         first, second: [N, D] and [M, D] features, N, M ≥ 2.
-        subsets, largest: how many subsets, and their greatest size (clean-fid's values).
+        subsets, max_subset_size: how many subsets, and their greatest size (clean-fid's values).
     """
     generator = torch.Generator().manual_seed(seed)
-    size = min(len(first), len(second), largest)
+    size = min(len(first), len(second), max_subset_size)
     x_all, y_all = first.double().cpu(), second.double().cpu()
     total = 0.0
     for _ in range(subsets):
@@ -73,7 +73,7 @@ def kernel_distance_error(first: Tensor, second: Tensor, halves: int = 50, seed:
     return float(torch.tensor(found, dtype=torch.float64).std())
 
 
-def _root(features: Tensor) -> Tensor:
+def _covariance_root(features: Tensor) -> Tensor:
     """R [min(N, D), D] with RᵀR the unbiased covariance."""
     centred: Tensor = (features - features.mean(dim=0)) / (len(features) - 1) ** 0.5
     if len(centred) <= centred.shape[1]:

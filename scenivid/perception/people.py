@@ -56,14 +56,14 @@ class PeopleModels:
 
     def _run(self, name: str, image: Array) -> list[Array]:
         if name not in self._requests:
-            self._requests[name] = _compiled(
+            self._requests[name] = _compile(
                 self._core, self._folder / f"{name}.tflite"
             ).create_infer_request()
         return list(self._requests[name].infer(image[None]).to_tuple())
 
 
 @cache
-def _compiled(core: Any, path: Path) -> Any:
+def _compile(core: Any, path: Path) -> Any:
     """One thread and float32, so that landmarks don't depend on the number of cores."""
     settings = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1, "ENABLE_CPU_PINNING": False}
     return core.compile_model(core.read_model(path), "CPU", settings)

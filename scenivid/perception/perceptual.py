@@ -15,7 +15,7 @@ from scenivid.errors import CheckpointError, DependencyError
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.perception.vgg import Vgg19, load_vgg19
 from scenivid.weights.catalogue import ALEXNET, VGG16
-from scenivid.weights.published import load_published
+from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state
 
 Distance = Callable[[Tensor, Tensor], Tensor]
@@ -41,18 +41,18 @@ def open_distance(
         lpips = load_lpips("vgg", device, weights)
         return lambda x, y: lpips(x, y).mean()
     if name == "vgg19":
-        return _of_vgg(load_vgg19(device, weights))
-    return _of_efficientnet(load_efficientnet(device, weights))
+        return _vgg_distance(load_vgg19(device, weights))
+    return _efficientnet_distance(load_efficientnet(device, weights))
 
 
-def unlearnt_distance(name: DistanceName) -> Distance:
+def untrained_distance(name: DistanceName) -> Distance:
     """A distance with random weights on the CPU, to measure sizes and memory."""
     if name == "lpips":
         network = _lpips("vgg").eval().requires_grad_(False)
         return lambda x, y: network(x, y, normalize=True).mean()
     if name == "vgg19":
-        return _of_vgg(Vgg19().requires_grad_(False).eval())
-    return _of_efficientnet(EfficientNetLite0().requires_grad_(False).eval())
+        return _vgg_distance(Vgg19().requires_grad_(False).eval())
+    return _efficientnet_distance(EfficientNetLite0().requires_grad_(False).eval())
 
 
 def load_lpips(
@@ -105,11 +105,11 @@ def unit_distance(maps: Sequence[Tensor], reference: Sequence[Tensor]) -> Tensor
     return torch.stack(terms).sum()
 
 
-def _of_vgg(vgg: Vgg19) -> Distance:
+def _vgg_distance(vgg: Vgg19) -> Distance:
     return lambda x, y: F.mse_loss(vgg.forward_features(x)[-1], vgg.forward_features(y)[-1])
 
 
-def _of_efficientnet(network: EfficientNetLite0) -> Distance:
+def _efficientnet_distance(network: EfficientNetLite0) -> Distance:
     return lambda x, y: unit_distance(network.forward_features(x)[1:4], network.forward_features(y)[1:4])
 
 

@@ -14,7 +14,7 @@ from safetensors.numpy import load_file
 
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.machine.cores import Threads
-from scenivid.machine.openvino_import import core, cpu_settings, openvino_lean
+from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
 from scenivid.perception.segmenter_network import encode, locate, refine
 
 Image = NDArray[np.float32]
@@ -70,11 +70,11 @@ def read_weights(path: Path) -> dict[str, Image]:
 
 
 class Graph:
-    """`segmenter_network.Operations` on OpenVINO nodes, for a batch of one."""
+    """`segmenter_network.SegmenterOperations` on OpenVINO nodes, for a batch of one."""
 
     def __init__(self, arrays: Mapping[str, Image]) -> None:
         self._arrays = arrays
-        self._op = openvino_lean().opset13
+        self._op = import_openvino().opset13
 
     def compile(self, size: tuple[int, int]) -> Any:
         """A model from RGB in -1..1, [1, H, W, 3], to `probabilities`, in float32 on one thread."""
@@ -82,7 +82,7 @@ class Graph:
         image = self._op.transpose(pixels, np.array([0, 3, 1, 2]))
         maps, half = encode(self, image), self.halve(image)
         features, coarse, _ = locate(self, maps, half)
-        model = openvino_lean().Model(
+        model = import_openvino().Model(
             [self.probabilities(refine(self, features, coarse, maps[0], half))], [pixels], "segmenter"
         )
         return core().compile_model(model, "CPU", cpu_settings(bf16=False, threads=Threads(1, 1, 1)))

@@ -20,7 +20,7 @@ _TAPS = (1, 2, 4, 5)
 """The last stages at strides 4, 8, 16 and 32."""
 
 
-class Operations(Protocol):
+class SegmenterOperations(Protocol):
     """What a backend provides. Tensors are [N, C, H, W] and support +, -, * and /."""
 
     def convolve(self, name: str, x: Any, stride: int = 1) -> Any:
@@ -58,7 +58,7 @@ def blocks() -> Iterator[tuple[int, int, int]]:
             yield stage, index, 1 if index else stride
 
 
-def encode(op: Operations, image: Any) -> list[Any]:
+def encode(op: SegmenterOperations, image: Any) -> list[Any]:
     """Feature maps with 24, 40, 112 and 192 channels at strides 4 to 32 of an RGB image in -1..1."""
     x = op.relu6(op.convolve("stem", image, 2))
     outputs = {}
@@ -70,7 +70,7 @@ def encode(op: Operations, image: Any) -> list[Any]:
     return [outputs[stage] for stage in _TAPS]
 
 
-def locate(op: Operations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, Any]:
+def locate(op: SegmenterOperations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, Any]:
     """The decoder's features and logits at stride 8, and the logit that there is any foreground.
 
     Args:
@@ -90,7 +90,7 @@ def locate(op: Operations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, An
     return x8, op.convolve("coarse", x8), op.convolve("presence", scene)
 
 
-def refine(op: Operations, x8: Any, coarse: Any, map4: Any, half: Any) -> Any:
+def refine(op: SegmenterOperations, x8: Any, coarse: Any, map4: Any, half: Any) -> Any:
     """Logits at stride 2, from the results of `locate`, the encoder's first map and the image."""
     quarter, weight = op.halve(half), op.first_class(coarse)
     colour = op.mean(weight * op.halve(quarter)) / op.offset(op.mean(weight), 1e-3)
@@ -102,5 +102,5 @@ def refine(op: Operations, x8: Any, coarse: Any, map4: Any, half: Any) -> Any:
     return op.convolve("fine", x2) + op.upsample(op.upsample(coarse))
 
 
-def _layer(op: Operations, name: str, *parts: Any) -> Any:
+def _layer(op: SegmenterOperations, name: str, *parts: Any) -> Any:
     return op.relu6(op.convolve(name, op.concatenate(parts)))

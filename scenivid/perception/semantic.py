@@ -14,7 +14,7 @@ from torch import Tensor
 
 from scenivid.errors import ConfigError
 from scenivid.perception.boxes import pool_boxes
-from scenivid.perception.dino import load_dino, unlearnt_dino
+from scenivid.perception.dino import load_dino, untrained_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.perception.perceptual import unit_distance
 from scenivid.perception.vgg import Vgg19, load_vgg19
@@ -108,17 +108,17 @@ def open_encoder(
     raise ConfigError(f"unknown semantic encoder {name!r}; choose efficientnet, dino, clip or vgg19")
 
 
-def unlearnt_encoder(name: EncoderName) -> SemanticEncoder:
+def untrained_encoder(name: EncoderName) -> SemanticEncoder:
     """An encoder with random weights on the CPU, to measure sizes and memory."""
     if name == "efficientnet":
         return EfficientNetEncoder(EfficientNetLite0().requires_grad_(False).eval())
     if name == "vgg19":
         return VggEncoder(Vgg19().requires_grad_(False).eval())
     if name == "dino":
-        return unlearnt_dino(_DINO_SIDE)
-    from scenivid.perception.clip_encoder import unlearnt_clip
+        return untrained_dino(_DINO_SIDE)
+    from scenivid.perception.clip_encoder import untrained_clip
 
-    return unlearnt_clip()
+    return untrained_clip()
 
 
 def _enlarge(x: Tensor, shortest: int) -> Tensor:

@@ -32,11 +32,11 @@ _CELLS = 21
 _BLUR = (0.025, 0.05)
 """Least and largest blur of the transport, in Oklab: small for palettes of few inks, large for many
 shades."""
-_INKS = 6
+_CLUSTERS = 6
 """Clusters by which the spread of a palette is measured, to choose the blur."""
 _STEPS = 12
 """Iterations at each of the larger blurs that lead to the final one."""
-_APART = 0.09
+_HUE_PENALTY = 0.09
 """Squared distance added between sky blue or skin on one side and leaf green on the other."""
 _SKY, _SKIN, _LEAF = (-1.95, 0.9), (0.85, 0.5), (2.45, 0.8)
 """Hue in Oklab and half the width of its range, in radians."""
@@ -61,15 +61,15 @@ class Transport:
         return mapped
 
 
-def transport_between(source: Sequence[Tensor], target: Sequence[Tensor], seed: int = 0) -> Transport:
+def fit_transport_lut(source: Sequence[Tensor], target: Sequence[Tensor], seed: int = 0) -> Transport:
     """The map that brings the colours of some pictures to those of others, as a whole.
 
     Args:
         source, target: sRGB in [0, 1], [1, 3, H, W] each; every picture weighs the same.
     """
-    ours, theirs = _points(source, seed), _points(target, seed + 1)
-    blur = min(max(0.8 * _spread(theirs[:, :3]), _BLUR[0]), _BLUR[1]) ** 2
-    height = _potential(_costs(ours, theirs), blur)
+    ours, theirs = _sample_points(source, seed), _sample_points(target, seed + 1)
+    blur = min(max(0.8 * _palette_spread(theirs[:, :3]), _BLUR[0]), _BLUR[1]) ** 2
+    height = _sinkhorn(_costs(ours, theirs), blur)
     side = torch.linspace(0, 1, _CELLS)
     blue, green, red = torch.meshgrid(side, side, side, indexing="ij")
     colours = rgb_to_oklab(torch.stack([red, green, blue]).reshape(1, 3, 1, -1))[0, :, 0].T
@@ -92,7 +92,7 @@ def palette_distance(images: Sequence[Tensor], others: Sequence[Tensor]) -> floa
     ranks = torch.linspace(0.005, 0.995, 100)
     sides = []
     for side in (images, others):
-        lab = torch.cat([_colours(image).flatten(1).T for image in side])
+        lab = torch.cat([_downscaled_oklab(image).flatten(1).T for image in side])
         if len(lab) > 100_000:
             lab = lab[:: len(lab) // 100_000 + 1]
         along = np.sort((lab @ directions).T.contiguous().numpy())  # torch alone takes four times as long
@@ -100,11 +100,11 @@ def palette_distance(images: Sequence[Tensor], others: Sequence[Tensor]) -> floa
     return float((sides[0] - sides[1]).abs().mean())
 
 
-def _points(images: Sequence[Tensor], seed: int) -> Tensor:
+def _sample_points(images: Sequence[Tensor], seed: int) -> Tensor:
     """Some colours of pictures with their heights, [P, 4]."""
     random, found = torch.Generator().manual_seed(seed), []
     for image in images:
-        lab = _colours(image.clamp(0, 1))
+        lab = _downscaled_oklab(image.clamp(0, 1))
         down = torch.linspace(-0.5, 0.5, lab.shape[1])[:, None].expand(lab.shape[1:]) * _HEIGHT
         flat = torch.cat([lab, down[None]]).flatten(1).T
         count = -(-_POINTS // len(images))
@@ -112,7 +112,7 @@ def _points(images: Sequence[Tensor], seed: int) -> Tensor:
     return torch.cat(found)
 
 
-def _colours(image: Tensor) -> Tensor:
+def _downscaled_oklab(image: Tensor) -> Tensor:
     """Oklab pixels of a small copy, [3, h, w], on the host."""
     scale = _SIDE / max(image.shape[-2:])
     if scale < 1:
@@ -124,11 +124,11 @@ def _colours(image: Tensor) -> Tensor:
 
 def _costs(ours: Tensor, theirs: Tensor) -> Tensor:
     """Squared distances, with more between what shouldn't meet, [P, Q]."""
-    guarded = (_like(ours, *_SKY) + _like(ours, *_SKIN)).clamp(max=1)
-    return torch.cdist(ours, theirs).square() + _APART * guarded[:, None] * _like(theirs, *_LEAF)
+    guarded = (_hue_weight(ours, *_SKY) + _hue_weight(ours, *_SKIN)).clamp(max=1)
+    return torch.cdist(ours, theirs).square() + _HUE_PENALTY * guarded[:, None] * _hue_weight(theirs, *_LEAF)
 
 
-def _like(points: Tensor, hue: float, width: float) -> Tensor:
+def _hue_weight(points: Tensor, hue: float, width: float) -> Tensor:
     """How much colours are of a hue, 0..1."""
     a, b = points[:, 1], points[:, 2]
     apart = torch.atan2(b, a) - hue
@@ -136,7 +136,7 @@ def _like(points: Tensor, hue: float, width: float) -> Tensor:
     return (2 - 2 * apart / width).clamp(0, 1) * (torch.hypot(a, b) / 0.05).clamp(0, 1)
 
 
-def _potential(costs: Tensor, blur: float) -> Tensor:
+def _sinkhorn(costs: Tensor, blur: float) -> Tensor:
     """The height of each target at which all are used alike (Sinkhorn's iterations, in logarithms), [Q]."""
     ours, theirs = (math.log(side) for side in costs.shape)
     height = torch.zeros(costs.shape[1])
@@ -148,9 +148,9 @@ def _potential(costs: Tensor, blur: float) -> Tensor:
     return height
 
 
-def _spread(colours: Tensor) -> float:
+def _palette_spread(colours: Tensor) -> float:
     """Mean distance of colours from the nearest of a few inks (Lloyd's algorithm)."""
-    inks = colours[:: max(1, len(colours) // _INKS)][:_INKS].clone()
+    inks = colours[:: max(1, len(colours) // _CLUSTERS)][:_CLUSTERS].clone()
     for _ in range(8):
         nearest = torch.cdist(colours, inks).argmin(1)
         for number in range(len(inks)):

@@ -9,7 +9,7 @@ from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError
 from scenivid.weights.catalogue import VGG19
-from scenivid.weights.published import load_published
+from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state
 
 TAPS = {"conv1_2": 2, "conv2_2": 7, "conv3_4": 16, "conv4_4": 25}

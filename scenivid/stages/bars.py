@@ -9,13 +9,13 @@ import cv2
 import numpy as np
 
 from scenivid.imaging import colour
-from scenivid.imaging.letterbox import Bars, Light, light_of
+from scenivid.imaging.letterbox import Bars, LumaSampler, rgb_luma_sampler
 from scenivid.pixels import Clip, Pixels, StoredClip
-from scenivid.stages.formats import as_wanted
+from scenivid.stages.formats import convert_format
 
 
 @dataclass(frozen=True, eq=False)
-class Barred:
+class Letterboxed:
     """A frame that has bars."""
 
     source: Clip | StoredClip
@@ -27,21 +27,21 @@ class Barred:
         """The same frame with its picture mirrored into the bars."""
         source = self.source
         if isinstance(source, StoredClip):
-            luma = mirrored(source.luma, self.bars, source.luma.shape[1:])
-            chroma = mirrored(source.chroma[0], self.bars, source.luma.shape[1:])[None]
+            luma = mirror_into_bars(source.luma, self.bars, source.luma.shape[1:])
+            chroma = mirror_into_bars(source.chroma[0], self.bars, source.luma.shape[1:])[None]
             return replace(source, luma=luma, chroma=chroma)
-        pixels = mirrored(source.array[0], self.bars, source.array.shape[2:])[None]
+        pixels = mirror_into_bars(source.array[0], self.bars, source.array.shape[2:])[None]
         return Clip(pixels, source.pts, source.durations, source.opacity)
 
 
-def mirrored(planes: Pixels, bars: Bars, size: tuple[int, ...]) -> Pixels:
+def mirror_into_bars(planes: Pixels, bars: Bars, size: tuple[int, ...]) -> Pixels:
     """Planes of a frame, [C, h, w], with the picture mirrored into the bars.
 
     Args:
         size: height and width that the bars are given for; the planes may have another.
     """
     height, width = planes.shape[1:]
-    rows, columns = bars.picture((size[0], size[1]), (height, width))
+    rows, columns = bars.content((size[0], size[1]), (height, width))
     around = rows.start, height - rows.stop, columns.start, width - columns.stop
     out = np.empty(planes.shape, planes.dtype)
     for plane, place in zip(planes, out, strict=True):
@@ -49,7 +49,7 @@ def mirrored(planes: Pixels, bars: Bars, size: tuple[int, ...]) -> Pixels:
     return out
 
 
-def with_bars(made: Clip | StoredClip, barred: Sequence[Barred | None]) -> Clip | StoredClip:
+def restore_bars(made: Clip | StoredClip, barred: Sequence[Letterboxed | None]) -> Clip | StoredClip:
     """Finished frames with the bars that their sources have.
 
     Args:
@@ -60,14 +60,14 @@ def with_bars(made: Clip | StoredClip, barred: Sequence[Barred | None]) -> Clip 
     if isinstance(made, StoredClip):
         (one,) = barred
         assert one is not None
-        source = as_wanted(one.source, None, made.layout)
+        source = convert_format(one.source, None, made.layout)
         assert isinstance(source, StoredClip)
         luma = _framed(made.luma, source.luma, one.bars)
         return replace(made, luma=luma, chroma=_framed(made.chroma, source.chroma, one.bars, 2))
     pixels = made.array.copy()
     for frame, one in zip(pixels, barred, strict=True):
         if one is not None:
-            source = as_wanted(one.source, frame.dtype.type, None)
+            source = convert_format(one.source, frame.dtype.type, None)
             assert isinstance(source, Clip)
             frame[:] = _framed(frame, source.array[0], one.bars)
     return Clip(pixels, made.pts, made.durations, made.opacity)
@@ -86,10 +86,10 @@ def _framed(made: Pixels, source: Pixels, bars: Bars, shrunk: int = 1) -> Pixels
     return framed
 
 
-def light_in(clip: Clip | StoredClip) -> Light:
+def clip_luma(clip: Clip | StoredClip) -> LumaSampler:
     """The luma of a clip's only frame."""
     if isinstance(clip, Clip):
-        return light_of(clip.array[0])
+        return rgb_luma_sampler(clip.array[0])
     luma, (held, _) = clip.luma[0], colour.levels(clip.layout.full_range)
     scale = 255 / held.scale
 
@@ -98,4 +98,4 @@ def light_in(clip: Clip | StoredClip) -> Light:
             cv2.convertScaleAbs(luma[rows, columns], alpha=scale, beta=-held.offset * scale), np.uint8
         )
 
-    return Light((luma.shape[0], luma.shape[1]), part)
+    return LumaSampler((luma.shape[0], luma.shape[1]), part)

@@ -12,8 +12,8 @@ from torch import Tensor
 from scenivid.motion.consistency import Motion
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
-from scenivid.stages.bars import Barred, light_in
-from scenivid.stages.shots import Edges, Seen, Shots, mark_of
+from scenivid.stages.bars import Letterboxed, clip_luma
+from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,8 +24,8 @@ class Batch:
     """RGB."""
     number: int
     """Number of the first frame, counted from 0."""
-    edges: Edges = Edges()
-    barred: tuple[Barred | None, ...] = ()
+    segment: SegmentEdges = SegmentEdges()
+    letterboxed: tuple[Letterboxed | None, ...] = ()
     """For each frame, itself if it has bars; `source` is then without."""
     full: Tensor | None = None
     """Source pixels on the device, integers, [T, 3, H, W]."""
@@ -58,7 +58,7 @@ class Batch:
                 yield self.motion.assumed
 
 
-def batches(clips: Iterable[Clip], first: int, size: int, shots: Shots) -> Generator[Batch, None, None]:
+def batches(clips: Iterable[Clip], first: int, size: int, shots: ShotTracker) -> Generator[Batch, None, None]:
     """Batches of `size` frames, counted from the beginning of each piece.
 
     So the batches don't depend on where a run was resumed.
@@ -67,10 +67,10 @@ def batches(clips: Iterable[Clip], first: int, size: int, shots: Shots) -> Gener
     for clip in clips:
         for index in range(len(clip)):
             frame = clip.part(index, index + 1)
-            seen = shots.look(thumbnail(frame.array[0]), light_in(frame))
+            seen = shots.look(thumbnail(frame.array[0]), clip_luma(frame))
             if seen.begins and row.cuts:
                 yield row.taken()
-            row.add(clip, index, seen, shots.edges(0, seen))
+            row.add(clip, index, seen, shots.segment(0, seen))
             if seen.full or len(row.cuts) == size:
                 yield row.taken()
     if row.cuts:
@@ -82,15 +82,15 @@ class _Row:
 
     def __init__(self, number: int) -> None:
         self.cuts: list[bool] = []
-        self._number, self._edges = number, Edges()
+        self._number, self._edges = number, SegmentEdges()
         self._held: list[tuple[Clip, int, int]] = []
-        self._barred: list[Barred | None] = []
+        self._barred: list[Letterboxed | None] = []
 
-    def add(self, clip: Clip, index: int, seen: Seen, edges: Edges) -> None:
+    def add(self, clip: Clip, index: int, seen: ShotStatus, edges: SegmentEdges) -> None:
         opening = self._edges if self.cuts else edges
         self._edges = replace(edges, begins=opening.begins, before=opening.before)
         self.cuts.append(seen.cut)
-        self._barred.append(Barred(clip.part(index, index + 1), seen.bars) if seen.bars else None)
+        self._barred.append(Letterboxed(clip.part(index, index + 1), seen.bars) if seen.bars else None)
         last, begin, end = self._held[-1] if self._held else (None, 0, 0)
         if last is clip and end == index:
             self._held[-1] = (clip, begin, index + 1)
@@ -99,7 +99,7 @@ class _Row:
 
     def taken(self) -> Batch:
         source = _joined([clip.part(begin, end) for clip, begin, end in self._held])
-        edges, barred = replace(self._edges, mark=mark_of(source)), tuple(self._barred)
+        edges, barred = replace(self._edges, mark=frame_checksum(source)), tuple(self._barred)
         if any(barred):
             frames = [one.picture if one else source.part(i, i + 1) for i, one in enumerate(barred)]
             source = _joined([rgb_of(frame) for frame in frames])

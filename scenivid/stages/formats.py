@@ -5,20 +5,22 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging import colour
-from scenivid.pixels import Clip, Depth, Layout, StoredClip, of_depth
+from scenivid.pixels import Clip, Depth, Layout, StoredClip, convert_depth
 from scenivid.stages.plan import finished
 
 
-def as_wanted(source: Clip | StoredClip, depth: Depth | None, stored: Layout | None) -> Clip | StoredClip:
+def convert_format(
+    source: Clip | StoredClip, depth: Depth | None, stored: Layout | None
+) -> Clip | StoredClip:
     """The source itself, in the bit depth and layout of the result."""
     if isinstance(source, StoredClip):
-        return source if stored is None else with_layout(source, stored)
+        return source if stored is None else convert_layout(source, stored)
     if depth is None or source.array.dtype == depth:
         return source
-    return finished(source, of_depth(source.array, depth), depth)
+    return finished(source, convert_depth(source.array, depth), depth)
 
 
-def with_layout(clip: StoredClip, layout: Layout) -> StoredClip:
+def convert_layout(clip: StoredClip, layout: Layout) -> StoredClip:
     """The same picture with another colour matrix or range."""
     if clip.layout == layout:
         return clip

@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.planes import PlaneMotion, Planes
-from scenivid.pixels import Clip, Picture, StoredClip
-from scenivid.stages.analyse.key_frames import Sought
-from scenivid.stages.bars import Barred
+from scenivid.pixels import Clip, PlanarImage, StoredClip
+from scenivid.stages.analyse.key_frames import FrameChoice
+from scenivid.stages.bars import Letterboxed
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan
-from scenivid.stages.reuse.selection import Update
-from scenivid.stages.shots import Edges
+from scenivid.stages.reuse.selection import TileUpdate
+from scenivid.stages.shots import SegmentEdges
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,10 +24,10 @@ class Frame:
     """A clip of one frame, as it was read."""
     number: int
     """The frame's number, counted from 0."""
-    edges: Edges = Edges()
-    barred: tuple[Barred, ...] = ()
+    segment: SegmentEdges = SegmentEdges()
+    letterboxed: tuple[Letterboxed, ...] = ()
     """The frame itself, if it has bars; `source` is then without."""
-    rgb: Picture | None = None
+    rgb: PlanarImage | None = None
     """The source at the painting size, [3, h, w]."""
     planes: Planes | None = None
     """`rgb` as planes, by the colour matrix of the result."""
@@ -36,18 +36,18 @@ class Frame:
     cut: bool = False
     motion: PlaneMotion | None = None
     """Motion since the last painted frame."""
-    sought: Sought | None = None
+    sought: FrameChoice | None = None
     """Tells whether this frame is painted; None where all are."""
     kept: bool = False
     """Whether the style failed, so that the source is the result."""
-    painted: Picture | None = None
+    painted: PlanarImage | None = None
     """The painting, [3, h, w], or four channels with a line field; at first what `Fetch` read, if
     anything."""
     styled: Planes | None = None
     """The painting as planes, from painters that return no picture."""
     steadied: Planes | None = None
     """The painting after `Deflicker`, as planes; None without that stage."""
-    update: Update | None = None
+    update: TileUpdate | None = None
     """Where the model runs if results are reused; None at a cut, and for a repeat of the previous frame."""
     patches: tuple[Planes, ...] = ()
     """The model's output for the regions of `update`, or for the whole frame."""
@@ -55,7 +55,7 @@ class Frame:
     """The frame as it is written, from `Finish` on."""
 
     @property
-    def between(self) -> bool:
+    def skipped(self) -> bool:
         """Whether the frame isn't painted itself, but taken from its painted neighbours."""
         return self.sought is not None and not self.sought.key
 
@@ -70,10 +70,10 @@ def planes_of(frame: Frame, plan: Plan) -> Planes:
     if frame.styled is not None:
         return frame.styled
     assert frame.painted is not None
-    return as_planes(frame.painted, matrix_of(plan), whole=plan.stored is None)
+    return rgb_to_planes(frame.painted, matrix_of(plan), whole=plan.stored is None)
 
 
-def as_planes(painted: Picture, matrix: colour.Matrix, whole: bool = False) -> Planes:
+def rgb_to_planes(painted: PlanarImage, matrix: colour.Matrix, whole: bool = False) -> Planes:
     """[3 or 4, h, w] as planes, chroma `whole` or at half size; its fourth channel is a line, not copied."""
     luma, chroma = colour.to_planes(painted[:3], matrix, whole)
     return Planes(luma, chroma, painted[3] if len(painted) > 3 else None)
@@ -82,5 +82,7 @@ def as_planes(painted: Picture, matrix: colour.Matrix, whole: bool = False) -> P
 def with_state(frame: Frame, stage: Stage) -> Frame:
     """The frame with the stage's state added, if that is to be saved."""
     return (
-        replace(frame, edges=frame.edges.with_state(stage.name, stage.state)) if frame.edges.ends else frame
+        replace(frame, segment=frame.segment.with_state(stage.name, stage.state))
+        if frame.segment.ends
+        else frame
     )

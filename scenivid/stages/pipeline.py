@@ -16,13 +16,13 @@ from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, Protocol, runtime_checkable
 
-from scenivid.machine.ahead import ReadAhead
+from scenivid.machine.read_ahead import ReadAhead
 
 STAGES = ("decode", "analyse", "stylize", "deflicker", "finish", "encode")
 FORMER_NAMES = {"analyse": "flow", "stylize": "translate", "deflicker": "steady", "interpolate": "between"}
 """Stage names of earlier releases, which stored states and the `stages` key of reports use."""
 CURRENT_NAMES = {former: name for name, former in FORMER_NAMES.items()}
-DEPTH = 2
+QUEUE_DEPTH = 2
 """Parts that may wait between two stages: enough to overlap, small enough to bound memory."""
 
 _QUICK = 4
@@ -52,7 +52,7 @@ class Stage(Protocol):
 
 
 @runtime_checkable
-class Holding(Stage, Protocol):
+class BufferingStage(Stage, Protocol):
     """A stage that may hold parts back until others have come, and gives those that can go on as a list."""
 
     def rest(self) -> list[Any]:
@@ -60,7 +60,7 @@ class Holding(Stage, Protocol):
 
 
 @runtime_checkable
-class Closing(Protocol):
+class Closeable(Protocol):
     """A stage that opens files while parts pass."""
 
     def close(self) -> None:
@@ -107,7 +107,7 @@ def running(
     watch: Stopwatch,
     *,
     serial: bool = False,
-    depth: int = DEPTH,
+    depth: int = QUEUE_DEPTH,
     wrap: Wrap | None = None,
     at_once: int | None = None,
 ) -> Iterator[Iterator[Any]]:
@@ -132,7 +132,7 @@ def running(
             work = stage if wrap is None else wrap(stage)
             timed = _timed(work, stage.name, watch, turns)
             through = _through(results, timed, 1 if serial else stage.workers)
-            if isinstance(stage, Holding):
+            if isinstance(stage, BufferingStage):
                 rest = _timed(_rest, stage.name, watch, turns)
                 through = _one_by_one(through, partial(rest, stage))
             if serial:
@@ -149,7 +149,7 @@ def running(
         if serial:
             _close(results)
         for stage in stages:
-            if isinstance(stage, Closing):
+            if isinstance(stage, Closeable):
                 stage.close()
 
 
@@ -172,7 +172,7 @@ def _through(parts: Iterator[Any], work: Callable[[Any], Any], workers: int) -> 
         _close(parts)
 
 
-def _rest(stage: Holding) -> list[Any]:
+def _rest(stage: BufferingStage) -> list[Any]:
     return stage.rest()
 
 

@@ -8,16 +8,16 @@ from fractions import Fraction
 
 from scenivid.errors import InputError
 from scenivid.motion.dis import Effort
-from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, of_depth
-from scenivid.stages.reuse.tiles import Grid
-from scenivid.stages.shots import Shots
+from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, convert_depth
+from scenivid.stages.reuse.tiles import TileGrid
+from scenivid.stages.shots import ShotTracker
 
 
 @dataclass(frozen=True)
 class Reuse:
     """How results of earlier frames are reused; see `stages.reuse`."""
 
-    grid: Grid
+    grid: TileGrid
     tolerance: float
     """Root mean square error of a tile, in [0, 1], at which the model runs on it."""
     effort: Effort
@@ -47,7 +47,7 @@ class Plan:
     """Frames that may be painted at once."""
     guard: bool = False
     """Whether the source replaces wrong paintings (`stages.stylize.guard`)."""
-    shots: Shots = field(default_factory=Shots)
+    shots: ShotTracker = field(default_factory=ShotTracker)
     """Finds where shots and pieces begin; not shared with other runs."""
     key_frames: int = 1
     """Distance from one painted frame to the next, at most."""
@@ -61,7 +61,7 @@ class Plan:
 
 def finished(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:
     """The source's clip with finished pixels, its opacity brought to their bit depth."""
-    opacity = None if clip.opacity is None else of_depth(clip.opacity, depth)
+    opacity = None if clip.opacity is None else convert_depth(clip.opacity, depth)
     return Clip(pixels, clip.pts, clip.durations, opacity)
 
 

@@ -14,21 +14,21 @@ from typing import Any
 
 from numpy.typing import NDArray
 
-from scenivid.imaging.letterbox import Bars, Light, Watched
+from scenivid.imaging.letterbox import BarDetector, Bars, LumaSampler
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.analyse.cuts import CutDetector, Image
+from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector
 
 State = Mapping[str, NDArray[Any]]
 States = tuple[tuple[str, object], ...]
 """The state of each stage, by the stage's name."""
-NAME = "shots"
-"""Name of a run's `Shots` in `States`."""
+TRACKER_NAME = "shots"
+"""Name of a run's `ShotTracker` in `States`."""
 _ROWS = 8
 """Every so many rows of the luma go into the checksum: enough to notice another decoding, at little cost."""
 
 
 @dataclass(frozen=True)
-class Pieces:
+class SegmentLengths:
     """How long pieces are, in frames."""
 
     most: int
@@ -38,27 +38,27 @@ class Pieces:
 
 
 @dataclass(frozen=True, eq=False)
-class Seen:
+class ShotStatus:
     """Whether a shot or a piece begins or ends with a frame."""
 
     cut: bool
     """The frame begins a shot."""
     begins: bool
     """The frame begins a piece."""
-    full: bool
-    """The frame's piece has reached `Pieces.most`: the next frame begins another."""
+    is_full: bool
+    """The frame's piece has reached `SegmentLengths.most`: the next frame begins another."""
     before: State | None = None
-    """`Shots.state` before this frame, if a piece begins with it and nothing else is remembered there."""
+    """`ShotTracker.state` before this frame, if a piece begins with it and nothing else is remembered there."""
     bars: Bars = Bars()
     """What of the frame is no part of its picture."""
 
 
 @dataclass(frozen=True, eq=False)
-class Edges:
+class SegmentEdges:
     """Where pieces begin and end in a part of the film, and the state to save there."""
 
     mark: int = 0
-    """Checksum of the part's last source frame; see `mark_of`."""
+    """Checksum of the part's last source frame; see `frame_checksum`."""
     begins: bool = False
     """A piece begins with its first frame."""
     before: States = ()
@@ -68,33 +68,33 @@ class Edges:
     after: States = ()
     """State of the stages after the part."""
 
-    def with_state(self, name: str, state: Callable[[], object]) -> Edges:
+    def with_state(self, name: str, state: Callable[[], object]) -> SegmentEdges:
         """These edges with the state of the stage `name` added, if it is to be saved."""
         return replace(self, after=(*self.after, (name, state()))) if self.ends else self
 
 
-class Shots:
+class ShotTracker:
     """Finds the frames with which shots and pieces begin; takes every frame in order."""
 
-    def __init__(self, pieces: Pieces | None = None) -> None:
+    def __init__(self, pieces: SegmentLengths | None = None) -> None:
         """`pieces`: None for one that never ends."""
         self._pieces, self._count = pieces, 0
         self._cuts = CutDetector()
-        self._bars: Watched | None = Watched()
+        self._bars: BarDetector | None = BarDetector()
 
-    def look(self, small: Image, light: Light) -> Seen:
+    def look(self, small: BgrThumbnail, light: LumaSampler) -> ShotStatus:
         """The next frame, small as `CutDetector.is_cut` wants it, and its luma."""
         long_enough = self._pieces is not None and self._count >= (self._pieces.least or self._pieces.most)
         before = self.state() if long_enough else None
-        seen = self._seen(self._cuts.is_cut(small), before)
+        seen = self._advance(self._cuts.is_cut(small), before)
         if self._bars is None:
             return seen
         self._bars = self._bars.after(light, seen.cut)
         return replace(seen, bars=self._bars.bars)
 
-    def pass_by(self) -> Seen:
+    def pass_by(self) -> ShotStatus:
         """The next frame, where shots make no difference."""
-        return self._seen(True, {}, False)
+        return self._advance(True, {}, False)
 
     def state(self) -> State:
         """The state at the beginning of a piece."""
@@ -104,26 +104,28 @@ class Shots:
     def restore(self, state: State) -> None:
         """Begin a piece with what `state` returned."""
         self._cuts.restore(state)
-        self._bars = Watched()
+        self._bars = BarDetector()
         if state:  # runs that earlier versions began paint their bars to the end
-            self._bars = Watched.of_array(state["bars"]) if "bars" in state else None
+            self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
         self._count = 0
 
-    def edges(self, mark: int, seen: Seen) -> Edges:
+    def segment(self, mark: int, seen: ShotStatus) -> SegmentEdges:
         """The edges of a part that is one frame, `seen` last."""
-        before = ((NAME, seen.before),) if seen.before is not None else ()
-        return Edges(mark, seen.begins, before, seen.full, ((NAME, self.state()),) if seen.full else ())
+        before = ((TRACKER_NAME, seen.before),) if seen.before is not None else ()
+        return SegmentEdges(
+            mark, seen.begins, before, seen.is_full, ((TRACKER_NAME, self.state()),) if seen.is_full else ()
+        )
 
-    def _seen(self, afresh: bool, before: State | None, may_end: bool = True) -> Seen:
+    def _advance(self, afresh: bool, before: State | None, may_end: bool = True) -> ShotStatus:
         pieces = self._pieces
         if pieces is None:
-            return Seen(afresh, False, False)
+            return ShotStatus(afresh, False, False)
         begins = self._count >= pieces.most or (afresh and may_end and 0 < pieces.least <= self._count)
         self._count = 1 if begins else self._count + 1
-        return Seen(afresh, begins, self._count == pieces.most, before if begins and afresh else None)
+        return ShotStatus(afresh, begins, self._count == pieces.most, before if begins and afresh else None)
 
 
-def mark_of(clip: Clip | StoredClip) -> int:
+def frame_checksum(clip: Clip | StoredClip) -> int:
     """Checksum of the last frame of `clip`, over some of its rows: shows if it decodes otherwise next
     time."""
     plane = clip.luma[-1] if isinstance(clip, StoredClip) else clip.array[-1, 1]

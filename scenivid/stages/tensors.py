@@ -1,6 +1,6 @@
 """The way of frames on CUDA: some at once, as float tensors on the device, each stage on a stream of its own.
 
-The same stages as in `planes`, for whole RGB tensors and with the reference formulas of `steady`.
+The same stages as in `planes`, for whole RGB tensors and with the reference formulas of `deflicker`.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from scenivid.imaging.tensors import resize_area
 from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.pixels import luma, to_float, to_pixels
-from scenivid.stages.bars import mirrored
+from scenivid.stages.bars import mirror_into_bars
 from scenivid.stages.batches import Batch, rgb_of
-from scenivid.stages.deflicker.tensors import Memory, steady
-from scenivid.stages.finish.tensors import at_painting_size, finish
+from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
+from scenivid.stages.finish.tensors import downscale, finish
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plan import Plan, failed, finished
 from scenivid.stages.stylize.fetch import Paintings
-from scenivid.stages.stylize.guard import Watched, mask_at, watch
-from scenivid.stages.stylize.regions import looked_at
+from scenivid.stages.stylize.guard import GuardState, mask_at, update_guard
+from scenivid.stages.stylize.regions import comparison_size
 from scenivid.styles.interface import StyleState, Stylizer
 
 
@@ -44,7 +44,7 @@ class Analyse:
             pixels = pixels.pin_memory().to(self._device, non_blocking=True)
         elif self._device.type != "cpu":
             pixels = pixels.to(self._device)
-        small = at_painting_size(pixels, self._plan.small)
+        small = downscale(pixels, self._plan.small)
         motion = None
         if self._plan.consistency > 0:
             previous = torch.cat([small[:1] if self._last is None else self._last, small[:-1]])
@@ -72,8 +72,8 @@ class Fetch:
         frames = []
         for index, (pts, cut) in enumerate(zip(batch.source.pts, batch.cuts, strict=True)):
             painted = self._paintings.picture(batch.number + index, pts, self._plan.small, cut)
-            if (barred := batch.barred[index]) is not None:
-                painted = mirrored(painted, barred.bars, self._plan.size)
+            if (barred := batch.letterboxed[index]) is not None:
+                painted = mirror_into_bars(painted, barred.bars, self._plan.size)
             frames.append(torch.from_numpy(painted))
         return _with_state(replace(batch, styled=torch.stack(frames).to(batch.rgb.device)), self)
 
@@ -134,14 +134,14 @@ class Watch:
     name, workers = "guard", 1
 
     def __init__(self) -> None:
-        self._watched: Watched | None = None
+        self._watched: GuardState | None = None
 
     @torch.inference_mode()
     def __call__(self, batch: Batch) -> Batch:
         assert batch.rgb is not None and batch.styled is not None
         size, device = (batch.rgb.shape[-2], batch.rgb.shape[-1]), batch.rgb.device
         both = torch.cat([batch.rgb.float(), batch.styled[:, :3].float()])
-        small = resize_area(both, looked_at(size))
+        small = resize_area(both, comparison_size(size))
         sources, paintings = small.cpu().numpy().reshape(2, len(batch.rgb), *small.shape[1:])
         frames = []
         for index, cut in enumerate(batch.cuts):
@@ -150,7 +150,7 @@ class Watch:
                 self._watched = None if cut else self._watched
             else:
                 before = None if cut else self._watched
-                self._watched = watch(sources[index], paintings[index], before)
+                self._watched = update_guard(sources[index], paintings[index], before)
                 mask = mask_at(self._watched, size)
                 if mask is not None:
                     share = torch.from_numpy(mask).to(device)
@@ -163,7 +163,7 @@ class Watch:
     def state(self) -> object:
         return self._watched
 
-    def restore(self, state: Watched | None) -> None:
+    def restore(self, state: GuardState | None) -> None:
         self._watched = state
 
 
@@ -174,7 +174,7 @@ class Deflicker:
 
     def __init__(self, plan: Plan) -> None:
         self._consistency = plan.consistency
-        self._memory: Memory | None = None
+        self._memory: DeflickerState | None = None
 
     @torch.inference_mode()
     def __call__(self, batch: Batch) -> Batch:
@@ -188,14 +188,16 @@ class Deflicker:
                 continue
             memory = None if cut else self._memory
             motion = batch.motion.at(index)
-            frame, self._memory = steady(batch.rgb[one], batch.styled[one], memory, motion, self._consistency)
+            frame, self._memory = deflicker(
+                batch.rgb[one], batch.styled[one], memory, motion, self._consistency
+            )
             frames.append(frame)
         return _with_state(replace(batch, styled=torch.cat(frames)), self)
 
     def state(self) -> object:
         return self._memory
 
-    def restore(self, state: Memory | None) -> None:
+    def restore(self, state: DeflickerState | None) -> None:
         self._memory = state
 
 
@@ -233,8 +235,8 @@ class Finish:
         result = Batch(
             batch.source,
             batch.number,
-            batch.edges,
-            batch.barred,
+            batch.segment,
+            batch.letterboxed,
             cuts=batch.cuts,
             motion=batch.motion,
             result=done,
@@ -250,5 +252,7 @@ class Finish:
 
 def _with_state(batch: Batch, stage: Stage) -> Batch:
     return (
-        replace(batch, edges=batch.edges.with_state(stage.name, stage.state)) if batch.edges.ends else batch
+        replace(batch, segment=batch.segment.with_state(stage.name, stage.state))
+        if batch.segment.ends
+        else batch
     )

@@ -18,15 +18,15 @@ KEY = "scenivid"
 """Key of the card in the file's header."""
 VERSION = 1
 """Version of the card that is written; cards of newer versions are refused."""
-_LONGEST_HEADER = 100_000_000
+_MAX_HEADER_BYTES = 100_000_000
 """Bytes of a header, at most: the limit of the safetensors library."""
-_LONGEST_CARD = 1 << 20
+_MAX_CARD_CHARS = 1 << 20
 """Characters of a card, at most: a longer one is damaged."""
-NEARLY = 1.1
+RESIZE_THRESHOLD = 1.1
 """Ratio of a frame's size to the painting size up to which the frame is painted at its own size."""
-GENTLEST = 0.25
+MIN_MODEL_STRENGTH = 0.25
 """Least strength at which a network with a dial is run; below, its picture is blended with the source."""
-PAINTED_AT = 540
+DEFAULT_INFERENCE_SIZE = 540
 """Shorter side, in pixels, of the pictures that styles learnt from, where their card says nothing."""
 UNKNOWN_LICENCE = "unknown: ask the owners of the training pictures"
 
@@ -66,7 +66,7 @@ class ModelCard:
             raise ConfigError(f"a style's ink must be between 0 and 1, got {self.ink}")
 
 
-_KINDS: dict[str, Any] = {
+_FIELD_TYPES: dict[str, Any] = {
     **dict.fromkeys(("name", "architecture", "description", "licence", "recipe", "limits", "notes"), str),
     "params": Mapping,
     "figures": Mapping,
@@ -81,7 +81,7 @@ def read_card(path: Path | str) -> ModelCard:
         CheckpointError: The file is missing, damaged, or not one of ours.
     """
     path = Path(path)
-    check_kind(path)
+    check_safetensors(path)
     try:
         with safe_open(str(path), framework="np") as file:
             metadata = file.metadata() or {}
@@ -95,12 +95,12 @@ def read_card(path: Path | str) -> ModelCard:
     return _parse_card(path, metadata[KEY])
 
 
-def header_of(card: ModelCard) -> dict[str, str]:
+def card_metadata(card: ModelCard) -> dict[str, str]:
     """The metadata of a safetensors file that has this card."""
     return {"format": "pt", KEY: json.dumps({"version": VERSION, **asdict(card)}, ensure_ascii=False)}
 
 
-def check_kind(path: Path) -> None:
+def check_safetensors(path: Path) -> None:
     """Tell safetensors from what people pass by mistake, by the first bytes.
 
     Raises:
@@ -119,8 +119,10 @@ def check_kind(path: Path) -> None:
             f"{path} is a pickled torch file; convert it to safetensors with `scenivid styles import {path}`"
         )
     length = int.from_bytes(head[:8], "little")
-    if size < 10 or head[8:9] != b"{" or length > _LONGEST_HEADER:
-        raise CheckpointError(f"{path} {_mistaken_for(path) or f'is not a safetensors file ({size} bytes)'}")
+    if size < 10 or head[8:9] != b"{" or length > _MAX_HEADER_BYTES:
+        raise CheckpointError(
+            f"{path} {_wrong_file_advice(path) or f'is not a safetensors file ({size} bytes)'}"
+        )
     if size < 8 + length:
         raise CheckpointError(f"{path} is incomplete ({size} bytes); copy or download it again")
 
@@ -134,7 +136,7 @@ def is_pickle(head: bytes) -> bool:
     return head[:4] == b"PK\x03\x04" or (pickled and head[8:9] != b"{")
 
 
-def _mistaken_for(path: Path) -> str | None:
+def _wrong_file_advice(path: Path) -> str | None:
     """What a file is that was passed in place of a style, and what to do; None if it is named as weights."""
     suffix = path.suffix.lower()
     if suffix in (".safetensors", ".pth", ".pt", ".ckpt", ".bin"):
@@ -154,7 +156,7 @@ def _mistaken_for(path: Path) -> str | None:
 
 
 def _parse_card(path: Path, text: str) -> ModelCard:
-    if len(text) > _LONGEST_CARD:
+    if len(text) > _MAX_CARD_CHARS:
         raise CheckpointError(f"{path} has a damaged model card ({len(text)} characters)")
     try:
         values = json.loads(text)
@@ -168,7 +170,7 @@ def _parse_card(path: Path, text: str) -> ModelCard:
         json.dumps(asdict(card))  # nested too deep for other uses
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError, ConfigError) as exc:
         raise CheckpointError(f"{path} has a damaged model card ({exc})") from exc
-    wrong = [name for name, kind in _KINDS.items() if not isinstance(getattr(card, name), kind)]
+    wrong = [name for name, kind in _FIELD_TYPES.items() if not isinstance(getattr(card, name), kind)]
     wrong += [] if all(isinstance(line, str) for line in card.data) else ["data"]
     if wrong:
         raise CheckpointError(f"{path} has a damaged model card ({', '.join(wrong)} of the wrong type)")

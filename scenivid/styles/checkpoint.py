@@ -15,17 +15,24 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.atomic import whole
-from scenivid.styles.card import UNKNOWN_LICENCE, ModelCard, check_kind, header_of, is_pickle, read_card
+from scenivid.machine.atomic import atomic_write
+from scenivid.styles.card import (
+    UNKNOWN_LICENCE,
+    ModelCard,
+    card_metadata,
+    check_safetensors,
+    is_pickle,
+    read_card,
+)
 from scenivid.styles.families import families, family_of
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 
-_WIDEST, _DEEPEST, _LONGEST_LIST = 4096, 256, 64
+_MAX_CHANNELS, _MAX_LAYERS, _MAX_LIST_LENGTH = 4096, 256, 64
 """Largest numbers of channels and layers, and longest list, in a card's parameters."""
-_GENEROUS, _USUAL_LAYERS = 20, 20
+_MAX_SIZE_RATIO, _FIXED_LAYERS = 20, 20
 """A card whose parameters promise so many times more weights than the file holds is first checked without
 allocating memory; and the layers assumed besides those that the card counts."""
-_SHOWN = 3
+_MAX_NAMES = 3
 """Names listed in a message."""
 
 __all__ = [
@@ -33,7 +40,7 @@ __all__ = [
     "Build",
     "ModelCard",
     "architectures",
-    "check_kind",
+    "check_safetensors",
     "is_pickle",
     "load_checkpoint",
     "load_strictly",
@@ -81,8 +88,8 @@ def save_checkpoint(
 
 def write_tensors(path: Path, tensors: Mapping[str, Tensor], card: ModelCard) -> None:
     """Write a state dict unchanged; see `save_checkpoint`."""
-    blob = save(dict(tensors), metadata=header_of(card))
-    with whole(path) as part:
+    blob = save(dict(tensors), metadata=card_metadata(card))
+    with atomic_write(path) as part:
         part.write_bytes(blob)
 
 
@@ -108,7 +115,7 @@ def read_tensors(path: Path) -> dict[str, Tensor]:
     Raises:
         CheckpointError: The file is missing, damaged or of another kind.
     """
-    check_kind(path)
+    check_safetensors(path)
     try:
         with safe_open(str(path), framework="pt") as file:
             return {key: file.get_tensor(key) for key in file.keys()}  # noqa: SIM118 (not a dict)
@@ -132,7 +139,7 @@ def load_strictly(module: nn.Module, tensors: Mapping[str, Tensor], source: str)
         if key.endswith(".filt") and not torch.allclose(own[key].cpu(), tensors[key].float())
     ]
     if changed:
-        raise CheckpointError(f"{source} was trained with other blur filters ({_some(changed)})")
+        raise CheckpointError(f"{source} was trained with other blur filters ({_abbreviate(changed)})")
     if not all(bool(torch.isfinite(value).all()) for value in tensors.values() if value.is_floating_point()):
         raise CheckpointError(
             f"{source} contains NaN or infinite weights; it was saved from a failed training run"
@@ -149,7 +156,7 @@ def _check_shapes(
         if key in tensors and tensors[key] != list(own[key].shape)
     ]
     problems = [
-        f"{len(keys)} {what} ({_some(keys)})"
+        f"{len(keys)} {what} ({_abbreviate(keys)})"
         for what, keys in (
             ("missing", [key for key in own if key not in tensors]),
             ("unexpected", [key for key in tensors if key not in own]),
@@ -171,16 +178,18 @@ def _build(path: Path, card: ModelCard, build: Build | None) -> nn.Module:
             )
         build = known[card.architecture]
     absurd = [
-        name for name, value in card.params.items() if not _sane(value, _DEEPEST if _deep(name) else _WIDEST)
+        name
+        for name, value in card.params.items()
+        if not _is_plausible(value, _MAX_LAYERS if _counts_layers(name) else _MAX_CHANNELS)
     ]
-    if absurd or len(card.params) > _LONGEST_LIST:
+    if absurd or len(card.params) > _MAX_LIST_LENGTH:
         raise CheckpointError(
-            f"{path}: bad parameters for {card.architecture!r}: implausible values for {_some(absurd)}"
+            f"{path}: bad parameters for {card.architecture!r}: implausible values for {_abbreviate(absurd)}"
         )
     try:
-        shapes = _shapes(path)
-        if _promised(card.params) > _GENEROUS * sum(map(math.prod, shapes.values())):
-            with torch.device("meta"), _Unlearnt():  # takes no memory, whatever the card says
+        shapes = _read_shapes(path)
+        if _estimate_weight_count(card.params) > _MAX_SIZE_RATIO * sum(map(math.prod, shapes.values())):
+            with torch.device("meta"), _SkipNormalInit():  # takes no memory, whatever the card says
                 draft = build(card.params)
             _check_shapes(draft.state_dict(), shapes, str(path), type(draft).__name__)
         return build(card.params)
@@ -188,7 +197,7 @@ def _build(path: Path, card: ModelCard, build: Build | None) -> nn.Module:
         raise CheckpointError(f"{path}: bad parameters for {card.architecture!r}: {exc}") from exc
 
 
-class _Unlearnt(TorchFunctionMode):
+class _SkipNormalInit(TorchFunctionMode):
     """Draws no normal numbers: for tensors without data, torch would load its compiler, in seconds."""
 
     def __torch_function__(
@@ -197,39 +206,41 @@ class _Unlearnt(TorchFunctionMode):
         return args[0] if function is Tensor.normal_ else function(*args, **(kwargs or {}))
 
 
-def _deep(name: str) -> bool:
+def _counts_layers(name: str) -> bool:
     """Whether a parameter counts layers rather than channels."""
     return any(word in name for word in ("block", "layer", "dilation"))
 
 
-def _promised(params: Mapping[str, Any]) -> float:
+def _estimate_weight_count(params: Mapping[str, Any]) -> float:
     """Roughly, how many weights a network with these parameters has."""
     numbers = {
-        name: [item for item in (value if isinstance(value, list | tuple) else [value]) if _number(item)]
+        name: [item for item in (value if isinstance(value, list | tuple) else [value]) if _is_number(item)]
         for name, value in params.items()
     }
-    layers = _USUAL_LAYERS + sum(sum(items) for name, items in numbers.items() if _deep(name))
-    widest = max((max(items) for name, items in numbers.items() if items and not _deep(name)), default=64)
+    layers = _FIXED_LAYERS + sum(sum(items) for name, items in numbers.items() if _counts_layers(name))
+    widest = max(
+        (max(items) for name, items in numbers.items() if items and not _counts_layers(name)), default=64
+    )
     return 9 * float(2 * widest) ** 2 * layers
 
 
-def _number(value: Any) -> bool:
+def _is_number(value: Any) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _sane(value: Any, most: int, depth: int = 0) -> bool:
+def _is_plausible(value: Any, most: int, depth: int = 0) -> bool:
     """Whether a parameter is small enough to be tried: no network of ours comes near these numbers."""
     if isinstance(value, bool | str) or value is None:
         return True
     if isinstance(value, int | float):
         return abs(value) <= most  # false for nan
-    if not isinstance(value, Mapping | list | tuple) or len(value) > _LONGEST_LIST or depth > 3:
+    if not isinstance(value, Mapping | list | tuple) or len(value) > _MAX_LIST_LENGTH or depth > 3:
         return False
     items = value.values() if isinstance(value, Mapping) else value
-    return all(_sane(item, most, depth + 1) for item in items)
+    return all(_is_plausible(item, most, depth + 1) for item in items)
 
 
-def _shapes(path: Path) -> dict[str, list[int]]:
+def _read_shapes(path: Path) -> dict[str, list[int]]:
     try:
         with safe_open(str(path), framework="pt") as file:
             return {key: list(file.get_slice(key).get_shape()) for key in file.keys()}  # noqa: SIM118
@@ -237,6 +248,6 @@ def _shapes(path: Path) -> dict[str, list[int]]:
         raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
 
 
-def _some(names: list[str]) -> str:
-    shown = ", ".join(names[:_SHOWN])
-    return shown if len(names) <= _SHOWN else f"{shown}, …"
+def _abbreviate(names: list[str]) -> str:
+    shown = ", ".join(names[:_MAX_NAMES])
+    return shown if len(names) <= _MAX_NAMES else f"{shown}, …"

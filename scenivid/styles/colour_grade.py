@@ -18,15 +18,15 @@ import numpy as np
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
-from scenivid.styles.colour_table import NODES, Array, tabulate, trilinear
+from scenivid.styles.colour_lut import NODES, Array, bake_lut, trilinear
 from scenivid.styles.pyramid.palette import Palette
-from scenivid.styles.pyramid.shape import Look as Grading
+from scenivid.styles.pyramid.params import GradeFunction as Grading
 from scenivid.styles.style_file import check_keys
-from scenivid.video.cube import Table, read_cube
+from scenivid.video.cube import CubeFile, read_cube
 
 HUE_NAMES = ("rose", "skin", "sand", "yellow", "grass", "green", "cyan", "sky", "blue", "purple")
 """The keys of `[grade.hues]`, one for each of `palette.HUES`."""
-_BY_HUE = {
+_HUE_KEYS = {
     "saturation": ("gain", 0, 8),
     "limit": ("limit", 0.01, 1),
     "lift-shadows": ("lift_shade", -0.5, 0.5),
@@ -77,17 +77,17 @@ class Adjustments:
         warm, pink = self.temperature, self.tint
         gains = np.exp2([0.5 * warm, -0.3 * pink, -0.7 * warm])
         gains *= 2**self.exposure / (gains @ _LUMINANCE)
-        linear = oklab_to_linear(rgb_to_oklab(rgb)) * _planes(gains)
+        linear = oklab_to_linear(rgb_to_oklab(rgb)) * _as_pixel(gains)
         rgb = linear_to_srgb(linear.clip(0, 1)).clip(0, 1)
         dark = _PIVOT * (rgb / _PIVOT) ** self.contrast
         bright = 1 - (1 - _PIVOT) * ((1 - rgb) / (1 - _PIVOT)) ** self.contrast
         light, a, b = rgb_to_oklab(np.where(rgb < _PIVOT, dark, bright))
         chroma = (a + 1j * b) * self.saturation * np.exp(1j * np.radians(self.hue))
         for colour, weights in ((self.shadows, (0, 1, 0, 0)), (self.highlights, (0, 0, 1, 0))):
-            _, a, b = rgb_to_oklab(_planes(colour))
+            _, a, b = rgb_to_oklab(_as_pixel(colour))
             chroma = chroma + (a + 1j * b) * np.interp(light, (0, 0.35, 0.8, 1), weights)
         rgb = to_gamut(np.stack([light, chroma.real, chroma.imag]).astype(np.float32))
-        black, white = _planes(self.black), _planes(self.white)
+        black, white = _as_pixel(self.black), _as_pixel(self.white)
         return np.asarray(black + rgb.clip(0, 1) * (white - black), np.float32)
 
 
@@ -103,7 +103,7 @@ class ColourGrade:
     """Replaces `Palette.strength`."""
     adjustments: Adjustments = Adjustments()
     lut: bytes = field(default=b"", repr=False)
-    """The LUT as `tabulate` gives it, in float32. Workers get it from here, so they needn't see the file."""
+    """The LUT as `bake_lut` gives it, in float32. Workers get it from here, so they needn't see the file."""
 
     def __bool__(self) -> bool:
         return self != ColourGrade()
@@ -118,14 +118,14 @@ class ColourGrade:
         curves = replace(self, adjustments=Adjustments(), lut=b"")
         return curves or None, ColourGrade(adjustments=self.adjustments, lut=self.lut) or None
 
-    def over(self, own: Grading | None) -> Grading:
+    def combine_with(self, own: Grading | None) -> Grading:
         """This grade combined with a model's own; None for a model whose colours are in its weights."""
         steps: list[Grading] = []
         if own is not None and not isinstance(own, Palette):
-            steps.append(own.softened(1.0 if self.amount is None else self.amount))
+            steps.append(own.attenuate(1.0 if self.amount is None else self.amount))
         if isinstance(own, Palette) or self.curve or self.hues:
             steps.append(self._palette(own if isinstance(own, Palette) else Palette()))
-        return _Graded(tuple(steps), self)
+        return _CombinedGrade(tuple(steps), self)
 
     def finish(self, rgb: Array) -> Array:
         """Apply the adjustments and the LUT to an sRGB image, [3, h, w]."""
@@ -136,7 +136,7 @@ class ColourGrade:
         return rgb
 
     def _palette(self, own: Palette) -> Palette:
-        curves: dict[str, Any] = {name: list(getattr(own, name)) for name, _, _ in _BY_HUE.values()}
+        curves: dict[str, Any] = {name: list(getattr(own, name)) for name, _, _ in _HUE_KEYS.values()}
         for name, index, value in self.hues:
             curves[name][index] = value
         amount = own.strength if self.amount is None else self.amount
@@ -144,16 +144,16 @@ class ColourGrade:
 
 
 @dataclass(frozen=True)
-class _Graded:
+class _CombinedGrade:
     """Curves, followed by a grade's adjustments and LUT."""
 
     steps: tuple[Grading, ...]
     grade: ColourGrade
     strength: float = 1.0
 
-    def softened(self, strength: float) -> _Graded:
-        steps = tuple(step.softened(strength) for step in self.steps)
-        return _Graded(steps, self.grade, self.strength * strength)
+    def attenuate(self, strength: float) -> _CombinedGrade:
+        steps = tuple(step.attenuate(strength) for step in self.steps)
+        return _CombinedGrade(steps, self.grade, self.strength * strength)
 
     def __call__(self, rgb: Array) -> Array:
         for step in self.steps:
@@ -161,38 +161,38 @@ class _Graded:
         return np.asarray(rgb + self.strength * (self.grade.finish(rgb) - rgb), np.float32)
 
 
-def grade_of(values: Mapping[str, Any], own: Mapping[str, Any]) -> ColourGrade | None:
+def parse_grade(values: Mapping[str, Any], own: Mapping[str, Any]) -> ColourGrade | None:
     """The grade in a style file's values, or None if it leaves the model's colours as they are.
 
     Args:
-        own: the model's own grade, from `table_of`.
+        own: the model's own grade, from `model_grade_values`.
 
     Raises:
         ConfigError: a key is unknown, a value is out of range, or the LUT can't be read.
     """
     table = check_keys(values.get("grade", {}), (*_RANGES, *_COLOURS, "curve", "hues", "amount"), "grade")
     adjustments: dict[str, Any] = {
-        key: _number(f"grade.{key}", table[key], *_RANGES[key]) for key in _RANGES if key in table
+        key: _parse_number(f"grade.{key}", table[key], *_RANGES[key]) for key in _RANGES if key in table
     }
-    adjustments |= {key: _colour(key, table[key]) for key in _COLOURS if key in table}
+    adjustments |= {key: _parse_colour(key, table[key]) for key in _COLOURS if key in table}
     hues = []
     for hue, row in check_keys(table.get("hues", {}), HUE_NAMES, "grade.hues").items():
-        for key, value in check_keys(row, _BY_HUE, f"grade.hues.{hue}").items():
-            name, low, high = _BY_HUE[key]
+        for key, value in check_keys(row, _HUE_KEYS, f"grade.hues.{hue}").items():
+            name, low, high = _HUE_KEYS[key]
             if value != own.get("hues", {}).get(hue, {}).get(key):
-                hues.append((name, HUE_NAMES.index(hue), _number(f"{key} of {hue}", value, low, high)))
+                hues.append((name, HUE_NAMES.index(hue), _parse_number(f"{key} of {hue}", value, low, high)))
     changed = {key: table[key] for key in ("curve", "amount") if key in table and table[key] != own.get(key)}
     grade = ColourGrade(
-        _curve(changed["curve"]) if "curve" in changed else None,
+        _parse_curve(changed["curve"]) if "curve" in changed else None,
         tuple(sorted(hues)),
-        _number("grade.amount", changed["amount"], 0, 1) if "amount" in changed else None,
+        _parse_number("grade.amount", changed["amount"], 0, 1) if "amount" in changed else None,
         Adjustments(**adjustments),
         _lut(values["lut"]) if "lut" in values else b"",
     )
     return grade or None
 
 
-def table_of(params: Mapping[str, Any]) -> dict[str, Any]:
+def model_grade_values(params: Mapping[str, Any]) -> dict[str, Any]:
     """The `[grade]` table of a model, from its card's params; empty unless its grade is a `Palette`."""
     look = params.get("look")
     if not isinstance(look, Mapping) or "lift_light" not in look:
@@ -202,50 +202,50 @@ def table_of(params: Mapping[str, Any]) -> dict[str, Any]:
     except (ConfigError, TypeError, ValueError):  # loading the model reports it
         return {}
     hues = {
-        hue: {key: getattr(palette, name)[index] for key, (name, _, _) in _BY_HUE.items()}
+        hue: {key: getattr(palette, name)[index] for key, (name, _, _) in _HUE_KEYS.items()}
         for index, hue in enumerate(HUE_NAMES)
     }
     return {"amount": palette.strength, "curve": list(palette.curve), "hues": hues}
 
 
-def _number(name: str, value: object, low: float, high: float) -> float:
+def _parse_number(name: str, value: object, low: float, high: float) -> float:
     if isinstance(value, bool) or not isinstance(value, int | float) or not low <= value <= high:
         raise ConfigError(f"{name} must be a number from {low:g} to {high:g}, got {value!r}")
     return float(value)
 
 
-def _colour(key: str, value: object) -> Rgb:
+def _parse_colour(key: str, value: object) -> Rgb:
     if not (isinstance(value, str) and re.fullmatch("#[0-9a-fA-F]{6}", value)):
         raise ConfigError(f'grade.{key} must be a colour such as "#203040", got {value!r}')
     return tuple(channel / 255 for channel in bytes.fromhex(value[1:]))
 
 
-def _curve(value: object) -> tuple[float, ...]:
+def _parse_curve(value: object) -> tuple[float, ...]:
     if not isinstance(value, list) or len(value) < 2:
         raise ConfigError(f"grade.curve must list at least two numbers, such as [0, 0.6, 1], got {value!r}")
-    return tuple(_number("each point of grade.curve", point, 0, 1) for point in value)
+    return tuple(_parse_number("each point of grade.curve", point, 0, 1) for point in value)
 
 
-def _planes(colour: Any) -> Array:
+def _as_pixel(colour: Any) -> Array:
     return np.asarray(colour, np.float32).reshape(3, 1, 1)
 
 
 def _lut(path: Path) -> bytes:
     try:
         found = path.stat()
-        return _tabulated(path, (found.st_size, found.st_mtime_ns, found.st_ctime_ns))
+        return _load_lut(path, (found.st_size, found.st_mtime_ns, found.st_ctime_ns))
     except (InputError, OSError) as exc:
         raise ConfigError(str(exc)) from exc
 
 
 @lru_cache(maxsize=8)
-def _tabulated(path: Path, state: tuple[int, ...]) -> bytes:
+def _load_lut(path: Path, state: tuple[int, ...]) -> bytes:
     """A .cube file at the nodes of our tables. `state` keys the cache."""
     table = read_cube(path)
-    return tabulate(lambda rgb: _through(table, rgb)).tobytes()
+    return bake_lut(lambda rgb: _apply_cube_file(table, rgb)).tobytes()
 
 
-def _through(table: Table, rgb: Array) -> Array:
+def _apply_cube_file(table: CubeFile, rgb: Array) -> Array:
     def curved(curve: Any, rgb: Array) -> Any:
         if curve is None:
             return rgb
@@ -256,4 +256,4 @@ def _through(table: Table, rgb: Array) -> Array:
     if table.cube is not None:
         side = round(len(table.cube) ** (1 / 3))
         rgb = trilinear(table.cube.reshape(side, side, side, 3), rgb)
-    return np.asarray(curved(table.after, rgb).clip(0, 1), np.float32)
+    return np.asarray(curved(table.output_curve, rgb).clip(0, 1), np.float32)

@@ -12,17 +12,17 @@ from torch import Tensor, nn
 
 from scenivid.errors import DependencyError
 from scenivid.machine.cores import Threads
-from scenivid.machine.openvino_import import core, cpu_settings, openvino_lean
+from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
 
 
-class Converted:
+class OpenVinoModule:
     """A network in OpenVINO, for one frame of one size at a time; safe to call from several threads."""
 
     def __init__(
         self, network: nn.Module, size: tuple[int, int], threads: Threads, dtype: torch.dtype
     ) -> None:
         try:
-            openvino = openvino_lean()
+            openvino = import_openvino()
         except ImportError as exc:
             raise DependencyError(
                 '--engine openvino needs OpenVINO: pip install "scenivid[openvino]"'

@@ -14,7 +14,7 @@ from pkgutil import iter_modules
 from typing import TYPE_CHECKING, Any
 
 from scenivid import styles
-from scenivid.styles.card import NEARLY, ModelCard
+from scenivid.styles.card import RESIZE_THRESHOLD, ModelCard
 
 if TYPE_CHECKING:
     import torch
@@ -57,10 +57,10 @@ def family_of(architecture: str) -> Family:
     return Family() if module is None else import_module(module).FAMILY
 
 
-def enlarged_size(card: ModelCard, size: tuple[int, int]) -> tuple[int, int] | None:
+def upscaled_size(card: ModelCard, size: tuple[int, int]) -> tuple[int, int] | None:
     """Height and width to which frames of that size are enlarged for a model; None if they aren't."""
     times = min((card.paint or 0) / min(size), family_of(card.architecture).enlarge)
-    if times <= NEARLY:
+    if times <= RESIZE_THRESHOLD:
         return None
     height, width = (2 * round(side * times / 2) for side in size)
     return height, width

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from scenivid.machine.lazy import torch
-from scenivid.pixels import Picture
-from scenivid.styles.colour_table import (
+from scenivid.pixels import PlanarImage
+from scenivid.styles.colour_lut import (
     Array,
     apply_to_planes,
     apply_to_tensor,
-    table_image,
-    table_tensor,
-    tabulate,
+    bake_lut,
+    lut_to_image,
+    lut_to_tensor,
 )
 from scenivid.styles.families import family_of
-from scenivid.styles.interface import StyleState, Stylizer, Wrapper
+from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -32,22 +32,24 @@ def with_grade(style: Stylizer, grade: ColourGrade | None) -> Stylizer:
         return style
     if merge := family_of(style.card.architecture).graded:
         return merge(style, grade)
-    return Graded(style, tabulate(grade.over(None).softened(style.strength)))
+    return GradedStylizer(style, bake_lut(grade.combine_with(None).attenuate(style.strength)))
 
 
-class Graded(Wrapper):
+class GradedStylizer(StylizerWrapper):
     """A stylizer followed by a 3D LUT. Lines pass through, and so do NaNs, which the caller must notice."""
 
     def __init__(self, stylizer: Stylizer, table: Array) -> None:
-        """`table`: as `tabulate` gives it."""
+        """`table`: as `bake_lut` gives it."""
         super().__init__(stylizer)
-        self._table, self._image = table, table_image(table)
+        self._table, self._image = table, lut_to_image(table)
         self._tensors: dict[torch.device, Tensor] = {}
 
     def for_size(self, *arguments: Any, **keywords: Any) -> Stylizer:
-        return Graded(self.stylizer.for_size(*arguments, **keywords), self._table)
+        return GradedStylizer(self.stylizer.for_size(*arguments, **keywords), self._table)
 
-    def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
+    def paint(
+        self, rgb: PlanarImage, cut: bool, state: StyleState | None
+    ) -> tuple[PlanarImage, StyleState | None]:
         painted, state = self.stylizer.paint(rgb, cut, state)
         if not np.isfinite(painted.sum()):
             return painted, state
@@ -62,7 +64,7 @@ class Graded(Wrapper):
     ) -> tuple[Tensor, StyleState | None]:
         painted, state = self.stylizer.translate(image, cuts, state, tile)
         if painted.device not in self._tensors:
-            self._tensors[painted.device] = table_tensor(self._table).to(painted.device)
+            self._tensors[painted.device] = lut_to_tensor(self._table).to(painted.device)
         flat, line = painted[:, :3].float(), painted[:, 3:].float()
         graded = apply_to_tensor(self._tensors[painted.device], flat.nan_to_num().clamp(0, 1))
         return torch.cat([graded.where(flat.isfinite(), flat), line], 1), state

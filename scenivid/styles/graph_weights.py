@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from safetensors import SafetensorError, safe_open
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.styles.card import ModelCard, check_kind
+from scenivid.styles.card import ModelCard, check_safetensors
 
 Array = NDArray[np.float32]
 
@@ -20,7 +20,7 @@ Array = NDArray[np.float32]
 class Params(Protocol):
     """Size and look of a network whose strength dial leaves its weights as they are."""
 
-    def at(self, strength: float) -> Self: ...
+    def with_strength(self, strength: float) -> Self: ...
     def shapes(self) -> Mapping[str, tuple[int, ...]]: ...
 
 
@@ -28,19 +28,19 @@ P = TypeVar("P", bound=Params)
 
 
 @dataclass(frozen=True)
-class Weights(Generic[P]):
+class ArrayWeights(Generic[P]):
     """What the file of such a network holds."""
 
     params: P
     arrays: Mapping[str, Array]
     """By the names of its `state_dict`."""
 
-    def at(self, strength: float) -> Self:
+    def with_strength(self, strength: float) -> Self:
         """The same network, whose look is softened."""
-        return replace(self, params=self.params.at(strength))
+        return replace(self, params=self.params.with_strength(strength))
 
 
-def read_weights(kind: Callable[..., P], path: Path, card: ModelCard) -> Weights[P] | None:
+def read_weights(kind: Callable[..., P], path: Path, card: ModelCard) -> ArrayWeights[P] | None:
     """The weights of a network with that kind of params; None if the file holds anything else.
 
     Raises:
@@ -51,7 +51,7 @@ def read_weights(kind: Callable[..., P], path: Path, card: ModelCard) -> Weights
     except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
         return None
     arrays = read_arrays(path)
-    return Weights(params, arrays) if fits(params.shapes(), arrays) else None
+    return ArrayWeights(params, arrays) if arrays_match(params.shapes(), arrays) else None
 
 
 def read_arrays(path: Path) -> dict[str, Array]:
@@ -60,7 +60,7 @@ def read_arrays(path: Path) -> dict[str, Array]:
     Raises:
         CheckpointError: the file is damaged.
     """
-    check_kind(path)
+    check_safetensors(path)
     try:
         with safe_open(str(path), framework="np") as file:
             return {key: np.asarray(file.get_tensor(key), np.float32) for key in file.keys()}  # noqa: SIM118
@@ -68,7 +68,7 @@ def read_arrays(path: Path) -> dict[str, Array]:
         raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
 
 
-def fits(shapes: Mapping[str, tuple[int, ...]], arrays: Mapping[str, Array]) -> bool:
+def arrays_match(shapes: Mapping[str, tuple[int, ...]], arrays: Mapping[str, Array]) -> bool:
     """Whether the arrays have these names and shapes, and are all numbers."""
     if {name: array.shape for name, array in arrays.items()} != shapes:
         return False

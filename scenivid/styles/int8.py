@@ -10,13 +10,13 @@ from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 
-Spans = tuple[tuple[float, float], ...]
+CalibrationRanges = tuple[tuple[float, float], ...]
 """Calibration ranges: the least and the greatest value that each quantized convolution sees."""
-_WEIGHT_STEPS = 127
+_WEIGHT_LEVELS = 127
 """7 bits: with 8, processors without VNNI overflow when they add two products, and pictures would differ."""
 
 
-def checked(spans: Iterable[tuple[float, float]], convolutions: int, network: str) -> Spans:
+def check_ranges(spans: Iterable[tuple[float, float]], convolutions: int, network: str) -> CalibrationRanges:
     """Spans as a card holds them; none are right, too.
 
     Args:
@@ -33,7 +33,7 @@ def checked(spans: Iterable[tuple[float, float]], convolutions: int, network: st
     return found
 
 
-def quantized(y: Any, weight: NDArray[np.float32], span: tuple[float, float]) -> tuple[Any, Any]:
+def quantize(y: Any, weight: NDArray[np.float32], span: tuple[float, float]) -> tuple[Any, Any]:
     """The input and the kernel of a convolution that multiplies integers.
 
     Args:
@@ -42,10 +42,12 @@ def quantized(y: Any, weight: NDArray[np.float32], span: tuple[float, float]) ->
     from openvino import opset13 as op
 
     largest = np.abs(weight).max((1, 2, 3), keepdims=True)
-    return _stepped(y, *span, 256), _stepped(op.constant(weight), -largest, largest, _WEIGHT_STEPS)
+    return _fake_quantize(y, *span, 256), _fake_quantize(
+        op.constant(weight), -largest, largest, _WEIGHT_LEVELS
+    )
 
 
-def _stepped(x: Any, low: Any, high: Any, steps: int) -> Any:
+def _fake_quantize(x: Any, low: Any, high: Any, steps: int) -> Any:
     """Values rounded to steps between two limits, by which OpenVINO knows what may be integers:
     https://docs.openvino.ai/2025/documentation/openvino-ir-format/operation-sets/operation-specs/quantization/fake-quantize-1.html
     """

@@ -13,7 +13,7 @@ import numpy as np
 from scenivid.errors import ConfigError
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
-from scenivid.pixels import Picture, resampled
+from scenivid.pixels import PlanarImage, resize_bilinear
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -61,7 +61,9 @@ class Stylizer:
         """The name on its card."""
         return self.card.name
 
-    def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
+    def paint(
+        self, rgb: PlanarImage, cut: bool, state: StyleState | None
+    ) -> tuple[PlanarImage, StyleState | None]:
         """Stylize the next frame on the host.
 
         Args:
@@ -75,7 +77,7 @@ class Stylizer:
         """
         if type(self).translate is Stylizer.translate:
             raise NotImplementedError(f"{type(self).__name__} must implement paint or translate")
-        return TensorPainter(self, None).paint(rgb, cut, state)
+        return TensorAdapter(self, None).paint(rgb, cut, state)
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
@@ -91,7 +93,9 @@ class Stylizer:
             frames.append(painted)
         return torch.from_numpy(np.stack(frames)).to(image.device), state
 
-    def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture | None] | None:
+    def paint_planes(
+        self, rgb: PlanarImage, matrix: Matrix
+    ) -> tuple[PlanarImage, PlanarImage, PlanarImage | None] | None:
         """A shortcut for stateless models: luma, half-size chroma and line field of what `paint` gives.
 
         None, the default, makes the caller use `paint`.
@@ -121,10 +125,10 @@ class Stylizer:
         plain = str(device) == "cpu" and tile is None
         if plain and engine in ("openvino", "onnx"):
             raise ConfigError(f"{self.card.name} can't run with --engine {engine}: use --engine auto")
-        return TensorPainter(self, tile, device, engine="own" if plain else "torch")
+        return TensorAdapter(self, tile, device, engine="own" if plain else "torch")
 
 
-class Wrapper(Stylizer):
+class StylizerWrapper(Stylizer):
     """A stylizer that passes frames to another one, and has its attributes."""
 
     def __init__(self, stylizer: Stylizer) -> None:
@@ -139,7 +143,7 @@ class Wrapper(Stylizer):
         return self.stylizer.translate(image, cuts, state, tile)
 
 
-class TensorPainter(Wrapper):
+class TensorAdapter(StylizerWrapper):
     """Gives frames on the host to a stylizer's `translate`, on its device and in tiles."""
 
     def __init__(
@@ -150,29 +154,33 @@ class TensorPainter(Wrapper):
         turns: AbstractContextManager[object] | None = None,
         engine: str = "torch",
     ) -> None:
-        """`turns` is held during a call. On a GPU it is a lock: parallel calls would take too much memory."""
+        """`lock` is held during a call. On a GPU it is a lock: parallel calls would take too much memory."""
         super().__init__(stylizer)
         self.tile, self.device, self.engine = tile, device, engine
-        self.turns = turns or (nullcontext() if str(device) == "cpu" else Lock())
+        self.lock = turns or (nullcontext() if str(device) == "cpu" else Lock())
 
-    def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
-        with self.turns, torch.inference_mode():
+    def paint(
+        self, rgb: PlanarImage, cut: bool, state: StyleState | None
+    ) -> tuple[PlanarImage, StyleState | None]:
+        with self.lock, torch.inference_mode():
             painted, after = self.translate(
                 torch.from_numpy(rgb)[None].to(self.device), [cut], state, self.tile
             )
             return np.ascontiguousarray(painted[0].float().cpu().numpy()), after
 
 
-class EnlargedPainter(Wrapper):
-    """Enlarges frames to `size`, height and width, for a stylizer; see `families.enlarged_size`."""
+class UpscalingStylizer(StylizerWrapper):
+    """Enlarges frames to `size`, height and width, for a stylizer; see `families.upscaled_size`."""
 
     def __init__(self, painter: Stylizer, size: tuple[int, int]) -> None:
         super().__init__(painter)
         self._size = size
 
-    def paint(self, rgb: Picture, cut: bool, state: StyleState | None) -> tuple[Picture, StyleState | None]:
-        painted, state = self.stylizer.paint(resampled(rgb, self._size), cut, state)
-        return resampled(painted, (rgb.shape[1], rgb.shape[2])), state
+    def paint(
+        self, rgb: PlanarImage, cut: bool, state: StyleState | None
+    ) -> tuple[PlanarImage, StyleState | None]:
+        painted, state = self.stylizer.paint(resize_bilinear(rgb, self._size), cut, state)
+        return resize_bilinear(painted, (rgb.shape[1], rgb.shape[2])), state
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
@@ -186,7 +194,7 @@ def as_stylizer(given: Any) -> Stylizer:
     """A `Stylizer` for any object with a `card` and a `translate`, which need not derive from it."""
     if isinstance(given, Stylizer):
         return given
-    adapted = Wrapper(given)
+    adapted = StylizerWrapper(given)
     adapted.stateless, adapted.engine = False, "own"  # its attributes of these names may mean anything
     adapted.precision = precision_name(getattr(given, "dtype", None))
     return adapted

@@ -8,7 +8,7 @@
     saturation = 1.2
 
 This module follows the chain of bases, confines paths to the file's folder, and prints the result.
-`styles.colour_grade` interprets the grade and the LUT, and `engine.look` the options and textures.
+`styles.colour_grade` interprets the grade and the LUT, and `engine.resolved_style` the options and textures.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ from pathlib import Path, PureWindowsPath
 from typing import Any
 
 from scenivid.errors import ConfigError
-from scenivid.machine.names import as_stored
-from scenivid.machine.places import misnamed_config
+from scenivid.machine.filenames import resolve_unicode_form
+from scenivid.machine.paths import misnamed_config
 from scenivid.machine.toml import read_toml
 
 OPTION_KEYS = (
@@ -38,11 +38,11 @@ SKIES = ("keep", "auto", "day", "dusk", "night")
 _FILE_KEYS = ("like", "style-image", "sky", "lut")
 REMOVABLE = (*_FILE_KEYS, "only", "twos", "faces", "grade", "textures")
 """Top-level keys that `false` removes from a base; the others are given a neutral value instead."""
-_WEIGHTS = (".safetensors", ".onnx")
+_WEIGHTS_SUFFIXES = (".safetensors", ".onnx")
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
-_LARGEST = 2**16
+_MAX_BYTES = 2**16
 """Bytes of a style file, at most; the built-in ones have less than 2000."""
-_LONGEST_CHAIN = 16
+_MAX_CHAIN_LENGTH = 16
 """Style files that may build on each other."""
 Lookup = Callable[[str], list[Path]]
 """Finds the style files of a name, by precedence; none if the name is only that of a model, or unknown."""
@@ -93,27 +93,27 @@ def read_style(path: Path, lookup: Lookup, children: tuple[Path, ...] = ()) -> S
     if real in children:
         cycle = " -> ".join(one.name for one in (*children[children.index(real) :], real))
         raise ConfigError(f"{path}: a style can't be its own base ({cycle})")
-    if len(children) >= _LONGEST_CHAIN:
-        raise ConfigError(f"{children[0]}: more than {_LONGEST_CHAIN} style files build on each other")
-    own = _keys(path)
+    if len(children) >= _MAX_CHAIN_LENGTH:
+        raise ConfigError(f"{children[0]}: more than {_MAX_CHAIN_LENGTH} style files build on each other")
+    own = _read_keys(path)
     base, description = own.pop("base"), own.pop("description", "")
     for key in _FILE_KEYS:
         value = own.get(key, False)
         if key == "sky" and isinstance(value, str) and value.lower() in SKIES:
             own[key] = value.lower()
         elif value is not False:
-            own[key] = _inside(path, key, value)
+            own[key] = _confined_path(path, key, value)
     below: Path | None = None
     if is_style_file(base):
-        below = _inside(path, "base", base)
-    elif base.lower().endswith(_WEIGHTS):
-        base = str(_inside(path, "base", base))
+        below = _confined_path(path, "base", base)
+    elif base.lower().endswith(_WEIGHTS_SUFFIXES):
+        base = str(_confined_path(path, "base", base))
     elif not base.replace("-", "").replace("_", "").isalnum():
         raise ConfigError(f"{path}: base must be a style's name, or a .toml, .safetensors or .onnx file")
     else:  # a file's own name means what it hides, such as the model cel in cel.toml
         below = next((file for file in lookup(base) if Path(os.path.realpath(file)) != real), None)
     parent = StyleFile(base) if below is None else read_style(below, lookup, (*children, real))
-    return StyleFile(parent.base, " ".join(description.split()), _merged(parent.values, own), path)
+    return StyleFile(parent.base, " ".join(description.split()), _merge(parent.values, own), path)
 
 
 def check_keys(table: object, known: Collection[str], where: str = "") -> Mapping[str, Any]:
@@ -140,21 +140,21 @@ def check_keys(table: object, known: Collection[str], where: str = "") -> Mappin
 
 def as_toml(values: Mapping[str, Any]) -> str:
     """The text of a style file with these keys; paths must have been made relative."""
-    return "\n".join(_lines({key: values[key] for key in KEYS if key in values}, "")).strip() + "\n"
+    return "\n".join(_toml_lines({key: values[key] for key in KEYS if key in values}, "")).strip() + "\n"
 
 
-def _keys(path: Path) -> dict[str, Any]:
+def _read_keys(path: Path) -> dict[str, Any]:
     """The keys of one file, spelled as in `KEYS`."""
     try:
         if not path.is_file():
             raise ConfigError("; ".join(filter(None, (f"{path}: no such style file", misnamed_config(path)))))
-        if path.stat().st_size > _LARGEST:
-            raise ConfigError(f"{path} is not a style file: it is larger than {_LARGEST // 1024} KB")
+        if path.stat().st_size > _MAX_BYTES:
+            raise ConfigError(f"{path} is not a style file: it is larger than {_MAX_BYTES // 1024} KB")
         values = read_toml(path)
     except OSError as exc:
         raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
     try:
-        own = _dashed(values)
+        own = _normalise_keys(values)
         if "style" in own and "base" not in own:  # as in config.toml, and in the web UI's earlier presets
             own["base"] = own.pop("style")
         check_keys(own, KEYS)
@@ -168,7 +168,7 @@ def _keys(path: Path) -> dict[str, Any]:
     return own
 
 
-def _dashed(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
+def _normalise_keys(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
     found = {}
     for key, value in table.items():
         name = key.lower().replace("_", "-")
@@ -176,18 +176,18 @@ def _dashed(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
             raise ConfigError(f"{name} is set twice")
         if isinstance(value, dict) and depth > 3:
             raise ConfigError(f"{name} is nested too deeply")
-        found[name] = _dashed(value, depth + 1) if isinstance(value, dict) else value
+        found[name] = _normalise_keys(value, depth + 1) if isinstance(value, dict) else value
     return found
 
 
-def _inside(path: Path, key: str, value: object) -> Path:
+def _confined_path(path: Path, key: str, value: object) -> Path:
     """The file that a key names; it must be in or below the style file's folder, after following links."""
     if not isinstance(value, str) or not value or _CONTROL.search(value):
         raise ConfigError(f"{path}: {key} must be a file name in quotes, got {value!r}")
     name = PureWindowsPath(value)  # it knows the separators and roots of every system
     folder = Path(os.path.realpath(path)).parent
     outside = bool(name.anchor) or ".." in name.parts
-    file = folder if outside else Path(os.path.realpath(as_stored(folder.joinpath(*name.parts))))
+    file = folder if outside else Path(os.path.realpath(resolve_unicode_form(folder.joinpath(*name.parts))))
     if outside or not file.is_relative_to(folder):
         raise ConfigError(
             f"{path}: {key} = {value!r} is outside the style file's folder; copy the file into that folder"
@@ -199,7 +199,7 @@ def _inside(path: Path, key: str, value: object) -> Path:
     return file
 
 
-def _merged(base: Mapping[str, Any], own: Mapping[str, Any], nested: bool = False) -> dict[str, Any]:
+def _merge(base: Mapping[str, Any], own: Mapping[str, Any], nested: bool = False) -> dict[str, Any]:
     """Tables are merged key by key, and `false` removes what the base has."""
     merged = dict(base)
     for key, value in own.items():
@@ -207,22 +207,22 @@ def _merged(base: Mapping[str, Any], own: Mapping[str, Any], nested: bool = Fals
             merged.pop(key, None)
         elif isinstance(value, dict):
             below = merged.get(key)
-            merged[key] = _merged(below if isinstance(below, dict) else {}, value, True)
+            merged[key] = _merge(below if isinstance(below, dict) else {}, value, True)
         else:
             merged[key] = value
     return merged
 
 
-def _lines(table: Mapping[str, Any], name: str) -> Iterator[str]:
+def _toml_lines(table: Mapping[str, Any], name: str) -> Iterator[str]:
     tables = {key: value for key, value in table.items() if isinstance(value, dict) and name != "grade.hues"}
     if name and (len(tables) < len(table) or not table):
         yield f"\n[{name}]"
-    yield from (f"{key} = {_value(value)}" for key, value in table.items() if key not in tables)
+    yield from (f"{key} = {_toml_value(value)}" for key, value in table.items() if key not in tables)
     for key, value in tables.items():
-        yield from _lines(value, f"{name}.{key}".lstrip("."))
+        yield from _toml_lines(value, f"{name}.{key}".lstrip("."))
 
 
-def _value(value: object) -> str:
+def _toml_value(value: object) -> str:
     if isinstance(value, dict):
-        return "{ " + ", ".join(f"{key} = {_value(one)}" for key, one in value.items()) + " }"
+        return "{ " + ", ".join(f"{key} = {_toml_value(one)}" for key, one in value.items()) + " }"
     return json.dumps(value, ensure_ascii=False)  # JSON's numbers, strings and arrays are valid TOML

@@ -11,16 +11,16 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.ink import DEFAULT_INK, inked
-from scenivid.machine.cores import Threads, set_up
+from scenivid.imaging.ink import DEFAULT_INK, apply_ink
+from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype
 from scenivid.pixels import pad, unpad
-from scenivid.styles.card import GENTLEST, PAINTED_AT, ModelCard
-from scenivid.styles.converted import Converted
+from scenivid.styles.card import DEFAULT_INFERENCE_SIZE, MIN_MODEL_STRENGTH, ModelCard
+from scenivid.styles.converted import OpenVinoModule
 from scenivid.styles.families import family_of
-from scenivid.styles.interface import EnlargedPainter, TensorPainter, precision_name
 from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
+from scenivid.styles.interface import TensorAdapter, UpscalingStylizer, precision_name
 from scenivid.styles.tiling import run_tiled
 
 
@@ -36,16 +36,19 @@ class LiteStylizer(Stylizer):
     strength: float = 1.0
     run: Callable[[Tensor], Tensor] | None = None
     """The network in another engine: whole frames of one size, [1, 3, H, W], on the CPU."""
-    larger: tuple[int, int] | None = None
+    upscale_to: tuple[int, int] | None = None
     """Height and width to which frames are enlarged first."""
 
     engine, stateless = "torch", True
 
     def __post_init__(self) -> None:
         self.multiple, self.radius = self.network.multiple, self.network.radius
-        self.paint_size, self.precision = self.card.paint or PAINTED_AT, precision_name(self.dtype)
+        self.paint_size, self.precision = (
+            self.card.paint or DEFAULT_INFERENCE_SIZE,
+            precision_name(self.dtype),
+        )
         self.bytes_per_pixel = 200.0 * self.dtype.itemsize  # measured: 320 in bf16, 670 in fp32
-        if _has(self.network, "line"):
+        if _has_feature(self.network, "line"):
             self.ink = DEFAULT_INK if self.card.ink is None else self.card.ink
 
     def for_size(
@@ -59,18 +62,18 @@ class LiteStylizer(Stylizer):
         """Whole frames on the CPU go through OpenVINO's conversion of the module, where that is installed."""
         in_torch = engine == "torch" or (engine != "openvino" and find_spec("openvino") is None)
         if in_torch or tile is not None or str(device) != "cpu":
-            return TensorPainter(self, tile, device)
+            return TensorAdapter(self, tile, device)
         rows, columns = (-(-side // self.multiple) * self.multiple for side in size)
-        with set_up(threads):
-            run = Converted(self.network, (rows, columns), threads, self.dtype)
-        return TensorPainter(replace(self, run=run), None, engine="openvino")
+        with use_threads(threads):
+            run = OpenVinoModule(self.network, (rows, columns), threads, self.dtype)
+        return TensorAdapter(replace(self, run=run), None, engine="openvino")
 
     @torch.inference_mode()
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
-        if self.larger is not None:
-            return EnlargedPainter(replace(self, larger=None), self.larger).translate(
+        if self.upscale_to is not None:
+            return UpscalingStylizer(replace(self, upscale_to=None), self.upscale_to).translate(
                 image, cuts, state, tile
             )
         padded, padding = pad(image, self.multiple)
@@ -92,13 +95,13 @@ class LiteStylizer(Stylizer):
         return result
 
 
-def composed(style: Stylizer, pictures: Tensor) -> Tensor:
+def stylize_images(style: Stylizer, pictures: Tensor) -> Tensor:
     """Single pictures, [N, 3, H, W], as a style shows them, lines and all."""
     painted, _ = style.translate(pictures, [True] * len(pictures), None, None)
-    return inked(painted, style.ink)
+    return apply_ink(painted, style.ink)
 
 
-def stylizer_for(
+def make_stylizer(
     network: Any,
     card: ModelCard,
     device: torch.device,
@@ -109,7 +112,7 @@ def stylizer_for(
     """Move a trained network to its device and precision and wrap it.
 
     Args:
-        strength: 0..1, for networks with a dial, which paint at no less than `GENTLEST`; the others paint at
+        strength: 0..1, for networks with a dial, which paint at no less than `MIN_MODEL_STRENGTH`; the others paint at
             full strength. `blend_for` gives the blend that does the rest.
 
     Raises:
@@ -121,9 +124,9 @@ def stylizer_for(
     if wrap is None and not hasattr(network, "radius"):
         raise ConfigError(f"{card.name!r} is a {card.architecture} network, not a style")
     painted_at = 1.0
-    if _has(network, "dial"):
-        painted_at = max(strength, GENTLEST)
-        network = network.at(painted_at)
+    if _has_feature(network, "dial"):
+        painted_at = max(strength, MIN_MODEL_STRENGTH)
+        network = network.with_strength(painted_at)
     network = network.eval().requires_grad_(False).to(device, dtype)
     network = network.to(memory_format=torch.channels_last)
     if wrap is None:
@@ -139,5 +142,5 @@ def blend_for(stylizer: Stylizer, strength: float) -> float:
     return min(strength / stylizer.strength, 1.0)
 
 
-def _has(network: Any, feature: str) -> bool:
+def _has_feature(network: Any, feature: str) -> bool:
     return bool(getattr(getattr(network, "params", None), feature, False))

@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 Image = TypeVar("Image", "Tensor", NDArray[Any])
-SMALLEST = 64
+MIN_TILE = 64
 """Least side of a tile, in pixels: smaller ones would be mostly margin."""
 _SIZES = (2048, 1536, 1024, 768, 512, 384, 256)
 """Sides of tiles, in pixels, from which `auto_tile` chooses the largest that fits."""
-_SHARE = 0.5
+_MEMORY_FRACTION = 0.5
 """Share of the free memory that `auto_tile` lets a network use."""
 
 Run = Callable[["Tensor"], "Tensor"]
@@ -28,7 +28,7 @@ Run = Callable[["Tensor"], "Tensor"]
 
 
 @dataclass(frozen=True)
-class Box:
+class TileBox:
     """Rows top ≤ y < bottom and columns left ≤ x < right."""
 
     top: int
@@ -49,31 +49,31 @@ class Box:
         """This part of [..., H, W], as a view."""
         return image[..., self.top : self.bottom, self.left : self.right]
 
-    def grown(self, margin: int, height: int, width: int) -> Box:
+    def expand(self, margin: int, height: int, width: int) -> TileBox:
         """This box with a margin on every side, cut off at the frame's edges."""
-        return Box(
+        return TileBox(
             max(self.top - margin, 0),
             min(self.bottom + margin, height),
             max(self.left - margin, 0),
             min(self.right + margin, width),
         )
 
-    def within(self, other: Box) -> Box:
+    def within(self, other: TileBox) -> TileBox:
         """This box in the coordinates of a box around it."""
         top, left = self.top - other.top, self.left - other.left
-        return Box(top, top + self.shape[0], left, left + self.shape[1])
+        return TileBox(top, top + self.shape[0], left, left + self.shape[1])
 
 
-def boxes(height: int, width: int, tile: int) -> Iterator[Box]:
+def boxes(height: int, width: int, tile: int) -> Iterator[TileBox]:
     """Disjoint boxes of at most `tile` pixels a side that cover the frame, row by row."""
     for top in range(0, height, tile):
         for left in range(0, width, tile):
-            yield Box(top, min(top + tile, height), left, min(left + tile, width))
+            yield TileBox(top, min(top + tile, height), left, min(left + tile, width))
 
 
 def windows(
     height: int, width: int, tile: int, margin: int, multiple: int, least: int
-) -> Iterator[tuple[Box, Box]]:
+) -> Iterator[tuple[TileBox, TileBox]]:
     """Disjoint boxes that cover the frame, row by row, and a window around each: all of one shape, with a
     margin on every side that isn't the frame's own.
 
@@ -88,9 +88,9 @@ def windows(
     """
     check_tile(tile)
     tile = _round_up(tile, multiple)
-    for (top, bottom), (highest, lowest) in _spans(height, tile, margin, multiple, 0):
-        for (left, right), (first, last) in _spans(width, tile, margin, multiple, least):
-            yield Box(top, bottom, left, right), Box(highest, lowest, first, last)
+    for (top, bottom), (highest, lowest) in _intervals(height, tile, margin, multiple, 0):
+        for (left, right), (first, last) in _intervals(width, tile, margin, multiple, least):
+            yield TileBox(top, bottom, left, right), TileBox(highest, lowest, first, last)
 
 
 def run_tiled(run: Run, image: Tensor, tile: int, radius: int, multiple: int) -> Tensor:
@@ -109,7 +109,7 @@ def run_tiled(run: Run, image: Tensor, tile: int, radius: int, multiple: int) ->
     tile, margin = _round_up(tile, multiple), _round_up(radius, multiple)
     result: Tensor | None = None
     for box in boxes(height, width, tile):
-        wide = box.grown(margin, height, width)
+        wide = box.expand(margin, height, width)
         part = run(wide.of(image))
         if result is None:
             result = part.new_empty((part.shape[0], part.shape[1], height, width))
@@ -131,7 +131,7 @@ def run_blended(run: Run, image: Tensor, height: int, width: int, overlap: int) 
     fade = (_ramp(height, overlap)[:, None] * _ramp(width, overlap)[None, :]).to(image)
     for top in _starts(image.shape[-2], height, overlap):
         for left in _starts(image.shape[-1], width, overlap):
-            box = Box(top, top + height, left, left + width)
+            box = TileBox(top, top + height, left, left + width)
             part = run(box.of(image))
             if total is None:
                 total = part.new_zeros((*part.shape[:2], *image.shape[-2:]))
@@ -152,7 +152,7 @@ def auto_tile(
         device: None for the CPU.
     """
     on_cpu = device is None or device.type == "cpu"
-    budget = (available_memory() if device is None else free_memory(device)) * _SHARE
+    budget = (available_memory() if device is None else free_memory(device)) * _MEMORY_FRACTION
     if on_cpu:  # frames are translated one after the other there
         batch = 1
     if height * width * batch * bytes_per_pixel <= budget:
@@ -167,11 +167,11 @@ def check_tile(tile: int) -> None:
     Raises:
         ConfigError: `tile` is below 64.
     """
-    if tile < SMALLEST:
-        raise ConfigError(f"a tile must be at least {SMALLEST} pixels, got {tile}")
+    if tile < MIN_TILE:
+        raise ConfigError(f"a tile must be at least {MIN_TILE} pixels, got {tile}")
 
 
-def _spans(
+def _intervals(
     length: int, tile: int, margin: int, multiple: int, least: int
 ) -> Iterator[tuple[tuple[int, int], tuple[int, int]]]:
     """Begin and end of parts of a line, and of the window around each."""

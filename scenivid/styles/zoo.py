@@ -11,21 +11,21 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.devices import check_cpu_precision
-from scenivid.machine.lazy import torch, understood
+from scenivid.machine.lazy import explain_import_error, torch
 from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.families import families, family_of
-from scenivid.styles.offered import PUBLISHED, spelled
-from scenivid.styles.onnx.options import OnnxOptions, no_style_wanted
-from scenivid.styles.places import (
-    earlier_dir,
-    earlier_editions,
-    embedded_dir,
-    find_here,
-    in_run,
+from scenivid.styles.names import PUBLISHED_STYLES, canonical_name
+from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
+from scenivid.styles.paths import (
+    built_in_dir,
+    earlier_versions,
+    earlier_versions_dir,
+    find_local,
     installed_files,
     model_dirs,
-    preset_of,
+    resolve_style_file,
     style_files,
+    style_in_run_folder,
 )
 from scenivid.styles.presets import built_in
 from scenivid.styles.style_file import StyleFile
@@ -45,7 +45,7 @@ _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
-class Entry:
+class StyleEntry:
     """A style that `load_style` knows by name."""
 
     name: str
@@ -56,28 +56,28 @@ class Entry:
     """The weights, or the style file of a style without any; None while they haven't been downloaded."""
 
 
-def entries() -> list[Entry]:
+def entries() -> list[StyleEntry]:
     """Every style known by name: embedded, installed, style files, then published; names are unique."""
     models = _models()
     found = {name: entry for name, entry in models.items() if entry.place != "published"}
     for name, file in style_files().items():
         try:
-            style = preset_of(name)
-            card = _card_with(style, name, models)
+            style = resolve_style_file(name)
+            card = _style_file_card(style, name, models)
         except (CheckpointError, ConfigError) as exc:
             _log.warning("%s", exc)
             continue
         place = (
             found[name].place if name in found else "installed" if file.parent in model_dirs() else "preset"
         )
-        found[name] = Entry(name, place, card, file if style.base == "none" else find_here(name))
+        found[name] = StyleEntry(name, place, card, file if style.base == "none" else find_local(name))
     return [*found.values(), *(entry for name, entry in models.items() if name not in found)]
 
 
-def _models() -> dict[str, Entry]:
+def _models() -> dict[str, StyleEntry]:
     """The weights that are known by name."""
-    found: dict[str, Entry] = {}
-    ours = sorted(embedded_dir().glob("*.safetensors"))
+    found: dict[str, StyleEntry] = {}
+    ours = sorted(built_in_dir().glob("*.safetensors"))
     for place, paths in (("embedded", ours), ("installed", installed_files(".safetensors"))):
         for path in paths:
             try:
@@ -86,8 +86,8 @@ def _models() -> dict[str, Entry]:
                 _log.warning("%s", exc)
                 continue
             if card.architecture in STYLES:
-                found.setdefault(path.stem, Entry(path.stem, place, card, path))
-    for entry in PUBLISHED:
+                found.setdefault(path.stem, StyleEntry(path.stem, place, card, path))
+    for entry in PUBLISHED_STYLES:
         card = ModelCard(
             entry.name,
             "translator",
@@ -95,7 +95,7 @@ def _models() -> dict[str, Entry]:
             licence=entry.licence,
             commercial_use=False,
         )
-        found.setdefault(entry.name, Entry(entry.name, "published", card, None))
+        found.setdefault(entry.name, StyleEntry(entry.name, "published", card, None))
     return found
 
 
@@ -105,7 +105,7 @@ def _card(path: Path) -> ModelCard:
     The text in the header can't be corrected, because stored runs identify a model by its file's bytes.
     """
     card, page = read_card(path), path.with_suffix(".md")
-    ours = card.architecture in STYLES and path.parent in (embedded_dir(), earlier_dir())
+    ours = card.architecture in STYLES and path.parent in (built_in_dir(), earlier_versions_dir())
     if not ours or not page.is_file():
         return card
     text = page.read_text(encoding="utf-8").replace("`", "")
@@ -114,7 +114,7 @@ def _card(path: Path) -> ModelCard:
     return replace(card, name=path.stem, description=text.split("\n\n")[1], recipe=recipe, limits=limits)
 
 
-def _card_with(style: StyleFile, name: str, models: dict[str, Entry]) -> ModelCard:
+def _style_file_card(style: StyleFile, name: str, models: dict[str, StyleEntry]) -> ModelCard:
     """The card of a style file's model, with the file's name, description and ink.
 
     The model's measurements and limitations are left out, since the file's effects change them.
@@ -124,7 +124,7 @@ def _card_with(style: StyleFile, name: str, models: dict[str, Entry]) -> ModelCa
     elif style.base.lower().endswith(".onnx"):
         card = ModelCard(name, "onnx")
     else:
-        card = models[style.base].card if style.base in models else _card(_weights(style.base))
+        card = models[style.base].card if style.base in models else _card(_find_model(style.base))
     if card.architecture in STYLES and style.path != built_in().get(style.base):
         limits = f"See `scenivid styles info {style.base}` for the limitations and measurements of its model."
         if isinstance(textures := style.values.get("textures"), dict) and "screentone" in textures:
@@ -143,19 +143,19 @@ def model_values(model: str) -> dict[str, Any]:
     Raises:
         ConfigError: No model of this name.
     """
-    from scenivid.styles.colour_grade import table_of
+    from scenivid.styles.colour_grade import model_grade_values
 
-    if model == "none" or model.lower().endswith(".onnx") or model in (one.name for one in PUBLISHED):
+    if model == "none" or model.lower().endswith(".onnx") or model in (one.name for one in PUBLISHED_STYLES):
         return {}
     try:
-        card = read_card(find_here(model) or _weights(model))
+        card = read_card(find_local(model) or _find_model(model))
     except CheckpointError:  # loading the model reports it
         return {}
-    values = {"ink": card.ink, "grade": table_of(card.params) or None}
+    values = {"ink": card.ink, "grade": model_grade_values(card.params) or None}
     return {key: value for key, value in values.items() if value is not None}
 
 
-def embedded() -> list[str]:
+def built_in_names() -> list[str]:
     """Names of the styles that come with the package."""
     return [entry.name for entry in entries() if entry.place == "embedded"]
 
@@ -172,15 +172,15 @@ def find(name_or_path: str) -> Path:
         ConfigError: No style of this name; the message lists those there are.
         CheckpointError: The file isn't there or can't be downloaded.
     """
-    style = preset_of(spelled(name_or_path))
+    style = resolve_style_file(canonical_name(name_or_path))
     if style.path is not None and style.base == "none":
         raise ConfigError(f"the style {name_or_path} has no model: its base is none")
-    return _weights(style.base)
+    return _find_model(style.base)
 
 
-def _weights(name_or_path: str) -> Path:
+def _find_model(name_or_path: str) -> Path:
     """`find` for a model."""
-    name_or_path = spelled(name_or_path)
+    name_or_path = canonical_name(name_or_path)
     path = Path(name_or_path)
     if path.suffix == ".safetensors" or path.is_file():
         return path
@@ -188,12 +188,12 @@ def _weights(name_or_path: str) -> Path:
     if name_or_path in known:
         if (found := known[name_or_path].path) is not None:
             return found
-        from scenivid.styles.published import fetch
+        from scenivid.styles.install import fetch
 
-        return fetch(next(entry for entry in PUBLISHED if entry.name == name_or_path))
-    if name_or_path in earlier_editions():
-        return earlier_dir() / f"{name_or_path}.safetensors"
-    if trained := in_run(path):
+        return fetch(next(entry for entry in PUBLISHED_STYLES if entry.name == name_or_path))
+    if name_or_path in earlier_versions():
+        return earlier_versions_dir() / f"{name_or_path}.safetensors"
+    if trained := style_in_run_folder(path):
         return trained
     names = list(dict.fromkeys([*known, *style_files()]))
     close = difflib.get_close_matches(name_or_path, names, n=1)
@@ -211,11 +211,11 @@ def card_of(name_or_path: str) -> ModelCard:
         ConfigError: No style of this name.
         CheckpointError: The file is damaged or not one of ours.
     """
-    name_or_path = spelled(name_or_path)
-    style, models = preset_of(name_or_path), _models()
+    name_or_path = canonical_name(name_or_path)
+    style, models = resolve_style_file(name_or_path), _models()
     if style.path is not None:
-        return _card_with(style, style.path.stem, models)
-    return models[name_or_path].card if name_or_path in models else _card(_weights(name_or_path))
+        return _style_file_card(style, style.path.stem, models)
+    return models[name_or_path].card if name_or_path in models else _card(_find_model(name_or_path))
 
 
 def load_style(
@@ -252,19 +252,19 @@ def load_style(
     """
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
-    file = preset_of(spelled(name_or_path))
+    file = resolve_style_file(canonical_name(name_or_path))
     if file.path is not None and file.base == "none":
         raise ConfigError(f"the style {name_or_path} has no model: its base is none")
     image = style_image or (None if plain else file.values.get("style-image"))
     style = _load_model(file.base, device, precision, strength, smoothing, onnx, image, style_predictor)
     if plain or file.path is None:
         return style
-    from scenivid.styles.colour_grade import grade_of
+    from scenivid.styles.colour_grade import parse_grade
     from scenivid.styles.graded import with_grade
 
     if style.ink is not None and "ink" in file.values:
         style.ink = card_of(name_or_path).ink
-    return with_grade(style, grade_of(file.values, model_values(file.base).get("grade", {})))
+    return with_grade(style, parse_grade(file.values, model_values(file.base).get("grade", {})))
 
 
 def _load_model(
@@ -280,36 +280,36 @@ def _load_model(
     path = Path(name_or_path)
     if path.suffix.lower() == ".onnx":
         try:
-            from scenivid.styles.onnx.opening import open_onnx
+            from scenivid.styles.onnx.loading import open_onnx
         except ModuleNotFoundError as error:
-            raise understood(error, "onnx") from error
+            raise explain_import_error(error, "onnx") from error
         return open_onnx(
             path, torch.device(device or "cpu"), onnx or OnnxOptions(), style_image, style_predictor
         )
     if style_image is not None or style_predictor is not None:
-        raise no_style_wanted(name_or_path)
+        raise unexpected_style_image(name_or_path)
     if path.suffix.lower() in (".pth", ".pt", ".ckpt", ".bin"):
         raise ConfigError(f"{path} is not a style file; try `scenivid styles import {path}` first")
     if device is None:
         check_cpu_precision(precision)
-    if (file := find_here(name_or_path)) is None:
+    if (file := find_local(name_or_path)) is None:
         card_of(name_or_path)  # report a wrong name rather than that PyTorch is missing
     elif style := _without_torch(file, device, precision, strength):
         return style
     device = torch.device(device or "cpu")
-    from scenivid.styles.stylizer import stylizer_for
+    from scenivid.styles.stylizer import make_stylizer
 
     network, card = _load(name_or_path)
     if not card.commercial_use:
         _log.warning("style %s is licensed for non-commercial use: %s", card.name, card.licence)
-    return stylizer_for(network, card, device, precision, smoothing, strength)
+    return make_stylizer(network, card, device, precision, smoothing, strength)
 
 
 def _without_torch(path: Path, device: object, precision: str, strength: float) -> Stylizer | None:
     try:
         card = read_card(path)
     except CheckpointError:
-        if path.stem in (entry.name for entry in PUBLISHED):  # `_load` downloads it again
+        if path.stem in (entry.name for entry in PUBLISHED_STYLES):  # `_load` downloads it again
             return None
         raise
     if card.architecture not in families():
@@ -322,10 +322,10 @@ def _without_torch(path: Path, device: object, precision: str, strength: float) 
 
 def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     from scenivid.styles.checkpoint import load_checkpoint
-    from scenivid.styles.published import fetch
+    from scenivid.styles.install import fetch
 
     path = find(name_or_path)
-    published = next((entry for entry in PUBLISHED if entry.name == name_or_path), None)
+    published = next((entry for entry in PUBLISHED_STYLES if entry.name == name_or_path), None)
     try:
         return load_checkpoint(path)
     except CheckpointError as exc:

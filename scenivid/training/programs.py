@@ -6,10 +6,10 @@ from importlib import import_module
 from typing import Any
 
 __path__: list[str] = []  # so that `aliases` is asked for its former submodules
-_ROOMS = {"data": "prepare"}
+_PACKAGES = {"data": "prepare"}
 """Packages whose name differs from the program's."""
 
 
 def program_of(name: str) -> Any:
     """The module that `scenivid train NAME` runs."""
-    return import_module(f"scenivid.training.{_ROOMS.get(name, name)}.run")
+    return import_module(f"scenivid.training.{_PACKAGES.get(name, name)}.run")

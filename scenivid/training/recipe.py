@@ -32,15 +32,15 @@ from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ConfigError
-from scenivid.machine.names import as_stored
+from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.toml import read_toml
-from scenivid.training.former_keys import translate
+from scenivid.training.legacy_keys import upgrade_keys
 
 _log = logging.getLogger(__name__)
 R = TypeVar("R")
-_HUGE = 2**63 - 1
+_MAX_INT = 2**63 - 1
 """Upper limit where there is none: TOML's largest integer."""
-_TINY = 1e-12
+_MIN_POSITIVE = 1e-12
 """Lower limit of values that must be above 0."""
 _COUNTS = (
     "accumulate batch calibration_pairs candidates critic crop direction_images discriminator_layers "
@@ -50,24 +50,24 @@ _COUNTS = (
 _NATURALS = (
     "adversarial_from balance_from every frozen_d_layers reach sample_every swap_below trained_blocks warmup"
 )
-_SHARES = "best_share betas ema false_accept mixing strengths"
+_FRACTIONS = "best_share betas ema false_accept mixing strengths"
 _LIMITS: dict[str, tuple[float, float]] = {
     **dict.fromkeys(_COUNTS.split(), (1, 2**31 - 1)),
     **dict.fromkeys(_NATURALS.split(), (0, 2**31 - 1)),
-    **dict.fromkeys(_SHARES.split(), (0, 1)),
+    **dict.fromkeys(_FRACTIONS.split(), (0, 1)),
     "batch": (1, 65_536),
     "workers": (0, 1024),
-    "seed": (0, _HUGE),
-    "learning_rate": (_TINY, 10),
-    "temperature": (_TINY, _HUGE),
-    "weight_decay": (0, _HUGE),
-    "zoom_min": (_TINY, _HUGE),
-    "zoom_max": (_TINY, _HUGE),
+    "seed": (0, _MAX_INT),
+    "learning_rate": (_MIN_POSITIVE, 10),
+    "temperature": (_MIN_POSITIVE, _MAX_INT),
+    "weight_decay": (0, _MAX_INT),
+    "zoom_min": (_MIN_POSITIVE, _MAX_INT),
+    "zoom_max": (_MIN_POSITIVE, _MAX_INT),
 }
 """Least and largest value of a key, by its name: what a name means is the same in every recipe."""
 
 
-def harmless(default: Any) -> Any:
+def changeable(default: Any) -> Any:
     """A field that may change when a run is resumed, since it doesn't alter what is learnt."""
     return dataclasses.field(default=default, metadata={"harmless": True})
 
@@ -76,16 +76,16 @@ def harmless(default: Any) -> Any:
 class RunSettings:
     """What every training run has."""
 
-    steps: int = harmless(1000)
+    steps: int = changeable(1000)
     """Optimiser steps in all, counted over every resume."""
     seed: int = 0
     """Everything random follows from it."""
-    checkpoint_minutes: float = harmless(10.0)
-    log_every: int = harmless(50)
+    checkpoint_minutes: float = changeable(10.0)
+    log_every: int = changeable(50)
     """Steps between two lines of log.jsonl; each line holds the means since the line before."""
-    sample_every: int = harmless(500)
+    sample_every: int = changeable(500)
     """Steps between two PNG sample grids; 0 = none."""
-    tensorboard: bool = harmless(True)
+    tensorboard: bool = changeable(True)
     """Whether to write TensorBoard events too, where tensorboard is installed."""
 
     def __post_init__(self) -> None:
@@ -120,26 +120,26 @@ def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) 
             _log.warning("%s is a recipe of `scenivid train %s`: using %s", path, values["program"], renamed)
             return load_recipe(cls, renamed, overrides)
         raise ConfigError(f"{path} is a recipe of `scenivid train {values['program']}`, not of {own}")
-    translate(own, values)
+    upgrade_keys(own, values)
     given: dict[str, Any] = {}
     for override in overrides:
-        _override(given, override)
-    translate(own, given)
-    _lay_over(values, given)
+        _parse_override(given, override)
+    upgrade_keys(own, given)
+    _merge(values, given)
     recipe: R = _build(cls, values, "")
     return recipe
 
 
-def _lay_over(values: dict[str, Any], given: Mapping[str, Any]) -> None:
+def _merge(values: dict[str, Any], given: Mapping[str, Any]) -> None:
     for name, value in given.items():
         held = values.get(name)
         if isinstance(held, dict) and isinstance(value, dict):
-            _lay_over(held, value)
+            _merge(held, value)
         else:
             values[name] = value
 
 
-def _override(values: dict[str, Any], override: str) -> None:
+def _parse_override(values: dict[str, Any], override: str) -> None:
     key, equals, text = override.partition("=")
     if not equals or not key.strip():
         raise ConfigError(f"--set needs key=value, got {override!r}")
@@ -200,51 +200,51 @@ def _convert(hint: Any, value: Any, key: str, usual: Any = None) -> Any:
                 return _convert(option, value, key)
             except ConfigError:
                 continue
-        raise _wrong(key, " or ".join(_name(option) for option in rest), value)
+        raise _value_error(key, " or ".join(_type_name(option) for option in rest), value)
     if origin is Literal:
         if value not in inner:
-            raise _wrong(key, "one of " + ", ".join(map(repr, inner)), value)
+            raise _value_error(key, "one of " + ", ".join(map(repr, inner)), value)
         return value
     if origin is tuple:
         if not isinstance(value, list | tuple):
-            raise _wrong(key, "a list", value)
+            raise _value_error(key, "a list", value)
         return tuple(_convert(inner[0], item, f"{key}[{i}]") for i, item in enumerate(value))
     if dataclasses.is_dataclass(hint):
         if not isinstance(value, Mapping):
-            raise _wrong(key, "a table", value)
+            raise _value_error(key, "a table", value)
         cls = typing.cast(type[Any], hint)
         return _build(cls, value, key + ".", usual if isinstance(usual, cls) else None)
-    return _scalar(hint, value, key)
+    return _convert_scalar(hint, value, key)
 
 
-def _scalar(hint: Any, value: Any, key: str) -> Any:
+def _convert_scalar(hint: Any, value: Any, key: str) -> Any:
     whole = isinstance(value, int) and not isinstance(value, bool)
     if hint is float and (whole or isinstance(value, float)):
-        return float(_checked(value, key))
+        return float(_check_range(value, key))
     if hint is Path and isinstance(value, str) and "\0" not in value:
-        return as_stored(Path(value))
+        return resolve_unicode_form(Path(value))
     if hint is int and whole:
-        return _checked(value, key)
+        return _check_range(value, key)
     if hint in (bool, str) and isinstance(value, hint):
         return value
-    raise _wrong(key, _name(hint), value)
+    raise _value_error(key, _type_name(hint), value)
 
 
-def _checked(value: float, key: str) -> float:
+def _check_range(value: float, key: str) -> float:
     """A number that makes sense under its name, whichever program it is for."""
     if isinstance(value, float) and not math.isfinite(value):
-        raise _wrong(key, "a finite number", value)
+        raise _value_error(key, "a finite number", value)
     name = key.rpartition(".")[2].partition("[")[0]
     table = key.rpartition(".")[0].rpartition(".")[2]
-    low, high = _LIMITS.get(name, (0, _HUGE) if table == "weights" else (-_HUGE, _HUGE))
+    low, high = _LIMITS.get(name, (0, _MAX_INT) if table == "weights" else (-_MAX_INT, _MAX_INT))
     if not low <= value <= high:
-        raise _wrong(key, f"at least {low}" if value < low else f"at most {high}", value)
+        raise _value_error(key, f"at least {low}" if value < low else f"at most {high}", value)
     return value
 
 
-def _wrong(key: str, expected: str, value: Any) -> ConfigError:
+def _value_error(key: str, expected: str, value: Any) -> ConfigError:
     return ConfigError(f"recipe key {key} must be {expected}, got {reprlib.repr(value)}")
 
 
-def _name(hint: Any) -> str:
+def _type_name(hint: Any) -> str:
     return getattr(hint, "__name__", str(hint))

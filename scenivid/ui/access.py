@@ -30,16 +30,16 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-ALONE = "me"
+SINGLE_USER = "me"
 """The user where there is only one."""
 COOKIE = "scenivid"
 """Cookie with a user's secret; after it comes the word of the home. Earlier releases had none."""
 KEY_COOKIE = "scenivid-key"
 """Cookie with the key, likewise."""
-SHORTEST_SECRET = 16
+MIN_SECRET_LENGTH = 16
 """Characters of a secret, at least: a shorter one could be guessed."""
 _LOOPBACK = {"127.0.0.1", "::1", "localhost"}
-_SAFE = ("GET", "HEAD", "OPTIONS")
+_SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 _POLICY = (
     "default-src 'self'; style-src 'self' 'unsafe-inline';"
     " img-src 'self' data: blob:; media-src 'self' blob:; frame-ancestors 'self'"
@@ -53,7 +53,7 @@ _PAGE = (
 
 
 @dataclass(frozen=True)
-class Gate:
+class AccessControl:
     """The ASGI layer. It puts the user's name into the request's state."""
 
     app: ASGIApp
@@ -88,24 +88,26 @@ class Gate:
             return
         scope, in_address = self._without_key(scope)
         if not (in_address or self._allowed(headers, secret)):
-            await _refusal(scope)(scope, receive, send)
+            await _unauthorized(scope)(scope, receive, send)
             return
         new = None
         if self.multi_user and secret is None:
             if scope["path"].startswith("/api"):
-                error = f"send `Authorization: Bearer` and a secret of {SHORTEST_SECRET} characters"
+                error = f"send `Authorization: Bearer` and a secret of {MIN_SECRET_LENGTH} characters"
                 await JSONResponse({"error": error}, 401)(scope, receive, send)
                 return
             new = secret = secrets.token_urlsafe(24)
         state = scope.setdefault("state", {})
-        state["user"] = user_of(secret) if self.multi_user and secret else ALONE
+        state["user"] = user_of(secret) if self.multi_user and secret else SINGLE_USER
         state["link"] = f"/me/{secret}" if self.multi_user and secret else None
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 _add_headers(MutableHeaders(scope=message))
                 if new is not None:
-                    message["headers"].append((b"set-cookie", _baked(self._named(COOKIE), new).encode()))
+                    message["headers"].append(
+                        (b"set-cookie", _cookie_header(self._named(COOKIE), new).encode())
+                    )
             await send(message)
 
         if scope["method"] == "HEAD":
@@ -115,9 +117,9 @@ class Gate:
 
     def _refused(self, scope: Scope, headers: Headers) -> tuple[int, str] | None:
         host = headers.get("host", "")
-        if not self._is_own_host(_name(host)):
+        if not self._is_own_host(_hostname(host)):
             return 403, f"unknown host {host[:80]!r}: start the server with --name, or use its IP address"
-        if scope["method"] not in _SAFE:
+        if scope["method"] not in _SAFE_METHODS:
             origin = headers.get("origin")
             foreign = origin is not None and urlsplit(origin).netloc != host
             if foreign or headers.get("sec-fetch-site") in ("cross-site", "same-site"):
@@ -133,8 +135,8 @@ class Gate:
             return True
         if self.host in _LOOPBACK:
             return False
-        own = name == self.host or name.partition(".")[0] == _machine()
-        return self.key is None or own or _is_address(name)
+        own = name == self.host or name.partition(".")[0] == _machine_name()
+        return self.key is None or own or _is_ip_address(name)
 
     def _log_in(self, scope: Scope, headers: Headers) -> Response | None:
         """Somebody opens the secret address, or a link of their own: a cookie, and on to the page."""
@@ -142,7 +144,7 @@ class Gate:
         if self.key is not None and hmac.compare_digest(path.strip("/").encode(), self.key.encode()):
             return _with_cookie(headers, self._named(KEY_COOKIE), self.key)
         secret = path.removeprefix("/me/").strip("/")
-        if not (self.multi_user and path.startswith("/me/") and len(secret) >= SHORTEST_SECRET):
+        if not (self.multi_user and path.startswith("/me/") and len(secret) >= MIN_SECRET_LENGTH):
             return None
         if not self.known(user_of(secret)):
             return HTMLResponse(_PAGE.format("This link does not belong to any user."), 404)
@@ -166,7 +168,7 @@ class Gate:
 
     def _secret(self, headers: Headers) -> str | None:
         found = _bearer(headers) or self._cookie(headers, COOKIE)
-        return found if found and len(found) >= SHORTEST_SECRET else None
+        return found if found and len(found) >= MIN_SECRET_LENGTH else None
 
     def _cookie(self, headers: Headers, name: str) -> str | None:
         """Ours, or the one that an earlier release gave."""
@@ -178,15 +180,15 @@ class Gate:
 
 def address_key(home: Path) -> str:
     """The key of a home's secret address: the same one at each start, so that links last."""
-    return _kept_word(home / "key", SHORTEST_SECRET)
+    return _persistent_token(home / "key", MIN_SECRET_LENGTH)
 
 
-def cookie_word(home: Path) -> str:
+def cookie_suffix(home: Path) -> str:
     """The word in the names of a home's cookies; whoever reads it learns nothing."""
-    return hashlib.sha256(_kept_word(home / "cookies", SHORTEST_SECRET).encode()).hexdigest()[:8]
+    return hashlib.sha256(_persistent_token(home / "cookies", MIN_SECRET_LENGTH).encode()).hexdigest()[:8]
 
 
-def _kept_word(file: Path, shortest: int) -> str:
+def _persistent_token(file: Path, shortest: int) -> str:
     """What a file holds; something random, if it's new."""
     if file.is_file() and len(word := file.read_text(encoding="ascii").strip()) >= shortest:
         return word
@@ -197,7 +199,7 @@ def _kept_word(file: Path, shortest: int) -> str:
     return word
 
 
-def reached_by_others(host: str, names: tuple[str, ...]) -> bool:
+def is_exposed(host: str, names: tuple[str, ...]) -> bool:
     """Whether a server at `host` can be reached from other machines."""
     return host not in _LOOPBACK or bool(names)
 
@@ -205,11 +207,13 @@ def reached_by_others(host: str, names: tuple[str, ...]) -> bool:
 def _with_cookie(headers: Headers, cookie: str, value: str) -> Response:
     answer = RedirectResponse("/", 303)
     _add_headers(answer.headers)
-    answer.headers.append("Set-Cookie", _baked(cookie, value, headers.get("x-forwarded-proto") == "https"))
+    answer.headers.append(
+        "Set-Cookie", _cookie_header(cookie, value, headers.get("x-forwarded-proto") == "https")
+    )
     return answer
 
 
-def _refusal(scope: Scope) -> Response:
+def _unauthorized(scope: Scope) -> Response:
     text = "this server has a secret address: ask its owner for the full address"
     if scope["path"].startswith("/api"):
         return JSONResponse({"error": f"{text}, or send its key as `Authorization: Bearer`"}, 401)
@@ -248,12 +252,12 @@ def _cookie(headers: Headers, name: str) -> str | None:
     return None
 
 
-def _baked(name: str, value: str, secure: bool = False) -> str:
+def _cookie_header(name: str, value: str, secure: bool = False) -> str:
     more = "; Secure" if secure else ""
     return f"{name}={value}; Path=/; HttpOnly; SameSite=Lax; Max-Age=31536000{more}"
 
 
-def _is_address(name: str) -> bool:
+def _is_ip_address(name: str) -> bool:
     """Whether it is an IP address: nobody can point one elsewhere."""
     try:
         ipaddress.ip_address(name)
@@ -263,11 +267,11 @@ def _is_address(name: str) -> bool:
 
 
 @cache
-def _machine() -> str:
+def _machine_name() -> str:
     return socket.gethostname().partition(".")[0].lower()
 
 
-def _name(host: str) -> str:
+def _hostname(host: str) -> str:
     """Without the port."""
     return urlsplit(f"//{host}").hostname or ""
 

@@ -7,7 +7,7 @@ import zipfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-_PIECE = 2**20
+_CHUNK_BYTES = 2**20
 """Bytes read and sent at a time."""
 
 
@@ -32,20 +32,20 @@ class _Buffer(io.RawIOBase):
         return piece
 
 
-def zipped(files: Sequence[tuple[str, Path]]) -> Iterator[bytes]:
+def stream_zip(files: Sequence[tuple[str, Path]]) -> Iterator[bytes]:
     """An archive of these names and files. Nothing is compressed: videos are already."""
     sent = _Buffer()
     with zipfile.ZipFile(sent, "w", zipfile.ZIP_STORED) as archive:
         for name, path in files:
             info = zipfile.ZipInfo.from_file(path, name)
             with path.open("rb") as source, archive.open(info, "w", force_zip64=True) as entry:
-                while piece := source.read(_PIECE):
+                while piece := source.read(_CHUNK_BYTES):
                     entry.write(piece)
                     yield sent.taken()
     yield sent.taken()
 
 
-def distinct(names: Sequence[str]) -> list[str]:
+def unique_names(names: Sequence[str]) -> list[str]:
     """The same names, with a number where one comes again."""
     found: list[str] = []
     taken: set[str] = set()

@@ -14,11 +14,11 @@ from types import MappingProxyType
 from typing import Any
 
 from scenivid.effects.settings import SKIES
-from scenivid.engine.settings import OPTIONS, StylizeSettings, check
+from scenivid.engine.settings import OPTIONS, StylizeSettings, check_options
 from scenivid.errors import ConfigError
-from scenivid.styles.places import installed_files
+from scenivid.styles.paths import installed_files
 from scenivid.styles.zoo import entries
-from scenivid.ui.place import UPLOAD
+from scenivid.ui.storage import UPLOAD
 
 FORMATS: Mapping[str, tuple[str, str | None]] = {
     "mp4": (".mp4", None),
@@ -31,8 +31,8 @@ FORMATS: Mapping[str, tuple[str, str | None]] = {
     "jpg": (".jpg", None),
 }
 """Formats of results: suffix, and codec where it isn't the suffix's usual one."""
-PICTURES = ("png", "jpg")
-LOOK = (
+IMAGE_FORMATS = ("png", "jpg")
+STYLE_OPTIONS = (
     "style", "strength", "ink", "consistency", "paint", "sky", "glow", "faces", "face_strength", "only",
     "twos", "like",
 )  # fmt: skip
@@ -41,7 +41,7 @@ PAINTED = "painted"
 """Name of the style that painted frames make, and of the folder that holds them."""
 _ALWAYS_SET = ("strength", "consistency", "paint")
 """The options of a style that can't be None."""
-_MOST_PAINTED = 50
+_MAX_KEYFRAMES = 50
 """Painted frames that a film can have here."""
 Files = Mapping[str, Path]
 """The files of `Choices.uploads`, by the name of the option."""
@@ -83,7 +83,7 @@ class Choices:
 
     def __post_init__(self) -> None:
         if self.painted is not None:
-            object.__setattr__(self, "painted", _names(self.painted))
+            object.__setattr__(self, "painted", _check_keyframes(self.painted))
             object.__setattr__(self, "style", PAINTED)
         if not (self.sky is None or self.sky in SKIES or _is_upload(self.sky)):
             raise ConfigError(f"sky must be one of {', '.join(SKIES)}, or an upload, got {self.sky!r}")
@@ -92,7 +92,7 @@ class Choices:
                 raise ConfigError(f"{name} must be an upload, got {value!r}")
         if not (self.twos is None or isinstance(self.twos, bool)):
             raise ConfigError(f"twos must be true or false, got {self.twos!r}")
-        check(self)
+        check_options(self)
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
         if self.format is not None and self.format not in [*FORMATS]:
@@ -110,7 +110,7 @@ class Choices:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
-        own = _style_options(choices.style, _installed()) if choices.painted is None else {}
+        own = _style_options(choices.style, _styles_version()) if choices.painted is None else {}
         return replace(choices, **{name: own[name] for name in _ALWAYS_SET if name in own.keys() - values})
 
     @property
@@ -127,8 +127,8 @@ class Choices:
         if still and self.painted:
             raise ConfigError("painted keyframes need a video, and this is an image: choose a style")
         wanted = self.format or ("png" if still else "mp4")
-        if still != (wanted in PICTURES):
-            kinds = [name for name in FORMATS if (name in PICTURES) == still]
+        if still != (wanted in IMAGE_FORMATS):
+            kinds = [name for name in FORMATS if (name in IMAGE_FORMATS) == still]
             raise ConfigError(f"{wanted} doesn't suit this source: choose one of {', '.join(kinds)}")
         return wanted
 
@@ -147,12 +147,16 @@ class Choices:
         found = ["--painted", painted] if self.painted else ["--style", self.style]
         for field in fields(self)[1:]:
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
-            if field.name in OPTIONS and value is not None and (field.name in LOOK or value != field.default):
+            if (
+                field.name in OPTIONS
+                and value is not None
+                and (field.name in STYLE_OPTIONS or value != field.default)
+            ):
                 flag = field.name.replace("_", "-")
                 if isinstance(value, bool):
                     found.append(f"--{flag}" if value else f"--no-{flag}")
                 else:
-                    found += [f"--{flag}", written(value)]
+                    found += [f"--{flag}", format_value(value)]
         codec = FORMATS[self.kind(still)][1]
         return found + (["--codec", codec] if codec else [])
 
@@ -161,23 +165,23 @@ class Choices:
         names = [f"./{name}" if name.startswith("-") else name for name in (source, output)]
         titles = {name: Path(path.name) for name, path in files.items()}
         words = ["scenivid", "stylize", *names, *self.arguments(still, files=titles)]
-        return " ".join(map(_quoted, words)) if sys.platform == "win32" else shlex.join(words)
+        return " ".join(map(_powershell_quote, words)) if sys.platform == "win32" else shlex.join(words)
 
     def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
         """The choices as settings of the engine, without the range, the size and the format."""
         values: dict[str, Any] = {
-            name: value for name in (*LOOK, "quality") if (value := getattr(self, name)) is not None
+            name: value for name in (*STYLE_OPTIONS, "quality") if (value := getattr(self, name)) is not None
         }
         values |= {name: files[name] for name in self.uploads}
         return StylizeSettings(device=device, **values)
 
 
-def styles() -> list[str]:
+def installed_styles() -> list[str]:
     """Styles by name that are on this machine, and 'none'. Files have no names: the page opens none."""
     return [*(entry.name for entry in entries() if entry.path is not None), "none"]
 
 
-def _installed() -> tuple[object, ...]:
+def _styles_version() -> tuple[object, ...]:
     """A value that changes when a style is installed, edited or removed."""
     try:
         return tuple((path, path.lstat().st_mtime_ns) for path in installed_files(""))
@@ -192,8 +196,8 @@ def _style_options(name: str, installed: tuple[object, ...]) -> Mapping[str, Any
     Raises:
         ConfigError: there is no such style here.
     """
-    if name not in styles():
-        raise ConfigError(f"no style {name!r}; available: {', '.join(styles())}")
+    if name not in installed_styles():
+        raise ConfigError(f"no style {name!r}; available: {', '.join(installed_styles())}")
     return StylizeSettings(name).look.options
 
 
@@ -207,17 +211,17 @@ def as_paths(files: Mapping[str, str]) -> dict[str, Path]:
     return {name: Path(path) for name, path in files.items()}
 
 
-def written(value: float | str) -> str:
+def format_value(value: float | str) -> str:
     """A value as the command line takes it; numbers to six places: times to the microsecond."""
     return value if isinstance(value, str) else f"{value:.6f}".rstrip("0").rstrip(".")
 
 
-def exact(value: float | None) -> Fraction | None:
+def exact_time(value: float | None) -> Fraction | None:
     """A time as `scenivid stylize` reads it."""
-    return None if value is None else Fraction(written(value))
+    return None if value is None else Fraction(format_value(value))
 
 
-def _quoted(word: str) -> str:
+def _powershell_quote(word: str) -> str:
     """A word as PowerShell takes it for itself: it ends a quotation at typographic quotes, too."""
     if re.fullmatch(r"[\w.:/\\-]+", word, re.ASCII):
         return word
@@ -228,11 +232,11 @@ def _is_upload(value: object) -> bool:
     return isinstance(value, str) and value.startswith(UPLOAD)
 
 
-def _names(painted: object) -> tuple[str, ...]:
+def _check_keyframes(painted: object) -> tuple[str, ...]:
     if (
         not isinstance(painted, list | tuple)
-        or not 0 < len(painted) <= _MOST_PAINTED
+        or not 0 < len(painted) <= _MAX_KEYFRAMES
         or not all(map(_is_upload, painted))
     ):
-        raise ConfigError(f"painted must be a list of 1 to {_MOST_PAINTED} uploads, got {painted!r}")
+        raise ConfigError(f"painted must be a list of 1 to {_MAX_KEYFRAMES} uploads, got {painted!r}")
     return tuple(painted)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from scenivid.errors import ConfigError
 from scenivid.stages.analyse.cuts import CutDetector
-from scenivid.ui.choices import exact
-from scenivid.ui.sources import Source
+from scenivid.ui.choices import exact_time
+from scenivid.ui.sources import SourceFile
 from scenivid.ui.stills import open_at
 
 LONGEST_S = 30.0
@@ -14,7 +14,7 @@ _LEAD_IN = 6
 """Frames before the range that the detector sees: it compares each frame with the last few."""
 
 
-def cuts_between(source: Source, start: float, end: float) -> list[float]:
+def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
     """Times of the frames that begin a new shot, with `start` < time <= `end`.
 
     Raises:
@@ -28,7 +28,7 @@ def cuts_between(source: Source, start: float, end: float) -> list[float]:
     frame_s = 1 / max(source.rate_hz, 1.0)
     first = max(0.0, start - _LEAD_IN * frame_s)
     detector, times = CutDetector(), []
-    with open_at(source, exact(first)) as reader:
+    with open_at(source, exact_time(first)) as reader:
         for clip in reader.clips(1):
             if (time := round(float(clip.pts[0] - reader.info.start), 6)) > end:
                 break

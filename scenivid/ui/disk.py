@@ -8,11 +8,11 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from scenivid.ui import looks
-from scenivid.ui.place import UPLOAD, Place, bytes_below
+from scenivid.ui import saved_styles
+from scenivid.ui.storage import UPLOAD, Storage, folder_size
 from scenivid.ui.work.queue import Queue
 
-_EVERY_S = 600.0
+_CLEANUP_INTERVAL_S = 600.0
 """Seconds between two clean-ups."""
 
 
@@ -33,22 +33,22 @@ class Usage:
         return asdict(self)
 
 
-def in_use(place: Place, queue: Queue) -> set[Path]:
+def in_use(place: Storage, queue: Queue) -> set[Path]:
     """The files that jobs and saved looks need."""
-    saved = [look for user in place.users() for look in looks.everything(place, user)]
+    saved = [look for user in place.users() for look in saved_styles.load_all(place, user)]
     return queue.files() | {path for look in saved for path in look.files.values()}
 
 
-def usage(place: Place, queue: Queue, user: str) -> Usage:
+def usage(place: Storage, queue: Queue, user: str) -> Usage:
     """Disk usage of a user's files."""
     removed = sum(queue.jobs.size(job) for job in queue.removed(user))
-    unused = sum(map(bytes_below, place.unused(user, in_use(place, queue))))
+    unused = sum(map(folder_size, place.unused(user, in_use(place, queue))))
     folder = place.uploads(user)
     free = shutil.disk_usage(folder).free
-    return Usage(bytes_below(place.jobs(user)), bytes_below(folder), removed + unused, free)
+    return Usage(folder_size(place.jobs(user)), folder_size(folder), removed + unused, free)
 
 
-def make_free(place: Place, queue: Queue, user: str, keep: list[str]) -> Usage:
+def free_space(place: Storage, queue: Queue, user: str, keep: list[str]) -> Usage:
     """Remove for good what a user has removed, and uploads that neither a job uses nor `keep` names."""
     queue.purge(user)
     kept = {name.removeprefix(UPLOAD) for name in keep}
@@ -61,7 +61,7 @@ def make_free(place: Place, queue: Queue, user: str, keep: list[str]) -> Usage:
 class Housekeeping:
     """Removes what nobody needs, at the start and from time to time."""
 
-    def __init__(self, place: Place, queue: Queue) -> None:
+    def __init__(self, place: Storage, queue: Queue) -> None:
         self._place, self._queue = place, queue
         self._end = threading.Event()
         self._thread = threading.Thread(target=self._run, name="scenivid-housekeeping", daemon=True)
@@ -87,5 +87,5 @@ class Housekeeping:
     def _run(self) -> None:
         while True:
             self.tidy()
-            if self._end.wait(_EVERY_S):
+            if self._end.wait(_CLEANUP_INTERVAL_S):
                 return

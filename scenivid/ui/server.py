@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, DependencyError
-from scenivid.machine.addresses import opened_here
-from scenivid.machine.places import state_dir
-from scenivid.ui.sources import resolved
-from scenivid.ui.studio import Studio, open_studio
+from scenivid.machine.addresses import local_url
+from scenivid.machine.paths import state_dir
+from scenivid.ui.service import UiService, open_service
+from scenivid.ui.sources import resolve_folders
 
 PORT = 7860
 """Port of the window by default."""
@@ -46,7 +46,7 @@ class ServerSettings:
     """Other names that browsers know it by, as behind a proxy."""
 
 
-def build_app(studio: Studio, settings: ServerSettings) -> Any:
+def build_app(studio: UiService, settings: ServerSettings) -> Any:
     """The whole as an ASGI application.
 
     Raises:
@@ -57,27 +57,27 @@ def build_app(studio: Studio, settings: ServerSettings) -> Any:
         from starlette.responses import FileResponse
         from starlette.staticfiles import StaticFiles
 
-        from scenivid.ui.access import Gate, address_key, cookie_word, reached_by_others
+        from scenivid.ui.access import AccessControl, address_key, cookie_suffix, is_exposed
         from scenivid.ui.api import add_api
-        from scenivid.ui.reach import Reach
+        from scenivid.ui.remote import RemoteAccess
     except ImportError as exc:
-        raise _missing(exc) from exc
+        raise _missing_dependency(exc) from exc
     for suffix, kind in _MIME_TYPES.items():
         mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
-    open_to_others = reached_by_others(settings.host, settings.names)
+    open_to_others = is_exposed(settings.host, settings.names)
     key = address_key(studio.place.home) if open_to_others else None
-    add_api(app, studio, Reach(settings.host, key))
+    add_api(app, studio, RemoteAccess(settings.host, key))
     app.mount("/scenivid", StaticFiles(directory=_STATIC))
     app.get("/", include_in_schema=False)(lambda: FileResponse(_STATIC / "index.html"))
-    return Gate(
+    return AccessControl(
         app,
         settings.host,
         settings.multi_user,
         key,
         settings.names,
         lambda user: user in studio.place.users(),
-        cookie_word(studio.place.home),
+        cookie_suffix(studio.place.home),
     )
 
 
@@ -95,11 +95,11 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     try:
         import uvicorn
     except ImportError as exc:
-        raise _missing(exc) from exc
+        raise _missing_dependency(exc) from exc
     home = settings.home or state_dir() / "ui"
-    folders = resolved(settings.folders)
+    folders = resolve_folders(settings.folders)
     with (
-        open_studio(home, folders, settings.at_once, settings.device) as studio,
+        open_service(home, folders, settings.at_once, settings.device) as studio,
         _beside(studio.stills.warm_up),
     ):
         app = build_app(studio, settings)
@@ -120,7 +120,7 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
         port = socket.getsockname()[1]
         with socket:
             socket.listen()  # who comes before the server has begun waits for it
-            ready(opened_here(settings.host, port, f"{app.key}/" if app.key else ""))
+            ready(local_url(settings.host, port, f"{app.key}/" if app.key else ""))
             uvicorn.Server(config).run(sockets=[socket])
 
 
@@ -135,5 +135,5 @@ def _beside(work: Callable[[], None]) -> Iterator[None]:
         thread.join()
 
 
-def _missing(exc: ImportError) -> DependencyError:
+def _missing_dependency(exc: ImportError) -> DependencyError:
     return DependencyError(f"the web UI needs more packages: pip install 'scenivid[ui]' ({exc})")

@@ -11,18 +11,18 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import InputError
-from scenivid.ui.place import UPLOAD, Place, clean_name, is_id, new_id
+from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
 from scenivid.ui.uploads import PART
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import probe
 from scenivid.video.poster import poster_time
 
-_PHOTOGRAPHS = (".heic", ".heif", ".avif")
+_HEIF_SUFFIXES = (".heic", ".heif", ".avif")
 """Suffixes of pictures that are read as videos are."""
 
 
 @dataclass(frozen=True)
-class Source:
+class SourceFile:
     """Something that can be stylized."""
 
     name: str
@@ -51,11 +51,11 @@ class Source:
 class Sources:
     """Everything that a user may name."""
 
-    place: Place
+    place: Storage
     folders: tuple[Path, ...] = ()
     """Files below these may be named by their path."""
 
-    def find(self, user: str, name: str) -> Source:
+    def find(self, user: str, name: str) -> SourceFile:
         """The source of this name.
 
         Raises:
@@ -63,12 +63,12 @@ class Sources:
         """
         path = self.uploaded(user, name) if name.startswith(UPLOAD) else self._named(name)
         try:
-            info = probed(path)
+            info = cached_probe(path)
         except FileNotFoundError as exc:
             raise InputError(f"{path.name} no longer exists") from exc
         except InputError as exc:
             raise InputError(str(exc).replace(f"{path}", path.name)) from exc
-        return described(name, path, info)
+        return describe_source(name, path, info)
 
     def begin_upload(self, user: str, name: str) -> tuple[str, Path]:
         """A name for the API, and the file to fill; `finish_upload` comes after."""
@@ -77,7 +77,7 @@ class Sources:
         folder.mkdir()
         return f"{UPLOAD}{number}", folder / f"{clean_name(name)}{PART}"
 
-    def finish_upload(self, user: str, name: str, part: Path) -> Source:
+    def finish_upload(self, user: str, name: str, part: Path) -> SourceFile:
         """The file is whole: what is it?
 
         Raises:
@@ -130,7 +130,7 @@ class Sources:
         return path
 
 
-def probed(path: Path) -> VideoInfo:
+def cached_probe(path: Path) -> VideoInfo:
     """What `probe` says, asked once as long as the file is the same: every move of a dial asks.
 
     Raises:
@@ -138,11 +138,11 @@ def probed(path: Path) -> VideoInfo:
         InputError: neither a video nor a picture.
     """
     state = path.stat()
-    return _probed(path, state.st_mtime_ns, state.st_size)
+    return _cached_probe(path, state.st_mtime_ns, state.st_size)
 
 
 @lru_cache(maxsize=64)
-def _probed(path: Path, changed_ns: int, size: int) -> VideoInfo:
+def _cached_probe(path: Path, changed_ns: int, size: int) -> VideoInfo:
     return probe(path)
 
 
@@ -160,7 +160,7 @@ def _poster_at(path: Path, changed_ns: int, size: int) -> float:
         return 0.0
 
 
-def resolved(folders: Sequence[Path]) -> tuple[Path, ...]:
+def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:
     """The folders as they really are.
 
     Raises:
@@ -172,11 +172,11 @@ def resolved(folders: Sequence[Path]) -> tuple[Path, ...]:
     return tuple(folder.resolve() for folder in folders)
 
 
-def described(name: str, path: Path, info: VideoInfo) -> Source:
+def describe_source(name: str, path: Path, info: VideoInfo) -> SourceFile:
     """What the page needs to know of a source."""
-    photograph = info.frames == 1 and path.suffix.lower() in _PHOTOGRAPHS
+    photograph = info.frames == 1 and path.suffix.lower() in _HEIF_SUFFIXES
     still = path.is_file() and (len(info.names) == 1 or photograph)
-    return Source(
+    return SourceFile(
         name,
         path,
         path.name,

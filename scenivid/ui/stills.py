@@ -21,32 +21,32 @@ import cv2
 import numpy as np
 from PIL import Image
 
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import ConfigError, InputError, ScenividError
-from scenivid.pixels import Clip, interleaved, of_depth
-from scenivid.ui.choices import NO_FILES, Choices, Files, exact
+from scenivid.pixels import Clip, convert_depth, interleave
+from scenivid.ui.choices import NO_FILES, Choices, Files, exact_time
 from scenivid.ui.face_models import require
-from scenivid.ui.place import nameable, new_id
-from scenivid.ui.sources import Source, described, poster_at, probed
-from scenivid.ui.work.learnt import settings_of
-from scenivid.video.glance import glance
+from scenivid.ui.sources import SourceFile, cached_probe, describe_source, poster_at
+from scenivid.ui.storage import new_id, strip_folders
+from scenivid.ui.work.propagation import engine_settings
 from scenivid.video.info import VideoInfo
-from scenivid.video.open import Looked, look_into, open_again, open_video
+from scenivid.video.open import VideoScan, open_scanned, open_video, scan_video
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.seek import seek_frame
 from scenivid.video.tonemap import as_sdr
 
 LONG_SIDE = 1280
 """Longer side of a preview, in pixels."""
-_PAINTED_LONG_SIDE = 1920
+_MAX_RENDER_LONG_SIDE = 1920
 """Longer side, in pixels, at which a preview may be painted before it is shrunk: for finer strokes."""
-_WHOLE_LONG_SIDE = 4096
+_FULL_SIZE_LONG_SIDE = 4096
 """Longer side, in pixels, up to which a frame is shown with all of its pixels."""
 THUMBNAIL_SHORT_SIDE = 216
 """Shorter side of a thumbnail, in pixels."""
 _POSTER_LONG_SIDE = 640
-_FRAMES, _PICTURES, _STYLES = 12, 96, 16
+_CACHED_FRAMES, _CACHED_STILLS, _CACHED_STYLES = 12, 96, 16
 """Source frames, finished previews and loaded styles that stay in memory."""
 _THREADS = {False: 8, True: 1}
 """Threads for stills (False) and for thumbnails (True). One paints at a time; the others wait, so that a
@@ -72,7 +72,7 @@ class Still:
     """Messages of the effects, such as that the frame has no sky."""
 
 
-class Stills:
+class StillRenderer:
     """Makes stills, one at a time, and remembers the last ones. From any thread.
 
     Somebody waits for each: styles stay loaded, and thumbnails let larger ones go first.
@@ -85,7 +85,7 @@ class Stills:
         }
         self._turn = threading.Condition()
         self._painting, self._waiting = False, 0
-        self._loaded = Loaded(_STYLES)
+        self._loaded = ModelCache(_CACHED_STYLES)
         self._frames: OrderedDict[Hashable, Clip] = OrderedDict()
         self._made: OrderedDict[tuple[Hashable, ...], Still] = OrderedDict()
         self._took: dict[tuple[Hashable, ...], float] = {}
@@ -104,7 +104,7 @@ class Stills:
     def ask(
         self,
         user: str,
-        source: Source,
+        source: SourceFile,
         at: float,
         choices: Choices,
         thumbnail: bool = False,
@@ -125,7 +125,7 @@ class Stills:
     def still(
         self,
         user: str,
-        source: Source,
+        source: SourceFile,
         at: float,
         choices: Choices,
         thumbnail: bool = False,
@@ -151,26 +151,28 @@ class Stills:
         """
         look = replace(choices, consistency=0.0, start=None, duration=None, format=None, size=None)
         state = source.path.stat()
-        long_side = _WHOLE_LONG_SIDE if whole else _painted_at(source, choices.paint)
+        long_side = _FULL_SIZE_LONG_SIDE if whole else _render_long_side(source, choices.paint)
         frame_key = (source.path, state.st_mtime_ns, state.st_size, round(at, 3), long_side)
 
-        settings = settings_of(source.path, look, self._device, files)
+        settings = engine_settings(source.path, look, self._device, files)
         require(settings.effects)
 
         def make() -> Still:
-            clip = _remember(self._frames, frame_key, lambda: _frame(source, at, long_side), _FRAMES)
+            clip = _cached(
+                self._frames, frame_key, lambda: _read_frame(source, at, long_side), _CACHED_FRAMES
+            )
             with open_at(source, None) if settings.effects.mask else nullcontext() as origin:
                 return self._paint(
                     _small(clip) if thumbnail or small else clip,
                     settings,
-                    _WHOLE_LONG_SIDE if whole else LONG_SIDE,
-                    probed(source.path).sample_aspect,
+                    _FULL_SIZE_LONG_SIDE if whole else LONG_SIDE,
+                    cached_probe(source.path).sample_aspect,
                     origin,
                 )
 
         key = user, frame_key, look, thumbnail or small, settings.carried
         with self._alone(thumbnail), _without_folders(files):
-            return _remember(self._made, key, make, _PICTURES)
+            return _cached(self._made, key, make, _CACHED_STILLS)
 
     def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
         """A camera frame, stylized; both are JPEG. The future raises as `still` does, or a `ConfigError`."""
@@ -178,14 +180,14 @@ class Stills:
         def stylized() -> bytes:
             if choices.painted or choices.mask:
                 raise ConfigError("a mask and painted keyframes belong to a video, not to the camera")
-            clip, settings = _decoded(image), choices.settings(self._device, files)
+            clip, settings = _decode_jpeg(image), choices.settings(self._device, files)
             require(settings.effects)
             with self._alone(thumbnail=True), _without_folders(files):
                 return self._paint(clip, settings).after
 
         return self._threads[False].submit(stylized)
 
-    def frame_s(self, source: Source, choices: Choices) -> tuple[float, tuple[int, int]]:
+    def frame_s(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
         """Seconds that a frame takes once its style is loaded, and its height and width.
 
         Effects are left out: most of their time in a single frame is spent only once in a shot.
@@ -195,12 +197,12 @@ class Stills:
             CheckpointError, ConfigError: the style can't be loaded or doesn't suit.
         """
         plain = replace(choices, sky="keep", glow=0.0, faces="keep", only=None, mask=None)
-        settings = settings_of(source.path, plain, self._device)
-        long_side = _painted_at(source, choices.paint)
+        settings = engine_settings(source.path, plain, self._device)
+        long_side = _render_long_side(source, choices.paint)
         with self._alone(thumbnail=True):
-            clip = _frame(source, (source.duration or 0.0) / 3, long_side)
+            clip = _read_frame(source, (source.duration or 0.0) / 3, long_side)
             height, width = clip.array.shape[2:]
-            key = _pace_key(clip, settings)
+            key = _timing_key(clip, settings)
             for _ in range(2):
                 if self._took.get(key, inf) == inf:
                     self._paint(clip, settings)
@@ -242,13 +244,18 @@ class Stills:
         began = time.perf_counter()
         notes: list[str] = []
         after = stylize_frame(clip, settings, self._loaded, notes, float(aspect), origin)
-        key = _pace_key(clip, settings)  # the first time has a style to load, and tells nothing
+        key = _timing_key(clip, settings)  # the first time has a style to load, and tells nothing
         self._took[key] = min(self._took[key], time.perf_counter() - began) if key in self._took else inf
-        after = squared(_fitted(after, long_side), aspect)
-        before = squared(_fitted(clip, long_side), aspect)
+        after = square_pixels(_fit(after, long_side), aspect)
+        before = square_pixels(_fit(clip, long_side), aspect)
         height, width = after.array.shape[2:]
         return Still(
-            jpeg(before), jpeg(after), width, height, new_id(), tuple(notes) if settings.effects else ()
+            encode_jpeg(before),
+            encode_jpeg(after),
+            width,
+            height,
+            new_id(),
+            tuple(notes) if settings.effects else (),
         )
 
 
@@ -260,10 +267,10 @@ def _without_folders(files: Files) -> Iterator[None]:
     except (InputError, ConfigError) as exc:
         if not files:
             raise
-        raise ConfigError(nameable(str(exc), *(path.parent for path in files.values()))) from exc
+        raise ConfigError(strip_folders(str(exc), *(path.parent for path in files.values()))) from exc
 
 
-def _pace_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
+def _timing_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
     """What the time of a painting depends on."""
     return (
         settings.style,
@@ -276,13 +283,13 @@ def _pace_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
 
 def poster(path: Path) -> bytes:
     """A frame of a film that shows something, or a picture, as a small JPEG."""
-    info = probed(path)
-    source = described("", path, info)
-    clip = _frame(source, 0.0 if source.still else poster_at(path), _POSTER_LONG_SIDE)
-    return jpeg(squared(clip, info.sample_aspect), quality=85)
+    info = cached_probe(path)
+    source = describe_source("", path, info)
+    clip = _read_frame(source, 0.0 if source.still else poster_at(path), _POSTER_LONG_SIDE)
+    return encode_jpeg(square_pixels(clip, info.sample_aspect), quality=85)
 
 
-def picture(path: Path) -> bytes:
+def image_as_jpeg(path: Path) -> bytes:
     """A picture as JPEG, for pages.
 
     Raises:
@@ -290,10 +297,10 @@ def picture(path: Path) -> bytes:
     """
     with open_video(path) as reader:
         clip = next(iter(reader.clips(1)))
-    return jpeg(_resized(clip, 2 * LONG_SIDE / max(clip.array.shape[2:])))
+    return encode_jpeg(_downscale(clip, 2 * LONG_SIDE / max(clip.array.shape[2:])))
 
 
-def _remember(kept: OrderedDict[_K, _T], key: _K, make: Callable[[], _T], most: int) -> _T:
+def _cached(kept: OrderedDict[_K, _T], key: _K, make: Callable[[], _T], most: int) -> _T:
     if key not in kept:
         kept[key] = make()
         while len(kept) > most:
@@ -302,27 +309,27 @@ def _remember(kept: OrderedDict[_K, _T], key: _K, make: Callable[[], _T], most: 
     return kept[key]
 
 
-def _painted_at(source: Source, paint: int | str) -> int:
+def _render_long_side(source: SourceFile, paint: int | str) -> int:
     """Longer side, in pixels, of the frame that is painted: strokes are then as large as in the result."""
     long, short = max(source.width, source.height), min(source.width, source.height)
     wanted = short if paint == "full" else min(paint, short) if isinstance(paint, int) else 0
-    return max(LONG_SIDE, min(_PAINTED_LONG_SIDE, round(long * wanted / short)))
+    return max(LONG_SIDE, min(_MAX_RENDER_LONG_SIDE, round(long * wanted / short)))
 
 
 @lru_cache(maxsize=8)
-def _looked(path: Path, changed_ns: int, size: int) -> Looked | None:
+def _cached_index(path: Path, changed_ns: int, size: int) -> VideoScan | None:
     """The frame times of a long video: to read them takes longer than to read one frame."""
-    return look_into(path)
+    return scan_video(path)
 
 
-def open_at(source: Source, start: Fraction | None) -> VideoReader:
+def open_at(source: SourceFile, start: Fraction | None) -> VideoReader:
     """A reader that begins at `start`, without reading its index again."""
     state = source.path.stat()
-    known = _looked(source.path, state.st_mtime_ns, state.st_size)
-    return open_again(known, start) if known else open_video(source.path, start=start)
+    known = _cached_index(source.path, state.st_mtime_ns, state.st_size)
+    return open_scanned(known, start) if known else open_video(source.path, start=start)
 
 
-def _decoded(image: bytes) -> Clip:
+def _decode_jpeg(image: bytes) -> Clip:
     """A JPEG that is at most as large as a preview."""
     try:
         with Image.open(io.BytesIO(image), formats=["JPEG"]) as opened:
@@ -334,20 +341,24 @@ def _decoded(image: bytes) -> Clip:
     return Clip(np.ascontiguousarray(np.moveaxis(pixels, 2, 0))[None], (Fraction(0),))
 
 
-def _frame(source: Source, at: float, long_side: int) -> Clip:
+def _read_frame(source: SourceFile, at: float, long_side: int) -> Clip:
     """One frame, 8 bits, no larger than that; its time counts from the first frame, as a mask's does."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
-    begin = exact(min(at, last)) or Fraction(0)
-    info = probed(source.path)
-    clip = glance(info, begin)
+    begin = exact_time(min(at, last)) or Fraction(0)
+    info = cached_probe(source.path)
+    clip = seek_frame(info, begin)
     if clip is None:
-        clip, info = _read(source, begin, last)
-    return Clip(_fitted(as_sdr(clip, info), long_side).array, (clip.pts[0] - info.start,))
+        clip, info = _decode_frame(source, begin, last)
+    return Clip(_fit(as_sdr(clip, info), long_side).array, (clip.pts[0] - info.start,))
 
 
-def _read(source: Source, begin: Fraction, last: float) -> tuple[Clip, VideoInfo]:
+def _decode_frame(source: SourceFile, begin: Fraction, last: float) -> tuple[Clip, VideoInfo]:
     """The frame as a run reads it."""
-    for start in (begin, exact(max(0.0, last - 1.0)), None):  # what the header says of the end may be wrong
+    for start in (
+        begin,
+        exact_time(max(0.0, last - 1.0)),
+        None,
+    ):  # what the header says of the end may be wrong
         try:
             with open_at(source, start) as reader:
                 return next(iter(reader.clips(1))), reader.info
@@ -357,17 +368,17 @@ def _read(source: Source, begin: Fraction, last: float) -> tuple[Clip, VideoInfo
     raise AssertionError("the last one returns or raises")
 
 
-def _fitted(clip: Clip, long_side: int) -> Clip:
-    return _resized(clip, long_side / max(clip.array.shape[2:]))
+def _fit(clip: Clip, long_side: int) -> Clip:
+    return _downscale(clip, long_side / max(clip.array.shape[2:]))
 
 
 def _small(clip: Clip) -> Clip:
-    return _resized(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
+    return _downscale(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
 
 
-def _resized(clip: Clip, scale: float) -> Clip:
+def _downscale(clip: Clip, scale: float) -> Clip:
     """8 bits, and smaller if the scale says so."""
-    planes = of_depth(clip.array[0], np.uint8)
+    planes = convert_depth(clip.array[0], np.uint8)
     if scale < 1:
         size = [max(2, round(side * scale)) for side in (planes.shape[2], planes.shape[1])]
         smaller = [cv2.resize(plane, (size[0], size[1]), interpolation=cv2.INTER_AREA) for plane in planes]
@@ -375,7 +386,7 @@ def _resized(clip: Clip, scale: float) -> Clip:
     return Clip(planes[None], clip.pts)
 
 
-def squared(clip: Clip, aspect: Fraction) -> Clip:
+def square_pixels(clip: Clip, aspect: Fraction) -> Clip:
     """With square pixels, as browsers show pictures; `aspect` is the shape of those it has."""
     if aspect == 1:
         return clip
@@ -385,8 +396,8 @@ def squared(clip: Clip, aspect: Fraction) -> Clip:
     return Clip(np.stack(planes)[None], clip.pts)
 
 
-def jpeg(clip: Clip, quality: int = 90) -> bytes:
+def encode_jpeg(clip: Clip, quality: int = 90) -> bytes:
     """The first frame of a clip as JPEG."""
     file = io.BytesIO()
-    Image.fromarray(interleaved(clip.array[0])).save(file, "JPEG", quality=quality)
+    Image.fromarray(interleave(clip.array[0])).save(file, "JPEG", quality=quality)
     return file.getvalue()

@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, InputError, OutputError
-from scenivid.ui.place import UPLOAD, Place, clean_name, is_id, new_id
+from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
 
 PART = ".part"
-SPARE = 2**28
+RESERVED_BYTES = 2**28
 """Bytes of the disk that uploads must leave free."""
-_PAINTINGS = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp")
-_LARGEST_PAINTING = 10**8
+_KEYFRAME_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp")
+_MAX_KEYFRAME_BYTES = 10**8
 """Bytes of a painted frame, at most: an 8K frame as PNG is smaller."""
 
 
@@ -45,7 +45,7 @@ class Upload:
         return {"name": self.name, "size": self.size, "received": self.received}
 
 
-def begin(place: Place, user: str, name: str, size: int) -> Upload:
+def begin(place: Storage, user: str, name: str, size: int) -> Upload:
     """Make room for a file of that size.
 
     Raises:
@@ -54,7 +54,7 @@ def begin(place: Place, user: str, name: str, size: int) -> Upload:
     """
     if isinstance(size, bool) or not isinstance(size, int) or size <= 0:
         raise ConfigError(f"size must be a positive number of bytes, got {size!r}: is the file empty?")
-    check_room(place, user, size)
+    check_disk_space(place, user, size)
     number = new_id()
     folder = place.uploads(user) / number
     folder.mkdir()
@@ -63,21 +63,23 @@ def begin(place: Place, user: str, name: str, size: int) -> Upload:
     return Upload(f"{UPLOAD}{number}", part, size)
 
 
-def check_painting(name: str, size: int) -> None:
+def check_keyframe(name: str, size: int) -> None:
     """Check by name and size that a file can be a painted frame.
 
     Raises:
         ConfigError: it is no picture, or larger than any frame.
     """
     title = clean_name(name)
-    if not title.lower().endswith(_PAINTINGS):
+    if not title.lower().endswith(_KEYFRAME_SUFFIXES):
         raise ConfigError(f"{title} is not an image: save the painted keyframe as PNG or JPEG")
-    if isinstance(size, int) and size > _LARGEST_PAINTING:
-        most = _gigabytes(_LARGEST_PAINTING)
-        raise ConfigError(f"{title} is {_gigabytes(size)}; a keyframe may be at most {most}: save it as JPEG")
+    if isinstance(size, int) and size > _MAX_KEYFRAME_BYTES:
+        most = _format_size(_MAX_KEYFRAME_BYTES)
+        raise ConfigError(
+            f"{title} is {_format_size(size)}; a keyframe may be at most {most}: save it as JPEG"
+        )
 
 
-def find(place: Place, user: str, number: str) -> Upload:
+def find(place: Storage, user: str, number: str) -> Upload:
     """An upload that is still in progress.
 
     Raises:
@@ -92,7 +94,7 @@ def find(place: Place, user: str, number: str) -> Upload:
     raise InputError(f"no upload {number!r} is in progress: start it again")
 
 
-def check_room(place: Place, user: str, size: int) -> None:
+def check_disk_space(place: Storage, user: str, size: int) -> None:
     """
     Raises:
         OutputError: the disk hasn't so much room, beside what is still to come of other files.
@@ -103,12 +105,12 @@ def check_room(place: Place, user: str, size: int) -> None:
         with contextlib.suppress(InputError, OSError):
             other = find(place, user, part.parent.name)
             coming += other.size - other.received
-    free = shutil.disk_usage(folder).free - SPARE - coming
+    free = shutil.disk_usage(folder).free - RESERVED_BYTES - coming
     if size > free:
         raise OutputError(
-            f"not enough disk space for {_gigabytes(size)}: {_gigabytes(max(0, free))} are free"
+            f"not enough disk space for {_format_size(size)}: {_format_size(max(0, free))} are free"
         )
 
 
-def _gigabytes(size: int) -> str:
+def _format_size(size: int) -> str:
     return f"{size / 1e9:.1f} GB" if size >= 1e8 else f"{size / 1e6:.0f} MB"

@@ -66,7 +66,7 @@ TRANSFER_TAGS = {
 }
 """AVColorTransferCharacteristic to FFmpeg's name."""
 
-SWSCALE = {
+SWSCALE_MATRICES = {
     "bt709": Colorspace.ITU709,
     "fcc": Colorspace.FCC,
     "bt470bg": Colorspace.ITU601,
@@ -143,7 +143,7 @@ def color_info(
         remarks.append(
             "BT.2020 colour without a transfer function: assuming SDR; if it is HDR, it will look washed out"
         )
-    elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and bits(layout) > 8:
+    elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and component_bits(layout) > 8:
         remarks.append(f"no colour tags: assuming {name}, although 10-bit video of this size may be BT.2020")
     return ColorInfo(
         matrix=name,
@@ -160,7 +160,7 @@ def has_alpha(layout: VideoFormat) -> bool:
     return layout.has_palette or any(component.is_alpha for component in layout.components)
 
 
-def bits(layout: VideoFormat) -> int:
+def component_bits(layout: VideoFormat) -> int:
     """Bits per colour component as stored; floating point counts as 16."""
     if layout.has_palette:
         return 8
@@ -170,7 +170,7 @@ def bits(layout: VideoFormat) -> int:
 
 
 @dataclass(frozen=True)
-class Tags:
+class ColourTags:
     """Colour description of what is written, in FFmpeg's (and H.273's) code points."""
 
     matrix: int
@@ -180,7 +180,7 @@ class Tags:
     transfer: int
 
 
-def tags_for(color: ColorInfo, pix_fmt: str, full_range: bool = True) -> Tags:
+def output_tags(color: ColorInfo, pix_fmt: str, full_range: bool = True) -> ColourTags:
     """BT.709 limited, or what the source says about itself.
 
     ffv1 and gif store RGB. A source in RGB or HDR (tone-mapped before it is written) and one without
@@ -194,14 +194,14 @@ def tags_for(color: ColorInfo, pix_fmt: str, full_range: bool = True) -> Tags:
     transfer = _number(TRANSFER_TAGS, color.transfer)
     known = color.tagged and not color.hdr
     if VideoFormat(pix_fmt).is_rgb and pix_fmt != "pal8":
-        return Tags(RGB, FULL, *((primaries, transfer) if known else (_BT709, _BT709)))
-    if not known or color.matrix not in SWSCALE:
-        return Tags(_BT709, LIMITED, _BT709, _BT709)
+        return ColourTags(RGB, FULL, *((primaries, transfer) if known else (_BT709, _BT709)))
+    if not known or color.matrix not in SWSCALE_MATRICES:
+        return ColourTags(_BT709, LIMITED, _BT709, _BT709)
     levels = FULL if color.full_range and full_range else LIMITED
-    return Tags(_number(MATRIX_TAGS, color.matrix), levels, primaries, transfer)
+    return ColourTags(_number(MATRIX_TAGS, color.matrix), levels, primaries, transfer)
 
 
-def tag(target: VideoCodecContext | VideoFrame, tags: Tags) -> None:
+def apply_tags(target: VideoCodecContext | VideoFrame, tags: ColourTags) -> None:
     """Write the tags on an encoder (before it opens) or on a frame."""
     target.colorspace = tags.matrix
     target.color_range = tags.color_range

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from scenivid.machine import atomic
-from scenivid.pixels import Clip, Pixels, of_depth
+from scenivid.pixels import Clip, Pixels, convert_depth
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.rgb import over_black
@@ -74,7 +74,7 @@ def compare(
         open_video(first, start=start, duration=duration) as one,
         open_video(second, duration=duration) as other,
     ):
-        atomic.check(output, second, overwrite)
+        atomic.check_output(output, second, overwrite)
         info = one.info
         lengths = [
             float(length) for length in (duration, info.duration, other.info.duration) if length is not None
@@ -181,7 +181,7 @@ def _shown(reader: VideoReader) -> Iterator[_Frame]:
     for clip in reader.sdr_clips(_BATCH):
         pixels = clip.array if clip.opacity is None else over_black(clip.array, clip.opacity)
         lengths = clip.durations or (None,) * len(clip)
-        for picture, pts, length in zip(of_depth(pixels, np.uint8), clip.pts, lengths, strict=True):
+        for picture, pts, length in zip(convert_depth(pixels, np.uint8), clip.pts, lengths, strict=True):
             start = pts if start is None else start
             yield _Frame(pts - start, pts - start + (length or usual), picture)
 

@@ -20,10 +20,10 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
 from scenivid.machine import cloud
-from scenivid.machine.atomic import address
-from scenivid.video.headers.gif import HASTY_MS, SHOWN_MS, hasty_frames
-from scenivid.video.late_tracks import overlooked
-from scenivid.video.shown_file import ShownFile
+from scenivid.machine.atomic import ffmpeg_url
+from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, fast_delay_offsets
+from scenivid.video.late_tracks import missed_track_offsets
+from scenivid.video.shown_file import _PatchedFile
 
 DEMUXERS = (
     "mov,matroska,avi,mpegts,mpeg,mpegvideo,m4v,h264,hevc,vvc,av1,obu,ivf,vc1,dirac,h261,"
@@ -42,9 +42,9 @@ TEXT_ERRORS: dict[str, Any] = {"metadata_errors": "surrogateescape"} if av.__ver
 
 _WHOLE = str(10**15)
 """Microseconds of media that FFmpeg may analyse: no limit but the bytes it is given."""
-_AS_BROWSERS = {"max_fps": str(1000 // HASTY_MS - 1), "default_fps": str(1000 // SHOWN_MS)}
+_AS_BROWSERS = {"max_fps": str(1000 // FAST_DELAY_MS - 1), "default_fps": str(1000 // BROWSER_DELAY_MS)}
 """Options by which frames of an animated PNG that ask for 10 ms or less are shown for 100 ms."""
-PATIENCE = 10.0
+PIPE_TIMEOUT_S = 10.0
 """Seconds that a pipe waits for somebody to write into it."""
 
 
@@ -62,7 +62,7 @@ def open_container(
         pipe: read instead, where `path` is a pipe; not closed with the container.
         max_pixels: larger pictures are not decoded to learn what they are.
         pictures_rate: frames a second of pictures one after the other, which carry no times.
-        known: the picture format is known, or will be read from the first frame; see `undecoded`.
+        known: the picture format is known, or will be read from the first frame; see `skip_decode_options`.
 
     Raises:
         InputError: missing, not permitted, or no container that holds its own media.
@@ -72,19 +72,19 @@ def open_container(
     if pictures_rate is not None:  # among the `limits`, since PyAV 19 warns where a demuxer has no use for it
         limits["framerate"] = f"{pictures_rate.numerator}/{pictures_rate.denominator}"
     if known and pipe is None:
-        limits |= undecoded(path)
+        limits |= skip_decode_options(path)
     try:
         if pipe is not None:
             return _opened(pipe, limits, options)
-        hasty = hasty_frames(path)
+        hasty = fast_delay_offsets(path)
         if hasty:
-            return _opened(ShownFile(path, changed=hasty, byte=SHOWN_MS // 10), limits, options)
-        container = _opened(address(path), limits | _AS_BROWSERS, options)
-        places = overlooked(container, path)
+            return _opened(_PatchedFile(path, changed=hasty, byte=BROWSER_DELAY_MS // 10), limits, options)
+        container = _opened(ffmpeg_url(path), limits | _AS_BROWSERS, options)
+        places = missed_track_offsets(container, path)
         if places is None:
             return container
         container.close()
-        file = ShownFile(path, places)
+        file = _PatchedFile(path, places)
         options |= {"probesize": str(file.shown), "analyzeduration": _WHOLE}
         container = _opened(file, limits, options)
         file.settle()
@@ -99,7 +99,7 @@ def open_container(
 
 
 def _opened(
-    file: str | IO[bytes] | ShownFile, limits: dict[str, str], options: dict[str, str]
+    file: str | IO[bytes] | _PatchedFile, limits: dict[str, str], options: dict[str, str]
 ) -> InputContainer:
     container: InputContainer = av.open(file, "r", options=limits, container_options=options, **TEXT_ERRORS)
     return container
@@ -120,8 +120,8 @@ def open_pipe(path: Path) -> Iterator[IO[bytes]]:
     except OSError as exc:
         raise InputError(f"{path}: can't be read ({exc.strerror})") from exc
     with os.fdopen(descriptor, "rb") as pipe:
-        if not select.select([descriptor], [], [], PATIENCE)[0]:
-            raise InputError(f"{path}: no data arrived on this pipe for {PATIENCE:g} s")
+        if not select.select([descriptor], [], [], PIPE_TIMEOUT_S)[0]:
+            raise InputError(f"{path}: no data arrived on this pipe for {PIPE_TIMEOUT_S:g} s")
         os.set_blocking(descriptor, True)
         yield pipe
 
@@ -173,7 +173,7 @@ def check_size(stream: VideoStream, path: Path, max_pixels: int) -> None:
     """
     width, height = stream.codec_context.width, stream.codec_context.height
     if width * height > max_pixels:
-        raise too_large(path, width, height, max_pixels)
+        raise too_large_error(path, width, height, max_pixels)
     stream.codec_context.options = decoder_options(stream, max_pixels)
 
 
@@ -195,7 +195,7 @@ def decoder_options(stream: VideoStream, max_pixels: int) -> dict[str, str]:
     return options
 
 
-def undecoded(path: Path) -> dict[str, str]:
+def skip_decode_options(path: Path) -> dict[str, str]:
     """Options that keep FFmpeg from decoding a frame when it opens an MP4; the packets are the same.
 
     That frame would take a sixteenth of a second at 3840×2160. None for other files.
@@ -206,7 +206,7 @@ def undecoded(path: Path) -> dict[str, str]:
     return {}
 
 
-def too_large(path: Path, width: int, height: int, max_pixels: int) -> InputError:
+def too_large_error(path: Path, width: int, height: int, max_pixels: int) -> InputError:
     """The error for a picture beyond the limit."""
     return InputError(
         f"{path}: a frame of {width}x{height} has {width * height / 1e6:.0f} million pixels, more than the "
@@ -249,4 +249,4 @@ def _why_not_opened(path: Path) -> str:
 
 def _missing(path: Path) -> str:
     """Why a file isn't there."""
-    return cloud.NOT_DOWNLOADED if path.name in cloud.missing_in(path.parent) else "no such file"
+    return cloud.NOT_DOWNLOADED if path.name in cloud.undownloaded_files(path.parent) else "no such file"

@@ -34,14 +34,14 @@ _VLT_WHITE = 4095
 
 
 @dataclass(frozen=True, eq=False)
-class Table:
+class CubeFile:
     """What is done to colours from 0 to 1, in this order; None for nothing."""
 
     curve: Colours | None
     """For each of 65536 values from 0 to 1."""
     cube: Colours | None
     """[N³, 3], red changing fastest."""
-    after: Colours | None
+    output_curve: Colours | None
     """A curve again, for what comes out."""
 
     def cube_text(self) -> str:
@@ -51,7 +51,7 @@ class Table:
         return f"LUT_3D_SIZE {round(len(self.cube) ** (1 / 3))}\n{rows % tuple(self.cube.flat)}"
 
 
-def read_cube(path: Path) -> Table:
+def read_cube(path: Path) -> CubeFile:
     """Read a file in UTF-8 or UTF-16.
 
     Raises:
@@ -68,7 +68,7 @@ def read_cube(path: Path) -> Table:
         raise InputError(f"{path}: {exc}") from exc
 
 
-def parse(text: str) -> Table:
+def parse(text: str) -> CubeFile:
     """Read a table whose keywords stand anywhere; unknown ones mean nothing to colours.
 
     Raises:
@@ -94,7 +94,7 @@ def parse(text: str) -> Table:
     return _without_ranges(colours[:long], colours[long:], words)
 
 
-def _without_ranges(curve: Colours, cube: Colours, words: dict[str, list[str]]) -> Table:
+def _without_ranges(curve: Colours, cube: Colours, words: dict[str, list[str]]) -> CubeFile:
     """The table for colours from 0 to 1: what else it is made for becomes a part of its curve."""
     values = plain = np.repeat(np.linspace(0, 1, 65536)[:, None], 3, axis=1)
     after = None
@@ -108,7 +108,7 @@ def _without_ranges(curve: Colours, cube: Colours, words: dict[str, list[str]]) 
         values = np.stack([np.interp(values[:, one], places, curve[:, one]) for one in range(3)], axis=1)
     if len(cube):
         values = _placed(values, _limits(words, "LUT_3D_INPUT_RANGE", not len(curve)))
-    return Table(None if np.array_equal(values, plain) else values, cube if len(cube) else None, after)
+    return CubeFile(None if np.array_equal(values, plain) else values, cube if len(cube) else None, after)
 
 
 def _placed(values: Colours, limits: Limits) -> Colours:

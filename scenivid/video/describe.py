@@ -20,10 +20,10 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
-from scenivid.video.colour_tags import bits, color_info, has_alpha
+from scenivid.video.colour_tags import color_info, component_bits, has_alpha
 from scenivid.video.container import decoder_of, packets_of
 from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
-from scenivid.video.side_data import SideData, side_data_of
+from scenivid.video.side_data import SideData, read_side_data
 
 _ALONE = {"h264": (4, 0, 31, 5), "hevc": (21, 1, 63, 20)}
 """How to recognise key frames without leading pictures: H.264's IDR, and one of HEVC's two kinds. Byte of the
@@ -135,7 +135,7 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
         duration=duration,
         start=(frame.pts or 0) * time_base,
         time_base=time_base,
-        bit_depth=next(depth for depth in (8, 10, 12, 16) if bits(layout) <= depth),
+        bit_depth=next(depth for depth in (8, 10, 12, 16) if component_bits(layout) <= depth),
         chroma=_chroma(layout),
         codec=codec,
         container=container.format.name,
@@ -153,7 +153,7 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
         ),
         subtitles=len(container.streams.subtitles),
         alpha=_transparent(frame),
-        side_data=SideData() if codec in _WITHOUT_SIDE_DATA else side_data_of(frame),
+        side_data=SideData() if codec in _WITHOUT_SIDE_DATA else read_side_data(frame),
     )
 
 

@@ -23,7 +23,7 @@ JPEG = (".jpg", ".jpeg", ".jpe", ".jfif")
 """Suffixes of JPEG; the last one is what Windows and Edge write."""
 STILL_SUFFIXES = (".png", *JPEG, ".webp", ".tif", ".tiff", ".bmp")
 """Suffixes of stills that may be frames, in lower case."""
-MOVING = ("apng", "gif", "webp")
+ANIMATED_CODECS = ("apng", "gif", "webp")
 """Codecs of moving pictures."""
 _USUAL = {"title", "artist", "album", "date", "comment", "genre", "copyright", "location", "creation_time"}
 _LARGEST = 2**31 - 1
@@ -33,7 +33,7 @@ _MOST_PLAYS = 2**16 - 1
 
 
 @dataclass(frozen=True)
-class Container:
+class ContainerFormat:
     """One way to store a video."""
 
     suffix: str
@@ -58,7 +58,7 @@ class Container:
 
 
 _SIDE_DATA = ("levels of HDR10", "360°", "3D")
-_MP4_FILE = Container(
+_MP4_FILE = ContainerFormat(
     ".mp4",
     "mp4",
     "h264",
@@ -72,7 +72,7 @@ _MP4_FILE = Container(
 CONTAINERS = (
     _MP4_FILE,
     replace(_MP4_FILE, suffix=".m4v"),
-    Container(
+    ContainerFormat(
         ".mov",
         "mov",
         "h264",
@@ -83,7 +83,7 @@ CONTAINERS = (
         covers="atom",
         side_data=_SIDE_DATA[:1],
     ),
-    Container(
+    ContainerFormat(
         ".mkv",
         "matroska",
         "h264",
@@ -93,7 +93,7 @@ CONTAINERS = (
         covers="attachment",
         side_data=_SIDE_DATA,
     ),
-    Container(
+    ContainerFormat(
         ".webm",
         "webm",
         "vp9",
@@ -102,12 +102,12 @@ CONTAINERS = (
         text="webvtt",
         side_data=_SIDE_DATA,
     ),
-    Container(".gif", "gif", "gif", Fraction(1, 100), from_zero=True),
-    Container(".apng", "apng", "apng", Fraction(1, 1000), from_zero=True),
+    ContainerFormat(".gif", "gif", "gif", Fraction(1, 100), from_zero=True),
+    ContainerFormat(".apng", "apng", "apng", Fraction(1, 1000), from_zero=True),
 )
 
 
-def container_for(output: Path) -> Container:
+def container_for(output: Path) -> ContainerFormat:
     """The container that the suffix of `output` names; raises OutputError that lists the known ones."""
     suffix = output.suffix.lower()
     for container in CONTAINERS:
@@ -124,7 +124,7 @@ _HDR = [name for name, codec in CODECS.items() if codec.depths[-1] > 8]
 """Codecs of 10 bits and more, which players expect HDR in."""
 
 
-def codec_for(container: Container, codec: str | None, hdr: bool = False) -> str:
+def codec_for(container: ContainerFormat, codec: str | None, hdr: bool = False) -> str:
     """`codec`, or the container's default for None; raises OutputError where the two don't fit.
 
     Args:
@@ -149,7 +149,7 @@ def codec_for(container: Container, codec: str | None, hdr: bool = False) -> str
 
 
 def mux_options(
-    container: Container,
+    container: ContainerFormat,
     time_base: Fraction,
     offset_units: Iterable[int],
     metadata: Iterable[str],
@@ -195,7 +195,7 @@ def mux_options(
     return options | ({"movflags": flags} if flags else {})
 
 
-def video_time_base(container: Container, time_base: Fraction) -> Fraction:
+def video_time_base(container: ContainerFormat, time_base: Fraction) -> Fraction:
     """Unit in which frames are given to the encoder: the source's, if the container can count that fine."""
     if container.from_zero:
         assert container.tick is not None

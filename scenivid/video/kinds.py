@@ -7,7 +7,7 @@ from typing import Literal, NamedTuple
 
 from scenivid.errors import InputError
 from scenivid.video.container import open_container, video_stream
-from scenivid.video.formats import MOVING
+from scenivid.video.formats import ANIMATED_CODECS
 from scenivid.video.open import probe
 
 _HEAD = 512
@@ -16,15 +16,15 @@ _SIGNED = (b"\xff\xd8\xff", b"\x89PNG", b"GIF8", b"\x1a\x45\xdf\xa3", b"FLV\x01"
 """First bytes of picture and video files, damaged ones included; MP4, AVI and WebP have theirs further on."""
 
 
-class Kind(NamedTuple):
+class FileKind(NamedTuple):
     """What a file is."""
 
-    what: Literal["video", "picture", "moving picture", "other"]
+    category: Literal["video", "picture", "moving picture", "other"]
     why: str = ""
     """For other files: what they are instead."""
 
 
-def kind_of(path: Path) -> Kind:
+def detect_kind(path: Path) -> FileKind:
     """The kind of a file by its content, even if that is damaged.
 
     Raises:
@@ -33,10 +33,10 @@ def kind_of(path: Path) -> Kind:
     with path.open("rb") as file:
         head = file.read(_HEAD)
     if is_text(head):
-        return Kind("other", "an empty file" if not head else "text")
+        return FileKind("other", "an empty file" if not head else "text")
     signed = head.startswith(_SIGNED) or head[4:8] == b"ftyp" or head[8:12] in (b"AVI ", b"WEBP")
-    damaged = Kind("picture" if head.startswith(_SIGNED[:2]) else "video")
-    nothing = Kind("other", "neither a video nor an image")
+    damaged = FileKind("picture" if head.startswith(_SIGNED[:2]) else "video")
+    nothing = FileKind("other", "neither a video nor an image")
     try:
         container = open_container(path)
     except InputError:
@@ -46,15 +46,15 @@ def kind_of(path: Path) -> Kind:
             video_stream(container, path)
         except InputError:
             kinds = {stream.type for stream in container.streams}
-            return Kind("other", "audio only") if "audio" in kinds else nothing
+            return FileKind("other", "audio only") if "audio" in kinds else nothing
     try:
         info = probe(path)
     except InputError:
         return damaged if signed else nothing
-    if info.codec in MOVING:
-        return Kind("moving picture")
+    if info.codec in ANIMATED_CODECS:
+        return FileKind("moving picture")
     still = info.container.endswith("_pipe") or info.container in ("image2", "frames") or info.frames == 1
-    return Kind("picture" if still else "video")
+    return FileKind("picture" if still else "video")
 
 
 def is_text(head: bytes) -> bool:

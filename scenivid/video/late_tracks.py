@@ -28,7 +28,7 @@ _TRACKS = frozenset((_PRIVATE, 0xFD, *range(0xC0, 0xF0)))
 """Streams of sound, pictures and others in a program stream (ISO/IEC 13818-1, table 2-22)."""
 
 
-def overlooked(container: InputContainer, path: Path) -> tuple[int, ...] | None:
+def missed_track_offsets(container: InputContainer, path: Path) -> tuple[int, ...] | None:
     """Where tracks of `path` begin, in bytes, if `container` doesn't know them all; None if it does."""
     kind, streams = container.format.name, container.streams
     if kind not in _WALKS or (kind == "mpegts" and all(map(_is_known, streams))):

@@ -12,7 +12,7 @@ from av.filter import Graph
 from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
 
-from scenivid.pixels import Clip, of_depth
+from scenivid.pixels import Clip, convert_depth
 from scenivid.video.cube import Colours, read_cube
 
 
@@ -22,7 +22,7 @@ class Lut:
     def __init__(self, path: Path) -> None:
         """Raises InputError where it can't be read, or is no such table."""
         table = read_cube(path)
-        self._curve, self._after = _steps(table.curve), _steps(table.after)
+        self._curve, self._after = _steps(table.curve), _steps(table.output_curve)
         self._cube = None if table.cube is None else table.cube_text()
         self._graph: Graph | None = None
         self._kind = (0, 0, "")
@@ -31,12 +31,12 @@ class Lut:
         """The clip's colours looked up; transparency stays."""
         depth = clip.array.dtype.type
         curved = self._curve is not None or self._after is not None
-        pixels = of_depth(clip.array, np.uint16) if curved else clip.array
+        pixels = convert_depth(clip.array, np.uint16) if curved else clip.array
         pixels = _looked_up(self._curve, pixels)
         if self._cube is not None:
             frames = [self._in_cube(frame.transpose(1, 2, 0)) for frame in pixels]
             pixels = np.ascontiguousarray(np.stack(frames).transpose(0, 3, 1, 2))
-        pixels = of_depth(_looked_up(self._after, pixels), depth)
+        pixels = convert_depth(_looked_up(self._after, pixels), depth)
         return Clip(pixels, clip.pts, clip.durations, clip.opacity)
 
     def _in_cube(self, picture: npt.NDArray[Any]) -> npt.NDArray[Any]:

@@ -16,25 +16,25 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip
 from scenivid.video.container import check_size, is_pipe, open_container, video_stream
 from scenivid.video.describe import describe, first_frame
-from scenivid.video.formats import MOVING
+from scenivid.video.formats import ANIMATED_CODECS
 from scenivid.video.headers.heif import is_grid
-from scenivid.video.headers.plays import plays_of
+from scenivid.video.headers.plays import read_play_count
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import is_pattern
-from scenivid.video.reading.changes import State, say_what_changed
-from scenivid.video.reading.damage import say_what_is_missing
-from scenivid.video.reading.decord_reader import checked_decord_reader, decord_reader, is_ordinary
-from scenivid.video.reading.findings import Findings
-from scenivid.video.reading.pictures import images
-from scenivid.video.reading.pictures.animated import describe_webp, is_moving_webp, webp_reader
-from scenivid.video.reading.pictures.grid import describe_photograph, photograph_reader
-from scenivid.video.reading.pictures.profiles import profile_of
+from scenivid.video.reading.changes import FileState, report_changes
+from scenivid.video.reading.damage import report_damage
+from scenivid.video.reading.decord_reader import checked_decord_reader, decord_reader, decord_supports
+from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.images import stills
+from scenivid.video.reading.images.grid_reader import describe_grid, grid_reader
+from scenivid.video.reading.images.profiles import read_profile
+from scenivid.video.reading.images.webp_reader import describe_webp, is_animated_webp, webp_reader
 from scenivid.video.reading.pipe_reader import pipe_reader
 from scenivid.video.reading.pyav_reader import pyav_clips, pyav_reader
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
-from scenivid.video.reading.times.read import read_timeline
-from scenivid.video.reading.times.timeline import Timeline
+from scenivid.video.reading.timestamps.read import read_timeline
+from scenivid.video.reading.timestamps.timeline import Timeline
 
 DECODERS = ("auto", "decord", "pyav")
 """What `open_video` accepts."""
@@ -49,34 +49,34 @@ def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
     path, how = Path(path), how or ReadSettings()
     if is_pipe(path):
         raise InputError(f"{path}: a pipe can't be inspected without consuming it")
-    if is_moving_webp(path):
+    if is_animated_webp(path):
         return describe_webp(path, how)[0]
     if _is_frames(path):
-        return images.describe_frames(path, how)
+        return stills.describe_frames(path, how)
     if path.is_file() and is_grid(path):
-        return describe_photograph(path, how)
+        return describe_grid(path, how)
     return _probe(path, how)[0]
 
 
 @dataclass(frozen=True)
-class Looked:
+class VideoScan:
     """What a pass over a whole video file, without decoding, has found."""
 
     info: VideoInfo
     timeline: Timeline
-    state: State | None = None
+    state: FileState | None = None
     """State of the file before it was read."""
 
 
-def look_into(path: Path, how: ReadSettings | None = None) -> Looked | None:
-    """Read a whole video file once, without decoding, for `open_again`.
+def scan_video(path: Path, how: ReadSettings | None = None) -> VideoScan | None:
+    """Read a whole video file once, without decoding, for `open_scanned`.
 
     None for what isn't such a file: pictures and pipes.
 
     Raises:
         InputError: it can't be read.
     """
-    if _is_frames(path) or is_pipe(path) or is_moving_webp(path) or (path.is_file() and is_grid(path)):
+    if _is_frames(path) or is_pipe(path) or is_animated_webp(path) or (path.is_file() and is_grid(path)):
         return None
     return _look(path, how or ReadSettings())
 
@@ -115,37 +115,37 @@ def open_video(
     if duration is not None and duration <= 0:
         raise ConfigError(f"duration must be positive, got {float(duration)} s")
     if _is_frames(path):
-        info = images.describe_frames(path, how)
+        info = stills.describe_frames(path, how)
         frames = _image_window(info, start, duration)
         if at is not None:
             frames = range(max(frames.start, min(frames.stop - 1, floor(at * info.rate_hz))), frames.stop)
-        return images.images_reader(info, frames, how)
+        return stills.images_reader(info, frames, how)
     if is_pipe(path):
         if decoder == "decord":
             raise InputError(f"{path}: a pipe can be read only by --decoder pyav")
         return pipe_reader(path, start, duration, how)
     if how.rate_hz is not None:
         raise ConfigError(f"{path} has its own timestamps: --fps applies only to image sequences")
-    if is_moving_webp(path):
+    if is_animated_webp(path):
         return webp_reader(path, start, duration, how)
     if path.is_file() and is_grid(path):
-        photograph = photograph_reader(path, how)
+        photograph = grid_reader(path, how)
         if start:
             raise _empty(photograph.info, start)
         return photograph
     looked = _look(path, how)
-    if decoder == "auto" and batches and is_ordinary(looked.info, looked.timeline):
+    if decoder == "auto" and batches and decord_supports(looked.info, looked.timeline):
         decoder = "checked decord"
     return _opened(looked, decoder, start, duration, how, at)
 
 
-def open_again(
-    looked: Looked,
+def open_scanned(
+    looked: VideoScan,
     start: Fraction | None = None,
     at: Fraction | None = None,
     how: ReadSettings | None = None,
 ) -> VideoReader:
-    """`open_video` for a file that `look_into` has read, without reading all of it again.
+    """`open_video` for a file that `scan_video` has read, without reading all of it again.
 
     Raises:
         InputError: it can't be read, or has ended at `start`.
@@ -154,7 +154,7 @@ def open_again(
 
 
 def _opened(
-    looked: Looked,
+    looked: VideoScan,
     decoder: str,
     start: Fraction | None,
     duration: Fraction | None,
@@ -163,14 +163,14 @@ def _opened(
 ) -> VideoReader:
     info, timeline, path = looked.info, looked.timeline, looked.info.path
     window = timeline.window(start, duration)
-    findings = Findings(path, how.strict)
+    findings = ReadDiagnostics(path, how.strict)
     read = len(timeline) if window.stop == len(timeline) else None
 
-    def ended(found: Findings) -> None:
-        say_what_changed(path, looked.state, read, lambda: len(_look(path, how).timeline), found)
+    def ended(found: ReadDiagnostics) -> None:
+        report_changes(path, looked.state, read, lambda: len(_look(path, how).timeline), found)
 
     _note_colour(info, findings)
-    say_what_is_missing(info, timeline, window, start, duration, how, findings)
+    report_damage(info, timeline, window, start, duration, how, findings)
     if not window:
         raise _empty(info, start)
     seeks = not timeline.counted and not timeline.clock.breaks
@@ -178,11 +178,11 @@ def _opened(
         first = bisect_right(timeline.pts, floor(at / timeline.time_base)) - 1
         window = range(min(max(window.start, first), window.stop - 1), window.stop)
 
-    profile = profile_of(path) if info.codec in MOVING or len(timeline) == 1 else b""
+    profile = read_profile(path) if info.codec in ANIMATED_CODECS or len(timeline) == 1 else b""
     if profile and how.keep_profiles and len(timeline) == 1:
         info, profile = replace(info, profiles=True), b""
 
-    def instead(batch: int, found: Findings, frames: range) -> Generator[Clip, None, None]:
+    def instead(batch: int, found: ReadDiagnostics, frames: range) -> Generator[Clip, None, None]:
         return pyav_clips(info, timeline, frames, how, batch, found)
 
     if decoder == "decord":
@@ -200,15 +200,15 @@ def _opened(
 def _is_frames(path: Path) -> bool:
     if path.is_dir() or is_pattern(path):
         return True
-    still = path.suffix.lower() in images.SUFFIXES and path.is_file()
-    return still and not images.is_animated(path)
+    still = path.suffix.lower() in stills.SUFFIXES and path.is_file()
+    return still and not stills.is_animated(path)
 
 
-def _look(path: Path, how: ReadSettings) -> Looked:
-    state = State.of(path)
+def _look(path: Path, how: ReadSettings) -> VideoScan:
+    state = FileState.of(path)
     info, frame = _probe(path, how)
     timeline = read_timeline(path, info.stream_index, frame, info.rate_hz)
-    return Looked(_timed(info, timeline), timeline, state)
+    return VideoScan(_timed(info, timeline), timeline, state)
 
 
 def _probe(path: Path, how: ReadSettings) -> tuple[VideoInfo, VideoFrame]:
@@ -217,10 +217,10 @@ def _probe(path: Path, how: ReadSettings) -> tuple[VideoInfo, VideoFrame]:
         check_size(stream, path, how.max_pixels)
         frame = first_frame(container, stream, path)
         info = describe(container, stream, frame, path)
-        return (replace(info, plays=plays_of(path)) if info.codec in MOVING else info), frame
+        return (replace(info, plays=read_play_count(path)) if info.codec in ANIMATED_CODECS else info), frame
 
 
-def _note_colour(info: VideoInfo, findings: Findings) -> None:
+def _note_colour(info: VideoInfo, findings: ReadDiagnostics) -> None:
     for note in info.color.remarks:
         findings.note(note)
 

@@ -18,7 +18,7 @@ def is_pattern(path: Path) -> bool:
     return bool(named) and not path.exists() and path.parent.is_dir()
 
 
-def matching(pattern: Path, names: list[str]) -> list[str]:
+def match_pattern(pattern: Path, names: list[str]) -> list[str]:
     """The names that match the pattern: `%04d` stands for four digits or more, `%d` for any number."""
     if _NUMBER.search(pattern.name) is None:
         return fnmatch.filter(names, pattern.name)
@@ -34,13 +34,13 @@ def is_numbered(output: Path) -> bool:
     return still and _NUMBER.search(output.name) is not None and not output.exists()
 
 
-def numbered(output: Path, number: int) -> str:
+def numbered_name(output: Path, number: int) -> str:
     """The name of the still with this number."""
     return _NUMBER.sub(lambda found: str(number).zfill(int(found[1] or 0)), output.name)
 
 
 def check_output(output: Path, source: Path, overwrite: bool) -> Path:
-    """`atomic.check`, where both may be patterns.
+    """`atomic.check_output`, where both may be patterns.
 
     Returns:
         Where the result is made: of numbered frames, their folder.
@@ -54,6 +54,6 @@ def check_output(output: Path, source: Path, overwrite: bool) -> Path:
         folder = source.parent
         if output.is_dir():
             source = folder
-        elif output.parent.resolve() == folder.resolve() and matching(source, [output.name]):
+        elif output.parent.resolve() == folder.resolve() and match_pattern(source, [output.name]):
             source = output
-    return atomic.check(output, source, overwrite)
+    return atomic.check_output(output, source, overwrite)

@@ -10,12 +10,12 @@ import cv2
 import numpy as np
 
 from scenivid.errors import InputError
-from scenivid.pixels import Clip, interleaved, of_depth
+from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.video.container import is_pipe
-from scenivid.video.glance import glance
 from scenivid.video.info import VideoInfo
-from scenivid.video.open import look_into, open_again, open_video, probe
+from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.reading.settings import ReadSettings
+from scenivid.video.seek import seek_frame
 from scenivid.video.tonemap import as_sdr
 
 _MOMENTS = 10
@@ -55,13 +55,13 @@ def _looks(info: VideoInfo, duration: Fraction, how: ReadSettings) -> Iterator[t
     looked = None
     for number in range(_MOMENTS):
         at = (duration * number / _MOMENTS).limit_denominator(1000)
-        clip = glance(info, at)
+        clip = seek_frame(info, at)
         if clip is None:
-            looked = looked or look_into(info.path, how)
+            looked = looked or scan_video(info.path, how)
             try:
                 start = at or None
                 with (
-                    open_again(looked, start, how=how)
+                    open_scanned(looked, start, how=how)
                     if looked
                     else open_video(info.path, start=start, how=how) as reader
                 ):
@@ -75,7 +75,9 @@ def _looks(info: VideoInfo, duration: Fraction, how: ReadSettings) -> Iterator[t
 
 def _information(clip: Clip) -> float:
     """Entropy of a frame's light, in bits."""
-    picture = cv2.resize(interleaved(of_depth(clip.array[0], np.uint8)), _SIZE, interpolation=cv2.INTER_AREA)
+    picture = cv2.resize(
+        interleave(convert_depth(clip.array[0], np.uint8)), _SIZE, interpolation=cv2.INTER_AREA
+    )
     light = cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY)
     shares = np.bincount(light.ravel() // 8, minlength=32) / light.size
     shares = shares[shares > 0]

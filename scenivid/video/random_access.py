@@ -10,7 +10,7 @@ import numpy as np
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip
-from scenivid.video.open import look_into, open_again, open_video
+from scenivid.video.open import open_scanned, open_video, scan_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -20,7 +20,7 @@ _SOON_S = 1e-6
 """Seconds added to a time before it is looked up, since times are rounded."""
 
 
-class Film:
+class IndexedReader:
     """A film that is read forward, skipping frames that aren't wanted. One thread at a time."""
 
     def __init__(self, path: Path, how: ReadSettings) -> None:
@@ -30,7 +30,7 @@ class Film:
             InputError, ConfigError: as `open_video`.
         """
         self._path, self._how = path, how
-        self._looked = look_into(path, how)
+        self._looked = scan_video(path, how)
         self.reader = self._open()
         self._clips: Iterator[Clip] | None = None
         self._now: Clip | None = None
@@ -59,7 +59,7 @@ class Film:
             if clip is None:
                 break
             self._now = clip
-            self._number = self._number + 1 if seconds is None else number_at(self.reader, clip.pts[0])
+            self._number = self._number + 1 if seconds is None else frame_index_at(self.reader, clip.pts[0])
         if self._now is None:
             raise InputError(f"{self._path} contains no frame")
         return self._now
@@ -67,14 +67,14 @@ class Film:
     def _open(self, at: Fraction | None = None) -> VideoReader:
         if self._looked is None:
             return open_video(self._path, how=self._how, at=at)
-        return open_again(self._looked, at=at, how=self._how)
+        return open_scanned(self._looked, at=at, how=self._how)
 
     def close(self) -> None:
         """Let go of it; safe to call twice."""
         self.reader.close()
 
 
-def number_at(reader: VideoReader, pts: Fraction) -> int:
+def frame_index_at(reader: VideoReader, pts: Fraction) -> int:
     """Number of the source's frame that is shown at `pts`."""
     assert reader.seconds is not None
     after = float(pts - reader.info.start) + _SOON_S

@@ -13,7 +13,7 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from scenivid.errors import InputError
-from scenivid.video.colour_tags import FULL, LIMITED, MATRIX_TAGS, SWSCALE, bits, has_alpha
+from scenivid.video.colour_tags import FULL, LIMITED, MATRIX_TAGS, SWSCALE_MATRICES, component_bits, has_alpha
 from scenivid.video.info import ColorInfo
 from scenivid.video.siting import LeftSiting
 
@@ -35,8 +35,8 @@ class RgbConverter:
 
     def __init__(self, color: ColorInfo) -> None:
         """Raises InputError for a matrix that swscale can't invert."""
-        if color.matrix not in {"gbr", *SWSCALE}:
-            known = ", ".join(sorted({"gbr", *SWSCALE}))
+        if color.matrix not in {"gbr", *SWSCALE_MATRICES}:
+            known = ", ".join(sorted({"gbr", *SWSCALE_MATRICES}))
             raise InputError(
                 f"the colour matrix {color.matrix} can't be decoded (known: {known}): convert first"
             )
@@ -57,7 +57,7 @@ class RgbConverter:
         where it is 0. They are scaled to `size`, a height and a width, if it is given.
         """
         layout = frame.format
-        depth = bits(layout)
+        depth = component_bits(layout)
         alpha = has_alpha(layout)
         # The stream's own tags may be wrong or missing: what `color` says holds for every frame.
         if not (layout.is_rgb or layout.has_palette):

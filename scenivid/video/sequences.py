@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from pathlib import Path
 
-from scenivid.errors import InputError, counted, listed
+from scenivid.errors import InputError, count_noun, join_names
 
 _DIGITS = re.compile(r"([0-9]+)")
 _MOST_VARIANTS = 6
@@ -20,7 +20,7 @@ _NAMED = 4
 """Sequences listed in a message."""
 
 
-def sequences_in(names: Sequence[str]) -> list[list[str]]:
+def find_sequences(names: Sequence[str]) -> list[list[str]]:
     """The sequences among file names, each in the given order; none if most names belong to no sequence."""
     alike = _grouped(names, lambda name: tuple(_parts(name)[::2]))
     found = [one for group in alike for typed in _by_format(group) for one in _by_variant(typed)]
@@ -28,16 +28,16 @@ def sequences_in(names: Sequence[str]) -> list[list[str]]:
     return found if 2 * sum(map(len, found)) > len(names) else []
 
 
-def one_sequence(folder: Path, names: Sequence[str]) -> list[str]:
+def select_sequence(folder: Path, names: Sequence[str]) -> list[str]:
     """The names that make up the folder's video: its sequence without stray images, or all if it has none.
 
     Raises:
         InputError: it holds several sequences.
     """
-    found = sequences_in(names)
+    found = find_sequences(names)
     if len(found) > 1:
         raise InputError(
-            f"{folder} holds {described(found)}: name one of them, "
+            f"{folder} holds {describe_sequences(found)}: name one of them, "
             f'as in "{folder / _pattern(found[0])}", or move the others away'
         )
     if not found:
@@ -52,10 +52,10 @@ def one_sequence(folder: Path, names: Sequence[str]) -> list[str]:
     return [name for name in names if name in members or fills_a_gap(name)]
 
 
-def described(sequences: Sequence[Sequence[str]]) -> str:
+def describe_sequences(sequences: Sequence[Sequence[str]]) -> str:
     """Several sequences in words, each by a pattern that selects it."""
-    names = [f"{_pattern(one)} ({counted(len(one), 'image')})" for one in sequences]
-    return f"{len(sequences)} image sequences, {listed(names, _NAMED)}"
+    names = [f"{_pattern(one)} ({count_noun(len(one), 'image')})" for one in sequences]
+    return f"{len(sequences)} image sequences, {join_names(names, _NAMED)}"
 
 
 def _parts(name: str) -> list[str]:
@@ -93,7 +93,7 @@ def _by_variant(names: list[str]) -> list[list[str]]:
 
 
 def _pattern(names: Sequence[str]) -> str:
-    """A pattern for these names, as `patterns.matching` reads it."""
+    """A pattern for these names, as `patterns.match_pattern` reads it."""
     first = _DIGITS.split(names[0])
     others = [parts for parts in map(_DIGITS.split, names) if len(parts) == len(first)]
     for index in range(1, len(first), 2):

@@ -13,7 +13,7 @@ _PIECE = 2**18
 """Bytes shown from each place."""
 
 
-class ShownFile(io.RawIOBase):
+class _PatchedFile(io.RawIOBase):
     """An open file for `av.open`."""
 
     def __init__(

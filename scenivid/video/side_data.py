@@ -85,7 +85,7 @@ class SideData:
         ]
 
 
-def side_data_of(frame: VideoFrame) -> SideData:
+def read_side_data(frame: VideoFrame) -> SideData:
     """The marks of a decoded frame, which has those of its container too."""
     try:
         found = {kind: bytes(data) for kind, data in cast(Mapping[Type, Any], frame.side_data).items()}

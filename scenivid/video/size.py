@@ -15,7 +15,7 @@ _SMALLEST = 16
 """Pixels of a side that is asked for: anything less is a typing error, such as 2 for 200%."""
 
 
-class Shape(NamedTuple):
+class FrameShape(NamedTuple):
     """The size of upright frames, as in `VideoInfo`."""
 
     width: int
@@ -24,7 +24,7 @@ class Shape(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Size:
+class OutputSize:
     """An output size; exactly one field is set. The aspect ratio is always preserved."""
 
     short_side: int | None = None
@@ -33,7 +33,7 @@ class Size:
     scale: Fraction | None = None
 
     @classmethod
-    def parse(cls, text: object) -> Size:
+    def parse(cls, text: object) -> OutputSize:
         """Read 720p (or 720), 1280x720, 50% or source.
 
         Raises:
@@ -53,7 +53,7 @@ class Size:
             f" and at least {_SMALLEST} pixels or 1%; got {text!r}"
         )
 
-    def applied(self, source: Shape, even: bool = True) -> Shape:
+    def apply_to(self, source: FrameShape, even: bool = True) -> FrameShape:
         """The new size. A percentage keeps the pixel aspect ratio; the others give square pixels.
 
         Args:
@@ -69,4 +69,4 @@ class Size:
         if scale == 1 and aspect == source.sample_aspect:
             return source
         width, height = (step * max(1, round(side * scale / step)) for side in sides)
-        return Shape(width, height, aspect)
+        return FrameShape(width, height, aspect)

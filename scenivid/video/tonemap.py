@@ -5,7 +5,7 @@ BT.709 → BT.1886 gamma. The curve is fixed, so a picture never flickers with i
 203 cd/m² is the HDR reference white of ITU-R BT.2408. What is darker than 88 cd/m² keeps its light
 exactly; what is brighter is rolled off instead of clipped, so that diffuse white ends at 90 % signal.
 
-The way back (`give_back`) inverts the curve, but makes nothing brighter than the source is nearby: white
+The way back (`restore_hdr`) inverts the curve, but makes nothing brighter than the source is nearby: white
 paint on a dark source doesn't start to glow.
 """
 
@@ -19,7 +19,7 @@ import cv2
 import numpy as np
 import numpy.typing as npt
 
-from scenivid.pixels import Clip, of_depth
+from scenivid.pixels import Clip, convert_depth
 from scenivid.video.info import VideoInfo
 
 REFERENCE_WHITE = 203.0
@@ -50,7 +50,7 @@ _CELL = 16
 
 
 @dataclass(frozen=True, eq=False)
-class Light:
+class HdrResidual:
     """What tone mapping removed from a frame, to restore it later."""
 
     gain: npt.NDArray[np.float32]
@@ -81,16 +81,16 @@ def as_sdr(clip: Clip, info: VideoInfo) -> Clip:
     return tonemap(clip, info) if info.color.hdr else clip
 
 
-def take_light(clip: Clip, info: VideoInfo) -> tuple[Clip, list[Light]]:
-    """`tonemap` to uint16, and what it removed from each frame, for `give_back`."""
+def tonemap_reversibly(clip: Clip, info: VideoInfo) -> tuple[Clip, list[HdrResidual]]:
+    """`tonemap` to uint16, and what it removed from each frame, for `restore_hdr`."""
     return _mapped(clip, info, True)
 
 
-def give_back(clip: Clip, lights: list[Light], info: VideoInfo) -> Clip:
+def restore_hdr(clip: Clip, lights: list[HdrResidual], info: VideoInfo) -> Clip:
     """Turn SDR frames, painted or not, into HDR with the brightness and the colours of their source.
 
     Args:
-        clip: BT.709 as from `take_light`, uint8 or uint16.
+        clip: BT.709 as from `tonemap_reversibly`, uint8 or uint16.
         lights: of each frame.
         info: of the source.
 
@@ -149,7 +149,7 @@ def roll_off(light: Array) -> Array:
     return np.where(signal < knee, light, pq_to_light(spline * peak))
 
 
-def _mapped(clip: Clip, info: VideoInfo, keep: bool) -> tuple[Clip, list[Light]]:
+def _mapped(clip: Clip, info: VideoInfo, keep: bool) -> tuple[Clip, list[HdrResidual]]:
     if not info.color.hdr:
         raise ValueError(f"{info.color.transfer} is not HDR")
     matrix = _to_bt709(info.color.primaries)
@@ -160,8 +160,8 @@ def _mapped(clip: Clip, info: VideoInfo, keep: bool) -> tuple[Clip, list[Light]]
         linear, left = _into_gamut(linear)
         frames.append(_integers(_power(linear, 1 / _SDR_GAMMA), keep))
         if keep:
-            lights.append(Light(_highest(1 / ratio), np.rint(left * 65535).astype(np.uint16)))
-    opacity = None if clip.opacity is None else of_depth(clip.opacity, np.uint16 if keep else np.uint8)
+            lights.append(HdrResidual(_highest(1 / ratio), np.rint(left * 65535).astype(np.uint16)))
+    opacity = None if clip.opacity is None else convert_depth(clip.opacity, np.uint16 if keep else np.uint8)
     return Clip(np.stack(frames), clip.pts, clip.durations, opacity), lights
 
 
@@ -182,7 +182,7 @@ def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
     return display / REFERENCE_WHITE * ratio, ratio
 
 
-def _restored(codes: Array, light: Light, transfer: str, matrix: Array) -> Array:
+def _restored(codes: Array, light: HdrResidual, transfer: str, matrix: Array) -> Array:
     """One [3, H, W] SDR picture as HDR, uint16."""
     linear = np.take(_sdr_table(codes.dtype == np.uint16), codes)
     grey = np.tensordot(_LUMA_709, linear, 1)

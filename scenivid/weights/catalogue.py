@@ -8,16 +8,16 @@ they "may have their own licenses or terms and conditions derived from the datas
 from __future__ import annotations
 
 from scenivid.errors import ConfigError
-from scenivid.weights.entry import Published
+from scenivid.weights.entry import PublishedWeights
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
 
 
-def _torchvision(name: str, file: str, about: str, data: str = "ImageNet") -> Published:
+def _torchvision(name: str, file: str, about: str, data: str = "ImageNet") -> PublishedWeights:
     """Its files' names end with the beginning of their SHA-256."""
     licence = f"BSD-3-Clause (torchvision), and the terms of the training data ({data})"
-    return Published(name, _TORCHVISION + file, file, file[-12:-4], licence, about)
+    return PublishedWeights(name, _TORCHVISION + file, file, file[-12:-4], licence, about)
 
 
 # The addresses are written out: importing torchvision to ask it takes seconds.
@@ -42,7 +42,7 @@ DEEPLAB = _torchvision(
     "segmentation for pair selection",
     "COCO, ImageNet",
 )
-CLIP = Published(
+CLIP = PublishedWeights(
     "clip",
     "https://openaipublic.azureedge.net/clip/models/"
     "40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af/ViT-B-32.pt",
@@ -52,7 +52,7 @@ CLIP = Published(
     "MIT (OpenAI), and a card that puts every deployed use, commercial or not, out of scope",
     "CLIP ViT-B/32: semantic loss for fine-tuning, temporal consistency metric",
 )
-DINO = Published(
+DINO = PublishedWeights(
     "dino",
     "https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors",
     "dinov2-small.safetensors",
@@ -61,7 +61,7 @@ DINO = Published(
     commercial=True,
     about="DINOv2-small: semantic loss for fine-tuning, pair selection, temporal consistency metric",
 )
-INCEPTION = Published(
+INCEPTION = PublishedWeights(
     "inception",
     "https://nvlabs-fi-cdn.nvidia.com/stylegan2-ada-pytorch/pretrained/metrics/inception-2015-12-05.pt",
     "inception-2015-12-05.pt",
@@ -70,7 +70,7 @@ INCEPTION = Published(
     licence="Apache-2.0 (TensorFlow's weights); the file is NVIDIA's, whose code beside it is non-commercial",
     about="Inception v3 for FID and KID",
 )
-MASK2FORMER = Published(
+MASK2FORMER = PublishedWeights(
     "mask2former",
     "https://huggingface.co/facebook/mask2former-swin-base-ade-semantic/resolve/main",
     "mask2former-swin-base-ade-semantic",
@@ -80,7 +80,7 @@ MASK2FORMER = Published(
     about="Mask2Former, Swin-B on ADE20K: segmentation for pair selection, as in the paper",
     parts=("config.json", "preprocessor_config.json", "model.safetensors|pytorch_model.bin"),
 )
-YUNET = Published(
+YUNET = PublishedWeights(
     "yunet",
     "https://github.com/opencv/opencv_zoo/raw/main/models/face_detection_yunet/face_detection_yunet_2023mar.onnx",
     "face_detection_yunet_2023mar.onnx",
@@ -90,7 +90,7 @@ YUNET = Published(
     about="YuNet: faces, for `train data` with rules.faces = drop",
 )
 _SCENIMEFY = "https://github.com/Yuxinn-J/Scenimefy/releases/download/"
-STYLEGAN2_LHQ = Published(
+STYLEGAN2_LHQ = PublishedWeights(
     "stylegan2-lhq",
     _SCENIMEFY + "v0.0.1/lhq-220000.pt",
     "lhq-220000.pt",
@@ -98,7 +98,7 @@ STYLEGAN2_LHQ = Published(
     commercial=False,
     about="StyleGAN2 of landscapes (LHQ, 256 px): what `train finetune` and `train pairs` start from",
 )
-STYLEGAN2_SHINKAI = Published(
+STYLEGAN2_SHINKAI = PublishedWeights(
     "stylegan2-shinkai",
     _SCENIMEFY + "v0.0.1/shinkai-221000.pt",
     "shinkai-221000.pt",
@@ -106,7 +106,7 @@ STYLEGAN2_SHINKAI = Published(
     commercial=False,
     about="The same, fine-tuned by the authors: the target of `train pairs`",
 )
-SHINKAI = Published(
+SHINKAI = PublishedWeights(
     "scenimefy-shinkai",
     _SCENIMEFY + "v0.1.0/Shinkai_net_G.pth",
     "Shinkai_net_G.pth",
@@ -118,7 +118,7 @@ CATALOGUE = (
     *(RAFT_LARGE, RAFT_SMALL, CLIP, VGG19, VGG16, ALEXNET, INCEPTION, DINO, DEEPLAB, MASK2FORMER, YUNET),
     *(STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
 )
-TOGETHER = {
+GROUPS = {
     "vgg": (VGG19, VGG16),
     "lpips": (VGG16, ALEXNET),  # its own layers come with the package of this name
     "raft": (RAFT_LARGE, RAFT_SMALL),
@@ -128,16 +128,16 @@ TOGETHER = {
 """Names that stand for several entries."""
 
 
-def entries(name: str) -> tuple[Published, ...]:
+def entries(name: str) -> tuple[PublishedWeights, ...]:
     """The entry of this name, or those that it stands for.
 
     Raises:
         ConfigError: There is none; the message lists those there are.
     """
-    return TOGETHER.get(name) or (entry(name),)
+    return GROUPS.get(name) or (entry(name),)
 
 
-def entry(name: str) -> Published:
+def entry(name: str) -> PublishedWeights:
     """The entry of this name.
 
     Raises:
@@ -148,5 +148,5 @@ def entry(name: str) -> Published:
             return weights
     from scenivid.weights.wheel import WHEELS  # slow to import
 
-    known = ", ".join([*(weights.name for weights in CATALOGUE), *TOGETHER, *(one.name for one in WHEELS)])
+    known = ", ".join([*(weights.name for weights in CATALOGUE), *GROUPS, *(one.name for one in WHEELS)])
     raise ConfigError(f"unknown weights {name!r}; available: {known}")

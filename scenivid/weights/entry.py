@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from scenivid.machine import places
+from scenivid.machine import paths
 
 
 @dataclass(frozen=True)
-class Published:
+class PublishedWeights:
     """One file on the internet, or a folder of files."""
 
     name: str
@@ -32,10 +32,10 @@ class Published:
     @property
     def path(self) -> Path:
         """Path in torch's cache: `$TORCH_HOME/hub/checkpoints/FILE`."""
-        return places.torch_hub() / "checkpoints" / self.file
+        return paths.torch_hub_dir() / "checkpoints" / self.file
 
     @property
-    def here(self) -> bool:
+    def is_cached(self) -> bool:
         """Whether all files are on this machine."""
         if not self.parts:
             return self.path.is_file()

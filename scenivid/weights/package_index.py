@@ -17,8 +17,8 @@ from http.client import HTTPException
 from pathlib import Path
 from urllib.parse import unquote, urljoin, urlsplit
 
-from scenivid.weights.network import Urlopen, failure_reason
-from scenivid.weights.published import reachable, retrieve
+from scenivid.weights.connection import Urlopen, failure_reason
+from scenivid.weights.download import reachable, retrieve
 
 _PYPI = "https://pypi.org/simple/"
 _VARIABLES = {"UV_INDEX_URL": "index-url", "UV_DEFAULT_INDEX": "index-url"} | {
@@ -26,7 +26,7 @@ _VARIABLES = {"UV_INDEX_URL": "index-url", "UV_DEFAULT_INDEX": "index-url"} | {
     for key in ("index-url", "extra-index-url", "no-index", "find-links", "proxy", "cert")
 }
 """The option that each environment variable sets; later ones take precedence."""
-_LARGEST_PAGE = 1 << 24
+_MAX_PAGE_BYTES = 1 << 24
 """Bytes of a project's page that are read; the page of a large project has about a megabyte."""
 
 
@@ -114,7 +114,7 @@ def _opener(location: str, options: Mapping[str, str]) -> Urlopen:
 def _find_link(page_url: str, filename: str, urlopen: Urlopen) -> str:
     """The URL of a file that a page links to, with its query string, which may hold a signature."""
     with urlopen(page_url, timeout=30) as response:
-        page, base = response.read(_LARGEST_PAGE).decode(errors="replace"), response.url
+        page, base = response.read(_MAX_PAGE_BYTES).decode(errors="replace"), response.url
     for _, link in re.findall(r"""href=(["'])(.*?)\1""", page):
         address = urlsplit(urljoin(base, html.unescape(link)))
         if address.scheme in ("http", "https") and unquote(address.path).endswith(f"/{filename}"):

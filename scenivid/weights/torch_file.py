@@ -16,7 +16,7 @@ from torch import Tensor
 
 from scenivid.errors import CheckpointError
 
-_SAFE = (2, 10)
+_MIN_SAFE_TORCH = (2, 10)
 """The first torch whose `weights_only` is safe: before 2.6 it ran code that a file brought (CVE-2025-32434),
 before 2.10 a file could corrupt memory (CVE-2026-24747)."""
 
@@ -27,10 +27,10 @@ def check_safe(path: Path) -> None:
     Raises:
         CheckpointError: torch is too old.
     """
-    if tuple(int(part) for part in torch.__version__.split(".")[:2]) < _SAFE:
+    if tuple(int(part) for part in torch.__version__.split(".")[:2]) < _MIN_SAFE_TORCH:
         raise CheckpointError(
             f"{path} is a pickled file, which may run code in torch {torch.__version__}: install torch "
-            f"{'.'.join(map(str, _SAFE))} or newer, or convert it to .safetensors"
+            f"{'.'.join(map(str, _MIN_SAFE_TORCH))} or newer, or convert it to .safetensors"
         )
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-from pretended_jobs import frames, pretend, video
+from fake_jobs import fake_engine, frames, video
 
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.engine import StylizeSettings
@@ -114,7 +114,7 @@ def test_frames_in_the_root_and_below_it_are_all_done(tmp_path: Path) -> None:
 def test_names_never_collide_and_every_source_has_its_result(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ran = pretend(monkeypatch)
+    ran = fake_engine(monkeypatch)
     source, out = tmp_path / "in", tmp_path / "out"
     names = ["a.avi", "a.mp4", "a.avi.mp4", "a.flv", "a.AVI", "b.avi", "c.avi", "c.mp4/d.mp4"]
     for name in names:
@@ -148,14 +148,14 @@ def test_names_never_collide_and_every_source_has_its_result(
 def test_whatever_a_job_raises_is_the_failure_of_that_job(
     error: Exception, says: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    pretend(monkeypatch, {"b.mp4": error})
+    fake_engine(monkeypatch, {"b.mp4": error})
     (tmp_path / "in").mkdir()
     for name in ("a.mp4", "b.mp4", "c.mp4"):
         (tmp_path / "in" / name).write_text(name)
     results = list(run_jobs(find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)))
     assert [result.status for result in results] == ["done", "failed", "done"]
     assert says in results[1].message and "\n" not in results[1].message
-    pretend(monkeypatch)
+    fake_engine(monkeypatch)
     again = run_jobs(find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS))
     assert [result.status for result in again] == ["skipped", "done", "skipped"]
 
@@ -164,7 +164,7 @@ def test_whatever_a_job_raises_is_the_failure_of_that_job(
 def test_only_a_request_to_stop_ends_a_batch(
     error: type[BaseException], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    pretend(monkeypatch, {"a.mp4": error()})
+    fake_engine(monkeypatch, {"a.mp4": error()})
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "a.mp4").write_text("a")
     with pytest.raises(error):

@@ -9,7 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import pytest
-from pretended_jobs import pretend, video
+from fake_jobs import fake_engine, video
 
 from scenivid.batch import jobs as batch
 from scenivid.batch.jobs import Job, find_jobs, run_jobs
@@ -23,7 +23,7 @@ SETTINGS = StylizeSettings(style="none", device="cpu")
 def test_done_means_from_this_source_with_these_settings(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    pretend(monkeypatch)
+    fake_engine(monkeypatch)
     source, out = tmp_path / "in", tmp_path / "out"
     source.mkdir()
     (source / "a.mp4").write_text("one")
@@ -51,7 +51,7 @@ def test_done_means_from_this_source_with_these_settings(
 def test_what_others_have_put_there_is_neither_replaced_nor_taken_for_done(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ran = pretend(monkeypatch)
+    ran = fake_engine(monkeypatch)
     source, out = tmp_path / "in", tmp_path / "out"
     source.mkdir(), out.mkdir()
     (source / "a.mp4").write_text("one")
@@ -81,7 +81,7 @@ def test_a_job_killed_after_its_output_got_its_name_is_done(
     source, out = tmp_path / "in", tmp_path / "out"
     source.mkdir()
     (source / "a.mp4").write_text("one")
-    ran = pretend(monkeypatch)
+    ran = fake_engine(monkeypatch)
     jobs = find_jobs(source, out, SETTINGS)
     write, calls = batch.write_record, []
 
@@ -100,7 +100,7 @@ def test_a_job_killed_after_its_output_got_its_name_is_done(
 
 
 def test_two_batches_over_one_tree_share_the_work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    ran = pretend(monkeypatch)
+    ran = fake_engine(monkeypatch)
     (tmp_path / "in").mkdir()
     for name in ("a.mp4", "b.mp4", "c.mp4"):
         (tmp_path / "in" / name).write_text(name)
@@ -114,7 +114,7 @@ def test_two_batches_over_one_tree_share_the_work(tmp_path: Path, monkeypatch: p
 
 
 def test_a_job_that_another_run_is_at_is_left_to_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    ran = pretend(monkeypatch)
+    ran = fake_engine(monkeypatch)
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "a.mp4").write_text("a")
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
@@ -126,7 +126,7 @@ def test_a_job_that_another_run_is_at_is_left_to_it(tmp_path: Path, monkeypatch:
 
 
 def test_a_damaged_record_counts_as_none(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    pretend(monkeypatch)
+    fake_engine(monkeypatch)
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "a.mp4").write_text("a")
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)

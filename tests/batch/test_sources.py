@@ -10,10 +10,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
-from pretended_jobs import frames, video
+from fake_jobs import frames, video
 
-from scenivid.batch.jobs import attempt, find_jobs, make_room, run_jobs
-from scenivid.batch.sources import PassedOver
+from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs, try_job
+from scenivid.batch.sources import SkippedPath
 from scenivid.engine import StylizeSettings
 from scenivid.errors import InputError, OutputError
 from scenivid.machine import locks
@@ -21,7 +21,7 @@ from scenivid.machine import locks
 SETTINGS = StylizeSettings(style="none", device="cpu")
 
 
-def outputs(source: Path, passed_over: list[PassedOver] | None = None) -> list[str]:
+def outputs(source: Path, passed_over: list[SkippedPath] | None = None) -> list[str]:
     out = source.parent / "out"
     return [
         str(job.output.relative_to(out)) for job in find_jobs(source, out, SETTINGS, passed_over=passed_over)
@@ -66,7 +66,7 @@ def test_what_is_passed_over_is_named_with_the_reason(
     (source / "photo.nef").write_bytes(b"II*\0" + bytes(5000))
     (source / "notes.txt").write_text("words")
     (source / "Thumbs.db").write_bytes(b"\xd0\xcf\x11\xe0" + bytes(500))
-    passed_over: list[PassedOver] = []
+    passed_over: list[SkippedPath] = []
     with caplog.at_level(logging.INFO, "scenivid"):
         assert outputs(source, passed_over) == ["GX010001.MP4"]
     assert {one.path.name: one.why for one in passed_over} == {
@@ -93,7 +93,7 @@ def test_links_to_folders_are_followed_once_and_never_in_a_circle(tmp_path: Path
     video(tmp_path / "in" / "real" / "b.mp4")
     for name, target in (("album", "elsewhere"), ("again", "in/real"), ("up", "."), ("back", "in")):
         (tmp_path / "in" / name).symlink_to(tmp_path / target)
-    passed_over: list[PassedOver] = []
+    passed_over: list[SkippedPath] = []
     assert outputs(tmp_path / "in", passed_over) == ["real/b.mp4", "album/a.mp4"]
     assert sorted(one.path.name for one in passed_over) == ["again", "back", "up"]
 
@@ -117,10 +117,10 @@ def test_a_place_that_takes_no_results_gets_the_line_of_a_single_run(
     monkeypatch.setattr(Path, "mkdir", refuse)
     says = f"{tmp_path / 'out'} can't be written: no permission to write in this folder"
     with pytest.raises(OutputError) as caught:
-        make_room(tmp_path / "out")
+        prepare_output_folder(tmp_path / "out")
     assert str(caught.value) == says
     monkeypatch.setattr(locks, "hold", refuse)
-    result = attempt(0, job, {}, lambda *_: pytest.fail("nothing can be made"), None)
+    result = try_job(0, job, {}, lambda *_: pytest.fail("nothing can be made"), None)
     assert result is not None and result.message == says
 
 

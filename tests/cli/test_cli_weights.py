@@ -13,7 +13,7 @@ import pytest
 import torch
 
 from scenivid.cli import main
-from scenivid.styles.places import earlier_editions, preset_of
+from scenivid.styles.paths import earlier_versions, resolve_style_file
 from scenivid.styles.presets import presets
 from scenivid.weights.catalogue import CATALOGUE
 
@@ -164,7 +164,7 @@ def test_a_derived_style_does_not_claim_its_models_figures_or_limitations(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     Path("cel.toml").write_text('base = "cel"\nsky = "day"')
-    base = preset_of(name).base
+    base = resolve_style_file(name).base
     assert "E_warp" in _run(capsys, "styles", "info", base)[1]
     text = " ".join(_run(capsys, "styles", "info", name)[1].split())
     assert "E_warp" not in text and "clouds" not in text and f"styles info {base}" in text
@@ -173,7 +173,7 @@ def test_a_derived_style_does_not_claim_its_models_figures_or_limitations(
     assert "E_warp method" in figures and set(figures.values()) == {None}
 
 
-@pytest.mark.parametrize("name", earlier_editions())
+@pytest.mark.parametrize("name", earlier_versions())
 def test_an_earlier_model_says_which_version_it_is(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     card = json.loads(_run(capsys, "styles", "info", name, "--json")[1])
     assert card["name"] == name and card["description"].startswith(f"Model version {name[-1]} of ")

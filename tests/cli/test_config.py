@@ -15,8 +15,8 @@ import pytest
 from scenivid.cli import COMMANDS, main
 from scenivid.cli.config import read_defaults
 from scenivid.errors import ConfigError
-from scenivid.machine import places
-from scenivid.styles.published import models_dir
+from scenivid.machine import paths
+from scenivid.styles.install import models_dir
 
 Told = dict[str, Any]
 
@@ -154,14 +154,14 @@ def test_scenivid_home_is_above_xdg_which_is_above_the_usual_places(
     monkeypatch.delenv("XDG_CONFIG_HOME", raising=False)
     monkeypatch.setenv("HOME", str(tmp_path))
     if sys.platform == "linux":
-        assert places.cache_dir() == tmp_path / ".cache" / "scenivid"
-        assert places.config_file() == tmp_path / ".config" / "scenivid" / "config.toml"
+        assert paths.cache_dir() == tmp_path / ".cache" / "scenivid"
+        assert paths.config_file() == tmp_path / ".config" / "scenivid" / "config.toml"
         monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "c"))
         monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "f"))
-        assert places.cache_dir() == tmp_path / "c" / "scenivid"
-        assert places.config_file() == tmp_path / "f" / "scenivid" / "config.toml"
+        assert paths.cache_dir() == tmp_path / "c" / "scenivid"
+        assert paths.config_file() == tmp_path / "f" / "scenivid" / "config.toml"
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "all"))
-    assert places.cache_dir() == tmp_path / "all" == places.config_file().parent
+    assert paths.cache_dir() == tmp_path / "all" == paths.config_file().parent
     assert models_dir() == tmp_path / "all" / "models"
 
 
@@ -211,7 +211,7 @@ def test_a_user_without_a_home_gets_one(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setenv("HOME", "")
     monkeypatch.setattr(Path, "home", nobody)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    assert places.config_file().is_relative_to(tmp_path) and places.cache_dir().is_relative_to(tmp_path)
+    assert paths.config_file().is_relative_to(tmp_path) and paths.cache_dir().is_relative_to(tmp_path)
 
 
 @pytest.mark.parametrize(

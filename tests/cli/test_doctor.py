@@ -12,13 +12,13 @@ import pytest
 import torch
 
 from scenivid.cli import main
-from scenivid.doctor import Finding, _onnx_runtime, examine
-from scenivid.video.writing.encoding import on_card
+from scenivid.doctor import Finding, _onnx_runtime, run_checks
+from scenivid.video.writing.encoding import hardware
 
 
 def _examine(monkeypatch: pytest.MonkeyPatch, requirements: list[str]) -> dict[str, Finding]:
     monkeypatch.setattr(metadata, "requires", lambda name: requirements)
-    return {finding.subject: finding for finding in examine()}
+    return {finding.subject: finding for finding in run_checks()}
 
 
 def test_a_sound_installation_has_nothing_to_fix(
@@ -26,7 +26,7 @@ def test_a_sound_installation_has_nothing_to_fix(
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
     found = _examine(monkeypatch, ["torch>=2.4", "av", 'nothing-at-all>=1; extra == "onnx"'])
-    assert all(finding.good for finding in found.values())
+    assert all(finding.ok for finding in found.values())
     assert "torch" in found["packages"].text and "av" in found["packages"].text
     assert 'pip install "scenivid[onnx]"' in found["extra onnx"].text
     with pytest.raises(SystemExit) as stopped:
@@ -44,9 +44,9 @@ def test_extras_are_looked_for_and_only_imported_when_asked(
     wanted = ["onnx; extra == 'onnx'", "nothing-at-all; extra == 'more'"]
     quick = _examine(monkeypatch, wanted)
     assert quick["extra onnx"] == Finding("extra onnx", True, "installed")
-    assert quick["extra more"].good and quick["extra more"].missing
-    thorough = {finding.subject: finding for finding in examine(thorough=True)}
-    assert "onnx is installed but broken" in thorough["extra onnx"].text and not thorough["extra onnx"].good
+    assert quick["extra more"].ok and quick["extra more"].missing
+    thorough = {finding.subject: finding for finding in run_checks(thorough=True)}
+    assert "onnx is installed but broken" in thorough["extra onnx"].text and not thorough["extra onnx"].ok
     with pytest.raises(SystemExit, match="0"):
         main(["doctor"])
     (line,) = (line for line in capsys.readouterr().out.splitlines() if "extra more" in line)
@@ -60,15 +60,15 @@ def _here(name: str) -> str:
 
 
 def test_every_package_of_ours_that_is_installed_has_the_module_it_is_looked_for_by() -> None:
-    found = {finding.subject: finding.text for finding in examine()}
+    found = {finding.subject: finding.text for finding in run_checks()}
     assert not [text for text in found.values() if "there is no module" in text]
 
 
 def test_a_missing_package_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     found = _examine(monkeypatch, ["nothing-at-all>=1", "torch"])
-    assert not found["nothing-at-all"].good
+    assert not found["nothing-at-all"].ok
     assert found["nothing-at-all"].text == "is not installed: pip install --force-reinstall nothing-at-all"
-    assert found["encoders"].good
+    assert found["encoders"].ok
 
 
 def test_a_broken_package_is_named_and_nothing_dies(
@@ -77,7 +77,7 @@ def test_a_broken_package_is_named_and_nothing_dies(
     for module in ("av", "imageio_ffmpeg"):
         monkeypatch.setitem(sys.modules, module, None)
     found = _examine(monkeypatch, ["av", "imageio-ffmpeg", "torch", "decord2"])
-    assert {name for name, finding in found.items() if not finding.good} >= {
+    assert {name for name, finding in found.items() if not finding.ok} >= {
         "av",
         "imageio-ffmpeg",
         "encoders",
@@ -90,9 +90,9 @@ def test_a_broken_package_is_named_and_nothing_dies(
 
 
 def test_the_encoders_in_hardware_that_open_here_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(on_card, "opens", lambda name: name.endswith("_qsv"))
+    monkeypatch.setattr(hardware, "opens", lambda name: name.endswith("_qsv"))
     assert _examine(monkeypatch, [])["GPU encoders"].text == "h264_qsv, hevc_qsv, av1_qsv"
-    monkeypatch.setattr(on_card, "opens", lambda name: False)
+    monkeypatch.setattr(hardware, "opens", lambda name: False)
     assert _examine(monkeypatch, [])["GPU encoders"].text.startswith("none is available")
 
 
@@ -136,8 +136,8 @@ def test_what_killed_runs_have_left_is_named_after_a_day(
 
 
 def test_a_folder_that_is_not_there_is_named(tmp_path: Path) -> None:
-    (found,) = (each for each in examine((tmp_path / "nowhere",)) if each.subject == "left-overs")
-    assert not found.good and found.text.startswith("no such folder: ")
+    (found,) = (each for each in run_checks((tmp_path / "nowhere",)) if each.subject == "left-overs")
+    assert not found.ok and found.text.startswith("no such folder: ")
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ import pytest
 from small_runs import make_clip
 
 from scenivid.cli import terminal
-from scenivid.cli.forecast import foretold
-from scenivid.progress import spoken
+from scenivid.cli.forecast import with_forecast
+from scenivid.progress import describe_duration
 from scenivid.video.reading.settings import ReadSettings
 
 
@@ -26,7 +26,7 @@ def _run(
 ) -> list[tuple[int, int | None]]:
     now = [100.0]
     told: list[tuple[int, int | None]] = []
-    tell = foretold(
+    tell = with_forecast(
         lambda done, expected: told.append((done, expected)), source, ReadSettings(), lambda: now[0], advice
     )
     now[0] += 1000  # loading
@@ -62,7 +62,7 @@ def test_short_runs_and_those_of_unknown_length_say_nothing(
     assert capsys.readouterr().err == ""
 
 
-@pytest.mark.parametrize("silence", [terminal.quiet, terminal.as_json])
+@pytest.mark.parametrize("silence", [terminal.quiet, terminal.use_json])
 def test_programs_and_the_quiet_are_told_nothing(
     silence: Callable[[], None],
     tmp_path: Path,
@@ -76,7 +76,7 @@ def test_programs_and_the_quiet_are_told_nothing(
 
 
 def test_spans_are_told_as_people_say_them() -> None:
-    said = [spoken(seconds) for seconds in (0.2, 7.4, 41, 94, 100, 246, 9100)]
+    said = [describe_duration(seconds) for seconds in (0.2, 7.4, 41, 94, 100, 246, 9100)]
     assert said == [
         "1 second", "7 seconds", "40 seconds", "90 seconds", "2 minutes", "4 minutes", "2.5 hours",
     ]  # fmt: skip

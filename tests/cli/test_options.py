@@ -13,7 +13,7 @@ from scenivid.engine import StylizeSettings
 from scenivid.engine.settings import OPTIONS
 from scenivid.errors import ConfigError
 from scenivid.motion.estimators import ESTIMATORS
-from scenivid.stages.analyse.key_frames import FARTHEST
+from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.video.open import DECODERS
 from scenivid.video.writing.stream_writer import STREAMS
@@ -37,9 +37,9 @@ def test_without_options_the_command_line_means_the_default_settings() -> None:
 
 def test_declared_limits_are_those_of_the_code_behind() -> None:
     assert StylizeSettings.consistency == DEFAULT_CONSISTENCY
-    assert OPTIONS["key_frames"].most == FARTHEST
-    assert OPTIONS["flow"].words == ESTIMATORS
-    assert set(OPTIONS["decoder"].words) == set(DECODERS) and set(OPTIONS["stream"].words) == set(STREAMS)
+    assert OPTIONS["key_frames"].maximum == MAX_INTERVAL
+    assert OPTIONS["flow"].choices == ESTIMATORS
+    assert set(OPTIONS["decoder"].choices) == set(DECODERS) and set(OPTIONS["stream"].choices) == set(STREAMS)
 
 
 @pytest.mark.parametrize(

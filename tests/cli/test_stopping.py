@@ -13,7 +13,7 @@ import pytest
 from small_runs import SHORT_PIECES, make_clip
 
 from scenivid.cli import stopping
-from scenivid.engine.segments.work import kept_frames
+from scenivid.engine.segments.journal import count_finished_frames
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="signals differ there")
 
@@ -30,7 +30,7 @@ HANGS = """
         while True:
             {how}
 
-    scenivid.dispatch.stylize_film = stuck
+    scenivid.dispatch.stylize_video = stuck
     sys.argv = ["scenivid", "stylize", "a", "b"]
     main()
 """
@@ -97,7 +97,7 @@ def test_a_stopped_run_says_what_it_has_kept(tmp_path: Path, words: list[str], k
     program = SHORT_PIECES.format(frames=4, slow=False) + STOPS_ITSELF
     command = [sys.executable, "-c", program, "stylize", str(clip), str(output), "--style", "none", *words]
     said = subprocess.run(command, capture_output=True, text=True, check=False).stderr.splitlines()[-1]
-    assert kept_frames(output) == kept
+    assert count_finished_frames(output) == kept
     if kept:
         assert said == "stopped; 8 frames are kept; run the same command to resume"
     else:

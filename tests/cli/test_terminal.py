@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 
 from scenivid.cli import main, terminal
-from scenivid.cli.progress import metered
+from scenivid.cli.progress import progress_meter
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
@@ -54,12 +54,14 @@ def test_foreign_words_come_out_as_they_are_and_move_no_cursor(
     terminal.say(word)
     terminal.out(word)
     said = "".join(capsys.readouterr())
-    assert said.count(terminal.clean(word)) == 4
+    assert said.count(terminal.escape_controls(word)) == 4
     assert not re.search("[\x00-\x08\x0b-\x1f\u202e]", said)
 
 
 def test_a_name_that_is_no_utf_8_can_be_printed() -> None:
-    assert terminal.clean(os.fsdecode(b"caf\xe9 \xf0\x9f\x8e\xac \xc3\xa9.mp4")) == "caf\\xe9 🎬 é.mp4"
+    assert (
+        terminal.escape_controls(os.fsdecode(b"caf\xe9 \xf0\x9f\x8e\xac \xc3\xa9.mp4")) == "caf\\xe9 🎬 é.mp4"
+    )
 
 
 @pytest.mark.parametrize("word", HOSTILE)
@@ -201,7 +203,7 @@ def test_a_message_has_a_line_of_its_own_above_the_bar(monkeypatch: pytest.Monke
     monkeypatch.setattr(sys, "stderr", screen)
     monkeypatch.setenv("TERM", "xterm")
     terminal.configure()
-    with metered("steps") as meter:
+    with progress_meter("steps") as meter:
         meter.begin("lite")(1, 3)
         terminal.say("step 1: pixel 0.5")
         meter.end()
@@ -212,7 +214,7 @@ def test_a_message_has_a_line_of_its_own_above_the_bar(monkeypatch: pytest.Monke
 
 def test_the_lines_of_progress_keep_their_distance(capsys: pytest.CaptureFixture[str]) -> None:
     terminal.configure()
-    with metered() as meter:
+    with progress_meter() as meter:
         tell = meter.begin("a.mp4")
         for done in range(500):
             tell(done, 500)
@@ -243,7 +245,7 @@ def test_numbers_that_are_none_are_wrong_usage(value: str) -> None:
 
 def test_the_last_word_is_json_where_other_lines_are() -> None:
     terminal.configure()
-    assert terminal.last_word("stopped") == "stopped\n"
-    terminal.as_json()
-    assert json.loads(terminal.last_word("stopped")) == {"event": "stopped", "text": "stopped"}
+    assert terminal.format_stop_message("stopped") == "stopped\n"
+    terminal.use_json()
+    assert json.loads(terminal.format_stop_message("stopped")) == {"event": "stopped", "text": "stopped"}
     terminal.close()

@@ -10,20 +10,20 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from pretended_jobs import video
+from fake_jobs import video
 
 from scenivid.batch.jobs import find_jobs
-from scenivid.batch.together import run_together
-from scenivid.cluster.pool import Alone, Worker, WorkerPool
-from scenivid.cluster.processes import Processes, automatic
-from scenivid.cluster.tasks import Message, Task, Trouble, WorkerContext, perform
+from scenivid.batch.parallel import run_on_pool
+from scenivid.cluster.pool import InlinePool, Worker, WorkerPool
+from scenivid.cluster.processes import ProcessProvider, auto_worker_count
+from scenivid.cluster.tasks import Message, RemoteError, Task, WorkerContext, run_task
 from scenivid.engine import StylizeSettings
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, ConfigError, InputError, OutputError, ScenividError
 
 
 class Threads:
-    """`pool.Place` in this process: its workers "die" when a task raises Death."""
+    """`pool.WorkerProvider` in this process: its workers "die" when a task raises Death."""
 
     def __init__(self, size: int) -> None:
         self.size, self.hired = size, 0
@@ -61,7 +61,7 @@ class _Thread:
 
     def _run(self, task: Task, again: bool) -> None:
         try:
-            self._said.append(perform(task, WorkerContext(Loaded(), self._tell, again)))
+            self._said.append(run_task(task, WorkerContext(ModelCache(), self._tell, again)))
         except Death:
             self.alive = False
         self._woken.set()
@@ -116,8 +116,8 @@ def test_tasks_are_done_and_what_they_tell_arrives_first() -> None:
 def test_an_error_keeps_its_kind_and_its_line() -> None:
     with WorkerPool(Threads(1)) as pool, pytest.raises(InputError, match="it is damaged"):
         pool.submit(Task(_failing, (), "failing")).result()
-    assert isinstance(Trouble.of(ValueError("x")).error(), ScenividError)
-    assert Trouble.of(Cancelled("stopped by SIGTERM", 143)).error().status == 143  # type: ignore[attr-defined]
+    assert isinstance(RemoteError.of(ValueError("x")).error(), ScenividError)
+    assert RemoteError.of(Cancelled("stopped by SIGTERM", 143)).error().status == 143  # type: ignore[attr-defined]
 
 
 def test_what_a_dead_worker_was_at_is_done_by_another_which_knows_it() -> None:
@@ -203,9 +203,9 @@ def test_tasks_come_and_go_while_a_worker_is_looked_for() -> None:
 
 def test_alone_does_the_same() -> None:
     told: list[int] = []
-    assert Alone().submit(Task(_twice, (4,), "twice"), told.append).result() == 8 and told == [4]
+    assert InlinePool().submit(Task(_twice, (4,), "twice"), told.append).result() == 8 and told == [4]
     with pytest.raises(InputError):
-        Alone().submit(Task(_failing, (), "failing")).result()
+        InlinePool().submit(Task(_failing, (), "failing")).result()
 
 
 @pytest.mark.parametrize("size", [1, 2, 9])
@@ -218,7 +218,7 @@ def test_a_batch_side_by_side_makes_every_file(tmp_path: Path, size: int) -> Non
     with WorkerPool(Threads(size)) as pool:
         results = {
             one.source.stem: one.status
-            for one in run_together(
+            for one in run_on_pool(
                 jobs,
                 pool,
                 lambda index, job: (begun.add(job.source.stem), lambda done, expected: None)[1],
@@ -236,7 +236,7 @@ def test_a_batch_side_by_side_makes_every_file(tmp_path: Path, size: int) -> Non
 
 
 def test_processes_share_out_the_cores() -> None:
-    assert automatic("cpu") >= 1
-    place = Processes(10_000, "cpu")
+    assert auto_worker_count("cpu") >= 1
+    place = ProcessProvider(10_000, "cpu")
     assert place._cores == 1
     place.close([])

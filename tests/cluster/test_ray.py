@@ -16,7 +16,7 @@ import pytest
 
 from scenivid.cluster import ray_actor, ray_workers
 from scenivid.cluster.pool import WorkerPool
-from scenivid.cluster.ray_workers import RayPlace
+from scenivid.cluster.ray_workers import RayProvider
 from scenivid.cluster.tasks import Task, WorkerContext
 from scenivid.errors import Cancelled, ConfigError, DependencyError, InputError, OutputError
 
@@ -163,7 +163,7 @@ def test_tasks_are_done_by_actors(ray: Pretended, tmp_path: Path) -> None:
     source = tmp_path / "in.mp4"
     source.write_bytes(b"film")
     told: list[int] = []
-    with WorkerPool(RayPlace("local", 2, "cpu", [source], tmp_path)) as pool:
+    with WorkerPool(RayProvider("local", 2, "cpu", [source], tmp_path)) as pool:
         futures = [pool.submit(Task(_twice, (number,), "twice"), told.append) for number in range(5)]
         assert [future.result() for future in futures] == [0, 2, 4, 6, 8]
         with pytest.raises(InputError, match="it is damaged"):
@@ -174,7 +174,7 @@ def test_tasks_are_done_by_actors(ray: Pretended, tmp_path: Path) -> None:
 
 def test_what_a_dead_actor_was_at_is_done_by_another(ray: Pretended) -> None:
     begun, end = threading.Event(), threading.Event()
-    with WorkerPool(RayPlace("local", 1, "cpu")) as pool:
+    with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
         future = pool.submit(Task(_waiting, (begun, end), "waiting"))
         assert begun.wait(30)
         ray.kill(ray.actors[0])
@@ -186,7 +186,7 @@ def test_a_lost_node_leaves_the_others_at_work_until_there_is_room_again(
     ray: Pretended, tmp_path: Path
 ) -> None:
     begun, end = threading.Event(), threading.Event()
-    with WorkerPool(RayPlace("local", 2, "cpu", folder=tmp_path)) as pool:
+    with WorkerPool(RayProvider("local", 2, "cpu", folder=tmp_path)) as pool:
         ray.room = 1
         ray.kill(ray.actors[1])  # it is idle: nobody asks it anything
         futures = [pool.submit(Task(_twice, (number,), "twice")) for number in range(9)]
@@ -205,19 +205,19 @@ def test_a_node_that_is_lost_at_the_start_leaves_the_others(
 ) -> None:
     monkeypatch.setattr(ray_workers, "_START_S", 0.2)
     ray.room = 1
-    with WorkerPool(RayPlace("local", 2, "cpu", folder=tmp_path)) as pool:
+    with WorkerPool(RayProvider("local", 2, "cpu", folder=tmp_path)) as pool:
         assert pool.submit(Task(_twice, (4,), "twice")).result(30) == 8
     assert not list(tmp_path.iterdir())
     ray.room = 0
     with pytest.raises(ConfigError, match="has not started a worker"):
-        RayPlace("local", 2, "cpu")
+        RayProvider("local", 2, "cpu")
 
 
 def test_an_actor_that_can_not_be_reached_for_a_moment_does_its_task_once(ray: Pretended) -> None:
     done: list[int] = []
     told: list[int] = []
     ray.unreachable = True
-    with WorkerPool(RayPlace("local", 1, "cpu")) as pool:
+    with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
         futures = [pool.submit(Task(_counted, (done,), "counted"), told.append) for _ in range(3)]
         assert [future.result(30) for future in futures] == [1, 2, 3]
     assert told == [1, 2, 3] and len(ray.actors) == 1
@@ -225,7 +225,7 @@ def test_an_actor_that_can_not_be_reached_for_a_moment_does_its_task_once(ray: P
 
 def test_a_worker_out_of_reach_is_not_replaced_at_its_part(ray: Pretended) -> None:
     begun, end = threading.Event(), threading.Event()
-    with WorkerPool(RayPlace("local", 1, "cpu")) as pool:
+    with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
         future = pool.submit(Task(_waiting, (begun, end), "waiting"))
         assert begun.wait(30)
         ray.actors[0].calls[0].set_exception(Unavailable("for a moment"))  # `live`
@@ -240,7 +240,7 @@ def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: Pretended) -> Non
 
     before = signal.signal(signal.SIGTERM, ours)
     try:
-        with WorkerPool(RayPlace("local", 1, "cpu")):
+        with WorkerPool(RayProvider("local", 1, "cpu")):
             assert signal.getsignal(signal.SIGTERM) is ours
     finally:
         signal.signal(signal.SIGTERM, before)
@@ -250,14 +250,14 @@ def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: Pretended) -> Non
 def test_a_signal_that_ray_answers_ends_as_ours_do(ray: Pretended, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ray, "init", lambda **_: sys.exit(signal.SIGTERM))
     with pytest.raises(Cancelled) as stopped:
-        RayPlace("local", 1, "cpu")
+        RayProvider("local", 1, "cpu")
     assert stopped.value.status == 143
     ray.over = True
 
 
 def test_nodes_without_cores_are_no_workers(ray: Pretended) -> None:
     ray.machines = [_node(0), _node(4), _node(8)]
-    with WorkerPool(RayPlace("192.0.2.1:6379", "auto", "cpu")) as pool:
+    with WorkerPool(RayProvider("192.0.2.1:6379", "auto", "cpu")) as pool:
         assert pool.size == 2
     assert ray.actors[0].options["runtime_env"] == {"env_vars": {"OMP_NUM_THREADS": "4"}}
 
@@ -267,22 +267,22 @@ def test_storage_that_isnt_shared_is_said_before_any_work(
 ) -> None:
     source = tmp_path / "in.mp4"
     source.write_bytes(b"film")
-    sees = ray_actor.Body.sees
+    sees = ray_actor.WorkerActor.sees
 
     def elsewhere(self: Any, sources: Any, mark: Path, reply: Path, token: str) -> str:
         there = [(tmp_path / "there" / path.name, size) for path, size in sources]
         return sees(self, there, mark, reply, token)
 
-    monkeypatch.setattr(ray_actor.Body, "sees", elsewhere)
+    monkeypatch.setattr(ray_actor.WorkerActor, "sees", elsewhere)
     with pytest.raises(
         OutputError, match=r"doesn't see the same .*in\.mp4 as this machine: source and output must be"
     ):
-        RayPlace("local", 2, "cpu", [source], tmp_path)
+        RayProvider("local", 2, "cpu", [source], tmp_path)
 
 
 def test_a_cluster_without_room_is_said(ray: Pretended) -> None:
     with pytest.raises(ConfigError, match="4 cores and 0 GPUs, which is not enough for 5 workers"):
-        RayPlace("192.0.2.1:6379", 5, "cpu")
+        RayProvider("192.0.2.1:6379", 5, "cpu")
 
 
 def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -297,4 +297,4 @@ def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None
 
     monkeypatch.setattr(builtins, "__import__", without)
     with pytest.raises(DependencyError, match=r"scenivid\[cluster\]"):
-        RayPlace("local", 1, "cpu")
+        RayProvider("local", 1, "cpu")

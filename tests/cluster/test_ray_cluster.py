@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from scenivid.cluster.pool import WorkerPool
-from scenivid.cluster.ray_workers import RayPlace
+from scenivid.cluster.ray_workers import RayProvider
 from scenivid.cluster.tasks import Task, WorkerContext
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
@@ -67,7 +67,7 @@ def test_a_node_may_be_lost_and_another_come(cluster: Any, tmp_path: Path) -> No
     for mark in marks:
         mark.mkdir()
     before = signal.getsignal(signal.SIGTERM)
-    with WorkerPool(RayPlace(cluster.address, "auto", "cpu", folder=tmp_path)) as pool:
+    with WorkerPool(RayProvider(cluster.address, "auto", "cpu", folder=tmp_path)) as pool:
         assert pool.size == 2 and signal.getsignal(signal.SIGTERM) is before
         futures = [
             pool.submit(Task(_held, (mark, tmp_path / f"{mark.name}.end"), mark.name)) for mark in marks

@@ -11,19 +11,19 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from pretended_jobs import frames, video
+from fake_jobs import frames, video
 from shots_clip import make_film
 
 from scenivid.batch import jobs as batch
 from scenivid.batch import shards
 from scenivid.batch.jobs import Result, find_jobs, run_jobs
-from scenivid.batch.records import FOLDER, record_path
+from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.batch.shards import Claims, Shard, run_shard
 from scenivid.engine import StylizeSettings
 from scenivid.engine import session as session
-from scenivid.engine.segments.work import work_folder
+from scenivid.engine.segments.journal import work_folder
 from scenivid.errors import ConfigError, OutputError
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 
 SETTINGS = StylizeSettings(style="none", device="cpu")
 
@@ -61,7 +61,7 @@ def test_two_shares_do_every_job_once(folder: Path, tmp_path: Path, monkeypatch:
         thread.join()
     done = sorted(one.source.stem for some in results for one in some if one.status == "done")
     assert done == ["a", "b", "c", "d", "e"] and all(len(some) == 5 for some in results)
-    left = {path.name for path in (tmp_path / "out" / FOLDER).iterdir() if path.suffix != ".json"}
+    left = {path.name for path in (tmp_path / "out" / RECORDS_FOLDER).iterdir() if path.suffix != ".json"}
     assert not left
 
 
@@ -75,7 +75,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def _claimed_elsewhere(folder: Path) -> tuple[Path, Path]:
     """A job's record, and another machine's claim on it."""
-    record = record_path(folder / FOLDER, folder / "a.mp4")
+    record = record_path(folder / RECORDS_FOLDER, folder / "a.mp4")
     record.parent.mkdir()
     claim = record.with_suffix(".claim.0")
     claim.write_text("elsewhere 1\n")
@@ -134,7 +134,7 @@ def _stale(*_: object) -> None:
 
 
 def test_a_living_claim_is_touched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    record = record_path(tmp_path / FOLDER, tmp_path / "a.mp4")
+    record = record_path(tmp_path / RECORDS_FOLDER, tmp_path / "a.mp4")
     touched = threading.Event()
     monkeypatch.setattr(shards.os, "utime", lambda path: touched.set())
     with Claims(0.06)(record):
@@ -144,7 +144,7 @@ def test_a_living_claim_is_touched(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 def test_what_a_dead_process_was_at_is_taken_up_where_it_stood(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(10, 6))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     (tmp_path / "in").mkdir()
     make_film(tmp_path / "in" / "film.mp4")
     settings = replace(SETTINGS, consistency=0.0)
@@ -168,7 +168,7 @@ def test_what_a_dead_process_was_at_is_taken_up_where_it_stood(
         now = batch.Fingerprint.of(job.source, settings, None)
         with pytest.raises(Killed):
             list(run_shard([job], Shard(1, 1), Claims(), dying))  # type: ignore[arg-type]
-    batch.write_record(record, batch.Record(begun=now))
+    batch.write_record(record, batch.JobRecord(begun=now))
     assert work_folder(job.output).is_dir()
     told: list[int] = []
     (result,) = run_shard([job], Shard(1, 1), Claims(), lambda *_: lambda done, expected: told.append(done))

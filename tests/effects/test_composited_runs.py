@@ -13,8 +13,8 @@ import torch
 from landscapes import as_bytes, landscape
 from small_runs import FRAMES, Stop, random_settings, read, run
 
-from scenivid.cluster.film import stylize_in_parts
-from scenivid.cluster.pool import Alone
+from scenivid.cluster.pool import InlinePool
+from scenivid.cluster.split import stylize_in_parts
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.settings import Effects
@@ -26,8 +26,8 @@ from scenivid.engine.run import fingerprint_of
 from scenivid.errors import InputError
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.shots import Pieces
-from scenivid.styles import places, zoo
+from scenivid.stages.shots import SegmentLengths
+from scenivid.styles import paths, zoo
 from scenivid.video.open import open_video
 
 
@@ -71,14 +71,14 @@ def test_presets_give_defaults_that_options_override():
     assert StylizeSettings(style="Anime").effects == Effects("auto", 0.5, 1.0)
     assert not StylizeSettings(style="anime", sky="keep", glow=0, faces="keep").effects
     assert StylizeSettings(style="night", sky="DAY").effects.sky == "day"
-    assert zoo.find("dusk") == zoo.find("aozora") == places.find_here("dusk")
+    assert zoo.find("dusk") == zoo.find("aozora") == paths.find_local("dusk")
 
 
 def test_a_users_style_keeps_a_name_that_a_preset_has_now(tmp_path, style, monkeypatch):
-    monkeypatch.setattr(places.places, "cache_dir", lambda: tmp_path)
+    monkeypatch.setattr(paths.places, "cache_dir", lambda: tmp_path)
     (tmp_path / "models").mkdir()
     own = shutil.copy(style, tmp_path / "models" / "dusk.safetensors")
-    assert zoo.find("dusk") == places.find_here("dusk") == own
+    assert zoo.find("dusk") == paths.find_local("dusk") == own
     assert not StylizeSettings(style="dusk").effects
 
 
@@ -93,14 +93,14 @@ def test_a_run_is_not_resumed_under_another_preset_with_the_same_weights(clip):
 
 @pytest.mark.parametrize("options", [{}, {"twos": True}])
 def test_resume_and_workers_give_the_same_bytes(pans, tmp_path, segmenter, monkeypatch, options):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
     settings = replace(random_settings(tmp_path), sky="night", glow=0.5, codec="ffv1", **options)
     assert not [note for note in _assert_resume_and_workers_agree(pans, tmp_path, settings) if "sky" in note]
 
 
 @pytest.mark.parametrize("skies", [(), (0,), (1,)])
 def test_an_effect_gets_a_note_only_if_no_part_of_the_run_applied_it(tmp_path, segmenter, monkeypatch, skies):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
     shots = [as_bytes(landscape(96, 160, shot, 0.6 if shot in skies else -1)) for shot in (0, 1)]
     source = write(tmp_path / "in.mkv", [shots[0]] * 4 + [shots[1] if skies else shots[1] // 3] * 10)
     settings = StylizeSettings(style="none", sky="day", codec="ffv1")
@@ -130,7 +130,7 @@ def _assert_resume_and_workers_agree(pans, tmp_path, settings):
     with pytest.raises(Stop):
         stylize(pans, resumed, replace(settings, resume=True), stop)
     assert stylize(pans, resumed, replace(settings, resume=True)).notes == notes
-    assert stylize_in_parts(pans, shared, settings, Alone()).notes == notes
+    assert stylize_in_parts(pans, shared, settings, InlinePool()).notes == notes
     assert torch.equal(read(whole)[0], read(resumed)[0])
     assert torch.equal(read(whole)[0], read(shared)[0])
     return notes
@@ -156,7 +156,7 @@ def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device)
 
 
 def test_textures_give_the_same_bytes_when_resumed_shared_or_batched(pans, tmp_path, monkeypatch, device):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
     style = tmp_path / "mixed.toml"
     style.write_text('base = "none"\n' + "".join(f"[textures.{name}]\n" for name in TEXTURES))
     settings = StylizeSettings(style=str(style), codec="ffv1", batch=4)

@@ -12,7 +12,7 @@ from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_an
 from scenivid.effects.people.parsing import upright
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.perception import people_parser as parts
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 from scenivid.weights import wheel
 
 PORTRAITS = cv2.imread(str(Path(__file__).parents[2] / "docs/pictures/people.jpg"), cv2.IMREAD_COLOR_RGB)[
@@ -39,7 +39,7 @@ def test_the_parser_tells_hair_skin_and_glasses_apart_in_any_orientation(quarter
 
 
 def test_without_the_face_models_bodies_are_drawn_with_a_note_and_resume_exactly(pan, tmp_path, monkeypatch):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5, 3))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
     settings = StylizeSettings(style="none", faces="anime", codec="ffv1")
     notes = _assert_resume_and_workers_agree(pan, tmp_path, settings)
     assert sum("face models are missing" in note for note in notes) == 1

@@ -12,7 +12,7 @@ import scenivid
 from scenivid.effects.light import NO_GLOW, Glow
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
-from scenivid.effects.textures.layer import Medium
+from scenivid.effects.textures.layer import TextureLayer
 from scenivid.effects.textures.parameters import Film, Paper, Pen, Screentone, Textures, Wash
 from scenivid.live import sources
 from scenivid.video.reading.settings import ReadSettings
@@ -24,9 +24,9 @@ LAYERS = {
     "night": lambda _: Sky("night", by_colour),
     "own sky": lambda path: Sky(_chequered(path), by_colour),
     "glow": lambda _: Glow(1.0),
-    "screentone": lambda _: Medium(Textures(screentone=Screentone(size=3)), 1, 0.5),
-    "wash": lambda _: Medium(Textures(wash=Wash(), paper=Paper()), 1, 0.5),
-    "pen and film": lambda _: Medium(Textures(pen=Pen(), film=Film()), 1, 0.5),
+    "screentone": lambda _: TextureLayer(Textures(screentone=Screentone(size=3)), 1, 0.5),
+    "wash": lambda _: TextureLayer(Textures(wash=Wash(), paper=Paper()), 1, 0.5),
+    "pen and film": lambda _: TextureLayer(Textures(pen=Pen(), film=Film()), 1, 0.5),
 }
 
 

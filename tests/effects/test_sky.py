@@ -16,12 +16,12 @@ from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layer import NO_SKY, Sky
-from scenivid.effects.sky.layout import Layout, compose
+from scenivid.effects.sky.layout import SkyLayout, compose
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import hour_of
 from scenivid.effects.sky.pose import Pose
-from scenivid.effects.sky.view import View
+from scenivid.effects.sky.view import SkyView
 from scenivid.errors import InputError
 
 HILLS = landscape(180, 320)
@@ -195,12 +195,16 @@ def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
     "pose", [Pose(tilt=1.57), Pose(pan=40, roll=2), Pose(zoom=1.5), Pose(zoom=-0.7, tilt=-0.4)]
 )
 def test_the_sky_is_the_same_whatever_was_painted_before(pose):
-    layout, hours, like = Layout(1, 0.05, 0.3, 1.0, 0.2, 1.0), np.float32([0, 0, 1]), canvas(HILLS[:54, :96])
+    layout, hours, like = (
+        SkyLayout(1, 0.05, 0.3, 1.0, 0.2, 1.0),
+        np.float32([0, 0, 1]),
+        canvas(HILLS[:54, :96]),
+    )
     used = PaintedSky()
     for nudge in (0.4, 0.05):
-        used.render(layout, hours, View.of(replace(pose, pan=pose.pan + nudge), like.size, 54), like)
+        used.render(layout, hours, SkyView.of(replace(pose, pan=pose.pan + nudge), like.size, 54), like)
     fresh, again = (
-        sky.render(layout, hours, View.of(pose, like.size, 54), like) for sky in (PaintedSky(), used)
+        sky.render(layout, hours, SkyView.of(pose, like.size, 54), like) for sky in (PaintedSky(), used)
     )
     assert np.array_equal(fresh.luma, again.luma)
     assert np.array_equal(fresh.chroma, again.chroma)

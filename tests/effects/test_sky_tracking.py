@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from landscapes import as_bytes, landscape
 
-from scenivid.effects.sky.layout import Layout, clouds_in
+from scenivid.effects.sky.layout import SkyLayout, clouds_in
 from scenivid.effects.sky.pose import Pose, image_points
 from scenivid.effects.sky.tracking import start_tracking, track
 
@@ -110,6 +110,6 @@ def test_the_canvas_has_no_seam_and_repeats_after_a_full_turn(horizon):
     assert np.abs(np.diff(path, axis=0)).max() < 0.04
     turn = poses[0].turn
     assert path[-1] == pytest.approx(path[0] + [[turn], [0]])
-    layout = Layout(1, horizon, 0.3, 1.0, 0.2, 1.0)
+    layout = SkyLayout(1, horizon, 0.3, 1.0, 0.2, 1.0)
     first, again = (list(clouds_in(layout, (x - 0.5, -0.4, x + 0.5, 0), turn)) for x in (0, turn))
     assert [cloud.seed for cloud in first] == [cloud.seed for cloud in again] != []

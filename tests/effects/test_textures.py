@@ -11,7 +11,7 @@ from landscapes import as_bytes, canvas, landscape
 from scenivid import Effects, StylizeSettings
 from scenivid.effects.textures import patterns
 from scenivid.effects.textures.anchors import Anchor
-from scenivid.effects.textures.history import Motion
+from scenivid.effects.textures.history import TextureMotion
 from scenivid.effects.textures.parameters import (
     TEXTURES,
     Film,
@@ -112,7 +112,7 @@ def test_a_pattern_follows_a_pan_or_stays_as_asked(kind, anchor):
 
 def test_grain_keeps_its_size_through_a_long_zoom():
     y, x = np.mgrid[-45:45, -80:80].astype(np.float32)
-    zoom, anchor, slopes = Motion(np.dstack([x, y]) * -0.01, (0.0, 0.0)), Anchor(), []
+    zoom, anchor, slopes = TextureMotion(np.dstack([x, y]) * -0.01, (0.0, 0.0)), Anchor(), []
     for frame in range(200):  # seven times the magnification
         if frame % 10 == 0:
             grain = patterns.deviations(anchor.advected(patterns.tooth(1.0), (90, 160)))

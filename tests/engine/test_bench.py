@@ -12,18 +12,18 @@ import pytest
 import torch
 
 from scenivid.cli import _run, main
-from scenivid.engine.bench import measure, yardsticks
-from scenivid.engine.bench.yardsticks import Used, ffmpeg_alone, make_clip, run
+from scenivid.engine.bench import baselines, measure
+from scenivid.engine.bench.baselines import ResourceUsage, make_clip, measure_command, time_ffmpeg
 from scenivid.engine.settings import StylizeSettings
 from scenivid.video.open import open_video, probe
 
 
-def run_here(words: list[str]) -> Used:
-    """`run` without a process of its own, a dozen of which take longer than all else here."""
+def run_here(words: list[str]) -> ResourceUsage:
+    """`measure_command` without a process of its own, a dozen of which take longer than all else here."""
     began, wall = time.process_time(), time.perf_counter()
     assert words[:3] == [sys.executable, "-m", "scenivid"] and _run(words[3:], debug=True) == 0
     memory = psutil.Process().memory_info().rss / 2**20
-    return Used(time.process_time() - began, time.perf_counter() - wall, memory)
+    return ResourceUsage(time.process_time() - began, time.perf_counter() - wall, memory)
 
 
 @pytest.mark.slow
@@ -31,8 +31,8 @@ def test_everything_is_measured_at_every_size(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     monkeypatch.setattr(measure, "SIZES", ((64, 96), (2160, 3840)))  # --quick leaves the large ones
-    monkeypatch.setattr(yardsticks, "_SIDE", 64)  # processors without bf16 take seconds for larger ones
-    monkeypatch.setattr(measure, "run", run_here)
+    monkeypatch.setattr(baselines, "_MATRIX_SIDE", 64)  # processors without bf16 take seconds for larger ones
+    monkeypatch.setattr(measure, "measure_command", run_here)
     own = make_clip(tmp_path / "own.mp4", 72, 120, 9)
     with pytest.raises(SystemExit) as stopped:
         main(["bench", "--quick", "--device", "cpu", "--precision", "bf16", "--json",
@@ -60,23 +60,25 @@ def test_clips_to_measure_with_are_the_same_every_time(tmp_path: Path) -> None:
             pictures.append(torch.cat([clip.pixels for clip in reader.clips(2)]))
     assert torch.equal(*pictures) and pictures[0].shape == (4, 3, 64, 96)
     assert (pictures[0][1:].float() - pictures[0][:-1].float()).abs().mean() > 1
-    assert ffmpeg_alone(tmp_path / "one.mp4") > 0
+    assert time_ffmpeg(tmp_path / "one.mp4") > 0
 
 
 def test_a_slow_start_makes_no_run_endlessly_fast(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    used = iter([Used(1, 1, 100), Used(3, 9, 100), Used(5, 6, 100)])  # warming up, one frame, all eleven
-    monkeypatch.setattr(measure, "run", lambda words: next(used))
+    used = iter(
+        [ResourceUsage(1, 1, 100), ResourceUsage(3, 9, 100), ResourceUsage(5, 6, 100)]
+    )  # warming up, one frame, all eleven
+    monkeypatch.setattr(measure, "measure_command", lambda words: next(used))
     info = probe(make_clip(tmp_path / "in.mp4", 64, 96, 11))
-    whole = measure._whole(info, StylizeSettings(), 11)
+    whole = measure._time_run(info, StylizeSettings(), 11)
     assert (whole.ms_per_frame, whole.frames_per_s) == (200, pytest.approx(10 / 6))
 
 
 def test_a_program_that_fails_says_why() -> None:
     with pytest.raises(RuntimeError, match="failed"):
-        run(["python", "-c", "raise SystemExit('broken')"])
+        measure_command(["python", "-c", "raise SystemExit('broken')"])
 
 
 def test_what_a_program_takes_doesnt_include_what_we_have() -> None:
     ours = b"x" * (150 << 20)
-    used = run([sys.executable, "-c", "sum(range(10**6))"])
+    used = measure_command([sys.executable, "-c", "sum(range(10**6))"])
     assert len(ours) >> 20 == 150 and 0 < used.peak_mb < 100 and used.cpu_s > 0

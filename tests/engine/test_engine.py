@@ -18,7 +18,7 @@ from scenivid.engine.chain import Chain
 from scenivid.errors import OutputError
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.zoo import load_style
 from scenivid.video.open import open_video
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -62,7 +62,7 @@ def test_batch_and_tiles_dont_show(clip: Path, style: str) -> None:
 
 @pytest.mark.parametrize("paint", ["full", 64])
 def test_threads_dont_show(clip: Path, style: str, paint: int | str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("scenivid.machine.cores.available", lambda: 2)
+    monkeypatch.setattr("scenivid.machine.cores.available_cores", lambda: 2)
     settings = replace(IDENTITY, style=style, paint=paint)
     usual, times = run(clip, "usual.mkv", settings)
     serial, same = run(clip, "serial.mkv", replace(settings, serial=True))
@@ -157,17 +157,17 @@ def test_a_chain_goes_on_from_another_ones_state(clip: Path, style: str, tensors
         clips = list(reader.clips(1))
 
     def chain() -> Chain:
-        device, pieces = torch.device("cpu"), Pieces(5)
-        return build(Request(settings, (64, 96), device, tensors=tensors, pieces=pieces))
+        device, pieces = torch.device("cpu"), SegmentLengths(5)
+        return build(Request(settings, (64, 96), device, tensors=tensors, segment_lengths=pieces))
 
     whole = chain()
     with whole.running(whole.parts(clips), Stopwatch()) as results:
         parts = list(results)
     second = chain()
-    second.restore(parts[4].edges.after)
+    second.restore(parts[4].segment.after)
     with second.running(second.parts(clips[5:], first=5), Stopwatch()) as results:
         rest = list(results)
-    assert [part.edges.ends for part in parts[3:6]] == [False, True, False] and not parts[3].edges.after
+    assert [part.segment.ends for part in parts[3:6]] == [False, True, False] and not parts[3].segment.after
     for one, other in zip(parts[5:], rest, strict=True):
         assert torch.equal(one.result.pixels, other.result.pixels)
 

@@ -13,7 +13,7 @@ from small_runs import make_clip
 
 from scenivid.cli import main
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.sheet import SheetSettings, contact_sheet, first_frame, sheet, styles_here
+from scenivid.engine.sheet import SheetSettings, available_styles, contact_sheet, read_frame, sheet
 from scenivid.errors import CheckpointError, ConfigError, InputError, OutputError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
@@ -32,17 +32,17 @@ def two_styles(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, st
         save_checkpoint(
             tmp_path / f"{name}.safetensors", Lite(params), ModelCard(name, "lite", asdict(params))
         )
-    monkeypatch.setattr(zoo, "embedded_dir", lambda: tmp_path)
+    monkeypatch.setattr(zoo, "built_in_dir", lambda: tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     return "one", "two"
 
 
 def test_a_sheet_holds_the_source_and_every_style_here(two_styles: tuple[str, str], tmp_path: Path) -> None:
     clip, output = make_clip(tmp_path / "a.mkv"), tmp_path / "sheet.png"
-    assert styles_here() == two_styles
+    assert available_styles() == two_styles
     assert sheet(clip, output, SheetSettings(at=Fraction(2, 25), width=96, look=CPU)) == two_styles
     shown = np.asarray(Image.open(output).convert("RGB"))
-    frame = first_frame(clip, Fraction(2, 25), CPU)[0].pixels[0].permute(1, 2, 0).numpy()
+    frame = read_frame(clip, Fraction(2, 25), CPU)[0].pixels[0].permute(1, 2, 0).numpy()
     assert np.array_equal(shown[2:66, 2:98], frame)
     with pytest.raises(OutputError, match="already exists"):
         sheet(clip, output, SheetSettings(look=CPU))
@@ -111,5 +111,5 @@ def test_the_command_names_what_it_shows(
 
 def test_a_sheet_downloads_no_face_models_unasked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
-    assert "dusk" in styles_here()
-    assert "anime" not in styles_here()
+    assert "dusk" in available_styles()
+    assert "anime" not in available_styles()

@@ -16,7 +16,7 @@ from torch import Tensor
 from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.evaluation.verdict import verdict
+from scenivid.evaluation.summary import describe_flicker
 from scenivid.motion.dis import Dis
 
 QUICK = FlickerSettings(device="cpu", perceptual=False)
@@ -176,12 +176,12 @@ def test_the_verdict_says_whether_it_is_steady_and_sharp(tmp_path: Path) -> None
     source = panning(6)
     a, flickering = save(tmp_path / "a", source), save(tmp_path / "b", _flickering(source))
     blurred = save(tmp_path / "c", torch.nn.functional.avg_pool2d(source, 7, 1, 3))
-    assert verdict(evaluate_flicker(a, a, a, QUICK)) == (
+    assert describe_flicker(evaluate_flicker(a, a, a, QUICK)) == (
         "The result is as stable as the source, and as sharp as the same style frame by frame."
     )
-    assert "The result flickers" in verdict(evaluate_flicker(a, flickering, None, QUICK))
-    assert "more stable than the source (0." in verdict(evaluate_flicker(flickering, a, None, QUICK))
-    assert "less sharp than the source" in verdict(evaluate_flicker(a, blurred, None, QUICK))
+    assert "The result flickers" in describe_flicker(evaluate_flicker(a, flickering, None, QUICK))
+    assert "more stable than the source (0." in describe_flicker(evaluate_flicker(flickering, a, None, QUICK))
+    assert "less sharp than the source" in describe_flicker(evaluate_flicker(a, blurred, None, QUICK))
 
 
 def test_limits_start_and_size_are_obeyed(tmp_path: Path) -> None:

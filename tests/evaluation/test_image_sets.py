@@ -10,7 +10,7 @@ import torch
 from make_frames import save, texture
 
 from scenivid.errors import DataError
-from scenivid.evaluation.images import ImagesSettings, evaluate_images, pair_names
+from scenivid.evaluation.images import ImagesSettings, evaluate_images, pair_by_name
 from scenivid.evaluation.networks import resize_clean
 from scenivid.evaluation.results import NOT_AVAILABLE
 from scenivid.perception.distances import kernel_distance, kernel_distance_error
@@ -42,18 +42,18 @@ def test_own_content_agrees_and_the_style_itself_is_at_distance_zero(tmp_path: P
 
 def test_pairs_go_by_name_then_by_natural_order() -> None:
     generated = [Path("g/a2.png"), Path("g/a10.png"), Path("g/x.png")]
-    pairs, notes = pair_names(generated, [Path("c/a10.jpg"), Path("c/a2.jpg")])
+    pairs, notes = pair_by_name(generated, [Path("c/a10.jpg"), Path("c/a2.jpg")])
     assert [pair[2] for pair in pairs] == [(0, 1), (1, 0)] and "1 generated" in notes[0]
-    pairs, notes = pair_names(generated, [Path("c/1.png"), Path("c/2.png"), Path("c/3.png")])
+    pairs, notes = pair_by_name(generated, [Path("c/1.png"), Path("c/2.png"), Path("c/3.png")])
     assert [pair[2] for pair in pairs] == [(0, 0), (1, 1), (2, 2)] and "natural order" in notes[0]
     with pytest.raises(DataError, match="name each result like its source"):
-        pair_names(generated, [Path("c/1.png")])
+        pair_by_name(generated, [Path("c/1.png")])
 
 
 def test_kernel_distance_is_unbiased_and_grows_with_the_shift() -> None:
     first, second = torch.randn(2, 300, 8)
-    near = kernel_distance(first, second, subsets=20, largest=100)
-    far = kernel_distance(first, second + 1, subsets=20, largest=100)
+    near = kernel_distance(first, second, subsets=20, max_subset_size=100)
+    far = kernel_distance(first, second + 1, subsets=20, max_subset_size=100)
     assert abs(near) < 0.05 < far
     assert kernel_distance(first, second, 5, 50) == kernel_distance(first, second, 5, 50)
 

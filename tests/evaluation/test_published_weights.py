@@ -14,10 +14,10 @@ import torch
 
 from scenivid.errors import CheckpointError
 from scenivid.evaluation import networks
+from scenivid.evaluation.accumulator import consistency
 from scenivid.evaluation.networks import load_networks
-from scenivid.evaluation.tally import consistency
 from scenivid.weights.catalogue import ALEXNET, CLIP, INCEPTION
-from scenivid.weights.published import Published, fetch_published
+from scenivid.weights.download import PublishedWeights, fetch_published
 
 CPU = torch.device("cpu")
 
@@ -43,7 +43,7 @@ def test_without_weights_every_network_is_missing_and_none_is_random(cache: Path
 def test_no_connection_is_named_after_a_short_wait(cache: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     opened = Mock(wraps=urllib.request.urlopen)
     monkeypatch.setattr(urllib.request, "urlopen", opened)
-    nowhere = Published("toy", "http://127.0.0.1:9/toy.pth", "toy.pth")
+    nowhere = PublishedWeights("toy", "http://127.0.0.1:9/toy.pth", "toy.pth")
     with pytest.raises(CheckpointError, match="no connection"):
         fetch_published(nowhere)
     assert 0 < sum(call.kwargs["timeout"] for call in opened.call_args_list) < 7

@@ -13,7 +13,7 @@ import torch
 from make_frames import panning, save
 
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.evaluation.pictures import hottest_box, take_pictures
+from scenivid.evaluation.pictures import extract_figures, worst_region
 from scenivid.evaluation.plots import line_chart
 from scenivid.evaluation.report import write_report
 from scenivid.evaluation.results import FlickerReport
@@ -71,9 +71,9 @@ def test_the_page_stands_alone_and_carries_every_figure(report: FlickerReport, t
 
 
 def test_pictures_show_where_and_when_it_flickers(report: FlickerReport) -> None:
-    box = hottest_box(report)
+    box = worst_region(report)
     assert box.top + box.height > 60 and box.left + box.width > 90
-    pictures = take_pictures(report)
+    pictures = extract_figures(report)
     assert len(pictures.strips) == len(pictures.slices) == 3
     assert [len(strip) for strip in pictures.strips] == [8, 8, 8] and max(pictures.times) <= 10
     assert pictures.slices[0].shape == (11, 96, 3)

@@ -9,7 +9,7 @@ from measure.warping import e_warp, motion_of
 from numpy.typing import NDArray
 from torch import Tensor
 
-from scenivid.evaluation.warping import Flow, Frames, fetch, field, pair_flow, warp_error
+from scenivid.evaluation.warping import Flow, Frames, pair_flow, to_flow, warp_backward, warp_error
 
 Array = NDArray[np.float64]
 
@@ -52,7 +52,7 @@ def _published(first: Array, second: Array, forward: Array, backward: Array) -> 
 
 def _smooth_flow(h: int, w: int, size: float) -> Flow:
     coarse = torch.randn(1, 2, 3, 4) * size
-    return field(torch.nn.functional.interpolate(coarse, (h, w), mode="bicubic", align_corners=True))
+    return to_flow(torch.nn.functional.interpolate(coarse, (h, w), mode="bicubic", align_corners=True))
 
 
 def _images(*shape: int) -> Frames:
@@ -114,8 +114,8 @@ def test_an_all_hidden_pair_counts_nothing() -> None:
 
 def test_fetch_copies_whole_pixels_and_mixes_halves() -> None:
     image, still = _images(3, 9, 12), np.zeros((9, 12, 2), np.float32)
-    assert np.array_equal(fetch(image, still), image)
-    shifted = fetch(image, still + np.float32([2, -1]))
+    assert np.array_equal(warp_backward(image, still), image)
+    shifted = warp_backward(image, still + np.float32([2, -1]))
     assert np.array_equal(shifted[:, 1:, :-2], image[:, :-1, 2:])
-    half = fetch(image, still + np.float32([0.5, 0]))
+    half = warp_backward(image, still + np.float32([0.5, 0]))
     np.testing.assert_allclose(half[..., :-1], (image[..., :-1] + image[..., 1:]) / 2, atol=1e-6)

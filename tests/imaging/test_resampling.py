@@ -5,7 +5,7 @@ import torch
 
 from scenivid.imaging.tensors import downsample, resize_area
 from scenivid.machine.lazy import functional
-from scenivid.styles.pyramid.network import Drawing
+from scenivid.styles.pyramid.network import UngradedPyramid
 
 
 def refuse_once(monkeypatch, name, message):
@@ -29,7 +29,7 @@ def test_sizes_that_do_not_divide_are_averaged_on_the_cpu(monkeypatch):
 
 def test_the_built_in_network_runs_without_border_padding(monkeypatch):
     torch.manual_seed(0)
-    network, image = Drawing(), torch.rand(1, 3, 16, 32)
+    network, image = UngradedPyramid(), torch.rand(1, 3, 16, 32)
     expected = network(image)
     pending = refuse_once(monkeypatch, "grid_sample", "MPS: Unsupported Border padding mode")
     assert torch.equal(network(image), expected) and not pending

@@ -48,7 +48,7 @@ def test_every_node_says_what_it_takes_and_gives(package: ModuleType) -> None:
         assert inputs["images"] == ("IMAGE",) and "aozora" in inputs.get("style", [["aozora"]])[0]
         assert node.RETURN_TYPES == ("IMAGE",) and callable(getattr(node, node.FUNCTION))
         for name in inputs.keys() & {"strength", "consistency"}:
-            span = getattr(StylizeSettings, name), OPTIONS[name].least, OPTIONS[name].most
+            span = getattr(StylizeSettings, name), OPTIONS[name].minimum, OPTIONS[name].maximum
             assert tuple(inputs[name][1][key] for key in ("default", "min", "max")) == span
 
 

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from paintings import repainted, scene
 
-from scenivid.keyframes.align import FITS, brought_together, fit, shapes_agree
+from scenivid.keyframes.align import MIN_CORRELATION, align, aspect_ratios_match, crop_to_overlap
 from scenivid.pixels import Bitmap
 
 FRAME = scene(1, 320, 180)
@@ -20,9 +20,9 @@ def psnr(one: Bitmap, other: Bitmap) -> float:
 
 def test_a_painting_in_place_is_left_as_it_is() -> None:
     painted = repainted(FRAME)
-    found = fit(FRAME, painted)
-    before, after, moved = brought_together(FRAME, painted, found)
-    assert found.likeness > 0.6 and not moved
+    found = align(FRAME, painted)
+    before, after, moved = crop_to_overlap(FRAME, painted, found)
+    assert found.correlation > 0.6 and not moved
     assert np.array_equal(before, FRAME) and np.array_equal(after, painted)
 
 
@@ -37,12 +37,12 @@ def test_a_painting_in_place_is_left_as_it_is() -> None:
 )
 def test_a_painting_that_was_moved_is_put_right(change) -> None:  # type: ignore[no-untyped-def]
     painted = np.ascontiguousarray(change(repainted(FRAME)))
-    before, after, moved = brought_together(FRAME, painted, fit(FRAME, painted))
+    before, after, moved = crop_to_overlap(FRAME, painted, align(FRAME, painted))
     assert moved and before.shape == after.shape and before.size > 0.6 * FRAME.size
     naive = cv2.resize(painted, (320, 180))
     assert psnr(repainted(before), after) > 24 > psnr(repainted(FRAME), naive) + 4
 
 
 def test_another_picture_does_not_fit() -> None:
-    assert fit(FRAME, repainted(scene(2, 320, 180))).likeness < FITS
-    assert not shapes_agree(FRAME, FRAME[:, 60:-60])
+    assert align(FRAME, repainted(scene(2, 320, 180))).correlation < MIN_CORRELATION
+    assert not aspect_ratios_match(FRAME, FRAME[:, 60:-60])

@@ -9,10 +9,10 @@ from paintings import EYES, MOUTH, face, inked, save, sequence
 
 from scenivid.engine import StylizeSettings
 from scenivid.keyframes import stretches
-from scenivid.keyframes.film import painted_settings
-from scenivid.keyframes.rendering import carried
-from scenivid.keyframes.rendering.carried import Carried
-from scenivid.keyframes.rendering.coverage import keyframes_of
+from scenivid.keyframes.prepare import keyframe_settings
+from scenivid.keyframes.rendering import renderer
+from scenivid.keyframes.rendering.coverage import read_keyframes
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 
 LOOK = StylizeSettings(device="cpu")
 RED = (250, 20, 20)
@@ -28,9 +28,9 @@ def rendered(tmp_path, frames, keys, numbers):
     source = tmp_path / "in" if (tmp_path / "in").exists() else sequence(frames, tmp_path / "in")
     for number, painting in keys.items():
         save(painting, tmp_path / "keys" / f"key-{number / 24:.3f}s.png")
-    file = painted_settings(source, tmp_path / "keys", LOOK).carried
-    video = Carried(file)
-    return {number: video.render(frames[number], Fraction(number, 24)) for number in numbers}, keyframes_of(
+    file = keyframe_settings(source, tmp_path / "keys", LOOK).carried
+    video = KeyframeRenderer(file)
+    return {number: video.render(frames[number], Fraction(number, 24)) for number in numbers}, read_keyframes(
         file
     )
 
@@ -72,7 +72,7 @@ def test_the_least_certain_frame_is_reported_and_a_new_keyframe_renders_only_its
     before, keyframes = rendered(tmp_path, frames, {0: inked(frames[0]), 5: inked(frames[5])}, (2, 11))
     assert [one.frame for one in keyframes.placed] == [0, 5] and keyframes.least_certain.frame >= 10
     calls = []
-    for module, name in ((stretches, "save_carried"), (carried, "redrawn")):
+    for module, name in ((stretches, "save_interval"), (renderer, "redrawn")):
         real = getattr(module, name)
         monkeypatch.setattr(
             module, name, lambda *given, real=real, name=name: calls.append(name) or real(*given)

@@ -15,9 +15,16 @@ from small_runs import read
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.errors import ConfigError, InputError, OutputError
-from scenivid.keyframes.frame import SOURCE, TIME, frame_at, name_for, save_frame, time_in
+from scenivid.keyframes.frame import (
+    SOURCE_KEY,
+    TIME_KEY,
+    frame_file_name,
+    read_frame,
+    save_frame,
+    time_in_name,
+)
+from scenivid.keyframes.scan import scan_video
 from scenivid.keyframes.suggest import suggest
-from scenivid.keyframes.survey import survey
 
 LOOK = StylizeSettings()
 
@@ -41,19 +48,24 @@ def test_a_frame_is_the_one_that_begins_then_and_says_so(clip: Path, tmp_path: P
     number = next(number for number, time in enumerate(times) if time >= Fraction(1, 10))
     with Image.open(path) as image:
         assert np.array_equal(np.asarray(image), frames[number].permute(1, 2, 0).numpy())
-        assert Fraction(image.info[TIME]) == times[number] == seen.time and image.info[SOURCE] == "in.mkv"
+        assert (
+            Fraction(image.info[TIME_KEY]) == times[number] == seen.time
+            and image.info[SOURCE_KEY] == "in.mkv"
+        )
 
 
 def test_a_larger_frame_comes_at_the_size_at_which_it_is_painted(tmp_path: Path) -> None:
     film = scenes(tmp_path / "film")
-    assert frame_at(film, Fraction(0), StylizeSettings(paint=64)).picture.shape == (64, 102, 3)
-    assert frame_at(film, Fraction(0), StylizeSettings(paint="full")).picture.shape == (120, 192, 3)
+    assert read_frame(film, Fraction(0), StylizeSettings(paint=64)).picture.shape == (64, 102, 3)
+    assert read_frame(film, Fraction(0), StylizeSettings(paint="full")).picture.shape == (120, 192, 3)
 
 
 def test_the_name_tells_the_time_whatever_a_tool_adds() -> None:
-    name = name_for(Path("a 2.500s film.mp4"), Fraction(5005, 1000))
-    assert name == "a 2.500s film-5.005s.png" and time_in(name) == Fraction("5.005")
-    assert time_in(f"{name[:-4]}_00001_.webp") == Fraction("5.005") and time_in("painted.png") is None
+    name = frame_file_name(Path("a 2.500s film.mp4"), Fraction(5005, 1000))
+    assert name == "a 2.500s film-5.005s.png" and time_in_name(name) == Fraction("5.005")
+    assert (
+        time_in_name(f"{name[:-4]}_00001_.webp") == Fraction("5.005") and time_in_name("painted.png") is None
+    )
 
 
 def test_what_is_there_is_kept_and_other_kinds_are_refused(clip: Path, tmp_path: Path) -> None:
@@ -67,14 +79,16 @@ def test_what_is_there_is_kept_and_other_kinds_are_refused(clip: Path, tmp_path:
     with pytest.raises(ConfigError, match="needs a folder"):
         suggest(clip, 2, tmp_path / "there.png", LOOK)
     with pytest.raises(ConfigError, match="a pipe"):
-        survey(Path("-"), LOOK)
+        scan_video(Path("-"), LOOK)
     assert {path.name for path in tmp_path.iterdir()} == {"in.mkv", "there.png"}
 
 
 def test_suggested_frames_are_of_different_scenes(tmp_path: Path) -> None:
     found = suggest(scenes(tmp_path / "film"), 2, tmp_path / "out", LOOK)
     assert found.shot_count == 3 and len(found.files) == 2 and 1 in found.shots
-    assert {path.name for path in found.files} == {name_for(tmp_path / "film", time) for time in found.times}
+    assert {path.name for path in found.files} == {
+        frame_file_name(tmp_path / "film", time) for time in found.times
+    }
     one = suggest(tmp_path / "film", 1, tmp_path / "one", LOOK)
     assert one.shots == (1,) and one.shown < found.shown <= 1
 
@@ -88,5 +102,5 @@ def test_the_command_names_its_files(
             main(["frame", "in.mkv", *words])
         assert stopped.value.code == status
     first, second = capsys.readouterr().out.splitlines()
-    assert (tmp_path / first).is_file() and time_in(first) >= Fraction(1, 10)
+    assert (tmp_path / first).is_file() and time_in_name(first) >= Fraction(1, 10)
     assert (tmp_path / json.loads(second)["frames"][0]["file"]).parent.name == "in-frames"

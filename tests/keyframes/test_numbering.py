@@ -10,10 +10,10 @@ import pytest
 from paintings import face, inked, save, scene, sequence
 
 from scenivid.engine import StylizeSettings
-from scenivid.keyframes.moments import first_number, is_unpainted, moment_of
-from scenivid.keyframes.numbering import Number, number_in
-from scenivid.keyframes.survey import survey
-from scenivid.training.learn.pairs import pictures_in, read_keyframe
+from scenivid.keyframes.locate import is_unpainted, locate_frame, numbering_base
+from scenivid.keyframes.numbering import FrameNumber, parse_frame_number
+from scenivid.keyframes.scan import scan_video
+from scenivid.training.learn.pairs import list_images, read_keyframe
 
 LOOK = StylizeSettings(device="cpu")
 FRAMES = [face(shut=number == 4, talks=number == 14) for number in range(16)]
@@ -21,9 +21,9 @@ FRAMES = [face(shut=number == 4, talks=number == 14) for number in range(16)]
 
 def placed(source, folder, look=LOOK):
     """The frame of each image in a folder, and how it was found."""
-    video, paths = survey(source, look), pictures_in(folder)
-    first = first_number(paths, source, video, look)
-    moments = [moment_of(path, read_keyframe(path), source, video, look, first) for path in paths]
+    video, paths = scan_video(source, look), list_images(folder)
+    first = numbering_base(paths, source, video, look)
+    moments = [locate_frame(path, read_keyframe(path), source, video, look, first) for path in paths]
     return [(video.number_at(one.seen.time), one.by) for one in moments]
 
 
@@ -38,16 +38,16 @@ def video(path):
 @pytest.mark.parametrize(
     ("name", "number"),
     [
-        ("00012.png", Number(12, True)),
-        ("shot3_0012_v2 (1).png", Number(12, True)),
-        ("20240101_007.png", Number(7, True)),
-        ("frame 120-2.png", Number(120, False)),
+        ("00012.png", FrameNumber(12, True)),
+        ("shot3_0012_v2 (1).png", FrameNumber(12, True)),
+        ("20240101_007.png", FrameNumber(7, True)),
+        ("frame 120-2.png", FrameNumber(120, False)),
         ("clip2-0.458s.png", None),
         ("painted.png", None),
     ],
 )
 def test_the_frame_number_is_found_among_other_digits(name, number):
-    assert number_in(name) == number
+    assert parse_frame_number(name) == number
 
 
 @pytest.mark.parametrize("first", [0, 1])

@@ -14,8 +14,8 @@ from paintings import panned, repainted, save
 
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings
-from scenivid.keyframes import film as painted_film
-from scenivid.keyframes.frame import frame_at, name_for
+from scenivid.keyframes import prepare as painted_film
+from scenivid.keyframes.frame import frame_file_name, read_frame
 from scenivid.pixels import Bitmap
 
 LOOK = StylizeSettings(device="cpu")
@@ -39,7 +39,7 @@ def followed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Bitmap]:
 
 def painted(film: Path, number: int, path: Path) -> Path:
     """A frame of a film, painted."""
-    return save(repainted(frame_at(film, Fraction(number, 24), LOOK).picture), path)
+    return save(repainted(read_frame(film, Fraction(number, 24), LOOK).picture), path)
 
 
 def test_a_folder_without_pictures_or_with_a_broken_one_is_told(
@@ -69,7 +69,7 @@ def test_of_one_frame_the_painting_counts_that_was_saved_last(
     new = save(np.asarray(255 - cv2.imread(str(old))[..., ::-1]), folder / "b.png")
     (folder / "b.png~").write_bytes(old.read_bytes())
     os.utime(old, (1, 1))
-    painted_film.painted_settings(film, folder, LOOK)
+    painted_film.keyframe_settings(film, folder, LOOK)
     (painting,) = followed
     assert np.array_equal(painting, cv2.imread(str(new))[..., ::-1])
     assert f"{old} is skipped: {new} shows the same frame and was saved later" in caplog.text
@@ -79,8 +79,8 @@ def test_of_one_frame_the_painting_counts_that_was_saved_last(
 def test_twelve_keys_of_one_shot_are_all_used(tmp_path: Path, followed: list[Bitmap]) -> None:
     film, folder = panned(tmp_path / "film", 5, frames=14), tmp_path / "painted"
     for number in range(12):
-        painted(film, number, folder / name_for(film, Fraction(number, 24)))
-    painted_film.painted_settings(film, folder, LOOK)
+        painted(film, number, folder / frame_file_name(film, Fraction(number, 24)))
+    painted_film.keyframe_settings(film, folder, LOOK)
     assert len(followed) == 12
 
 
@@ -90,7 +90,7 @@ def test_of_twenty_shots_with_one_key_the_others_are_spoken_of(
     film = panned(tmp_path / "film", *range(1, 21), frames=2)
     key = painted(film, 10, tmp_path / "painted.png")
     with caplog.at_level(logging.INFO, "scenivid"):
-        painted_film.painted_settings(film, key, LOOK)
+        painted_film.keyframe_settings(film, key, LOOK)
     assert "1 of 20 shots have a keyframe; the other 19 will be drawn in the same manner" in caplog.text
     assert "unlike any keyframe: painting a frame there would help" in caplog.text
 
@@ -102,12 +102,12 @@ def test_jpeg_and_webp_of_other_sizes_and_a_time_that_the_film_lacks(
     for number, name, size in (
         (1, "a.jpg", (390, 260)),
         (4, "b.webp", (150, 100)),
-        (7, name_for(film, Fraction(99)), (192, 128)),
+        (7, frame_file_name(film, Fraction(99)), (192, 128)),
     ):
-        picture = repainted(frame_at(film, Fraction(number, 24), LOOK).picture)
+        picture = repainted(read_frame(film, Fraction(number, 24), LOOK).picture)
         save(cv2.resize(picture, size, interpolation=cv2.INTER_CUBIC), folder / name)
     with caplog.at_level(logging.INFO, "scenivid"):
-        painted_film.painted_settings(film, folder, LOOK)
+        painted_film.keyframe_settings(film, folder, LOOK)
     assert len(followed) == 3
     for time in ("0:00.042 (frame 1)", "0:00.167 (frame 4)", "0:00.292 (frame 7)"):
         assert f"is painted over {time}, according to its content" in caplog.text

@@ -17,7 +17,7 @@ from small_runs import FRAMES
 
 from scenivid.errors import InputError
 from scenivid.live import sources
-from scenivid.live.sources import shots
+from scenivid.live.sources import open_stream
 
 
 @pytest.fixture
@@ -51,11 +51,11 @@ def site(clip: Path, tmp_path: Path) -> Iterator[tuple[str, Path]]:
 def test_a_server_must_prove_its_name(site: tuple[str, Path], monkeypatch: pytest.MonkeyPatch) -> None:
     address, own = site
     with pytest.raises(InputError, match="SSL_CERT_FILE"):
-        next(shots(address))
+        next(open_stream(address))
     monkeypatch.setenv("SSL_CERT_FILE", str(own))
-    assert len(list(shots(address))) == FRAMES
+    assert len(list(open_stream(address))) == FRAMES
     with pytest.raises(InputError, match="can't be opened"):
-        next(shots(address.replace("localhost", "127.0.0.1")))  # the certificate is for another name
+        next(open_stream(address.replace("localhost", "127.0.0.1")))  # the certificate is for another name
 
 
 def test_cameras_send_through_routers(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -67,5 +67,5 @@ def test_cameras_send_through_routers(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(sources.av, "open", opened)
     with pytest.raises(InputError, match="nobody is there"):
-        next(shots("rtsp://camera.local/stream"))
+        next(open_stream("rtsp://camera.local/stream"))
     assert asked[0]["rtsp_flags"] == "prefer_tcp"

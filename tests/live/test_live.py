@@ -25,11 +25,11 @@ from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.errors import InputError, OutputError
 from scenivid.live import sources
-from scenivid.live.dials import Dials
-from scenivid.live.newest import Arrived, Newest
+from scenivid.live.controls import LiveControls
+from scenivid.live.loop import LiveSettings, Status, _Statistics, run_live
+from scenivid.live.reader import LatestFrameReader, ReceivedFrame
 from scenivid.live.server import LiveServer
-from scenivid.live.sources import Shot, shots, shown
-from scenivid.live.watch import LiveSettings, Status, _Tally, watch
+from scenivid.live.sources import LiveFrame, display_name, open_stream
 from scenivid.styles.checkpoint import ModelCard
 
 SETTINGS = StylizeSettings(style="none", device="cpu")
@@ -66,12 +66,12 @@ def grey(level: int) -> np.ndarray[Any, Any]:
 def test_who_is_slow_gets_the_newest_frame_and_knows_what_was_missed() -> None:
     all_came = threading.Event()
 
-    def stream() -> Generator[Shot, None, None]:
+    def stream() -> Generator[LiveFrame, None, None]:
         for level in range(5):
-            yield Shot(grey(level), None)
+            yield LiveFrame(grey(level), None)
         all_came.set()
 
-    with Newest(stream) as newest:
+    with LatestFrameReader(stream) as newest:
         all_came.wait(10)
         frame = newest.take(10)
         assert frame is not None and frame.pixels[0, 0, 0] == 4 and newest.dropped == 4
@@ -79,11 +79,11 @@ def test_who_is_slow_gets_the_newest_frame_and_knows_what_was_missed() -> None:
 
 
 def test_frames_of_a_file_come_when_they_are_due() -> None:
-    def stream() -> Generator[Shot, None, None]:
+    def stream() -> Generator[LiveFrame, None, None]:
         for number in range(4):
-            yield Shot(grey(number), Fraction(number, 20))
+            yield LiveFrame(grey(number), Fraction(number, 20))
 
-    with Newest(stream) as newest:
+    with LatestFrameReader(stream) as newest:
         came = []
         while (frame := newest.take(10)) is not None:
             came.append(frame.at)
@@ -92,20 +92,20 @@ def test_frames_of_a_file_come_when_they_are_due() -> None:
 
 
 def test_an_error_of_the_stream_reaches_who_takes_and_silence_is_noticed() -> None:
-    def broken() -> Generator[Shot, None, None]:
-        yield Shot(grey(1), None)
+    def broken() -> Generator[LiveFrame, None, None]:
+        yield LiveFrame(grey(1), None)
         raise InputError("the cable is out")
 
-    with Newest(broken) as newest, pytest.raises(InputError, match="cable"):
+    with LatestFrameReader(broken) as newest, pytest.raises(InputError, match="cable"):
         while newest.take(10) is not None:
             pass
     ends = threading.Event()
 
-    def silent() -> Generator[Shot, None, None]:
+    def silent() -> Generator[LiveFrame, None, None]:
         ends.wait(10)
-        yield Shot(grey(1), None)
+        yield LiveFrame(grey(1), None)
 
-    with Newest(silent) as newest:
+    with LatestFrameReader(silent) as newest:
         with pytest.raises(TimeoutError):
             newest.take(0.05)
         ends.set()
@@ -113,7 +113,7 @@ def test_an_error_of_the_stream_reaches_who_takes_and_silence_is_noticed() -> No
 
 def test_a_file_is_shown_at_its_pace_and_ends(clip: Path) -> None:
     screen, told = Screen(), []
-    status = watch(str(clip), SETTINGS, LiveSettings(), screen, told.append)
+    status = run_live(str(clip), SETTINGS, LiveSettings(), screen, told.append)
     assert status.shown == len(screen.shown) and status.shown + status.dropped <= FRAMES
     assert status.size == "96x64"
     picture = cv2.imdecode(np.frombuffer(screen.shown[-1][0], np.uint8), cv2.IMREAD_COLOR)
@@ -125,25 +125,25 @@ def test_a_file_is_shown_at_its_pace_and_ends(clip: Path) -> None:
 
 def test_rate_and_delay_are_those_of_the_frames_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = SimpleNamespace(monotonic=iter([10.0, 10.1, 10.2]).__next__)
-    monkeypatch.setitem(watch.__globals__, "time", clock)
-    tally, shot = _Tally(), Shot(np.zeros((64, 96, 3), np.uint8), None)
+    monkeypatch.setitem(run_live.__globals__, "time", clock)
+    tally, shot = _Statistics(), LiveFrame(np.zeros((64, 96, 3), np.uint8), None)
     for due in (9.5, 10.06, 10.17):
-        status = tally.add(Arrived(shot.pixels, due), 96, 64, 2)
+        status = tally.add(ReceivedFrame(shot.pixels, due), 96, 64, 2)
     assert status == Status(fps=10.0, delay_ms=40.0, width=96, height=64, shown=3, dropped=2)
 
 
 def test_a_stream_that_ends_while_the_style_loads_shows_its_last_frame(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    one = (Shot(np.zeros((64, 96, 3), np.uint8), None) for _ in range(1))
-    monkeypatch.setattr(f"{watch.__module__}.shots", lambda *_: one)
-    assert watch("0", SETTINGS, LiveSettings(), Screen()).shown == 1
+    one = (LiveFrame(np.zeros((64, 96, 3), np.uint8), None) for _ in range(1))
+    monkeypatch.setattr(f"{run_live.__module__}.shots", lambda *_: one)
+    assert run_live("0", SETTINGS, LiveSettings(), Screen()).shown == 1
 
 
 def test_a_slow_style_drops_frames_and_never_falls_behind(clip: Path) -> None:
     screen = Screen()
     live = LiveSettings(side=64, loop=True, duration_s=2.0)
-    status = watch(str(clip), StylizeSettings(device="cpu", flow="none"), live, screen, stylizer=Slow())
+    status = run_live(str(clip), StylizeSettings(device="cpu", flow="none"), live, screen, stylizer=Slow())
     assert status.dropped > status.shown  # 25 frames a second came, fewer than 10 went
     delays = [status.delay_ms for _, status in screen.shown]
     assert delays[-1] < 2 * 1000 / max(status.fps, 0.5) + 500, "one frame waits, one is worked on"
@@ -158,19 +158,21 @@ def test_a_small_size_is_painted_as_it_is(clip: Path) -> None:
             return image, None
 
     sizes: set[tuple[int, ...]] = set()
-    watch(str(clip), StylizeSettings(device="cpu", flow="none"), LiveSettings(), Screen(), stylizer=Seeing())
+    run_live(
+        str(clip), StylizeSettings(device="cpu", flow="none"), LiveSettings(), Screen(), stylizer=Seeing()
+    )
     assert sizes == {(64, 96)}
 
 
 def test_with_key_frames_a_film_is_shown_too(clip: Path) -> None:
     settings = StylizeSettings(device="cpu", key_frames="auto")
-    status = watch(str(clip), settings, LiveSettings(side=64), Screen(), stylizer=Slow())
+    status = run_live(str(clip), settings, LiveSettings(side=64), Screen(), stylizer=Slow())
     assert status.size == "96x64" and 0 < status.shown <= FRAMES
 
 
 def test_a_size_is_kept_where_it_is_asked_for(clip: Path) -> None:
     screen = Screen()
-    watch(str(clip), SETTINGS, LiveSettings(side=32), screen)
+    run_live(str(clip), SETTINGS, LiveSettings(side=32), screen)
     assert {status.size for _, status in screen.shown} == {"48x32"}
 
 
@@ -191,7 +193,7 @@ def site(clip: Path) -> Iterator[str]:
 
 
 def test_an_address_gives_the_frames_of_the_file_behind_it(site: str, clip: Path) -> None:
-    came = list(shots(f"{site}/in.mkv"))
+    came = list(open_stream(f"{site}/in.mkv"))
     pixels, times = read(clip)
     assert [shot.due for shot in came] == [time - times[0] for time in times]
     assert all(
@@ -199,7 +201,7 @@ def test_an_address_gives_the_frames_of_the_file_behind_it(site: str, clip: Path
         for shot, frame in zip(came, pixels, strict=True)
     )
     with pytest.raises(InputError, match="can't be opened"):
-        list(shots(f"{site}/nothing.mkv"))
+        list(open_stream(f"{site}/nothing.mkv"))
 
 
 @pytest.mark.parametrize(
@@ -207,7 +209,7 @@ def test_an_address_gives_the_frames_of_the_file_behind_it(site: str, clip: Path
 )
 def test_no_other_kind_of_address_is_opened(address: str) -> None:
     with pytest.raises(InputError, match="only http, https, rtsp"):
-        shots(address)
+        open_stream(address)
 
 
 def test_a_playlist_on_the_web_can_not_name_files_of_this_machine(site: str, clip: Path) -> None:
@@ -215,12 +217,12 @@ def test_a_playlist_on_the_web_can_not_name_files_of_this_machine(site: str, cli
     (clip.parent / "list.ffconcat").write_text(f"ffconcat version 1.0\nfile '{clip}'\n")
     for name in ("list.m3u8", "list.ffconcat"):
         with pytest.raises(InputError):
-            list(shots(f"{site}/{name}"))
+            list(open_stream(f"{site}/{name}"))
 
 
 def test_passwords_in_addresses_are_not_told() -> None:
-    assert shown("rtsp://me:secret@camera.local:554/a?b") == "rtsp://camera.local:554/a?b"
-    assert shown("film.mp4") == "film.mp4" and shown("0") == "0"
+    assert display_name("rtsp://me:secret@camera.local:554/a?b") == "rtsp://camera.local:554/a?b"
+    assert display_name("film.mp4") == "film.mp4" and display_name("0") == "0"
 
 
 def test_a_camera_gives_rgb_as_it_comes(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -243,10 +245,10 @@ def test_a_camera_gives_rgb_as_it_comes(monkeypatch: pytest.MonkeyPatch) -> None
         def release(self) -> None: ...
 
     monkeypatch.setattr(sources.cv2, "VideoCapture", Camera)
-    came = list(shots("0"))
+    came = list(open_stream("0"))
     assert len(came) == 3 and came[0].due is None and came[0].pixels[0, 0].tolist() == [30, 20, 10]
     with pytest.raises(InputError, match="camera 7 can't be opened"):
-        list(shots("7"))
+        list(open_stream("7"))
 
 
 def _get(address: str, **headers: str) -> bytes:
@@ -313,7 +315,7 @@ def _turn(address: str, values: object) -> dict[str, Any]:
 
 
 def test_the_look_is_turned_while_one_watches_and_wiped_against_the_frame_as_it_came() -> None:
-    dials = Dials(SETTINGS)
+    dials = LiveControls(SETTINGS)
     with LiveServer("a film", "none", dials=dials) as server:
         told = _turn(server.address, {"style": "cel", "strength": 0.5, "split": 0.25})
         assert (told["style"], told["strength"], told["split"], told["dials"]) == ("cel", 0.5, 0.25, True)
@@ -330,7 +332,7 @@ def test_the_look_is_turned_while_one_watches_and_wiped_against_the_frame_as_it_
 
 
 def test_a_stream_follows_its_dials(clip: Path) -> None:
-    dials = Dials(SETTINGS)
+    dials = LiveControls(SETTINGS)
 
     class Turning(Screen):
         def show(self, jpeg: bytes, status: Status) -> None:
@@ -338,7 +340,7 @@ def test_a_stream_follows_its_dials(clip: Path) -> None:
             dials.turn({"split": 1.0})
 
     screen = Turning()
-    watch(str(clip), StylizeSettings(style="missing"), LiveSettings(), screen, dials=dials)
+    run_live(str(clip), StylizeSettings(style="missing"), LiveSettings(), screen, dials=dials)
     assert len(screen.shown) > 1
 
 

@@ -86,25 +86,25 @@ def test_what_killed_runs_left_is_found_and_nothing_else(tmp_path: Path) -> None
     (tmp_path / "notes.part").touch()
     day = 24 * 3600
     os.utime(old, (time.time() - 2 * day,) * 2)
-    mine = atomic.make_file(tmp_path / "out.mp4")
+    mine = atomic.create_temp_file(tmp_path / "out.mp4")
     os.utime(mine, (time.time() - 2 * day,) * 2)
     (tmp_path / ".young.mp4.0badcafe.part").touch()
-    assert atomic.left_over(tmp_path, day) == [old]
+    assert atomic.find_leftovers(tmp_path, day) == [old]
     atomic.discard(mine)
 
 
 def test_a_whole_file_replaces_what_is_there_and_a_half_one_nothing(tmp_path: Path) -> None:
     path = tmp_path / "new" / "x.bin"
-    with atomic.whole(path) as part:
+    with atomic.atomic_write(path) as part:
         part.write_bytes(b"first")
-    with pytest.raises(ValueError, match="on the way"), atomic.whole(path) as part:
+    with pytest.raises(ValueError, match="on the way"), atomic.atomic_write(path) as part:
         part.write_bytes(b"half")
         raise ValueError("on the way")
     assert path.read_bytes() == b"first" and [entry.name for entry in path.parent.iterdir()] == ["x.bin"]
-    with atomic.whole(path) as part:
+    with atomic.atomic_write(path) as part:
         part.write_bytes(b"second")
     assert path.read_bytes() == b"second"
-    with pytest.raises(OutputError, match="folder with this name"), atomic.whole(tmp_path / "new"):
+    with pytest.raises(OutputError, match="folder with this name"), atomic.atomic_write(tmp_path / "new"):
         pass
 
 
@@ -112,6 +112,6 @@ def test_a_path_too_long_for_windows_is_named(tmp_path: Path, monkeypatch: pytes
     """There, such a file is "not found"."""
     output = tmp_path / "out.mp4"
     for longest, says in ((32_767, "No such file"), (len(str(output)) + 20, "too long for Windows")):
-        monkeypatch.setattr(atomic, "_LONGEST", longest)
-        with pytest.raises(OutputError, match=says), atomic.writing(output):
+        monkeypatch.setattr(atomic, "_MAX_PATH", longest)
+        with pytest.raises(OutputError, match=says), atomic.output_errors(output):
             (tmp_path / "nowhere" / "out.mp4").touch()

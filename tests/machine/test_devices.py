@@ -12,9 +12,9 @@ import torch
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.devices import choose_dtype, resolve_device
-from scenivid.styles.onnx import opening, session
+from scenivid.styles.onnx import loading, session
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.onnx.session import providers_for, report, settings_for
+from scenivid.styles.onnx.session import describe_provider, provider_options, providers_for
 
 ALL = [
     "TensorrtExecutionProvider", "CUDAExecutionProvider", "CoreMLExecutionProvider", "DmlExecutionProvider",
@@ -65,7 +65,7 @@ def test_tensorrt_is_taken_only_if_asked_for_and_keeps_what_it_compiles(
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
     assert providers_for(torch.device("cuda"), ALL, tensorrt=True) == [*ALL[:2], ALL[-1]]
-    chosen = settings_for(ALL[0], torch.device("cuda:1"))
+    chosen = provider_options(ALL[0], torch.device("cuda:1"))
     assert chosen["device_id"] == "1" and chosen["trt_engine_cache_enable"] == "True"
     assert Path(chosen["trt_engine_cache_path"]).is_dir()
 
@@ -78,12 +78,12 @@ def test_a_network_that_tensorrt_compiles_for_too_long_runs_on_cuda(
             raise CheckpointError(f"{path} took more than 600 s to open")
         return True
 
-    monkeypatch.setattr(opening, "_open", opens)
+    monkeypatch.setattr(loading, "_open", opens)
     compiled = OnnxOptions(tensorrt=True)
-    assert opening.open_onnx(Path("a.onnx"), torch.device("cuda"), compiled)
+    assert loading.open_onnx(Path("a.onnx"), torch.device("cuda"), compiled)
     assert "took more than 600 s to open: trying without TensorRT" in caplog.text
     with pytest.raises(ConfigError, match="needs an NVIDIA GPU"):
-        opening.open_onnx(Path("a.onnx"), torch.device("cpu"), compiled)
+        loading.open_onnx(Path("a.onnx"), torch.device("cpu"), compiled)
     assert repr(compiled) == repr(OnnxOptions())  # records of what is done compare it
 
 
@@ -134,15 +134,15 @@ def test_providers_that_cant_run_a_network_are_passed_over_and_named(
 def test_a_network_runs_on_the_card_that_was_asked_for(
     name: str, device: str, expected: dict[str, str]
 ) -> None:
-    assert settings_for(name, torch.device(device)) == expected
+    assert provider_options(name, torch.device(device)) == expected
 
 
 def test_the_provider_in_use_is_told_and_what_would_bring_the_one_wanted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     cpu, cuda = "CPUExecutionProvider", "CUDAExecutionProvider"
-    assert report("a.onnx", torch.device("cpu"), [cpu]) == f"a.onnx: {cpu} of ONNX Runtime"
-    assert report("a.onnx", torch.device("cuda"), [cuda, cpu]) == f"a.onnx: {cuda} of ONNX Runtime"
+    assert describe_provider("a.onnx", torch.device("cpu"), [cpu]) == f"a.onnx: {cpu} of ONNX Runtime"
+    assert describe_provider("a.onnx", torch.device("cuda"), [cuda, cpu]) == f"a.onnx: {cuda} of ONNX Runtime"
     for built, package in (("13.2", '"onnxruntime-gpu>=1.27"'), ("12.6", '"onnxruntime-gpu<1.27"')):
         monkeypatch.setattr(torch.version, "cuda", built)
-        assert report("a.onnx", torch.device("cuda"), [cpu]).endswith(f"pip install {package}")
+        assert describe_provider("a.onnx", torch.device("cuda"), [cpu]).endswith(f"pip install {package}")

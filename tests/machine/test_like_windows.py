@@ -102,7 +102,7 @@ def test_a_run_that_is_stopped_leaves_nothing_or_what_resume_goes_on_with(place:
         from pathlib import Path
         from scenivid import StylizeSettings, stylize
         from scenivid.engine import session
-        from scenivid.stages.shots import Pieces
+        from scenivid.stages.shots import SegmentLengths
 
         session.piece_lengths = lambda rate: Pieces(4)
 
@@ -127,9 +127,9 @@ def test_jobs_of_the_window_are_done_stopped_and_gone_on_with(place: Path) -> No
         import threading
         from pathlib import Path
         from scenivid.ui.choices import Choices
-        from scenivid.ui.place import Place
+        from scenivid.ui.storage import Storage
         from scenivid.ui.sources import Sources
-        from scenivid.ui.work.jobs import Jobs
+        from scenivid.ui.work.jobs import JobStore
         from scenivid.ui.work.queue import Queue
 
         queue = Queue(Jobs(Place(Path("window"))), device="cpu")

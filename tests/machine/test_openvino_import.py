@@ -9,7 +9,7 @@ from importlib.util import find_spec
 import pytest
 
 pytestmark = pytest.mark.skipif(find_spec("openvino") is None, reason="no OpenVINO for this machine")
-LEAN = "import sys; from scenivid.machine.openvino_import import openvino_lean;openvino = openvino_lean();"
+LEAN = "import sys; from scenivid.machine.openvino_import import import_openvino;openvino = openvino_lean();"
 
 
 @pytest.mark.parametrize(

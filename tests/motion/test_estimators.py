@@ -20,7 +20,7 @@ from scenivid.errors import CheckpointError, ConfigError
 from scenivid.motion import raft
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import open_estimator
-from scenivid.weights import catalogue, published
+from scenivid.weights import catalogue, download
 
 CPU = torch.device("cpu")
 
@@ -159,7 +159,7 @@ class _Answer(io.BytesIO):
 def test_a_damaged_download_is_refused_and_leaves_nothing(
     offline: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(published, "reachable", lambda host: True)
+    monkeypatch.setattr(download, "reachable", lambda host: True)
     monkeypatch.setattr(urllib.request, "urlopen", lambda *_, **__: _Answer(b"half a file"))
     with pytest.raises(CheckpointError, match="damaged"):
         open_estimator("raft-large", CPU)

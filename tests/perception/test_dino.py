@@ -18,7 +18,7 @@ from scenivid.weights.catalogue import DINO
 
 pytest.importorskip("timm")
 CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "learn" / "example.mp4"
-real = pytest.mark.skipif(not DINO.here, reason="DINOv2's weights are not in the cache")
+real = pytest.mark.skipif(not DINO.is_cached, reason="DINOv2's weights are not in the cache")
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ from scenes import texture
 from torch import Tensor
 
 from scenivid.imaging.oklab import rgb_to_oklab
-from scenivid.perception.transport import palette_distance, transport_between
+from scenivid.perception.transport import fit_transport_lut, palette_distance
 
 pytestmark = pytest.mark.usefixtures("few_colours")
 
@@ -24,13 +24,13 @@ def test_colours_become_those_of_the_pictures() -> None:
     source = [texture(48, 64, seed) for seed in (1, 2)]
     target = [texture(48, 64, 3) * torch.tensor([1.0, 0.5, 0.2])[:, None, None]]
     before = palette_distance(source, target)
-    transport = transport_between(source, target)
+    transport = fit_transport_lut(source, target)
     assert palette_distance([transport(image) for image in source], target) < 0.3 * before
 
 
 def test_few_inks_give_few_inks() -> None:
     inks = flat((0.1, 0.05, 0.2), (0.9, 0.3, 0.4), (1.0, 0.9, 0.8))
-    transport = transport_between([texture(48, 64, 1)], [inks])
+    transport = fit_transport_lut([texture(48, 64, 1)], [inks])
     made = transport(texture(48, 64, 1))[0].flatten(1).T
     nearest = torch.cdist(made, inks[0, :, ::16, 0].T).amin(1)
     assert (nearest < 0.1).float().mean() > 0.7
@@ -38,12 +38,12 @@ def test_few_inks_give_few_inks() -> None:
 
 def test_the_same_palette_changes_little() -> None:
     image = texture(48, 64, 1)
-    moved = (transport_between([image], [image])(image) - image).abs()
+    moved = (fit_transport_lut([image], [image])(image) - image).abs()
     assert moved.mean() < 0.05  # colours mix within the blur
 
 
 def test_a_sky_does_not_turn_into_leaves() -> None:
     scene = flat((0.45, 0.65, 0.9), (0.55, 0.5, 0.4))
     look = flat((0.45, 0.7, 0.35), (0.7, 0.5, 0.45))  # the green lies higher, and nearer to the blue
-    _, a, _ = rgb_to_oklab(transport_between([scene], [look])(scene))[0, :, 8, 32]
+    _, a, _ = rgb_to_oklab(fit_transport_lut([scene], [look])(scene))[0, :, 8, 32]
     assert a > 0

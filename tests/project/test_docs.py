@@ -22,7 +22,7 @@ import pytest
 from PIL import Image
 
 from scenivid.cli import main
-from scenivid.evaluation.tally import Networks
+from scenivid.evaluation.accumulator import MetricNetworks
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -115,7 +115,9 @@ def test_the_quick_start_works(
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
-    monkeypatch.setattr("scenivid.evaluation.flicker._networks", lambda *_: Networks())  # no downloads
+    monkeypatch.setattr(
+        "scenivid.evaluation.flicker._load_networks", lambda *_: MetricNetworks()
+    )  # no downloads
     shutil.copytree(files, tmp_path, dirs_exist_ok=True)
     if any("0:01" in line for line in commands):  # needs a longer clip
         slow = [

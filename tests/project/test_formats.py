@@ -20,14 +20,14 @@ import scenivid
 from scenivid.batch.records import read_record
 from scenivid.cli import main
 from scenivid.engine import session as session
-from scenivid.engine.segments.work import work_folder
+from scenivid.engine.segments.journal import work_folder
 from scenivid.errors import ScenividError
-from scenivid.stages.shots import Pieces
-from scenivid.training.data.samples import find_pairs
-from scenivid.training.prepare.store import Store
+from scenivid.stages.shots import SegmentLengths
+from scenivid.training.data.datasets import find_pairs
+from scenivid.training.prepare.store import DatasetStore
 from scenivid.training.run.checkpoint import read_checkpoint
-from scenivid.ui.place import Place
-from scenivid.ui.work.jobs import Jobs
+from scenivid.ui.storage import Storage
+from scenivid.ui.work.jobs import JobStore
 
 FORMATS = Path(__file__).resolve().parents[1] / "formats"
 CPU = torch.device("cpu")
@@ -109,7 +109,7 @@ def test_a_batch_knows_what_is_done(stored: Path) -> None:
 
 @december
 def test_a_stopped_run_goes_on_where_it_was(stored: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(4))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4))
     settings = scenivid.StylizeSettings("style.safetensors", device="cpu", precision="fp32", resume=True)
     told: list[int] = []
     report = scenivid.stylize("in.mp4", "out.mp4", settings, lambda done, expected: told.append(done))
@@ -118,7 +118,7 @@ def test_a_stopped_run_goes_on_where_it_was(stored: Path, monkeypatch: pytest.Mo
 
 @december
 def test_the_window_has_its_jobs(stored: Path) -> None:
-    (job,) = Jobs(Place(stored / "window")).load()
+    (job,) = JobStore(Storage(stored / "window")).load()
     assert (job.state, job.choices.style, job.source_path) == ("done", "cel", stored / "shots" / "in.mp4")
 
 
@@ -142,9 +142,9 @@ def test_what_a_newer_program_wrote_is_named_as_such(stored: Path, caplog: pytes
     for read in (
         lambda: read_checkpoint(Path("lite/checkpoint.pt")),
         lambda: find_pairs(Path("pairs")),
-        lambda: Store(Path("data"), "png", 0),
+        lambda: DatasetStore(Path("data"), "png", 0),
         lambda: read_record(next(Path("made/.scenivid").glob("*.json"))),
     ):
         with pytest.raises(ScenividError, match="newer scenivid"):
             read()
-    assert Jobs(Place(stored / "window")).load() == [] and "newer version" in caplog.text
+    assert JobStore(Storage(stored / "window")).load() == [] and "newer version" in caplog.text

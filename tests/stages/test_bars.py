@@ -20,8 +20,8 @@ from scenivid.engine.build import Request, build
 from scenivid.imaging import colour
 from scenivid.pixels import Clip, Layout, Pixels, StoredClip
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.shots import NAME, Pieces, States
-from scenivid.stages.stylize.like import palette_in
+from scenivid.stages.shots import TRACKER_NAME, SegmentLengths, States
+from scenivid.stages.stylize.palette_transfer import read_palette
 
 HEIGHT, WIDTH, BAR = 96, 160, 13
 LAYOUT = Layout("bt709", False)
@@ -71,7 +71,13 @@ def made(
     stored, tensors = (LAYOUT if way == "stored" else None), way == "tensors"
     chain = build(
         Request(
-            asked, (HEIGHT, WIDTH), "cpu", stylizer=style, stored=stored, tensors=tensors, pieces=Pieces(3)
+            asked,
+            (HEIGHT, WIDTH),
+            "cpu",
+            stylizer=style,
+            stored=stored,
+            tensors=tensors,
+            pieces=SegmentLengths(3),
         )
     )
     chain.restore(states)
@@ -109,7 +115,7 @@ def test_a_run_that_goes_on_in_the_dark_still_knows_the_bars(way: str) -> None:
     for one, other in zip(planes(whole)[3:], planes(rest), strict=True):
         assert all(np.array_equal(*pair) for pair in zip(one, other, strict=True))
     # What an earlier version began keeps its painted bars.
-    former = [(name, without(state) if name == NAME else state) for name, state in states]
+    former = [(name, without(state) if name == TRACKER_NAME else state) for name, state in states]
     again = made(frames[3:], way, 3, tuple(former))
     assert all(shown[0][0].min() > 200 for shown in planes(again))
 
@@ -128,10 +134,10 @@ def test_a_palette_is_that_of_the_picture_alone(tmp_path: Path) -> None:
     bars, margin = evening.copy(), np.full((3, HEIGHT + 40, WIDTH + 40), 255, np.uint8)
     bars[:, :BAR] = bars[:, -BAR:] = 0
     margin[:, 20:-20, 20:-20] = evening
-    cut = palette_in(saved(evening[:, BAR + 2 : -BAR - 2], tmp_path / "cut.png"))
-    assert np.array_equal(palette_in(saved(bars, tmp_path / "bars.png")).light, cut.light)
-    whole = palette_in(saved(evening, tmp_path / "whole.png"))
-    assert abs(palette_in(saved(margin, tmp_path / "margin.png")).light - whole.light).max() < 0.02
+    cut = read_palette(saved(evening[:, BAR + 2 : -BAR - 2], tmp_path / "cut.png"))
+    assert np.array_equal(read_palette(saved(bars, tmp_path / "bars.png")).light, cut.light)
+    whole = read_palette(saved(evening, tmp_path / "whole.png"))
+    assert abs(read_palette(saved(margin, tmp_path / "margin.png")).light - whole.light).max() < 0.02
 
 
 def test_a_picture_takes_the_palette_as_if_it_had_no_bars(tmp_path: Path) -> None:

@@ -18,8 +18,8 @@ from scenivid.imaging.tensors import enlarge
 from scenivid.pixels import luma
 from scenivid.stages.finish import planes
 from scenivid.stages.finish import tensors as room
-from scenivid.stages.finish.planes import Bands, GuideStats, finish_plane, painting_size
-from scenivid.stages.finish.tensors import at_painting_size, finish
+from scenivid.stages.finish.planes import Bands, GuideStats, finish_plane, size_for_inference
+from scenivid.stages.finish.tensors import downscale, finish
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,7 @@ from scenivid.stages.finish.tensors import at_painting_size, finish
 def test_only_larger_frames_are_painted_small(
     size: tuple[int, int], short: int | None, wanted: tuple[int, int]
 ) -> None:
-    assert painting_size(*size, short) == wanted
+    assert size_for_inference(*size, short) == wanted
 
 
 def _scene(height: int, width: int) -> Tensor:
@@ -99,7 +99,7 @@ def test_shrunk_again_it_is_the_painting() -> None:
 
 def test_the_fast_way_is_the_formula(monkeypatch: pytest.MonkeyPatch) -> None:
     full = _scene(90, 162)
-    small = at_painting_size((full * 255).to(torch.uint8), (45, 81))
+    small = downscale((full * 255).to(torch.uint8), (45, 81))
     painted = _painted(small)
     gain, base = room._fit(painted, luma(small))
     size = (90, 162)
@@ -146,9 +146,9 @@ def test_a_line_keeps_its_darkness_and_gets_no_wider() -> None:
 def test_shrinking_is_the_mean_of_areas() -> None:
     pixels = torch.randint(0, 256, (2, 3, 8, 12), dtype=torch.uint8)
     wanted = F.avg_pool2d(pixels.float(), 2) / 255
-    assert (at_painting_size(pixels, (4, 6)) - wanted).abs().max() < 0.6 / 255
+    assert (downscale(pixels, (4, 6)) - wanted).abs().max() < 0.6 / 255
     deep = pixels.to(torch.int32).mul(257).to(torch.uint16)
-    assert (at_painting_size(deep, (4, 6)) - wanted).abs().max() < 0.01 / 255
+    assert (downscale(deep, (4, 6)) - wanted).abs().max() < 0.01 / 255
 
 
 @pytest.mark.parametrize("size", [(540, 960), (720, 1280), (1080, 1920), (541, 963)])

@@ -9,8 +9,8 @@ from scenivid.imaging.planes import Planes, half_size
 from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.dis import Dis
 from scenivid.motion.planes import MotionAnalyser
-from scenivid.stages.deflicker.planes import SteadyPlanes
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, steady
+from scenivid.stages.deflicker.planes import PlaneDeflicker
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, deflicker
 
 HEIGHT, WIDTH, FRAMES, SETTLED = 112, 160, 16, 8
 ROWS, COLUMNS = np.mgrid[:HEIGHT, :WIDTH].astype(np.float32)
@@ -43,10 +43,10 @@ def _planes(frame):
 
 
 def _by_planes(frames, restore_at=None):
-    motion, stage, out = MotionAnalyser(HEIGHT, WIDTH), SteadyPlanes(HEIGHT, WIDTH, DEFAULT_CONSISTENCY), []
+    motion, stage, out = MotionAnalyser(HEIGHT, WIDTH), PlaneDeflicker(HEIGHT, WIDTH, DEFAULT_CONSISTENCY), []
     for t, frame in enumerate(frames):
         if t == restore_at:
-            state, stage = stage.state(), SteadyPlanes(HEIGHT, WIDTH, DEFAULT_CONSISTENCY)
+            state, stage = stage.state(), PlaneDeflicker(HEIGHT, WIDTH, DEFAULT_CONSISTENCY)
             stage.restore(state)
         out.append(255 * stage.step(_planes(frame), _planes(frame), motion.step(_planes(frame)), t == 0).luma)
     return np.stack(out)
@@ -57,7 +57,7 @@ def _by_tensors(frames):
     motion = estimate_motion(Dis(), source, torch.cat([source[:1], source[:-1]]))
     memory, out = None, []
     for t, frame in enumerate(source[:, None]):
-        result, memory = steady(frame, frame, memory, motion.at(t), DEFAULT_CONSISTENCY)
+        result, memory = deflicker(frame, frame, memory, motion.at(t), DEFAULT_CONSISTENCY)
         out.append(255 * result[0, 1].numpy())
     return np.stack(out)
 

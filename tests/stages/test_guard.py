@@ -19,19 +19,19 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import ConfigError
-from scenivid.pixels import Clip, Picture
+from scenivid.pixels import Clip, PlanarImage
 from scenivid.stages.batches import Batch
 from scenivid.stages.frame import Frame
-from scenivid.stages.shots import Pieces
-from scenivid.stages.stylize.guard import EVERY, Guard, Watched, mask_at, watch
-from scenivid.stages.stylize.regions import disagreement, regions
+from scenivid.stages.shots import SegmentLengths
+from scenivid.stages.stylize.guard import CHECK_INTERVAL, Guard, GuardState, mask_at, update_guard
+from scenivid.stages.stylize.regions import classify_regions, disagreement
 from scenivid.stages.tensors import Watch
 from scenivid.styles.checkpoint import ModelCard
 
 HEIGHT, WIDTH, FRAMES = 144, 256, 13
 
 
-def landscape(shift: int = 0) -> Picture:
+def landscape(shift: int = 0) -> PlanarImage:
     """An even sky over stony ground, seen `shift` pixels further right; [3, h, w] in [0, 1]."""
     rng = np.random.default_rng(0)
     stones = np.kron(rng.random((HEIGHT // 4, 200)), np.ones((4, 4)))[:, shift : shift + WIDTH]
@@ -41,7 +41,7 @@ def landscape(shift: int = 0) -> Picture:
     return np.where(height < 0.55, sky, ground).astype(np.float32)
 
 
-def leaves(picture: Picture) -> Picture:
+def leaves(picture: PlanarImage) -> PlanarImage:
     """A flat painting of it, with foliage in the middle of its sky."""
     rng = np.random.default_rng(1)
     spots = np.kron(rng.random((HEIGHT // 3, WIDTH // 2 + 1)) > 0.5, np.ones((3, 2)))[:HEIGHT, :WIDTH]
@@ -63,8 +63,8 @@ class Leafy:
         return torch.stack([torch.from_numpy(leaves(one.numpy())) for one in image]), state
 
 
-def wrong_share(source: Picture, styled: Picture) -> float:
-    return float((disagreement(regions(source), regions(styled)) > 0.5).mean())
+def wrong_share(source: PlanarImage, styled: PlanarImage) -> float:
+    return float((disagreement(classify_regions(source), classify_regions(styled)) > 0.5).mean())
 
 
 @pytest.fixture(scope="module")
@@ -120,9 +120,9 @@ def test_both_lanes_do_the_same(film: Path) -> None:
 def test_a_painting_of_the_same_things_is_left_as_it_is() -> None:
     source = landscape()
     for painted in (source, np.round(source * 5) / 5, source[[0, 2, 1]] * 0.9, source**1.4):
-        watched = watch(source, painted.astype(np.float32), None)
+        watched = update_guard(source, painted.astype(np.float32), None)
         assert watched.mask.mean() < 5e-4  # rough steps of colour at the horizon may look green
-    assert mask_at(watch(source, source, None), source.shape[1:]) is None
+    assert mask_at(update_guard(source, source, None), source.shape[1:]) is None
     lines = np.concatenate([source, np.ones_like(source[:1])])
     frame = Frame(
         Clip(torch.zeros(1, 3, 8, 8, dtype=torch.uint8), (Fraction(0),)), 0, rgb=source, painted=lines
@@ -143,35 +143,36 @@ def test_the_mask_moves_by_steps_too_small_to_flicker_and_begins_anew_at_a_cut()
     source, watched, masks = landscape(), None, []
     for index in range(24):
         painted = leaves(source) if 6 <= index < 12 else source
-        watched = watch(source, painted, watched)
+        watched = update_guard(source, painted, watched)
         masks.append(watched.mask)
     steps = [float(np.abs(b - a).max()) for a, b in pairwise(masks)]
     assert max(steps) <= 0.31 and masks[5].max() == 0 and masks[11].max() > 0.8
     assert 0 < masks[-1].max() < 0.5  # it goes, more slowly
-    assert watch(source, leaves(source), None).mask.max() > 0.9
+    assert update_guard(source, leaves(source), None).mask.max() > 0.9
 
 
 def test_it_goes_on_after_a_stop_as_if_there_had_been_none(tmp_path: Path) -> None:
     clip = Clip(torch.zeros(1, 3, HEIGHT, WIDTH, dtype=torch.uint8), (Fraction(0),))
     frames = [
-        Frame(clip, i, rgb=landscape(2 * i), painted=leaves(landscape(2 * i))) for i in range(3 * EVERY)
+        Frame(clip, i, rgb=landscape(2 * i), painted=leaves(landscape(2 * i)))
+        for i in range(3 * CHECK_INTERVAL)
     ]
     guard = Guard()
     whole = [guard(frame).painted for frame in frames]
     first, second = Guard(), Guard()
-    for frame in frames[: EVERY + 1]:
+    for frame in frames[: CHECK_INTERVAL + 1]:
         first(frame)
     save_states((("guard", first.state()),), tmp_path / "states")
     state = load_states(tmp_path / "states")[0][1]
-    assert isinstance(state, Watched)
+    assert isinstance(state, GuardState)
     second.restore(state)
-    for frame, wanted in zip(frames[EVERY + 1 :], whole[EVERY + 1 :], strict=True):
+    for frame, wanted in zip(frames[CHECK_INTERVAL + 1 :], whole[CHECK_INTERVAL + 1 :], strict=True):
         painted = second(frame).painted
         assert painted is not None and wanted is not None and np.array_equal(painted, wanted)
 
 
 def test_a_resumed_run_gives_the_bytes_of_a_whole_one(film: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(5))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5))
     settings = StylizeSettings(codec="ffv1", device="cpu", guard="on", overwrite=True)
     whole, parts = film.with_name("whole.mkv"), film.with_name("parts.mkv")
     stylize(film, whole, settings, stylizer=Leafy())

@@ -19,16 +19,16 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.fingerprint import Fingerprint
-from scenivid.engine.segments.work import Work
+from scenivid.engine.segments.journal import Journal
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
-from scenivid.keyframes.rendering.carried import Station, save_carried
-from scenivid.keyframes.rendering.places import unmoved
+from scenivid.keyframes.rendering.correspondences import identity_map
+from scenivid.keyframes.rendering.renderer import TrackedFrame, save_interval
 from scenivid.stages.frame import Frame
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.interface import TensorPainter
+from scenivid.styles.interface import TensorAdapter
 
 CUTS = (0, 9, 27)
 """Those that are found among the first of `make_film`."""
@@ -87,7 +87,7 @@ def test_beside_a_key_frame_that_failed_the_other_one_counts() -> None:
 def test_resumed_and_in_parts_the_bytes_are_the_same(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, device: str, apart: int | str
 ) -> None:
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(10, 6))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     settings = replace(random_settings(tmp_path), key_frames=apart, device=device)
     check_ways(make_film(tmp_path / "in.mp4", shots=4), settings)
 
@@ -113,8 +113,8 @@ def test_other_distances_are_refused(wanted: int) -> None:
 def test_a_gpu_paints_and_the_film_is_that_of_the_cpu(tmp_path: Path, device: str, wanted: str) -> None:
     film, keys = make_film(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
     shown = np.moveaxis(read(film)[0][3].numpy(), 0, 2)
-    station = Station(Fraction(0), 0, shown, unmoved(shown.shape[:2], 0))
-    save_carried([shown // 4], [station], keys)
+    station = TrackedFrame(Fraction(0), 0, shown, identity_map(shown.shape[:2], 0))
+    save_interval([shown // 4], [station], keys)
     lossless = {"codec": "ffv1", "pixel_format": "yuv420p"}  # no card has an encoder for it
     plain = replace(random_settings(tmp_path), duration=Fraction(2, 5), **lossless)
     asked = replace(plain, **{wanted: {"key_frames": 3, "twos": True, "carried": keys}[wanted]})
@@ -133,7 +133,7 @@ def test_a_painter_takes_frames_to_its_network() -> None:
             assert image.is_meta
             return torch.ones(image.shape), None
 
-    assert TensorPainter(Away(), None, "meta").paint(np.zeros((3, 8, 8), np.float32), True, None)[0].all()
+    assert TensorAdapter(Away(), None, "meta").paint(np.zeros((3, 8, 8), np.float32), True, None)[0].all()
 
 
 def test_a_gpu_paints_every_frame_where_that_is_quicker_or_the_flow_is_another(tmp_path: Path) -> None:
@@ -156,4 +156,4 @@ def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> No
         build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).settled for tensors in (True, None)
     )
     with pytest.raises(ConfigError, match="planes was None, is now True"):
-        Work(tmp_path, Fingerprint("a", "b", {}), settled=dict(before)).settle(now)
+        Journal(tmp_path, Fingerprint("a", "b", {}), settled=dict(before)).record_resolved(now)

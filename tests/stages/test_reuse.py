@@ -13,8 +13,8 @@ from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.stream import frames
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Planes
-from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid
-from scenivid.stages.shots import Pieces
+from scenivid.stages.reuse.tiles import TILE_WIDTH, TileGrid
+from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import Stylizer
 from scenivid.video.open import open_video
@@ -67,7 +67,7 @@ def psnr(one, other):
 def test_regions_cover_the_chosen_tiles_and_equal_the_whole_frame(seed):
     draw = np.random.default_rng(seed)
     size = tuple(draw.integers((200, 900), (800, 1400)).tolist())
-    grid, image = Grid(size, 16 * (1 + seed % 2)), draw.random((3, *size), np.float32)
+    grid, image = TileGrid(size, 16 * (1 + seed % 2)), draw.random((3, *size), np.float32)
     chosen = np.zeros(grid.shape, bool)
     chosen[0, 0] = chosen[-1, -1] = chosen.flat[draw.integers(chosen.size)] = True
 
@@ -91,7 +91,7 @@ def test_regions_cover_the_chosen_tiles_and_equal_the_whole_frame(seed):
 )
 @pytest.mark.parametrize("margin", [16, 32])
 def test_bands_overlap_little_and_equal_the_whole_frame(size, margin):
-    grid, image, seen = Grid(size, margin), np.random.default_rng(0).random((3, *size), np.float32), []
+    grid, image, seen = TileGrid(size, margin), np.random.default_rng(0).random((3, *size), np.float32), []
 
     def model(rgb):  # it reaches as far as the margin, less half of the cross-fade
         seen.append(rgb.shape[1:])
@@ -104,7 +104,7 @@ def test_bands_overlap_little_and_equal_the_whole_frame(size, margin):
 
 
 def test_most_tiles_mean_the_whole_frame():
-    grid = Grid((720, 1280), 16)
+    grid = TileGrid((720, 1280), 16)
     errors = np.zeros(grid.shape, np.float32)
     assert grid.regions(errors == 0, errors) is None and grid.regions(errors != 0, errors) == ()
 
@@ -143,7 +143,7 @@ def test_a_failed_call_stops_the_run_or_leaves_no_trace(call):
 
 
 def test_resumed_runs_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(10, 6))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=4), StylizeSettings(device="cpu"))
 
 

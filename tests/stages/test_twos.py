@@ -19,7 +19,7 @@ from scenivid.engine import session as session
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 
 TWOS = StylizeSettings(twos=True, device="cpu")
 PAN, WALK, SIDE, TOP = 3, 5, 40, 60
@@ -63,7 +63,7 @@ def test_where_nothing_moves_by_itself_three_frames_show_a_drawing() -> None:
 
 
 def test_resumed_and_in_parts_the_bytes_are_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(10, 6))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     check_ways(make_film(tmp_path / "in.mp4", shots=4), replace(random_settings(tmp_path), twos=True))
 
 

@@ -12,14 +12,14 @@ from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.legacy.abstraction.look import LOOKS
 from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
-from scenivid.styles.places import earlier_dir
+from scenivid.styles.paths import earlier_versions_dir
 
 SMALL = AbstractionParams(width=8, wide=8, far=2, after=1)
 
 
 @pytest.fixture(params=sorted(LOOKS))
 def embedded(request):
-    return load_checkpoint(earlier_dir() / f"{request.param}-4.safetensors")[0].float().eval()
+    return load_checkpoint(earlier_versions_dir() / f"{request.param}-4.safetensors")[0].float().eval()
 
 
 @torch.no_grad()
@@ -38,7 +38,9 @@ def test_nothing_further_than_the_radius_is_seen():
 def test_less_strength_changes_less():
     torch.manual_seed(0)
     net, photo = Abstraction(replace(SMALL, look=LOOKS["cel"])), torch.rand(1, 3, 32, 32)
-    apart = [(net.at(strength)(photo)[:, :3] - photo).abs().mean() for strength in (0.25, 0.6, 1.0)]
+    apart = [
+        (net.with_strength(strength)(photo)[:, :3] - photo).abs().mean() for strength in (0.25, 0.6, 1.0)
+    ]
     assert apart == sorted(apart) and apart[0] < 0.6 * apart[-1]
 
 

@@ -16,7 +16,7 @@ from small_runs import make_clip
 import scenivid
 from scenivid import styles
 from scenivid.styles.families import families, family_of
-from scenivid.styles.places import models_dir
+from scenivid.styles.paths import models_dir
 
 GAIN = """
 from safetensors.numpy import load_file

@@ -8,7 +8,7 @@ import torch
 
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
-from scenivid.styles.stylizer import stylizer_for
+from scenivid.styles.stylizer import make_stylizer
 
 SMALL = OldLiteParams((16, 16, 16, 16), (0, 0), (1,), (0, 0), dial=True)
 
@@ -20,6 +20,6 @@ def test_an_old_file_loads_as_the_old_network_with_its_dial(tmp_path: Path) -> N
     held, card = load_checkpoint(path)
     image = torch.rand(1, 3, 32, 48)
     assert isinstance(held, OldLite) and torch.equal(held(image), network(image))
-    style = stylizer_for(held, card, torch.device("cpu"), "fp32", 0.0, strength=0.5)
+    style = make_stylizer(held, card, torch.device("cpu"), "fp32", 0.0, strength=0.5)
     assert (style.strength, style.paint_size, style.ink) == (0.5, 540, None)
     assert style.translate(image, [True], None, None)[0].shape == image.shape

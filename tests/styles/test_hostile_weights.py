@@ -16,10 +16,10 @@ from safetensors.torch import save
 from scenivid.errors import CheckpointError, ScenividError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.onnx.opening import open_onnx
+from scenivid.styles.install import import_checkpoint
+from scenivid.styles.onnx.loading import open_onnx
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.onnx.session import _LETTING_GO_S, _TICK_S, FRAME_S, open_session, run_session
-from scenivid.styles.published import import_checkpoint
+from scenivid.styles.onnx.session import _CANCEL_GRACE_S, _POLL_S, FRAME_TIMEOUT_S, open_session, run_session
 
 CPU = torch.device("cpu")
 SOUND = {"version": 1, "name": "a", "architecture": "lite", "params": {}}
@@ -164,7 +164,7 @@ def test_a_network_without_an_output_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_network_that_loops_for_ever_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("scenivid.styles.onnx.opening.OPENING_S", 0.3)
+    monkeypatch.setattr("scenivid.styles.onnx.loading.OPEN_TIMEOUT_S", 0.3)
     with pytest.raises(CheckpointError, match="took more than"):
         open_onnx(_loops(tmp_path / "a.onnx"), CPU, OnnxOptions(layout="nchw", value_range="unit"))
 
@@ -177,8 +177,8 @@ def test_a_network_that_loops_for_ever_ends_with_ctrl_c(tmp_path: Path) -> None:
     threading.Timer(0.2, signal.raise_signal, [signal.SIGINT]).start()
     with pytest.raises(KeyboardInterrupt):
         run_session(session, picture, "a.onnx")
-    assert time.monotonic() - began < FRAME_S / 10, "not only when the frame is given up"
-    assert _TICK_S + _LETTING_GO_S < 2
+    assert time.monotonic() - began < FRAME_TIMEOUT_S / 10, "not only when the frame is given up"
+    assert _POLL_S + _CANCEL_GRACE_S < 2
     assert not any(thread.name == "scenivid-onnx" for thread in threading.enumerate())
 
 

@@ -160,8 +160,8 @@ def dialled() -> Lite:
 def test_the_dial_leaves_full_strength_alone_and_moves_the_rest() -> None:
     network, image = dialled(), torch.rand(1, 3, 32, 48)
     full = network(image)
-    assert torch.allclose(network.at(1.0)(image), full, atol=1e-6)
-    half = network.at(0.5)(image)
+    assert torch.allclose(network.with_strength(1.0)(image), full, atol=1e-6)
+    half = network.with_strength(0.5)(image)
     assert (half - full).abs().max() > 0.01
     blend = torch.lerp(torch.nn.functional.pad(image, (0, 0, 0, 0, 0, 1)), full, 0.5)
     assert (half - blend).abs().max() > 0.01
@@ -170,18 +170,18 @@ def test_the_dial_leaves_full_strength_alone_and_moves_the_rest() -> None:
 def test_the_fixed_network_is_what_training_sees() -> None:
     network, image = dialled(), torch.rand(2, 3, 32, 48)
     seen = functional_call(network, network.weights_at(0.3), (image,))
-    assert torch.allclose(network.at(0.3)(image), seen, atol=1e-6)
+    assert torch.allclose(network.with_strength(0.3)(image), seen, atol=1e-6)
     seen.mean().backward()
     assert all(parameter.grad is not None for parameter in network.dial_gain)
-    assert not network.at(0.3).params.dial
+    assert not network.with_strength(0.3).params.dial
 
 
 def test_a_new_dial_is_a_blend_and_a_network_without_one_stays_itself() -> None:
     network, image = Lite(replace(SMALL, dial=True)).train(), torch.rand(1, 3, 32, 32)
     blend = torch.lerp(torch.nn.functional.pad(image, (0, 0, 0, 0, 0, 1)), network(image), 0.4)
-    assert torch.allclose(network.at(0.4)(image), blend, atol=1e-6)
+    assert torch.allclose(network.with_strength(0.4)(image), blend, atol=1e-6)
     plain = Lite(SMALL)
-    assert plain.at(0.4) is plain
+    assert plain.with_strength(0.4) is plain
 
 
 @pytest.mark.parametrize("brush", [0, 5])

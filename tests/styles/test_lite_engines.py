@@ -12,7 +12,7 @@ from scenes import texture
 from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.converted import Converted
+from scenivid.styles.converted import OpenVinoModule
 from scenivid.styles.interface import as_stylizer
 from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
 from scenivid.styles.stylizer import LiteStylizer
@@ -52,7 +52,7 @@ def test_a_network_that_caches_its_constants_can_be_converted() -> None:
         def forward(self, image):
             return image * half()
 
-    assert Converted(Halving(), (4, 4), THREADS, torch.float32)(torch.ones(1, 3, 4, 4)).mean() == 0.5
+    assert OpenVinoModule(Halving(), (4, 4), THREADS, torch.float32)(torch.ones(1, 3, 4, 4)).mean() == 0.5
 
 
 def test_torch_paints_where_openvino_is_missing_or_unwanted(monkeypatch: pytest.MonkeyPatch) -> None:

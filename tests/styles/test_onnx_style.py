@@ -18,7 +18,7 @@ from scenivid.styles.legacy.abstraction.look import ColourLook
 from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.onnx.export import export_onnx
-from scenivid.styles.onnx.opening import open_onnx
+from scenivid.styles.onnx.loading import open_onnx
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.translator.network import Translator, TranslatorParams, initialise
 

@@ -14,7 +14,7 @@ from small_runs import IDENTITY, run
 
 from scenivid.errors import CheckpointError, ConfigError, InputError
 from scenivid.styles import zoo
-from scenivid.styles.onnx.opening import open_onnx
+from scenivid.styles.onnx.loading import open_onnx
 from scenivid.styles.onnx.options import OnnxOptions
 
 onnx = pytest.importorskip("onnx")

@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 
 from scenivid import StylizeSettings, frames
-from scenivid.engine.fingerprint import network_of
+from scenivid.engine.fingerprint import weights_digest
 from scenivid.errors import ConfigError
-from scenivid.styles.colour_table import apply_to_planes, table_image, tabulate
+from scenivid.styles.colour_lut import apply_to_planes, bake_lut, lut_to_image
 from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.pyramid.palette import Palette
-from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.styles.zoo import card_of, find
 
 STYLES = "aozora", "cel", "gouache"
@@ -23,7 +23,7 @@ SKIN = (242, 207, 181), (198, 140, 105), (141, 92, 64), (99, 66, 54), (73, 46, 3
 @pytest.fixture(params=STYLES, scope="module")
 def graded(request):
     """A function that looks colours, [N, 3] in 0..255, up in the style's LUT."""
-    table = table_image(tabulate(PyramidParams(**card_of(request.param).params).look))
+    table = lut_to_image(bake_lut(PyramidParams(**card_of(request.param).params).look))
 
     def lookup(colours):
         planes = np.zeros((4, 1, len(colours)), np.float32)
@@ -107,14 +107,14 @@ def test_skies_brighten_and_foliage_is_cool_in_the_shade(graded):
 )
 def test_model_version_5_is_the_released_file(style, digest):
     """Interrupted runs find their model by this digest."""
-    assert network_of(f"{style}-5") == digest
+    assert weights_digest(f"{style}-5") == digest
     assert isinstance(PyramidParams(**card_of(f"{style}-5").params).look, Grade)
 
 
 def test_a_default_palette_changes_almost_nothing_and_strength_0_nothing():
     image = np.random.default_rng(0).random((3, 20, 30), np.float32)
     assert np.abs(Palette()(image) - image).max() < 0.03
-    assert np.array_equal(Palette(curve=(0, 0.8, 1)).softened(0)(image), image)
+    assert np.array_equal(Palette(curve=(0, 0.8, 1)).attenuate(0)(image), image)
 
 
 @pytest.mark.parametrize(
@@ -137,6 +137,6 @@ def test_a_built_in_model_keeps_its_digest_and_its_card_states_its_lineage(style
     card = card_of(style)
     text = find(style).with_suffix(".md").read_text(encoding="utf-8").replace("`", "")
     count = sum(math.prod(shape) for shape in PyramidParams(**card.params).shapes().values())
-    assert network_of(style) == digest
+    assert weights_digest(style) == digest
     assert card.recipe in text and f"{count:,} parameters" in card.notes
     assert all(f"| {name} | {value} |" in text for name, value in card.figures.items())

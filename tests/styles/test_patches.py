@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from scenivid.styles.pyramid.patches import RADIUS, patched
+from scenivid.styles.pyramid.patches import RADIUS, flatten_patches
 
 SIZE = 64, 192
 
@@ -17,7 +17,7 @@ def patch(request):
     def patch(grey, amount=1.0):
         half = np.broadcast_to(grey, (3, *SIZE)).astype(np.float32, order="C")
         given = half if request.param == "planes" else torch.from_numpy(half)[None]
-        return np.asarray(patched(given, amount)).reshape(half.shape)[1]
+        return np.asarray(flatten_patches(given, amount)).reshape(half.shape)[1]
 
     return patch
 

@@ -8,17 +8,17 @@ import cv2
 import numpy as np
 import pytest
 import torch
-from measure.moved import roof
+from measure.shimmer import roof
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.colour import MATRICES, to_planes
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.graph_style import _has_vnni, graph_style
 from scenivid.styles.legacy.grade import Grade
-from scenivid.styles.places import embedded_dir
+from scenivid.styles.openvino_stylizer import _has_vnni, load_without_torch
+from scenivid.styles.paths import built_in_dir
 from scenivid.styles.pyramid import filters
-from scenivid.styles.pyramid.network import Drawing, Pyramid, PyramidParams
+from scenivid.styles.pyramid.network import Pyramid, PyramidParams, UngradedPyramid
 from scenivid.styles.zoo import load_style
 
 SMALL = PyramidParams(Grade(curve=(0, 0.6, 1)), widths=(8, 8, 16, 8))
@@ -26,13 +26,13 @@ SMALL = PyramidParams(Grade(curve=(0, 0.6, 1)), widths=(8, 8, 16, 8))
 
 @pytest.fixture(params=["aozora", "cel", "gouache"])
 def embedded(request):
-    return embedded_dir() / f"{request.param}.safetensors"
+    return built_in_dir() / f"{request.param}.safetensors"
 
 
 def painted(path, frame, precision="fp32", strength=1.0):
     """Of [3, H, W], or of a grey [H, W]."""
     frame = np.broadcast_to(frame, (3, *frame.shape[-2:])).astype(np.float32, order="C")
-    painter = graph_style(path, precision, strength).painter(frame.shape[1:], Threads(1, 1, 1))
+    painter = load_without_torch(path, precision, strength).compile(frame.shape[1:], Threads(1, 1, 1))
     return painter.paint(frame, False, None)[0]
 
 
@@ -58,7 +58,7 @@ def test_both_engines_paint_the_same(tmp_path, size, strength, more):
 
 
 def test_processors_without_avx2_paint_the_same(monkeypatch):
-    path, pictures = embedded_dir() / "aozora.safetensors", []
+    path, pictures = built_in_dir() / "aozora.safetensors", []
     for has in (True, False):
         monkeypatch.setattr(cv2, "checkHardwareSupport", lambda _, has=has: has)
         pictures.append(painted(path, patches()))
@@ -69,7 +69,7 @@ def test_processors_without_avx2_paint_the_same(monkeypatch):
 @pytest.mark.parametrize("size", [(160, 96), (151, 45)])
 def test_planes_are_those_of_the_picture(embedded, size):
     frame = np.ascontiguousarray(patches(9)[:, : size[0], : size[1]])
-    painter = graph_style(embedded, "fp32", 1.0).painter(size, Threads(1, 1, 1))
+    painter = load_without_torch(embedded, "fp32", 1.0).compile(size, Threads(1, 1, 1))
     picture, _ = painter.paint(frame, False, None)
     for matrix in MATRICES.values():
         wanted = *to_planes(picture[:3], matrix), picture[3]
@@ -80,7 +80,7 @@ def test_planes_are_those_of_the_picture(embedded, size):
 @pytest.mark.parametrize("more", [{}, {"shading": 1.0}, {"patches": 1.0}])
 def test_nothing_further_than_the_radius_is_seen(more):
     torch.manual_seed(0)
-    net, image = Drawing(replace(SMALL, **more)), torch.rand(1, 3, 16, 768, requires_grad=True)
+    net, image = UngradedPyramid(replace(SMALL, **more)), torch.rand(1, 3, 16, 768, requires_grad=True)
     net(image)[..., 384:400].sum().backward()
     seen = image.grad.abs().sum((0, 1, 2)).nonzero()
     assert 384 - net.radius <= seen.min() < 384 - net.radius / 2 and seen.max() < 400 + net.radius
@@ -140,7 +140,7 @@ def test_cel_paints_a_round_arm_in_two_or_three_tones():
     across = np.linspace(-1, 1, 96)
     arm = np.full((3, 192, 192), 0.12)
     arm[..., 48:144] = np.array((0.95, 0.72, 0.6))[:, None, None] * (0.66 + 0.26 * np.sin(1.3 * across))
-    green = painted(embedded_dir() / "cel.safetensors", arm)[1, 96, 54:138]
+    green = painted(built_in_dir() / "cel.safetensors", arm)[1, 96, 54:138]
     slopes = np.abs(np.diff(green)) / np.ptp(green)
     steps = slopes > 2.5 / len(green)
     assert np.count_nonzero(np.diff(steps.astype(int)) == 1) in (1, 2) and slopes[steps].sum() > 0.5
@@ -196,9 +196,12 @@ def test_sizes_without_sense_are_refused(wrong):
 
 
 def test_int8_is_not_chosen_automatically(embedded, monkeypatch):
-    monkeypatch.setattr("scenivid.styles.graph_style._multiplies_bf16", lambda: False)
-    monkeypatch.setattr("scenivid.styles.graph_style._has_vnni", lambda: True)
-    assert [graph_style(embedded, asked, 1.0).precision for asked in ("auto", "int8")] == ["fp32", "int8"]
+    monkeypatch.setattr("scenivid.styles.openvino_stylizer._has_bf16", lambda: False)
+    monkeypatch.setattr("scenivid.styles.openvino_stylizer._has_vnni", lambda: True)
+    assert [load_without_torch(embedded, asked, 1.0).precision for asked in ("auto", "int8")] == [
+        "fp32",
+        "int8",
+    ]
 
 
 @pytest.mark.parametrize(("feature", "found"), [("AVX512VNNI", True), ("AVX_VNNI", True), ("AVX2", False)])
@@ -208,7 +211,7 @@ def test_vnni_is_read_from_the_processor(monkeypatch, feature, found):
 
 
 def test_filter_kernels_are_made_once_and_allow_training():
-    network, image = Drawing(replace(SMALL, shading=1.0, patches=1.0)), torch.rand(1, 3, 32, 32)
+    network, image = UngradedPyramid(replace(SMALL, shading=1.0, patches=1.0)), torch.rand(1, 3, 32, 32)
     filters._kernel.cache_clear()
     with torch.inference_mode():
         network(image)

@@ -13,7 +13,7 @@ from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.legacy.redraw.look import LOOKS, RedrawLook, paint_small
 from scenivid.styles.legacy.redraw.network import Redraw, RedrawParams
-from scenivid.styles.places import earlier_dir
+from scenivid.styles.paths import earlier_versions_dir
 
 SMALL = RedrawParams(width=8, layers=1)
 
@@ -80,12 +80,14 @@ def test_tones_part_a_slope_into_steps():
 def test_less_strength_changes_less_and_keeps_detail():
     torch.manual_seed(0)
     net, photo = Redraw(RedrawParams(LOOKS["cel"], width=8, layers=1)).eval(), soft_picture()
-    apart = [(net.at(strength)(photo)[:, :3] - photo).abs().mean() for strength in (0.25, 0.6, 1.0)]
+    apart = [
+        (net.with_strength(strength)(photo)[:, :3] - photo).abs().mean() for strength in (0.25, 0.6, 1.0)
+    ]
     assert apart == sorted(apart) and apart[0] < 0.6 * apart[-1]
 
 
 def test_an_outline_is_drawn_without_gaps_and_none_in_a_plain():
-    net, _ = load_checkpoint(earlier_dir() / "cel-3.safetensors")
+    net, _ = load_checkpoint(earlier_versions_dir() / "cel-3.safetensors")
     rows, columns = torch.meshgrid(torch.arange(96.0), torch.arange(96.0), indexing="ij")
     inside = (rows - 48) ** 2 + (columns - 48) ** 2 < 30**2
     picture = torch.where(inside, torch.tensor([0.4, 0.2, 0.2])[:, None, None], torch.tensor(0.9))[None]

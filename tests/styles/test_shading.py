@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from scenivid.styles.pyramid.shading import shaded
+from scenivid.styles.pyramid.shading import cel_shade
 
 SIZE = 64, 256
 
@@ -19,7 +19,7 @@ def shade(request):
     def shade(grey, ink=0.05):
         half = cv2.resize(np.broadcast_to(grey, SIZE).astype(np.float32), None, fx=0.5, fy=0.5)
         given = np.stack([half] * 3), np.full_like(half, ink)[None]
-        green = np.asarray(shaded(*map(request.param, given), 1.0)).reshape(3, *half.shape)[1]
+        green = np.asarray(cel_shade(*map(request.param, given), 1.0)).reshape(3, *half.shape)[1]
         return cv2.resize(green, SIZE[::-1])
 
     return shade

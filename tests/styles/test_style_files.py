@@ -17,14 +17,14 @@ from PIL import Image
 
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings, stylize
-from scenivid.engine.loaded import Loaded
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.still import stylize_frame
 from scenivid.engine.style_files import install_style, save_style, style_text
 from scenivid.errors import ConfigError
 from scenivid.pixels import Clip
-from scenivid.styles.colour_grade import grade_of
-from scenivid.styles.places import embedded_dir
+from scenivid.styles.colour_grade import parse_grade
+from scenivid.styles.paths import built_in_dir
 from scenivid.styles.presets import built_in
 from scenivid.styles.zoo import entries, load_style
 
@@ -87,7 +87,7 @@ def test_the_printed_grade_is_the_one_that_runs(capsys):
     # On another model, the printed values must rebuild the same grade.
     other = StylizeSettings(written(text.replace('base = "gouache"', 'base = "cel"')))
     wanted = load_style("gouache").weights.params.look
-    assert other.look.grade.over(load_style("cel").weights.params.look).steps == (wanted,)
+    assert other.look.grade.combine_with(load_style("cel").weights.params.look).steps == (wanted,)
 
 
 def test_options_in_a_file_equal_those_on_the_command_line():
@@ -140,7 +140,7 @@ def test_the_command_line_wins(words, expected, capsys):
 
 def test_bases_are_merged_key_by_key_and_false_removes():
     Path("lower").mkdir()
-    shutil.copy(embedded_dir() / "cel.safetensors", "lower/own.safetensors")
+    shutil.copy(built_in_dir() / "cel.safetensors", "lower/own.safetensors")
     shutil.copy("swap.cube", "lower")
     written(
         'base = "own.safetensors"\nlut = "swap.cube"\nglow = 0.3\n[grade]\nhue = 10\n[textures.film]',
@@ -162,7 +162,7 @@ def test_bases_are_merged_key_by_key_and_false_removes():
     ("base", "engine"), [("cel", "auto"), ("cel", "torch"), ("cel-1", "auto"), ("none", "auto")]
 )
 def test_a_lut_is_applied_to_the_result(base, engine):
-    loaded, options = Loaded(), {"ink": 0.0, "engine": engine}
+    loaded, options = ModelCache(), {"ink": 0.0, "engine": engine}
     plain = rendered(base, loaded, **options)
     swapped = rendered(written(f'base = "{base}"\nlut = "swap.cube"'), loaded, **options)
     assert np.abs(plain[0] - plain[2]).mean() > 10 and np.abs(swapped[::-1] - plain).mean() < 1  # of 255
@@ -170,7 +170,7 @@ def test_a_lut_is_applied_to_the_result(base, engine):
 
 def test_a_grade_also_covers_a_painted_sky():
     rgb = np.ascontiguousarray(as_bytes(landscape(64, 96)).transpose(2, 0, 1))
-    frame, loaded = Clip(rgb[None], (Fraction(0),)), Loaded()
+    frame, loaded = Clip(rgb[None], (Fraction(0),)), ModelCache()
     grey = StylizeSettings(written('base = "night"\n[grade]\nsaturation = 0'))
     colours = [
         np.ptp(stylize_frame(frame, one, loaded).array[0], axis=0)
@@ -209,8 +209,8 @@ def test_load_style_grades_tensors(base, device):
 )
 def test_each_control_of_a_grade_does_what_its_name_says(table, holds):
     colours = np.array([[0.5, 0.3], [0.5, 0.45], [0.5, 0.6]], np.float32)[:, None]
-    grade = grade_of({"grade": table}, {}).over(None)
-    assert holds(*grade(colours)[:, 0].T) and np.allclose(grade.softened(0)(colours), colours)
+    grade = parse_grade({"grade": table}, {}).combine_with(None)
+    assert holds(*grade(colours)[:, 0].T) and np.allclose(grade.attenuate(0)(colours), colours)
 
 
 def test_an_edit_is_noticed_by_resuming_but_not_by_a_running_job():

@@ -10,7 +10,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.devices import choose_dtype
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.styles.stylizer import StyleState, Stylizer, blend_for, stylizer_for
+from scenivid.styles.stylizer import StyleState, Stylizer, blend_for, make_stylizer
 from scenivid.styles.tiling import auto_tile, run_blended
 from scenivid.styles.translator.network import Translator, TranslatorParams, initialise
 
@@ -21,13 +21,13 @@ def lite(precision: str = "fp32") -> Stylizer:
     network = Lite(LiteParams((16, 16, 16), (0, 0), (1,), (1, 0)))
     with torch.no_grad():
         network.out.weight.mul_(30)
-    return stylizer_for(network, ModelCard("small", "lite"), CPU, precision, 0)
+    return make_stylizer(network, ModelCard("small", "lite"), CPU, precision, 0)
 
 
 def translator(smoothing: float = 8.0, precision: str = "fp32") -> Stylizer:
     network = Translator(TranslatorParams(8, 2))
     initialise(network, 0.7)
-    return stylizer_for(network, ModelCard("tiny", "translator"), CPU, precision, smoothing)
+    return make_stylizer(network, ModelCard("tiny", "translator"), CPU, precision, smoothing)
 
 
 def run(stylizer: Stylizer, frames: Tensor, cuts: list[bool], batch: int, tile: int | None = None) -> Tensor:
@@ -88,7 +88,7 @@ def test_the_first_frame_and_smoothing_off_are_the_plain_network() -> None:
     assert (smoothed[2] - plain[2]).abs().max() > 1e-3
     cut = run(stylizer, frames, [True, False, True], 3)
     torch.testing.assert_close(cut[2], plain[2], atol=1e-5, rtol=0)
-    off = stylizer_for(stylizer.network, stylizer.card, CPU, "fp32", 0)  # type: ignore[attr-defined]
+    off = make_stylizer(stylizer.network, stylizer.card, CPU, "fp32", 0)  # type: ignore[attr-defined]
     torch.testing.assert_close(run(off, frames, [True, False, False], 3), plain, atol=1e-5, rtol=0)
 
 
@@ -99,7 +99,7 @@ def test_smoothed_moments_keep_brightness_from_pumping() -> None:
     cuts = [index == 0 for index in range(12)]
     torch.manual_seed(3)
     stylizer = translator(8.0)
-    off = stylizer_for(stylizer.network, stylizer.card, CPU, "fp32", 0)  # type: ignore[attr-defined]
+    off = make_stylizer(stylizer.network, stylizer.card, CPU, "fp32", 0)  # type: ignore[attr-defined]
 
     def pumping(each: Stylizer) -> float:
         far = run(each, scene, cuts, 4)[4:, :, :, 110:]
@@ -143,18 +143,18 @@ def test_blended_windows_of_an_exact_network_are_exact() -> None:
 
 def test_what_is_not_a_style_is_refused() -> None:
     with pytest.raises(ConfigError, match="not a style"):
-        stylizer_for(torch.nn.Conv2d(3, 3, 1), ModelCard("x", "patch_discriminator"), CPU, "fp32", 0)
+        make_stylizer(torch.nn.Conv2d(3, 3, 1), ModelCard("x", "patch_discriminator"), CPU, "fp32", 0)
 
 
 def test_a_dial_is_turned_as_far_as_it_goes_and_the_rest_is_blended() -> None:
     network = Lite(LiteParams((16, 16, 16), (0, 0), (1,), (1, 0), dial=True))
     card = ModelCard("dialled", "lite")
-    full, strong, faint = (stylizer_for(network, card, CPU, "fp32", 0, strength=s) for s in (1, 0.6, 0.05))
+    full, strong, faint = (make_stylizer(network, card, CPU, "fp32", 0, strength=s) for s in (1, 0.6, 0.05))
     assert blend_for(strong, 0.6) == 1
     assert blend_for(faint, 0.05) == pytest.approx(0.2)
     assert blend_for(full, 0.6) == blend_for(lite(), 0.6) == blend_for(translator(), 0.6) == 0.6
     frames = torch.rand(1, 3, 32, 32)
     styled = strong.translate(frames, [True], None, None)[0]
-    assert torch.allclose(styled, network.eval().at(0.6)(frames), atol=1e-5)
+    assert torch.allclose(styled, network.eval().with_strength(0.6)(frames), atol=1e-5)
     with pytest.raises(ConfigError, match="strength"):
-        stylizer_for(network, card, CPU, "fp32", 0, strength=1.5)
+        make_stylizer(network, card, CPU, "fp32", 0, strength=1.5)

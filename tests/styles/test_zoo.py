@@ -19,9 +19,9 @@ from scenivid.engine.style_files import install_style
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
+from scenivid.styles.install import fetch, import_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.styles.places import find_here, models_dir, preset_of
-from scenivid.styles.published import fetch, import_checkpoint
+from scenivid.styles.paths import find_local, models_dir, resolve_style_file
 from scenivid.styles.stylizer import LiteStylizer
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.translator.stylizer import TranslatorStylizer
@@ -149,7 +149,7 @@ def test_a_damaged_file_in_the_folder_hides_no_other(caplog: pytest.LogCaptureFi
 
 
 def test_every_embedded_style_has_a_full_card() -> None:
-    for name in zoo.embedded():
+    for name in zoo.built_in_names():
         card = zoo.card_of(name)
         assert card.licence and card.data and card.recipe, name
         assert card.commercial_use
@@ -198,7 +198,7 @@ def test_a_training_is_named_by_its_folder(tmp_path: Path) -> None:
     style = tmp_path / "run" / "mine.safetensors"
     style.parent.mkdir()
     shutil.copy(zoo.find("aozora"), style)
-    assert zoo.find(str(style.parent)) == find_here(str(style.parent)) == style
+    assert zoo.find(str(style.parent)) == find_local(str(style.parent)) == style
     shutil.copy(style, style.with_stem("other"))
     with pytest.raises(ConfigError, match="unknown style"):
         zoo.find(str(style.parent))
@@ -221,6 +221,6 @@ def test_styles_are_installed_as_user_data_and_still_found_in_the_cache(
     import_checkpoint(cache / "old.safetensors")
     data = tmp_path / "data" / "scenivid" / "models"
     for _ in ("with the cache", "after it was emptied"):
-        assert zoo.installed() == ["old", "anime"] and preset_of("anime").glow == 0.9
+        assert zoo.installed() == ["old", "anime"] and resolve_style_file("anime").glow == 0.9
         assert zoo.find("anime") == data / "old.safetensors"
         shutil.rmtree(cache, ignore_errors=True)

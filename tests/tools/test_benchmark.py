@@ -27,7 +27,7 @@ def test_start_up_is_subtracted_and_slow_programs_get_fewer_frames(tmp_path, mon
         counts.append(len(list(scenivid.frames(words[1], scenivid.StylizeSettings("none")))))
         return type("Used", (), {"wall_s": 3 + counts[-1] / 4, "peak_mb": 100})
 
-    monkeypatch.setattr(speed, "run", run)
+    monkeypatch.setattr(speed, "measure_command", run)
     words = (sys.executable, "{source}")
     programs = [speed.Program("fast", words), speed.Program("slow", words, pixels=2 * 64 * 36)]
     _, *rows = speed.speed_rows(tmp_path, programs, {(64, 36): 6})

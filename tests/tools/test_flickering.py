@@ -10,7 +10,7 @@ from suite.flickering import fixed_translator, flickering
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.styles.stylizer import Stylizer, stylizer_for
+from scenivid.styles.stylizer import Stylizer, make_stylizer
 
 CPU = torch.device("cpu")
 
@@ -19,7 +19,7 @@ def _lite() -> Stylizer:
     network = Lite(LiteParams(widths=(16, 16, 16), middle_dilations=(1,), decode_blocks=(1, 1)))
     with torch.no_grad():  # a fresh lite is the identity: let its features reach the picture
         network.out.weight.normal_(std=0.05)
-    return stylizer_for(network, ModelCard("toy", "lite"), CPU, "fp32", 0.0)
+    return make_stylizer(network, ModelCard("toy", "lite"), CPU, "fp32", 0.0)
 
 
 def test_a_still_picture_flickers_and_without_amount_it_does_not() -> None:

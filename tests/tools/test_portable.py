@@ -9,7 +9,7 @@ import sys
 from scripts import ROOT, load_script
 
 from scenivid.cli import browser
-from scenivid.engine.bench import watched
+from scenivid.engine.bench import monitor
 
 libraries = load_script("portable/libraries.py")
 WORKFLOWS = {path.stem: path.read_text("utf-8") for path in (ROOT / ".github" / "workflows").glob("*.yml")}
@@ -17,7 +17,7 @@ WORKFLOWS = {path.stem: path.read_text("utf-8") for path in (ROOT / ".github" / 
 
 def test_the_launcher_runs_the_script_with_which_bench_measures(tmp_path):
     launcher = [sys.executable, str(ROOT / "portable" / "start.py")]
-    subprocess.run([*launcher, watched.__file__, str(tmp_path / "used"), *launcher, "-c", "pass"], check=True)
+    subprocess.run([*launcher, monitor.__file__, str(tmp_path / "used"), *launcher, "-c", "pass"], check=True)
     assert float((tmp_path / "used").read_text().split()[1]) > 0
 
 

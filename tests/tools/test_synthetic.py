@@ -10,7 +10,7 @@ from measure.warping import e_warp
 from suite.synthetic import Path2D, Scene
 
 from scenivid.errors import ConfigError
-from scenivid.evaluation.warping import fetch, field, pair_flow, warp_error
+from scenivid.evaluation.warping import pair_flow, to_flow, warp_backward, warp_error
 
 SIZE = (48, 64)
 
@@ -38,7 +38,7 @@ def test_a_whole_pixel_pan_shows_the_photograph_moved() -> None:
 def test_the_flow_brings_any_frame_onto_any_other(camera: Path2D) -> None:
     scene = _scene(camera)
     for one, other in ((0, 1), (4, 2), (0, 5)):
-        moved = fetch(scene.frame(other)[0].numpy(), field(scene.flow(one, other)))
+        moved = warp_backward(scene.frame(other)[0].numpy(), to_flow(scene.flow(one, other)))
         error = np.abs(moved - scene.frame(one)[0].numpy())[:, 12:-12, 16:-16]
         assert error.mean() < 0.006  # what bilinear fetching loses of a bicubic picture
         assert float((scene.frame(other) - scene.frame(one)).abs().mean()) > 0.01
@@ -47,7 +47,7 @@ def test_the_flow_brings_any_frame_onto_any_other(camera: Path2D) -> None:
 def test_flow_there_and_back_is_nothing() -> None:
     scene = _scene(Path2D((1.0, 0.5), zoom=1.01, turn=0.5, tremor=0.5))
     there, back = scene.flow(1, 3)[0].numpy(), scene.flow(3, 1)[0].numpy()
-    inner = (there + fetch(back, there.transpose(1, 2, 0)))[:, 8:-8, 8:-8]
+    inner = (there + warp_backward(back, there.transpose(1, 2, 0)))[:, 8:-8, 8:-8]
     assert np.abs(inner).max() < 1e-3
 
 
@@ -58,7 +58,7 @@ def test_the_disc_moves_on_its_own_and_hides_what_is_behind() -> None:
     assert flow[0, 60] == pytest.approx(-1.0, abs=1e-4)  # beside it
     hidden = scene.hidden(0, 1)
     assert 0 < float(hidden.float().mean()) < 0.1
-    pair = pair_flow(field(scene.flow(0, 1)), field(scene.flow(1, 0)))
+    pair = pair_flow(to_flow(scene.flow(0, 1)), to_flow(scene.flow(1, 0)))
     assert (pair.visible & hidden[0, 0].numpy()).mean() <= 0.005  # the mask finds the occlusion
     assert warp_error(scene.frame(0).numpy(), scene.frame(1).numpy(), pair) < 1e-4
 
@@ -66,7 +66,7 @@ def test_the_disc_moves_on_its_own_and_hides_what_is_behind() -> None:
 def test_noise_is_fixed_for_a_frame_and_fresh_between_frames() -> None:
     scene = _scene(Path2D(), noise=0.02)
     assert torch.equal(scene.frame(1), scene.frame(1))
-    pairs = [pair_flow(field(scene.flow(t, t + 1)), field(scene.flow(t + 1, t))) for t in range(5)]
+    pairs = [pair_flow(to_flow(scene.flow(t, t + 1)), to_flow(scene.flow(t + 1, t))) for t in range(5)]
     frames = torch.cat([scene.frame(t) for t in range(6)])
     assert e_warp(frames, pairs) == pytest.approx(2 * 0.02**2, rel=0.1)  # variance of a difference
 

@@ -17,15 +17,15 @@ from scenivid.cli import main
 from scenivid.errors import Cancelled, ConfigError, DataError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.network import Pyramid
-from scenivid.training.chain import finish
+from scenivid.training.chain import evaluate
 from scenivid.training.chain import run as chain
-from scenivid.training.chain.page import curves
 from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes
+from scenivid.training.chain.report import line_chart
 from scenivid.training.chain.run import ChainState, run
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.loop import Progress
-from scenivid.training.run.record import differences, to_dict, to_toml
+from scenivid.training.run.saved_recipe import differences, to_dict, to_toml
 
 RECIPES = Path(__file__).resolve().parents[2] / "train" / "recipes"
 TOY = (
@@ -64,7 +64,7 @@ def toy(tmp_path: Path) -> Recipe:
 def test_it_ends_with_a_style_a_clip_and_a_page_and_does_nothing_twice(
     toy: Recipe, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(finish, "FRAMES", 6)
+    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 6)
     out = tmp_path / "out"
     told: list[int] = []
     page = run(toy, out, progress=lambda now: told.append(now.step))
@@ -136,7 +136,7 @@ def test_the_time_left_is_no_more_than_the_minutes(tmp_path: Path) -> None:
     state.entries["a"].seconds = 60.0
     state.begin()
     for minutes in (None, 2, 0.5):
-        tell = chain._part("b", {"a": 5, "b": 10}, state, minutes, seen.append)
+        tell = chain._stage_progress("b", {"a": 5, "b": 10}, state, minutes, seen.append)
         tell(Progress(1, 10, {}, 1.0, 9000.0))
     assert [now.eta_seconds for now in seen] == [9000, pytest.approx(60, abs=1), 0]
     assert (seen[0].step, seen[0].steps) == (6, 15)
@@ -204,7 +204,7 @@ def test_a_translator_begun_with_an_earlier_preset_goes_on(tmp_path: Path) -> No
     (tmp_path / "translator").mkdir()
     (tmp_path / "translator" / "recipe.toml").write_text(to_toml(before))
     assert differences(held, to_dict(before))
-    assert chain._going_on("translator", held, tmp_path) == before
+    assert chain._resumed_recipe("translator", held, tmp_path) == before
 
 
 def test_networks_of_others_take_the_place_of_the_first_stage() -> None:
@@ -260,6 +260,6 @@ def test_the_options_of_the_chain_are_refused_elsewhere(capsys: pytest.CaptureFi
 
 def test_curves_show_what_was_logged_twice_and_nothing_else() -> None:
     log = [{"step": float(i), "a": float(i), **({"b": 1.0} if i == 3 else {})} for i in range(1000)]
-    drawn = curves(log, ("a", "b", "c"))
+    drawn = line_chart(log, ("a", "b", "c"))
     assert drawn.count("<polyline") == 1 and drawn.count(",") < 600
-    assert curves(log, ("b",)) == ""
+    assert line_chart(log, ("b",)) == ""

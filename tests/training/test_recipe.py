@@ -11,8 +11,8 @@ import pytest
 from scenivid.errors import ConfigError
 from scenivid.training.chain import run as chain
 from scenivid.training.finetune import run as finetune
-from scenivid.training.recipe import RunSettings, harmless, load_recipe
-from scenivid.training.run.record import as_begun, differences, to_dict, to_toml
+from scenivid.training.recipe import RunSettings, changeable, load_recipe
+from scenivid.training.run.saved_recipe import differences, to_dict, to_toml, with_saved_settings
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class Recipe:
     folder: Path = Path("data")
     limit: int | None = None
     name: str = 'a "quoted" näme'
-    workers: int = harmless(2)
+    workers: int = changeable(2)
 
 
 def test_another_program_s_recipe_is_named_as_such(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ class Numbers:
     betas: tuple[float, ...] = (0.5, 0.9)
     anything: float = 0.0
     count: int = 0
-    workers: int = harmless(2)
+    workers: int = changeable(2)
     folder: Path = Path("data")
 
 
@@ -151,10 +151,10 @@ def test_only_what_alters_learning_counts_as_a_difference() -> None:
 
 def test_a_run_that_has_begun_keeps_its_settings_but_not_its_places(tmp_path: Path) -> None:
     now = load_recipe(Recipe, None, ["folder=moved", "workers=9", "inner.flip=false"])
-    assert as_begun(now, tmp_path) == now
+    assert with_saved_settings(now, tmp_path) == now
     before = load_recipe(Recipe, None, ["rate=1.0", "limit=3", "run.seed=5", "run.steps=7"])
     (tmp_path / "recipe.toml").write_text(to_toml(before))
-    begun = as_begun(now, tmp_path)
+    begun = with_saved_settings(now, tmp_path)
     assert begun == replace(before, folder=Path("moved"), workers=9, run=replace(before.run, steps=1000))
 
 

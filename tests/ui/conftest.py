@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from pretended_children import Pretended, make_studio
+from fake_children import Pretended, make_studio
 from quick_server import QuickServer, quick_server
 from servers import Server, serving
 
-from scenivid.ui.studio import Studio
+from scenivid.ui.service import UiService
 
 if TYPE_CHECKING:
     from pages import Visit
@@ -27,7 +27,7 @@ def children() -> Pretended:
 
 
 @pytest.fixture
-def studio(tmp_path: Path, children: Pretended) -> Iterator[Studio]:
+def studio(tmp_path: Path, children: Pretended) -> Iterator[UiService]:
     """A studio at work; files below `tmp_path/named` may be named by path."""
     made = make_studio(tmp_path, children)
     made.queue.start()

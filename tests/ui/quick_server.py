@@ -20,29 +20,29 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
-from scenivid.ui.place import Place
 from scenivid.ui.server import ServerSettings, build_app
-from scenivid.ui.sources import Source, Sources
-from scenivid.ui.stills import Still, Stills, jpeg
-from scenivid.ui.studio import Studio
-from scenivid.ui.work import background_run, latest_frame
+from scenivid.ui.service import UiService
+from scenivid.ui.sources import SourceFile, Sources
+from scenivid.ui.stills import Still, StillRenderer, encode_jpeg
+from scenivid.ui.storage import Storage
+from scenivid.ui.work import latest_frame, tasks
 from scenivid.ui.work.background import BackgroundTasks
-from scenivid.ui.work.jobs import Jobs
-from scenivid.ui.work.moving_files import WAYS, frame_file
+from scenivid.ui.work.jobs import JobStore
+from scenivid.ui.work.moving_files import VARIANTS, frame_file
 from scenivid.ui.work.queue import Queue
 from scenivid.video.open import open_video
 
 PREVIEW_FRAMES = 24
 
 
-class QuickStills(Stills):
+class QuickStills(StillRenderer):
     """Stills in opposite colours."""
 
     def _paint(self, clip: Clip, settings: StylizeSettings, *size: object) -> Still:
         height, width = clip.array.shape[2:]
-        return Still(jpeg(clip), jpeg(Clip(_painted(clip.array), clip.pts)), width, height)
+        return Still(encode_jpeg(clip), encode_jpeg(Clip(_painted(clip.array), clip.pts)), width, height)
 
-    def frame_s(self, source: Source, choices: Choices) -> tuple[float, tuple[int, int]]:
+    def frame_s(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
         return 1.0, (source.height, source.width)
 
 
@@ -70,7 +70,7 @@ class QuickChild:
         elif kind == "moving":
             preview(json.loads(rest[0]))
         else:
-            background_run._TASKS[kind](json.loads(rest[0]), Meter(lambda state: None))
+            tasks._TASKS[kind](json.loads(rest[0]), Meter(lambda state: None))
         return 0
 
     def _show_frame(self, source: Path) -> None:
@@ -106,16 +106,16 @@ def film(source: Path, output: Path) -> int:
 def preview(values: dict[str, Any]) -> None:
     """A second of a moving preview."""
     folder = Path(values["folder"])
-    for way in WAYS:
+    for way in VARIANTS:
         (folder / way).mkdir()
     with av.open(values["source"]) as source:
         for number, frame in enumerate(source.decode(video=0)):
             if number == PREVIEW_FRAMES:
                 break
             pixels = np.moveaxis(frame.to_ndarray(format="rgb24"), 2, 0)[None]
-            for way in WAYS:
+            for way in VARIANTS:
                 shown = pixels if way == "source" else _painted(pixels)
-                frame_file(folder, way, number).write_bytes(jpeg(Clip(shown, (0,))))  # type: ignore[arg-type]
+                frame_file(folder, way, number).write_bytes(encode_jpeg(Clip(shown, (0,))))  # type: ignore[arg-type]
 
 
 @dataclass(frozen=True)
@@ -129,10 +129,10 @@ class QuickServer:
 @contextmanager
 def quick_server(home: Path, port: int = 0, **settings: Any) -> Iterator[QuickServer]:
     """A server in a thread of this process, at 127.0.0.1."""
-    place = Place(home)
+    place = Storage(home)
     home.mkdir(exist_ok=True)
-    queue, tasks = Queue(Jobs(place), 1, "cpu", begin=QuickChild), BackgroundTasks(QuickChild)
-    studio = Studio(place, Sources(place), queue, tasks, QuickStills("cpu"), "cpu")
+    queue, tasks = Queue(JobStore(place), 1, "cpu", begin=QuickChild), BackgroundTasks(QuickChild)
+    studio = UiService(place, Sources(place), queue, tasks, QuickStills("cpu"), "cpu")
     app = build_app(studio, ServerSettings(**settings))
     config = uvicorn.Config(app, log_level="warning", timeout_graceful_shutdown=1)
     with socket.create_server(("127.0.0.1", port)) as listening:

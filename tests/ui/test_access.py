@@ -11,7 +11,7 @@ from starlette.responses import PlainTextResponse
 from starlette.routing import Route
 from starlette.testclient import TestClient
 
-from scenivid.ui.access import ALONE, COOKIE, Gate, address_key, user_of
+from scenivid.ui.access import COOKIE, SINGLE_USER, AccessControl, address_key, user_of
 
 
 async def _who(request: Request) -> PlainTextResponse:
@@ -21,12 +21,12 @@ async def _who(request: Request) -> PlainTextResponse:
 def _client(
     host: str = "127.0.0.1", multi_user: bool = False, base: str = "http://127.0.0.1:1"
 ) -> TestClient:
-    return TestClient(Gate(Starlette(routes=[Route("/", _who)]), host, multi_user), base_url=base)
+    return TestClient(AccessControl(Starlette(routes=[Route("/", _who)]), host, multi_user), base_url=base)
 
 
 def test_alone_everybody_is_the_same() -> None:
     answer = _client().get("/", headers={"Authorization": "Bearer somebody-elses-secret"})
-    assert answer.text == ALONE and "set-cookie" not in answer.headers
+    assert answer.text == SINGLE_USER and "set-cookie" not in answer.headers
 
 
 def test_each_browser_is_a_user_and_stays_the_same_one() -> None:
@@ -71,7 +71,9 @@ def _open_client(
     base: str = "http://10.0.0.9:1",
 ) -> TestClient:
     routes = [Route("/", _who), Route("/api/jobs", _who)]
-    gate = Gate(Starlette(routes=routes), "0.0.0.0", multi_user, KEY, names, lambda user: user in known)
+    gate = AccessControl(
+        Starlette(routes=routes), "0.0.0.0", multi_user, KEY, names, lambda user: user in known
+    )
     return TestClient(gate, base_url=base)
 
 
@@ -79,12 +81,12 @@ def test_where_others_reach_it_only_the_secret_address_opens_it() -> None:
     client = _open_client()
     assert client.get("/").status_code == client.get("/api/jobs").status_code == 401
     assert client.get("/another-key-of-an-address/api/jobs").status_code == 401
-    assert client.get(f"/{KEY}/api/jobs").text == ALONE
-    assert client.get("/api/jobs", headers={"Authorization": f"Bearer {KEY}"}).text == ALONE
+    assert client.get(f"/{KEY}/api/jobs").text == SINGLE_USER
+    assert client.get("/api/jobs", headers={"Authorization": f"Bearer {KEY}"}).text == SINGLE_USER
     entered = client.get(f"/{KEY}/", follow_redirects=False)
     assert (entered.status_code, entered.headers["location"]) == (303, "/")
     assert "HttpOnly" in entered.headers["set-cookie"]
-    assert client.get("/").text == ALONE  # by the cookie
+    assert client.get("/").text == SINGLE_USER  # by the cookie
 
 
 @pytest.mark.parametrize(

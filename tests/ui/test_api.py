@@ -13,28 +13,28 @@ from types import SimpleNamespace
 
 import anyio
 import pytest
+from fake_children import Pretended, wait_until
 from fastapi.testclient import TestClient
 from PIL import Image
-from pretended_children import Pretended, wait_until
 from small_runs import make_clip
 from starlette.types import Message
 
 from scenivid.ui import uploads
 from scenivid.ui.choices import Choices
 from scenivid.ui.server import ServerSettings, build_app
-from scenivid.ui.sources import Source, Sources
+from scenivid.ui.service import UiService
+from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import Still
-from scenivid.ui.studio import Studio
 
 
 @pytest.fixture
-def client(studio: Studio) -> Iterator[TestClient]:
+def client(studio: UiService) -> Iterator[TestClient]:
     """A program that uses the API."""
     with _client(studio) as client:
         yield client
 
 
-def _client(studio: Studio, multi_user: bool = False, host: str = "127.0.0.1") -> TestClient:
+def _client(studio: UiService, multi_user: bool = False, host: str = "127.0.0.1") -> TestClient:
     app = build_app(studio, ServerSettings(host, multi_user=multi_user))
     return TestClient(app, base_url="http://127.0.0.1:7860", raise_server_exceptions=False)
 
@@ -103,7 +103,7 @@ def test_a_body_that_is_no_json_is_said_so(client: TestClient) -> None:
     assert "not valid JSON" in client.post("/api/jobs", content=b"{").json()["error"]
 
 
-def test_a_text_file_named_mp4_is_refused_and_not_kept(client: TestClient, studio: Studio) -> None:
+def test_a_text_file_named_mp4_is_refused_and_not_kept(client: TestClient, studio: UiService) -> None:
     answer = client.put("/api/uploads/notes.mp4", content=b"This is a text file.")
     assert answer.status_code == 422
     assert answer.json()["error"].startswith("notes.mp4: not a video file")
@@ -111,7 +111,7 @@ def test_a_text_file_named_mp4_is_refused_and_not_kept(client: TestClient, studi
 
 
 @pytest.mark.parametrize("name", ["..%2F..%2F..%2Fevil.mkv", "%2Fetc%2Fevil.mkv", "a%2F..%2Fevil.mkv"])
-def test_no_upload_leaves_its_folder(client: TestClient, studio: Studio, clip: Path, name: str) -> None:
+def test_no_upload_leaves_its_folder(client: TestClient, studio: UiService, clip: Path, name: str) -> None:
     answer = client.put(f"/api/uploads/{name}", content=clip.read_bytes())
     assert answer.status_code == 201 and answer.json()["title"] == "evil.mkv"
     files = list(studio.place.home.parent.rglob("*evil*"))
@@ -138,12 +138,12 @@ def test_whatever_goes_wrong_is_one_line(client: TestClient, method: str, addres
     assert list(answer.json()) == ["error"] and "\n" not in answer.json()["error"]
 
 
-def test_an_upload_never_lies_in_memory_as_a_whole(studio: Studio) -> None:
+def test_an_upload_never_lies_in_memory_as_a_whole(studio: UiService) -> None:
     size, block = 96 * 2**20, b"\0" * 2**16
     written: list[int] = []
     answered: list[int] = []
 
-    def finished(user: str, name: str, part: Path) -> Source:
+    def finished(user: str, name: str, part: Path) -> SourceFile:
         written.append(part.stat().st_size)
         return Sources.finish_upload(studio.sources, user, name, part)
 
@@ -175,7 +175,7 @@ def test_an_upload_that_has_no_room_is_refused_before_it_begins(client: TestClie
     assert answer.status_code == 507 and "not enough disk space" in answer.json()["error"]
 
 
-def test_users_see_their_own_files_only(studio: Studio, clip: Path) -> None:
+def test_users_see_their_own_files_only(studio: UiService, clip: Path) -> None:
     one = {"Authorization": "Bearer the-first-ones-secret"}
     other = {"Authorization": "Bearer the-other-ones-secret"}
     with _client(studio, multi_user=True) as client:
@@ -222,7 +222,7 @@ def test_head_answers_where_get_does(client: TestClient, upload: str) -> None:
 
 
 def test_stills_that_wait_leave_room_for_an_upload(
-    studio: Studio, clip: Path, monkeypatch: pytest.MonkeyPatch
+    studio: UiService, clip: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     make_clip(studio.sources.folders[0] / "in.mkv")
     go_on = threading.Event()
@@ -241,7 +241,7 @@ def test_stills_that_wait_leave_room_for_an_upload(
         assert {asked.result().status_code for asked in waiting} == {200}
 
 
-def test_a_still_is_the_frame_at_that_second(client: TestClient, studio: Studio) -> None:
+def test_a_still_is_the_frame_at_that_second(client: TestClient, studio: UiService) -> None:
     make_clip(studio.sources.folders[0] / "in.mkv")
     body = {"source": "in.mkv", "at": 0.3, "style": "none"}
     before = client.post("/api/stills", json=body | {"before": True})
@@ -256,7 +256,7 @@ def test_a_still_is_the_frame_at_that_second(client: TestClient, studio: Studio)
     assert thumbnail.status_code == 200 and thumbnail.content != before.content
 
 
-def test_a_job_of_a_picture_is_a_picture(client: TestClient, studio: Studio) -> None:
+def test_a_job_of_a_picture_is_a_picture(client: TestClient, studio: UiService) -> None:
     Image.new("RGB", (64, 48), "teal").save(studio.sources.folders[0] / "a.png")
     assert client.get("/api/sources?source=a.png").json()["still"] is True
     job = client.post("/api/jobs", json={"source": "a.png"}).json()
@@ -282,7 +282,7 @@ def test_a_new_moving_preview_stops_the_one_before(
 
 
 def test_a_file_is_announced_and_goes_on_where_the_connection_was_lost(
-    client: TestClient, studio: Studio, clip: Path
+    client: TestClient, studio: UiService, clip: Path
 ) -> None:
     data = clip.read_bytes()
     begun = client.post("/api/uploads", json={"name": "in.2024.mkv", "size": len(data)})
@@ -310,7 +310,7 @@ def test_a_file_is_announced_and_goes_on_where_the_connection_was_lost(
     ],
 )  # fmt: skip
 def test_what_has_no_room_or_no_size_is_refused_before_its_first_byte(
-    client: TestClient, studio: Studio, values: dict[str, object], status: int, says: str
+    client: TestClient, studio: UiService, values: dict[str, object], status: int, says: str
 ) -> None:
     answer = client.post("/api/uploads", json=values)
     assert answer.status_code == status and says in answer.json()["error"]
@@ -318,7 +318,9 @@ def test_what_has_no_room_or_no_size_is_refused_before_its_first_byte(
 
 
 def test_files_on_their_way_keep_their_room(client: TestClient, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(uploads.shutil, "disk_usage", lambda _: SimpleNamespace(free=uploads.SPARE + 1000))
+    monkeypatch.setattr(
+        uploads.shutil, "disk_usage", lambda _: SimpleNamespace(free=uploads.RESERVED_BYTES + 1000)
+    )
     assert client.post("/api/uploads", json={"name": "a.mp4", "size": 600}).status_code == 201
     assert client.post("/api/uploads", json={"name": "b.mp4", "size": 600}).status_code == 507
     assert client.post("/api/uploads", json={"name": "b.mp4", "size": 400}).status_code == 201

@@ -5,12 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from pretended_children import Pretended, wait_until
+from fake_children import Pretended, wait_until
 from servers import h264_clip
 
 from scenivid.ui.choices import Choices
-from scenivid.ui.studio import Studio
-from scenivid.ui.work.background import PATIENCE_S, BackgroundTasks
+from scenivid.ui.service import UiService
+from scenivid.ui.work.background import ABANDON_S, BackgroundTasks
 
 
 @pytest.fixture
@@ -43,9 +43,9 @@ def test_a_preview_of_a_closed_page_ends_and_leaves_nothing(
     asked_by_a_program = tasks.submit("program", "moving", "x", tmp_path, {})
     children.wait_for(2)
     waiting = tasks.submit("c", "moving", "x", tmp_path, {}, watched=True)
-    tasks.now = PATIENCE_S - 1
+    tasks.now = ABANDON_S - 1
     assert tasks.get("b", other.id).state == "running"
-    tasks.now = PATIENCE_S + 1
+    tasks.now = ABANDON_S + 1
     children.tick()
     wait_until(lambda: tasks._known[running.id].state == "stopped")
     children.go.set()
@@ -56,7 +56,7 @@ def test_a_preview_of_a_closed_page_ends_and_leaves_nothing(
 
 
 def test_what_a_browser_plays_is_shown_without_any_work(
-    studio: Studio, children: Pretended, tmp_path: Path
+    studio: UiService, children: Pretended, tmp_path: Path
 ) -> None:
     clip = h264_clip(studio.sources.folders[0] / "in.mp4", frames=3)
     source = studio.sources.find("me", "in.mp4")

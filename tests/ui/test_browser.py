@@ -11,7 +11,7 @@ from pages import Visit, bring, first, needs_browser, paint, saved, shot, sync_a
 from quick_server import QuickChild, QuickServer, quick_server
 from servers import h264_clip, wait_for
 
-from scenivid.ui.studio import style_cards
+from scenivid.ui.service import style_cards
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect

@@ -17,7 +17,7 @@ from scenivid.engine import StylizeSettings
 from scenivid.engine.settings import OPTIONS
 from scenivid.errors import ConfigError
 from scenivid.ui import server
-from scenivid.ui.choices import FORMATS, LOOK, Choices, exact, written
+from scenivid.ui.choices import FORMATS, STYLE_OPTIONS, Choices, exact_time, format_value
 
 
 def test_the_defaults_are_the_command_lines_but_said_all_the_same() -> None:
@@ -34,7 +34,7 @@ def test_the_page_offers_every_format_and_begins_with_the_defaults() -> None:
     assert set(json.loads(re.findall(r"formats: (\[.*\])", back_end)[0])) == set(FORMATS)
     usual = dict(re.findall(r"(\w+): ([^,]+),", state.partition("STYLE_OPTIONS = {")[2].partition("}")[0]))
     assert {name: json.loads(text) for name, text in usual.items()} == {
-        name: getattr(Choices(), name) for name in LOOK[1:]
+        name: getattr(Choices(), name) for name in STYLE_OPTIONS[1:]
     }
 
 
@@ -42,9 +42,9 @@ def test_sliders_have_the_ranges_of_the_options() -> None:
     text = (Path(server.__file__).parents[1] / "live" / "page.html").read_text()
     sliders = {name: ends for name, *ends in re.findall(r'name="(\w+)" min="(.*?)" max="(.*?)"', text)}
     for name in ("strength", "ink", "consistency"):
-        assert [float(end) for end in sliders[name]] == [OPTIONS[name].least, OPTIONS[name].most]
+        assert [float(end) for end in sliders[name]] == [OPTIONS[name].minimum, OPTIONS[name].maximum]
     for name in ("strength", "ink", "consistency", "glow", "face_strength"):  # the web UI shows percentages
-        assert (OPTIONS[name].least, OPTIONS[name].most) == (0, 1)
+        assert (OPTIONS[name].minimum, OPTIONS[name].maximum) == (0, 1)
 
 
 def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
@@ -97,5 +97,5 @@ def test_a_picture_becomes_a_picture_and_a_video_a_video() -> None:
 
 
 def test_seconds_are_what_the_command_line_reads() -> None:
-    assert [written(value) for value in (0.1, 2.0, 1 / 3, 10.0)] == ["0.1", "2", "0.333333", "10"]
-    assert exact(0.1) == Fraction(1, 10) and exact(None) is None
+    assert [format_value(value) for value in (0.1, 2.0, 1 / 3, 10.0)] == ["0.1", "2", "0.333333", "10"]
+    assert exact_time(0.1) == Fraction(1, 10) and exact_time(None) is None

@@ -7,31 +7,31 @@ import time
 from pathlib import Path
 
 import pytest
-from pretended_children import Pretended, make_studio, wait_until
+from fake_children import Pretended, make_studio, wait_until
 
 from scenivid.errors import InputError
 from scenivid.ui.choices import Choices
 from scenivid.ui.disk import Housekeeping
-from scenivid.ui.studio import Studio
-from scenivid.ui.work.jobs import Job
+from scenivid.ui.service import UiService
+from scenivid.ui.work.jobs import UiJob
 from scenivid.ui.work.queue import UNDO_S
 
 HOUR = 3600.0
 
 
-def _brought(studio: Studio, clip: Path) -> str:
+def _brought(studio: UiService, clip: Path) -> str:
     name, part = studio.sources.begin_upload("me", "in.mkv")
     part.write_bytes(clip.read_bytes())
     return studio.sources.finish_upload("me", name, part).name
 
 
-def _done(studio: Studio, name: str) -> Job:
+def _done(studio: UiService, name: str) -> UiJob:
     job = studio.queue.submit("me", studio.sources.find("me", name), Choices())
     wait_until(lambda: studio.queue.get("me", job.id).state == "done")
     return job
 
 
-def test_a_removed_job_comes_back_with_its_result_and_its_number(studio: Studio, clip: Path) -> None:
+def test_a_removed_job_comes_back_with_its_result_and_its_number(studio: UiService, clip: Path) -> None:
     name = _brought(studio, clip)
     job = _done(studio, name)
     studio.queue.remove("me", job.id, undo=True)
@@ -44,7 +44,7 @@ def test_a_removed_job_comes_back_with_its_result_and_its_number(studio: Studio,
         studio.queue.restore("me", job.id)
 
 
-def test_after_an_hour_a_removed_job_is_gone_and_so_is_its_upload(studio: Studio, clip: Path) -> None:
+def test_after_an_hour_a_removed_job_is_gone_and_so_is_its_upload(studio: UiService, clip: Path) -> None:
     name = _brought(studio, clip)
     job = _done(studio, name)
     upload = studio.sources.find("me", name).path
@@ -62,7 +62,7 @@ def test_after_an_hour_a_removed_job_is_gone_and_so_is_its_upload(studio: Studio
     assert not upload.exists()
 
 
-def test_an_upload_that_is_looked_at_or_used_stays(studio: Studio, clip: Path) -> None:
+def test_an_upload_that_is_looked_at_or_used_stays(studio: UiService, clip: Path) -> None:
     used, looked_at, forgotten = (_brought(studio, clip) for _ in range(3))
     _done(studio, used)
     paths = [studio.sources.find("me", name).path for name in (used, looked_at, forgotten)]
@@ -73,7 +73,7 @@ def test_an_upload_that_is_looked_at_or_used_stays(studio: Studio, clip: Path) -
     assert [path.exists() for path in paths] == [True, True, False]
 
 
-def test_room_is_made_without_touching_jobs_or_what_is_seen(studio: Studio, clip: Path) -> None:
+def test_room_is_made_without_touching_jobs_or_what_is_seen(studio: UiService, clip: Path) -> None:
     used, seen, spare = (_brought(studio, clip) for _ in range(3))
     _done(studio, used)
     before = studio.disk("me")
@@ -85,7 +85,7 @@ def test_room_is_made_without_touching_jobs_or_what_is_seen(studio: Studio, clip
 
 
 def test_what_was_removed_doesnt_come_back_with_the_next_server(
-    studio: Studio, clip: Path, tmp_path: Path, children: Pretended
+    studio: UiService, clip: Path, tmp_path: Path, children: Pretended
 ) -> None:
     job = _done(studio, _brought(studio, clip))
     studio.queue.remove("me", job.id, undo=True)

@@ -10,17 +10,17 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
+from fake_children import wait_until
 from fastapi.testclient import TestClient
 from PIL import Image
-from pretended_children import wait_until
 
 from scenivid.progress import Meter
 from scenivid.ui import face_models
 from scenivid.ui.choices import Choices
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work.jobs import RECORD
-from scenivid.ui.work.moving import make_moving
 from scenivid.ui.work.moving_files import frame_file
+from scenivid.ui.work.preview import render_preview
 from scenivid.weights import wheel
 
 
@@ -119,7 +119,9 @@ def test_previews_use_the_frame_of_the_mask_at_their_time(client, tmp_path):
     stills = [client.post("/api/stills", json={"source": source, "at": at, **choices}) for at in (0.2, 0.3)]
     assert [glows(io.BytesIO(still.content)) for still in stills] == [False, True]
     values = {"source": str(paths[0]), "at": 0.2, "seconds": 0.3, "choices": choices, "device": "cpu"}
-    make_moving(values | {"folder": str(tmp_path), "files": {"mask": str(paths[1])}}, Meter(lambda _: None))
+    render_preview(
+        values | {"folder": str(tmp_path), "files": {"mask": str(paths[1])}}, Meter(lambda _: None)
+    )
     for way in "with", "without":
         assert [glows(frame_file(tmp_path, way, number)) for number in range(3)] == [False, True, False]
 

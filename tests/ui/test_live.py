@@ -13,7 +13,7 @@ from shots_clip import make_film
 
 from scenivid import StylizeSettings, stylize
 from scenivid.stages.analyse.cuts import CutDetector
-from scenivid.styles import places
+from scenivid.styles import paths
 from scenivid.ui.choices import Choices
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work import latest_frame
@@ -93,8 +93,8 @@ def test_a_saved_style_with_images_is_an_archive_that_runs(client, clip, tmp_pat
 
 def test_options_that_a_request_leaves_out_are_the_styles(client, tmp_path, monkeypatch):
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "own"))
-    places.models_dir().mkdir(parents=True)
-    (places.models_dir() / "mine.toml").write_text('base = "cel"\nstrength = 0.5\ntwos = true')
+    paths.models_dir().mkdir(parents=True)
+    (paths.models_dir() / "mine.toml").write_text('base = "cel"\nstrength = 0.5\ntwos = true')
     (card,) = (card for card in client.get("/api/styles").json() if card["name"] == "mine")
     assert card["defaults"] == {"strength": 0.5, "twos": True}
     settings = Choices.of({"style": "mine"}).settings()

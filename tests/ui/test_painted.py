@@ -10,23 +10,23 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+from fake_children import Pretended, wait_until
 from fastapi.testclient import TestClient
 from paintings import panned, repainted, save, scene
 from PIL import Image
-from pretended_children import Pretended, wait_until
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
-from scenivid.ui.mending import mending
+from scenivid.ui.error_hints import explain_error
 from scenivid.ui.server import ServerSettings, build_app
-from scenivid.ui.studio import Studio
-from scenivid.ui.work.learning import learn
-from scenivid.ui.work.learnt import keyframes, learnt_file, notes, settings_of
+from scenivid.ui.service import UiService
+from scenivid.ui.work.learning import propagate_keyframes
+from scenivid.ui.work.propagation import engine_settings, keyframe_coverage, propagation_file, read_notes
 
 
 @pytest.fixture
-def client(studio: Studio) -> Iterator[TestClient]:
+def client(studio: UiService) -> Iterator[TestClient]:
     """A program that uses the API."""
     app = build_app(studio, ServerSettings())
     with TestClient(app, base_url="http://127.0.0.1:7860", raise_server_exceptions=False) as client:
@@ -62,7 +62,7 @@ def test_what_can_be_no_painted_frame_is_refused_before_its_first_byte(client: T
 
 
 def test_painted_frames_are_followed_and_jobs_get_them_in_a_folder(
-    client: TestClient, studio: Studio, film: str, children: Pretended
+    client: TestClient, studio: UiService, film: str, children: Pretended
 ) -> None:
     painted = [_bring(client, "in-0.100s.png"), _bring(client, "in-0.100s.png")]
     wanted = {"source": film, "painted": painted, "minutes": 1}
@@ -115,17 +115,17 @@ def test_a_painted_frame_paints_other_frames_and_what_doesnt_fit_is_one_clear_li
         "device": "cpu", "choices": {"painted": ["upload:a"], "minutes": 0.08, "paint": "auto"},
     }  # fmt: skip
     with pytest.raises(ConfigError, match="not been propagated yet"):
-        settings_of(film, choices, "cpu")
+        engine_settings(film, choices, "cpu")
     told = []
-    learn(values, Meter(lambda state: told.append(state.name)))
+    propagate_keyframes(values, Meter(lambda state: told.append(state.name)))
     assert told[0].startswith("looking through") and told[-1] == "following the painting"
-    assert Path(settings_of(film, choices, "cpu").style).is_file()
-    assert notes(folder)[0].startswith("a.png is painted over 0:00.083")
-    assert "1 of 2 shots" in notes(folder)[1]
-    assert [one["frame"] for one in keyframes(learnt_file(film, choices).stem)["placed"]] == [2]
+    assert Path(engine_settings(film, choices, "cpu").style).is_file()
+    assert read_notes(folder)[0].startswith("a.png is painted over 0:00.083")
+    assert "1 of 2 shots" in read_notes(folder)[1]
+    assert [one["frame"] for one in keyframe_coverage(propagation_file(film, choices).stem)["placed"]] == [2]
     other = save(repainted(scene(7)), tmp_path / "mine" / "b.png")
     with pytest.raises(DataError) as wrong:
-        learn(values | {"pictures": [str(other)], "length": 1000.0}, Meter(lambda state: None))
-    assert mending(str(wrong.value)).text == (
+        propagate_keyframes(values | {"pictures": [str(other)], "length": 1000.0}, Meter(lambda state: None))
+    assert explain_error(str(wrong.value)).text == (
         "b.png matches no frame of film: paint over a whole frame of this video and keep its outlines"
     )

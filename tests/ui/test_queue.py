@@ -6,28 +6,28 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from pretended_children import Pretended, make_studio, wait_until
+from fake_children import Pretended, make_studio, wait_until
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.ui.choices import Choices
-from scenivid.ui.sources import Source
-from scenivid.ui.studio import Studio
-from scenivid.ui.work.jobs import Job, moved
-from scenivid.ui.work.queue import MOST_WAITING
+from scenivid.ui.service import UiService
+from scenivid.ui.sources import SourceFile
+from scenivid.ui.work.jobs import UiJob, transition
+from scenivid.ui.work.queue import MAX_QUEUED
 
 
 @pytest.fixture
-def source(clip: Path) -> Source:
+def source(clip: Path) -> SourceFile:
     """A clip, as the API would call it."""
-    return Source(str(clip), clip, clip.name, 96, 64, 25.0, 11, 0.44, False)
+    return SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 11, 0.44, False)
 
 
-def _state(studio: Studio, job: Job) -> str:
+def _state(studio: UiService, job: UiJob) -> str:
     return studio.queue.get(job.user, job.id).state
 
 
 def test_a_job_is_a_run_of_the_command_line_that_can_be_resumed(
-    studio: Studio, source: Source, children: Pretended
+    studio: UiService, source: SourceFile, children: Pretended
 ) -> None:
     job = studio.queue.submit("me", source, Choices(strength=0.5))
     wait_until(lambda: _state(studio, job) == "done")
@@ -44,7 +44,7 @@ def test_a_job_is_a_run_of_the_command_line_that_can_be_resumed(
 
 
 def test_twenty_jobs_at_once_are_done_in_order_one_at_a_time(
-    studio: Studio, source: Source, children: Pretended
+    studio: UiService, source: SourceFile, children: Pretended
 ) -> None:
     children.go.clear()
     jobs = [studio.queue.submit("me", source, Choices(start=index / 100)) for index in range(20)]
@@ -57,7 +57,7 @@ def test_twenty_jobs_at_once_are_done_in_order_one_at_a_time(
 
 
 def test_users_take_turns_and_dont_see_each_other(
-    studio: Studio, source: Source, children: Pretended
+    studio: UiService, source: SourceFile, children: Pretended
 ) -> None:
     children.go.clear()
     many = [studio.queue.submit("one", source, Choices()) for _ in range(3)]
@@ -72,7 +72,9 @@ def test_users_take_turns_and_dont_see_each_other(
             does("other", many[0].id)
 
 
-def test_a_running_job_is_cancelled_and_resumed(studio: Studio, source: Source, children: Pretended) -> None:
+def test_a_running_job_is_cancelled_and_resumed(
+    studio: UiService, source: SourceFile, children: Pretended
+) -> None:
     children.go.clear()
     job = studio.queue.submit("me", source, Choices())
     children.wait_for(1)
@@ -90,7 +92,7 @@ def test_a_running_job_is_cancelled_and_resumed(studio: Studio, source: Source, 
 
 
 def test_a_waiting_job_is_cancelled_without_having_run(
-    studio: Studio, source: Source, children: Pretended
+    studio: UiService, source: SourceFile, children: Pretended
 ) -> None:
     children.go.clear()
     first, second = (studio.queue.submit("me", source, Choices()) for _ in range(2))
@@ -105,7 +107,7 @@ def test_a_waiting_job_is_cancelled_without_having_run(
 
 
 def test_a_job_that_fails_says_why_without_this_machines_folders(
-    studio: Studio, source: Source, children: Pretended
+    studio: UiService, source: SourceFile, children: Pretended
 ) -> None:
     children.error = f"{source.path}: damaged at 1 s"
     job = studio.queue.submit("me", source, Choices())
@@ -117,7 +119,7 @@ def test_a_job_that_fails_says_why_without_this_machines_folders(
 
 
 def test_what_a_server_was_at_is_taken_up_by_the_next(
-    tmp_path: Path, source: Source, children: Pretended
+    tmp_path: Path, source: SourceFile, children: Pretended
 ) -> None:
     children.go.clear()
     before = make_studio(tmp_path, children)
@@ -135,18 +137,18 @@ def test_what_a_server_was_at_is_taken_up_by_the_next(
 
 
 def test_a_job_whose_end_the_killed_server_didnt_see_is_done(
-    tmp_path: Path, source: Source, children: Pretended
+    tmp_path: Path, source: SourceFile, children: Pretended
 ) -> None:
     before = make_studio(tmp_path, children)
     job = before.queue.submit("me", source, Choices())
-    before.queue.jobs.save(moved(job, "running"))
+    before.queue.jobs.save(transition(job, "running"))
     (before.queue.jobs.folder(job) / job.result).write_bytes(b"whole")
     after = make_studio(tmp_path, children)
     assert _state(after, job) == "done"
 
 
 def test_a_damaged_record_is_left_alone_and_the_others_go_on(
-    tmp_path: Path, source: Source, children: Pretended
+    tmp_path: Path, source: SourceFile, children: Pretended
 ) -> None:
     before = make_studio(tmp_path, children)
     good, bad, foreign = (before.queue.submit("me", source, Choices()) for _ in range(3))
@@ -158,16 +160,16 @@ def test_a_damaged_record_is_left_alone_and_the_others_go_on(
 
 
 def test_a_finished_job_stays_when_its_style_goes(
-    tmp_path: Path, source: Source, children: Pretended
+    tmp_path: Path, source: SourceFile, children: Pretended
 ) -> None:
     before = make_studio(tmp_path, children)
     job = before.queue.submit("me", source, Choices("removed"))
-    before.queue.jobs.save(moved(moved(job, "running"), "done"))
+    before.queue.jobs.save(transition(transition(job, "running"), "done"))
     assert _state(make_studio(tmp_path, children), job) == "done"
 
 
 def test_what_windows_left_of_a_removed_job_goes_with_the_next_server(
-    tmp_path: Path, source: Source, children: Pretended
+    tmp_path: Path, source: SourceFile, children: Pretended
 ) -> None:
     before = make_studio(tmp_path, children)
     job = before.queue.submit("me", source, Choices())
@@ -176,10 +178,10 @@ def test_what_windows_left_of_a_removed_job_goes_with_the_next_server(
     assert make_studio(tmp_path, children).queue.all("me") == [] and not folder.exists()
 
 
-def test_the_queue_of_one_user_has_an_end(studio: Studio, source: Source, children: Pretended) -> None:
+def test_the_queue_of_one_user_has_an_end(studio: UiService, source: SourceFile, children: Pretended) -> None:
     children.go.clear()
     jobs = [studio.queue.submit("me", source, Choices()) for _ in range(3)]
-    for _ in range(MOST_WAITING):
+    for _ in range(MAX_QUEUED):
         job = replace(jobs[0], id=f"{len(studio.queue._known):016x}", state="queued")
         studio.queue._known[job.id] = job
     with pytest.raises(ConfigError, match="waiting already"):
@@ -188,6 +190,6 @@ def test_the_queue_of_one_user_has_an_end(studio: Studio, source: Source, childr
     children.go.set()
 
 
-def test_a_part_beyond_the_end_is_refused_at_once(studio: Studio, source: Source) -> None:
+def test_a_part_beyond_the_end_is_refused_at_once(studio: UiService, source: SourceFile) -> None:
     with pytest.raises(ConfigError, match="beyond the end"):
         studio.queue.submit("me", source, Choices(start=1.0))

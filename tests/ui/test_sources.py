@@ -8,18 +8,18 @@ import pytest
 from small_runs import make_clip
 
 from scenivid.errors import InputError
-from scenivid.ui.place import clean_name
-from scenivid.ui.studio import Studio
+from scenivid.ui.service import UiService
+from scenivid.ui.storage import clean_name
 
 
 @pytest.fixture
-def named(studio: Studio) -> Path:
+def named(studio: UiService) -> Path:
     """The folder whose files may be named."""
     return studio.sources.folders[0]
 
 
 def test_a_file_below_a_named_folder_is_found_by_its_path_and_by_its_name(
-    studio: Studio, named: Path
+    studio: UiService, named: Path
 ) -> None:
     (named / "deep").mkdir()
     clip = make_clip(named / "deep" / "in.mkv")
@@ -34,7 +34,7 @@ def test_a_file_below_a_named_folder_is_found_by_its_path_and_by_its_name(
      "~", "file:///etc/passwd", "concat:/etc/passwd", "http://127.0.0.1/", "-", "a" * 5000],
 )  # fmt: skip
 def test_nothing_else_is_read_and_nobody_learns_whether_it_is_there(
-    name: str, studio: Studio, named: Path, tmp_path: Path
+    name: str, studio: UiService, named: Path, tmp_path: Path
 ) -> None:
     outside = make_clip(tmp_path / "out.mkv")
     (named / "link.mkv").symlink_to(outside)
@@ -43,13 +43,13 @@ def test_nothing_else_is_read_and_nobody_learns_whether_it_is_there(
         studio.sources.find("me", name)
 
 
-def test_without_folders_no_path_is_read(studio: Studio, tmp_path: Path) -> None:
+def test_without_folders_no_path_is_read(studio: UiService, tmp_path: Path) -> None:
     object.__setattr__(studio.sources, "folders", ())
     with pytest.raises(InputError, match="--folder"):
         studio.sources.find("me", str(make_clip(tmp_path / "in.mkv")))
 
 
-def test_an_upload_belongs_to_who_brought_it(studio: Studio, clip: Path) -> None:
+def test_an_upload_belongs_to_who_brought_it(studio: UiService, clip: Path) -> None:
     name, part = studio.sources.begin_upload("one", "../../evil name?.mkv")
     part.write_bytes(clip.read_bytes())
     found = studio.sources.finish_upload("one", name, part)
@@ -60,7 +60,7 @@ def test_an_upload_belongs_to_who_brought_it(studio: Studio, clip: Path) -> None
             studio.sources.find(stranger, asked)
 
 
-def test_of_what_is_no_video_nothing_is_kept(studio: Studio) -> None:
+def test_of_what_is_no_video_nothing_is_kept(studio: UiService) -> None:
     name, part = studio.sources.begin_upload("me", "notes.mp4")
     part.write_text("This is a text file.")
     with pytest.raises(InputError, match=r"^notes\.mp4: not a video file"):
@@ -69,7 +69,7 @@ def test_of_what_is_no_video_nothing_is_kept(studio: Studio) -> None:
 
 
 @pytest.mark.parametrize("text", ["#EXTM3U\n/etc/passwd\n", "ffconcat version 1.0\nfile /etc/passwd\n"])
-def test_a_playlist_that_names_other_files_is_refused(text: str, studio: Studio) -> None:
+def test_a_playlist_that_names_other_files_is_refused(text: str, studio: UiService) -> None:
     name, part = studio.sources.begin_upload("me", "list.mp4")
     part.write_text(text)
     with pytest.raises(InputError, match="playlist"):

@@ -15,19 +15,19 @@ import pytest
 from PIL import Image
 from servers import h264_clip
 
-from scenivid.engine import loaded
+from scenivid.engine import model_cache
 from scenivid.pixels import Clip
 from scenivid.ui import stills as stills_module
 from scenivid.ui.choices import Choices
-from scenivid.ui.place import Place
-from scenivid.ui.sources import Source, Sources
-from scenivid.ui.stills import Still, Stills, poster
+from scenivid.ui.sources import SourceFile, Sources
+from scenivid.ui.stills import Still, StillRenderer, poster
+from scenivid.ui.storage import Storage
 
 
 @pytest.fixture
-def source(tmp_path: Path) -> Source:
+def source(tmp_path: Path) -> SourceFile:
     h264_clip(tmp_path / "in.mp4", frames=30)
-    return Sources(Place(tmp_path / "home"), (tmp_path,)).find("me", "in.mp4")
+    return Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", "in.mp4")
 
 
 def test_torch_is_told_that_its_threads_may_sleep_before_it_loads() -> None:
@@ -44,15 +44,15 @@ def test_torch_is_told_that_its_threads_may_sleep_before_it_loads() -> None:
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
-def test_a_style_is_loaded_once(source: Source, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_style_is_loaded_once(source: SourceFile, monkeypatch: pytest.MonkeyPatch) -> None:
     made: list[object] = []
-    once = loaded.Loaded._once
+    once = model_cache.ModelCache._once
 
-    def counted(self: loaded.Loaded, key: tuple[object, ...], make: object) -> object:
+    def counted(self: model_cache.ModelCache, key: tuple[object, ...], make: object) -> object:
         return once(self, key, lambda: made.append(key) or make())  # type: ignore
 
-    monkeypatch.setattr(loaded.Loaded, "_once", counted)
-    stills = Stills("cpu")
+    monkeypatch.setattr(model_cache.ModelCache, "_once", counted)
+    stills = StillRenderer("cpu")
     stills.warm_up()
     known = len(made)
     for at in (0.2, 0.4, 0.8):
@@ -60,8 +60,8 @@ def test_a_style_is_loaded_once(source: Source, monkeypatch: pytest.MonkeyPatch)
     assert known > 0 and not [key for key in made[known:] if "aozora" in key]
 
 
-def test_thumbnails_let_larger_stills_go_first(source: Source, monkeypatch: pytest.MonkeyPatch) -> None:
-    stills, painted, begun, go_on = Stills("cpu"), [], threading.Event(), threading.Event()
+def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: pytest.MonkeyPatch) -> None:
+    stills, painted, begun, go_on = StillRenderer("cpu"), [], threading.Event(), threading.Event()
 
     def paint(clip: object, choices: Choices, *size: object) -> Still:
         painted.append(choices.strength)
@@ -90,8 +90,8 @@ def test_thumbnails_let_larger_stills_go_first(source: Source, monkeypatch: pyte
 
 def test_where_finer_strokes_are_asked_for_more_is_painted_than_shown(tmp_path: Path) -> None:
     h264_clip(tmp_path / "large.mp4", frames=1, size=(1920, 1080))
-    source = Sources(Place(tmp_path / "home"), (tmp_path,)).find("me", "large.mp4")
-    stills = Stills("cpu")
+    source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", "large.mp4")
+    stills = StillRenderer("cpu")
     for paint in ("auto", 1080):
         still = stills.still("me", source, 0.0, Choices(style="none", paint=paint))
         assert (still.width, still.height) == (1280, 720)
@@ -100,7 +100,7 @@ def test_where_finer_strokes_are_asked_for_more_is_painted_than_shown(tmp_path: 
 
 
 def test_the_time_of_a_frame_leaves_out_what_loads_its_style(
-    source: Source, monkeypatch: pytest.MonkeyPatch
+    source: SourceFile, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     times = iter([9.0, 0.5, 7.0])
 
@@ -111,21 +111,21 @@ def test_the_time_of_a_frame_leaves_out_what_loads_its_style(
     now = [0.0]
     monkeypatch.setattr(stills_module, "stylize_frame", paint)
     monkeypatch.setattr(stills_module.time, "perf_counter", lambda: now[0])
-    stills = Stills("cpu")
+    stills = StillRenderer("cpu")
     for _ in range(2):
         assert stills.frame_s(source, Choices()) == (0.5, (96, 160))
 
 
 def test_pictures_have_square_pixels(tmp_path: Path) -> None:
     clip = h264_clip(tmp_path / "in.mp4", frames=2, aspect=Fraction(4, 3))
-    source = Sources(Place(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
-    still = Stills("cpu").still("me", source, 0.0, Choices(style="none"))
+    source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
+    still = StillRenderer("cpu").still("me", source, 0.0, Choices(style="none"))
     for picture in (still.before, still.after, poster(clip)):
         assert Image.open(io.BytesIO(picture)).size == (213, 96)
 
 
 def test_where_no_time_is_asked_for_a_film_shows_something(tmp_path: Path) -> None:
     clip = h264_clip(tmp_path / "in.mp4", frames=24, black=8)
-    source = Sources(Place(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
+    source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
     assert 0.25 < source.as_json()["poster"] < 0.5
     assert np.asarray(Image.open(io.BytesIO(poster(clip)))).std() > 30

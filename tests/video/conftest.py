@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from types import TracebackType
 
 import pytest
-from shelf import Shelf
+from clip_cache import Shelf
 
 from scenivid.video.reading import decord_reader
 

@@ -13,8 +13,8 @@ from av.container import InputContainer
 from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
+from clip_cache import Shelf
 from make_clips import Fingerprint
-from shelf import Shelf
 
 from scenivid.video import describe as first
 from scenivid.video.container import open_container, video_stream

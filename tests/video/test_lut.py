@@ -10,7 +10,7 @@ import numpy.typing as npt
 import pytest
 
 from scenivid.errors import InputError
-from scenivid.pixels import Clip, Depth, of_depth
+from scenivid.pixels import Clip, Depth, convert_depth
 from scenivid.video.lut import Lut
 
 COLOURS = np.array([[200, 120, 60], [0, 0, 0], [255, 255, 255], [17, 90, 231]], np.uint8)
@@ -24,7 +24,7 @@ SQUARED = np.stack([(COLOURS[:, 0] / 255) ** 2 * 255, COLOURS[:, 1], COLOURS[:, 
 def through(path: Path, text: str | bytes, depth: Depth = np.uint8) -> npt.NDArray[np.float64]:
     """`COLOURS` through a table, in 255ths."""
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
-    made = Lut(path)(Clip(of_depth(COLOURS.T[None, :, None, :], depth), (Fraction(0),))).array
+    made = Lut(path)(Clip(convert_depth(COLOURS.T[None, :, None, :], depth), (Fraction(0),))).array
     assert made.dtype == depth
     return made[0, :, 0].T * (255 / np.iinfo(depth).max)
 

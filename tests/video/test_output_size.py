@@ -17,9 +17,9 @@ from scenivid.cli import main
 from scenivid.engine import StylizeSettings, output_size, session, stylize
 from scenivid.engine.output_size import output_shape
 from scenivid.errors import ConfigError
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 from scenivid.video.open import open_video
-from scenivid.video.size import Shape
+from scenivid.video.size import FrameShape
 from scenivid.video.writing.encoding import encoders
 
 WIDE = Fraction(4, 3)
@@ -49,13 +49,13 @@ def _read(path):
     ],
 )
 def test_sizes_keep_the_aspect_ratio_and_are_even(size, source, expected):
-    assert output_shape(StylizeSettings(size=size), Shape(*source)) == Shape(*expected)
+    assert output_shape(StylizeSettings(size=size), FrameShape(*source)) == FrameShape(*expected)
 
 
 def test_a_draft_reduces_only_large_video_without_a_size():
-    draft, large = StylizeSettings(quality="draft"), Shape(1080, 1920)
-    assert output_shape(draft, large) == Shape(540, 960)
-    assert output_shape(draft, Shape(640, 360)) == Shape(640, 360)
+    draft, large = StylizeSettings(quality="draft"), FrameShape(1080, 1920)
+    assert output_shape(draft, large) == FrameShape(540, 960)
+    assert output_shape(draft, FrameShape(640, 360)) == FrameShape(640, 360)
     assert (
         output_shape(draft, large, image=True) == output_shape(replace(draft, size="source"), large) == large
     )
@@ -153,7 +153,7 @@ def test_arrays_are_resized_but_a_frame_stylizer_refuses():
 
 
 def test_resume_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(8, 4))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(8, 4))
     check_ways(make_film(tmp_path / "in.mp4", shots=4), StylizeSettings("none", size="70%"))
 
 
@@ -166,7 +166,7 @@ def test_the_summary_says_that_a_draft_is_smaller(clip, monkeypatch, capsys):
 
 
 def test_large_frames_in_slices_give_the_same_bytes_in_any_number_of_runs(tmp_path, monkeypatch):
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: Pieces(8, 4))
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(8, 4))
     monkeypatch.setattr(encoders, "_LARGE", 0)
     film = make_film(tmp_path / "in.mp4", size=(96, 160), shots=4)
     check_ways(film, StylizeSettings("none"))

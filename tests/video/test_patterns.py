@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from scenivid.engine import StylizeSettings, stylize
-from scenivid.engine.fingerprint import state_of
+from scenivid.engine.fingerprint import stat_digest
 from scenivid.errors import InputError, OutputError
 from scenivid.video.open import open_video, probe
 
@@ -70,11 +70,11 @@ def test_no_frame_is_ever_replaced_by_its_result(frames: Path) -> None:
 
 
 def test_the_state_of_a_pattern_is_that_of_its_frames(frames: Path) -> None:
-    before = state_of(frames / "%04d.png")
+    before = stat_digest(frames / "%04d.png")
     os.utime(frames / "poster.png", (1, 1))
-    assert state_of(frames / "%04d.png") == before
+    assert stat_digest(frames / "%04d.png") == before
     os.utime(frames / "0002.png", (1, 1))
-    assert state_of(frames / "%04d.png") != before
+    assert stat_digest(frames / "%04d.png") != before
 
 
 def test_a_pattern_without_frames_says_what_was_looked_for(frames: Path) -> None:

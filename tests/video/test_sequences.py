@@ -10,10 +10,10 @@ from PIL import Image
 
 import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
-from scenivid.engine.prestylized.film import steady_film
+from scenivid.engine.prestylized.deflicker import deflicker_video
 from scenivid.errors import InputError
-from scenivid.video.patterns import matching
-from scenivid.video.sequences import one_sequence
+from scenivid.video.patterns import match_pattern
+from scenivid.video.sequences import select_sequence
 
 PLAIN = scenivid.StylizeSettings(style="none")
 
@@ -44,9 +44,9 @@ def _folder(path, names):
 def test_several_sequences_are_refused_with_a_pattern_for_each(forms):
     names = _names(*forms)
     with pytest.raises(InputError, match=f"holds {len(forms)} image sequences") as refused:
-        one_sequence(Path("frames"), names)
+        select_sequence(Path("frames"), names)
     patterns = re.findall(r"(\S+) \(8 images\)", str(refused.value))
-    assert [matching(Path(pattern), names) for pattern in patterns] == [_names(form) for form in forms]
+    assert [match_pattern(Path(pattern), names) for pattern in patterns] == [_names(form) for form in forms]
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_several_sequences_are_refused_with_a_pattern_for_each(forms):
     ],
 )
 def test_one_sequence_stays_whole_however_it_is_named(names):
-    assert one_sequence(Path("frames"), names) == names
+    assert select_sequence(Path("frames"), names) == names
 
 
 def test_stray_images_are_omitted_with_a_note(tmp_path):
@@ -78,8 +78,8 @@ def test_stylize_steady_and_batch_name_both_sequences(tmp_path, caplog):
         scenivid.stylize(mixed, tmp_path / "out.mp4", PLAIN)
     assert scenivid.stylize(mixed / "%04d.png", tmp_path / "one.mp4", PLAIN).frames == 3
     with pytest.raises(InputError, match=both):
-        steady_film(tmp_path / "one.mp4", mixed, tmp_path / "out.mp4")
-    assert steady_film(tmp_path / "one.mp4", mixed / "%04d.png", tmp_path / "out.mp4").frames == 3
+        deflicker_video(tmp_path / "one.mp4", mixed, tmp_path / "out.mp4")
+    assert deflicker_video(tmp_path / "one.mp4", mixed / "%04d.png", tmp_path / "out.mp4").frames == 3
     (result,) = run_jobs(find_jobs(tmp_path / "in", tmp_path / "frames", PLAIN, "frames"))
     assert result.status == "failed" and re.search(both, result.message)
     with caplog.at_level(logging.INFO, "scenivid"):

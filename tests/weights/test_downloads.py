@@ -13,9 +13,9 @@ import torch
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
-from scenivid.weights import published
-from scenivid.weights.network import mirrored
-from scenivid.weights.published import Published, fetch_published, load_published, retrieve
+from scenivid.weights import download
+from scenivid.weights.connection import mirror_url
+from scenivid.weights.download import PublishedWeights, fetch_published, load_published, retrieve
 
 CONTENT = bytes(range(256)) * 400
 SHA256 = hashlib.sha256(CONTENT).hexdigest()
@@ -65,11 +65,11 @@ def server() -> Iterator[Server]:
 
 
 @pytest.fixture
-def weights(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Published:
+def weights(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> PublishedWeights:
     """A published file on that server, and an empty cache."""
     monkeypatch.setattr(torch.hub, "_hub_dir", str(tmp_path))
-    published.reachable.cache_clear()
-    return Published("toy", f"http://127.0.0.1:{server.server_address[1]}/toy.bin", "toy.bin", SHA256)
+    download.reachable.cache_clear()
+    return PublishedWeights("toy", f"http://127.0.0.1:{server.server_address[1]}/toy.bin", "toy.bin", SHA256)
 
 
 def _read(path: Path) -> bytes:
@@ -79,7 +79,9 @@ def _read(path: Path) -> bytes:
     return data
 
 
-def test_a_file_is_fetched_once_and_leaves_nothing_beside_it(weights: Published, server: Server) -> None:
+def test_a_file_is_fetched_once_and_leaves_nothing_beside_it(
+    weights: PublishedWeights, server: Server
+) -> None:
     for _ in range(2):
         assert fetch_published(weights).read_bytes() == CONTENT
     assert server.asked == 1
@@ -97,7 +99,7 @@ def test_a_file_is_fetched_once_and_leaves_nothing_beside_it(weights: Published,
     ids=["another file", "cut short", "empty", "a length that is none"],
 )
 def test_what_is_not_the_file_is_never_kept(
-    weights: Published, server: Server, answer: bytes, announced: int | None, says: str
+    weights: PublishedWeights, server: Server, answer: bytes, announced: int | None, says: str
 ) -> None:
     server.answer, server.announced = answer, announced
     if announced == -5:
@@ -109,13 +111,13 @@ def test_what_is_not_the_file_is_never_kept(
     assert fetch_published(weights).read_bytes() == CONTENT
 
 
-def test_more_than_the_largest_size_is_given_up(weights: Published, tmp_path: Path) -> None:
+def test_more_than_the_largest_size_is_given_up(weights: PublishedWeights, tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="more than 1000 bytes"):
         retrieve(weights.url, tmp_path / "x", largest=1000)
     assert not list(tmp_path.glob("*x*"))
 
 
-def test_a_damaged_file_in_the_cache_is_fetched_again(weights: Published, server: Server) -> None:
+def test_a_damaged_file_in_the_cache_is_fetched_again(weights: PublishedWeights, server: Server) -> None:
     weights.path.parent.mkdir()
     weights.path.write_bytes(CONTENT[:100])
     assert load_published(weights, _read) == (weights.path, CONTENT)
@@ -123,7 +125,7 @@ def test_a_damaged_file_in_the_cache_is_fetched_again(weights: Published, server
 
 
 def test_a_file_as_published_that_can_not_be_loaded_is_not_fetched_again(
-    weights: Published, server: Server
+    weights: PublishedWeights, server: Server
 ) -> None:
     def refuse(path: Path) -> None:
         raise CheckpointError("another network")
@@ -133,7 +135,9 @@ def test_a_file_as_published_that_can_not_be_loaded_is_not_fetched_again(
     assert server.asked == 1
 
 
-def test_the_users_own_file_and_the_cache_offline_are_left_alone(weights: Published, server: Server) -> None:
+def test_the_users_own_file_and_the_cache_offline_are_left_alone(
+    weights: PublishedWeights, server: Server
+) -> None:
     weights.path.parent.mkdir()
     weights.path.write_bytes(b"damaged")
     own = weights.path.with_name("own.bin")
@@ -145,39 +149,39 @@ def test_the_users_own_file_and_the_cache_offline_are_left_alone(weights: Publis
 
 
 def test_a_folder_is_fetched_file_by_file_and_only_what_is_missing(
-    weights: Published, server: Server
+    weights: PublishedWeights, server: Server
 ) -> None:
     url = weights.url.replace("toy.bin", "repo")
-    folder = Published("folder", url, "folder", parts=("config.json", "a.safetensors|a.bin"))
+    folder = PublishedWeights("folder", url, "folder", parts=("config.json", "a.safetensors|a.bin"))
     folder.path.mkdir(parents=True)
     (folder.path / "config.json").write_bytes(b"by hand")
-    assert not folder.here and fetch_published(folder) == folder.path and folder.here
+    assert not folder.is_cached and fetch_published(folder) == folder.path and folder.is_cached
     assert (folder.path / "a.safetensors").read_bytes() == CONTENT and server.asked == 1
     assert (folder.path / "config.json").read_bytes() == b"by hand"
     assert fetch_published(folder) == folder.path and server.asked == 1
 
 
 def test_another_file_is_taken_only_where_the_publisher_lacks_the_first(
-    weights: Published, server: Server
+    weights: PublishedWeights, server: Server
 ) -> None:
     url = weights.url.replace("toy.bin", "repo")
-    folder = Published("folder", url, "folder", parts=("a.safetensors|a.bin",))
+    folder = PublishedWeights("folder", url, "folder", parts=("a.safetensors|a.bin",))
     server.refusals = {"a.safetensors": 503}
     with pytest.raises(CheckpointError, match="503"):
         fetch_published(folder)
-    assert not folder.here and server.asked == 1
+    assert not folder.is_cached and server.asked == 1
     server.refusals = {"a.safetensors": 404}
     assert [path.name for path in fetch_published(folder).iterdir()] == ["a.bin"]
 
 
 def test_all_that_is_missing_is_told_at_once(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monkeypatch.setattr(published, "reachable", lambda host: False)
-    wanted = [Published(name, f"https://nowhere/{name}", name) for name in ("one", "two")]
+    monkeypatch.setattr(download, "reachable", lambda host: False)
+    wanted = [PublishedWeights(name, f"https://nowhere/{name}", name) for name in ("one", "two")]
     with pytest.raises(CheckpointError, match=r"one.*put it at.*two.*put it at"):
-        published.fetch_all(wanted)
+        download.fetch_all(wanted)
 
 
-def test_two_that_want_the_same_file_fetch_it_once(weights: Published, server: Server) -> None:
+def test_two_that_want_the_same_file_fetch_it_once(weights: PublishedWeights, server: Server) -> None:
     """flock is between open files, so threads stand for processes here."""
     found: list[bytes] = []
     threads = [
@@ -202,7 +206,7 @@ def test_a_lock_is_held_by_one_and_goes_with_its_holder(tmp_path: Path) -> None:
 
 
 def test_offline_means_that_nobody_is_asked(
-    weights: Published, server: Server, monkeypatch: pytest.MonkeyPatch
+    weights: PublishedWeights, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     with pytest.raises(CheckpointError, match=r"HF_HUB_OFFLINE is set; download .* elsewhere"):
@@ -215,7 +219,7 @@ def test_offline_means_that_nobody_is_asked(
 def test_a_mirror_stands_for_the_hub_and_for_nothing_else(monkeypatch: pytest.MonkeyPatch) -> None:
     hub, other = "https://huggingface.co/a/b/resolve/main/c.bin", "https://example.org/c.bin"
     monkeypatch.delenv("HF_ENDPOINT", raising=False)
-    assert mirrored(hub) == hub
+    assert mirror_url(hub) == hub
     monkeypatch.setenv("HF_ENDPOINT", "https://mirror.example/hf/")
-    assert mirrored(hub) == "https://mirror.example/hf/a/b/resolve/main/c.bin"
-    assert mirrored(other) == other
+    assert mirror_url(hub) == "https://mirror.example/hf/a/b/resolve/main/c.bin"
+    assert mirror_url(other) == other

@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.evaluation.warping import PairFlow, field, pair_flow, warp_error
+from scenivid.evaluation.warping import PairFlow, pair_flow, to_flow, warp_error
 
 FlowFunction = Callable[[Any, Any], Any]
 """`flow(first, second)` as a `FlowEstimator` has it: from images like those given to [N, 2, H, W]."""
@@ -23,7 +23,9 @@ def motion_of(source: Any, flow: FlowFunction) -> list[PairFlow]:
         source: an array, or a tensor on the CPU: what `flow` takes.
     """
     frames = [source[t : t + 1] for t in range(len(source))]
-    return [pair_flow(field(flow(now, after)), field(flow(after, now))) for now, after in pairwise(frames)]
+    return [
+        pair_flow(to_flow(flow(now, after)), to_flow(flow(after, now))) for now, after in pairwise(frames)
+    ]
 
 
 def e_warp(styled: Any, motion: Sequence[PairFlow]) -> float:

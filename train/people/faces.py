@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import View, inverted, mapped
+from scenivid.effects.people.geometry import View, invert, map_points
 from scenivid.effects.people.landmarks import detect, with_eyes
 from scenivid.effects.people.tracking import settle
 from scenivid.imaging import colour
@@ -46,11 +46,11 @@ def find_face(rgb: np.ndarray) -> Face | None:
 
 def head_coordinates(face: Face, size: tuple[int, ...]) -> tuple[np.ndarray, np.ndarray]:
     """The x and y of each pixel in head coordinates."""
-    points = mapped(inverted(face.matrix), np.indices(size[:2])[::-1].transpose(1, 2, 0))
+    points = map_points(invert(face.matrix), np.indices(size[:2])[::-1].transpose(1, 2, 0))
     return points[..., 0], points[..., 1]
 
 
 def zone(face: Face, outline: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     """The pixels inside a polygon that is given in head coordinates."""
-    points = np.rint(mapped(face.matrix, outline) * 16).astype(np.int32)
+    points = np.rint(map_points(face.matrix, outline) * 16).astype(np.int32)
     return cv2.fillPoly(np.zeros(size[:2], np.uint8), [points], 1, shift=4) > 0

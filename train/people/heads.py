@@ -24,7 +24,7 @@ from people.faces import canvas_of, find_face, head_coordinates, zone
 from people.labels import FACIAL_HAIR, GLASSES, HAIR, SKIN, read_label, read_rgb, target_of, write
 from people.variants import with_glasses
 from scenivid.effects.people.face import CHEEKS, LIP_BOTTOM, LIP_TOP, Face
-from scenivid.effects.people.geometry import View, chained, inverted, mapped, warped
+from scenivid.effects.people.geometry import View, compose, invert, map_points, warp_affine
 from scenivid.perception.dino import PATCH, DinoEncoder, load_dino
 
 _NUMBERS = np.uint8([0, HAIR, SKIN, labels.CLOTHES, labels.HAT, GLASSES])
@@ -55,19 +55,19 @@ class Portrait:
     def to_patches(self) -> np.ndarray:
         """Affine map from the image to the grid of patches."""
         shift = 0.5 / PATCH - 0.5
-        return chained(
-            np.array([[1 / PATCH, 0, shift], [0, 1 / PATCH, shift]]), inverted(view_of(self.face).matrix)
+        return compose(
+            np.array([[1 / PATCH, 0, shift], [0, 1 / PATCH, shift]]), invert(view_of(self.face).matrix)
         )
 
     def at(self, landmarks: list[int]) -> np.ndarray:
         """The features nearest to mesh points, [n, 384]."""
-        x, y = np.rint(mapped(self.to_patches, self.face.points[landmarks, :2])).clip(0, 16).astype(int).T
+        x, y = np.rint(map_points(self.to_patches, self.face.points[landmarks, :2])).clip(0, 16).astype(int).T
         return self.features[y, x]
 
 
 def view_of(face: Face) -> View:
     """The square from the brows to below a long beard."""
-    centre = mapped(face.matrix, [face.outline[:, 0].mean(), 1.1])
+    centre = map_points(face.matrix, [face.outline[:, 0].mean(), 1.1])
     return View.square(centre, 4 * face.unit, _SIDE, face.roll)
 
 
@@ -122,7 +122,7 @@ def fit_probes(portraits: dict[str, Portrait], folder: Path) -> tuple[np.ndarray
         if _SHAVEN.match(name):
             beardless += [one.features[::2, ::2].reshape(-1, 384), *[one.at(_CHIN + _UPPER_LIP)] * 2]
         elif _BEARDED.match(name):
-            label = warped(read_label(folder / f"{name}.jpg"), inverted(one.to_patches), (17, 17))
+            label = warp_affine(read_label(folder / f"{name}.jpg"), invert(one.to_patches), (17, 17))
             beardless.append(one.features[(label == 0) | (label == 3)][::3])
     bearded = examples(_BEARDED, _CHIN + _UPPER_LIP) + examples(_MOUSTACHED, _UPPER_LIP)
     return fit_probe(bearded, beardless, 0.03), fit_probe(
@@ -134,7 +134,7 @@ def label_facial_hair(rgb: np.ndarray, label: np.ndarray, portrait: Portrait, pr
     """Mark facial hair in `label`. The probe places it, and the portrait's own colours give its border."""
     face = portrait.face
     x, y = head_coordinates(face, label.shape)
-    logits = warped(portrait.features @ probe[:-1] + probe[-1], portrait.to_patches, label.shape)
+    logits = warp_affine(portrait.features @ probe[:-1] + probe[-1], portrait.to_patches, label.shape)
     lips = zone(face, face.mesh[LIP_TOP + LIP_BOTTOM[::-1]], label.shape)
     oval = zone(face, face.outline, label.shape)
     possible = (y > face.mesh[2, 1] - 0.03 - 0.45 * abs(x - face.mesh[2, 0]).clip(0, 1.3) ** 2) & (y < 3.1)

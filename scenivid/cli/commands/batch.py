@@ -14,29 +14,29 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
-from scenivid.cli.headings import FILMS
+from scenivid.cli.headings import VIDEO_HEADINGS
 from scenivid.cli.options import progress_options, stylize_options
-from scenivid.cli.parameters import Name, Number
-from scenivid.cli.progress import crowded, metered
-from scenivid.cli.stopping import keeping
-from scenivid.cli.workers import crew_options, workers_for
-from scenivid.errors import counted
+from scenivid.cli.parameters import FiniteRange, NonEmptyPath
+from scenivid.cli.progress import parallel_meter, progress_meter
+from scenivid.cli.stopping import resume_hint
+from scenivid.cli.workers import open_pool, worker_options
+from scenivid.errors import count_noun
 
 if TYPE_CHECKING:
     from scenivid.batch.jobs import Job, Result
-    from scenivid.batch.sources import PassedOver
-    from scenivid.progress import Crowd, Meter
+    from scenivid.batch.sources import SkippedPath
+    from scenivid.progress import Meter, ParallelMeter
 
 EXAMPLES = ("scenivid batch examples/ stylized/ --style none",)
 _COMMON = "style strength ink sky faces consistency as quality crf workers shard overwrite"
 _COLOURS = {"done": "green", "skipped": "yellow", "failed": "red"}
-_ALIKE = 20
+_MAX_SIMILAR_ROWS = 20
 """Files with the same outcome that get a line each; more share one."""
 
 
-@click.command("batch", cls=Command, examples=EXAMPLES, headings=FILMS, common=_COMMON)
-@click.argument("source", metavar="IN_DIR", type=Name())
-@click.argument("output", metavar="OUT_DIR", type=Name())
+@click.command("batch", cls=Command, examples=EXAMPLES, headings=VIDEO_HEADINGS, common=_COMMON)
+@click.argument("source", metavar="IN_DIR", type=NonEmptyPath())
+@click.argument("output", metavar="OUT_DIR", type=NonEmptyPath())
 @click.option(
     "--as",
     "kind",
@@ -47,13 +47,13 @@ _ALIKE = 20
     " chooses frames if they are numbered, have one size and the folder holds no video.",
 )
 @stylize_options
-@crew_options
+@worker_options
 @click.option(
     "--shard",
     metavar="I/N",
     help="Run as shard I of N. The shards may run on any machines that share both folders.",
 )
-@click.option("--claim-expires", type=Number(1), default=60, hidden=True)
+@click.option("--claim-expires", type=FiniteRange(1), default=60, hidden=True)
 @progress_options
 @click.pass_context
 def command(
@@ -74,46 +74,50 @@ def command(
     Files that are already done are skipped, so repeating the command resumes an interrupted batch. If a file
     fails, the others are still processed and the exit status is 1.
     """
-    from scenivid.batch.jobs import find_jobs, make_room, run_jobs
+    from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs
     from scenivid.batch.shards import Claims, Shard, run_shard
 
     settings = settings_from(options)
-    passed_over: list[PassedOver] = []
+    passed_over: list[SkippedPath] = []
     if settings.quality == "draft" and settings.size is None:
         terminal.say("a draft video is at most 540p unless you pass --size")
     jobs = find_jobs(source, output, settings, kind, passed_over)
     share = None if shard is None else Shard.parse(shard)
     if share is not None and settings.overwrite:
         raise click.UsageError("--shard can't be combined with --overwrite: empty the output folder first")
-    make_room(output)
+    prepare_output_folder(output)
     claims = Claims(claim_expires)
     results: list[Result] = []
 
     def kept() -> str:
         finished = (
-            f"{sum(one.status != 'failed' for one in results)} of {counted(len(jobs), 'source')} finished"
+            f"{sum(one.status != 'failed' for one in results)} of {count_noun(len(jobs), 'source')} finished"
         )
         return finished if settings.overwrite else f"{finished}; run the same command to process the rest"
 
     try:
-        with keeping(kept), ExitStack() as opened:
+        with resume_hint(kept), ExitStack() as opened:
             sources = [job.source for job in jobs]
-            pool = opened.enter_context(workers_for(workers, ray, settings.device, sources, output))
-            display: _OneByOne | _SideBySide
+            pool = opened.enter_context(open_pool(workers, ray, settings.device, sources, output))
+            display: _SerialDisplay | _ParallelDisplay
             ran: Iterator[Result]
             if pool is not None:
-                from scenivid.batch.together import run_together
+                from scenivid.batch.parallel import run_on_pool
 
-                display = crowd = _SideBySide(opened.enter_context(crowded(len(jobs))), source, len(jobs))
+                display = crowd = _ParallelDisplay(
+                    opened.enter_context(parallel_meter(len(jobs))), source, len(jobs)
+                )
                 if share is None:
-                    ran = run_together(jobs, pool, crowd.begun, crowd.ended)
+                    ran = run_on_pool(jobs, pool, crowd.begun, crowd.ended)
                 else:
                     shared = share.order(jobs)
-                    ran = run_together(
-                        shared, pool, crowd.begun, crowd.ended, claims, take_up=True, pause_s=claims.pause_s
+                    ran = run_on_pool(
+                        shared, pool, crowd.begun, crowd.ended, claims, resume=True, poll_s=claims.poll_s
                     )
             else:
-                display = _OneByOne(opened.enter_context(metered(files=len(jobs))), source, len(jobs))
+                display = _SerialDisplay(
+                    opened.enter_context(progress_meter(files=len(jobs))), source, len(jobs)
+                )
                 if share is None:
                     ran = run_jobs(jobs, begun=display.begun)
                 else:
@@ -122,14 +126,14 @@ def command(
                 results.append(result)
                 display.over(result)
                 if result.status == "failed":
-                    terminal.fail(_named(result))
+                    terminal.fail(_error_text(result))
     finally:  # also after Ctrl-C: what is done is told
         _print_summary(results, len(jobs), passed_over, as_json)
     if any(result.status == "failed" for result in results):
         context.exit(1)
 
 
-class _OneByOne:
+class _SerialDisplay:
     """Tells of jobs that run one after the other."""
 
     def __init__(self, meter: Meter, root: Path, count: int) -> None:
@@ -137,7 +141,7 @@ class _OneByOne:
 
     def begun(self, index: int, job: Job) -> Callable[[int, int | None], None]:
         terminal.say(f"[{index + 1}/{self._count}] {job.source}", "begun")
-        return self._meter.begin(_shown(job.source, self._root), index + 1)
+        return self._meter.begin(_display_name(job.source, self._root), index + 1)
 
     def over(self, result: Result) -> None:
         if result.status == "failed":
@@ -146,25 +150,25 @@ class _OneByOne:
             self._meter.end()
 
 
-class _SideBySide:
+class _ParallelDisplay:
     """Tells of jobs that run at the same time."""
 
-    def __init__(self, crowd: Crowd, root: Path, count: int) -> None:
+    def __init__(self, crowd: ParallelMeter, root: Path, count: int) -> None:
         self._crowd, self._root, self._count = crowd, root, count
 
     def begun(self, index: int, job: Job) -> Callable[[int, int | None], None]:
         terminal.say(f"[{index + 1}/{self._count}] {job.source}", "begun")
-        return self._crowd.begin(_shown(job.source, self._root))
+        return self._crowd.begin(_display_name(job.source, self._root))
 
     def ended(self, index: int, job: Job, failed: bool) -> None:
-        self._crowd.end(_shown(job.source, self._root), failed)
+        self._crowd.end(_display_name(job.source, self._root), failed)
 
     def over(self, result: Result) -> None:
         """`ended` has told it."""
 
 
-def _print_summary(results: list[Result], jobs: int, passed_over: list[PassedOver], as_json: bool) -> None:
-    rows = list(_rows(results))
+def _print_summary(results: list[Result], jobs: int, passed_over: list[SkippedPath], as_json: bool) -> None:
+    rows = list(_summary_rows(results))
     colours = [_COLOURS[status] for status, *_ in rows]
     terminal.table(("status", "source", "frames", "seconds", "remarks"), rows, colours, err=True)
     counts = Counter[str](result.status for result in results)
@@ -172,31 +176,31 @@ def _print_summary(results: list[Result], jobs: int, passed_over: list[PassedOve
     left = jobs - len(results)
     words = [f"{count} {status}" for status, count in totals.items()]
     words += [f"{left} not finished"] if left else []
-    terminal.say(f"{counted(jobs, 'source')}: {', '.join(words)}", "done")
+    terminal.say(f"{count_noun(jobs, 'source')}: {', '.join(words)}", "done")
     if as_json:
         others = [{"path": str(one.path), "why": one.why} for one in passed_over]
         summary = {**totals, "jobs": [result.as_json() for result in results], "passed_over": others}
         click.echo(json.dumps(summary))
 
 
-def _rows(results: list[Result]) -> Iterator[tuple[str, str, str, str, str]]:
+def _summary_rows(results: list[Result]) -> Iterator[tuple[str, str, str, str, str]]:
     """Of the table at the end, which must stay readable after thousands of files."""
     alike: dict[tuple[str, str], list[Result]] = {}
     for result in results:
         words = result.message.replace(str(result.source), "").replace(str(result.output), "")
         alike.setdefault((result.status, words), []).append(result)
     for group in alike.values():
-        for some in [group] if len(group) > _ALIKE else [[one] for one in group]:
+        for some in [group] if len(group) > _MAX_SIMILAR_ROWS else [[one] for one in group]:
             more = f" and {len(some) - 1} more" if len(some) > 1 else ""
             frames, seconds = sum(one.frames for one in some), sum(one.seconds for one in some)
             yield some[0].status, f"{some[0].source}{more}", str(frames), f"{seconds:.1f}", some[0].message
 
 
-def _named(result: Result) -> str:
+def _error_text(result: Result) -> str:
     """The message, with the source before it unless it names it anyway."""
     named = str(result.source) in result.message
     return result.message if named else f"{result.source}: {result.message}"
 
 
-def _shown(path: Path, root: Path) -> str:
+def _display_name(path: Path, root: Path) -> str:
     return path.name if path == root else str(path.relative_to(root))

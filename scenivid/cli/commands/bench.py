@@ -9,25 +9,25 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import MESSAGES
-from scenivid.cli.options import declared
-from scenivid.cli.parameters import Name
+from scenivid.cli.headings import LOGGING_HEADINGS
+from scenivid.cli.options import setting_option
+from scenivid.cli.parameters import NonEmptyPath
 from scenivid.machine import atomic
 
 _HEADINGS = {
     "Measurement": "quick repeats clip",
     "Settings": "style device precision engine paint",
     "Output": "plot",
-    **MESSAGES,
+    **LOGGING_HEADINGS,
 }
 
 
 @click.command("bench", cls=Command, examples=("scenivid bench --quick",), headings=_HEADINGS)
-@declared("style")
-@declared("device")
-@declared("precision")
-@declared("engine")
-@declared("paint")
+@setting_option("style")
+@setting_option("device")
+@setting_option("precision")
+@setting_option("engine")
+@setting_option("paint")
 @click.option("--quick", is_flag=True, help="Measure only a few frames at 640x360.")
 @click.option(
     "--repeats",
@@ -36,7 +36,7 @@ _HEADINGS = {
     show_default=True,
     help="Repeat each measurement and report the fastest.",
 )
-@click.option("--clip", type=Name(), metavar="FILE", help="Also measure the beginning of this video.")
+@click.option("--clip", type=NonEmptyPath(), metavar="FILE", help="Also measure the beginning of this video.")
 @click.option(
     "--plot",
     "plotted",
@@ -63,14 +63,14 @@ def command(
     from scenivid.engine.bench import bench, plot
     from scenivid.engine.settings import StylizeSettings
     from scenivid.machine.processor import Processor
-    from scenivid.progress import spoken
+    from scenivid.progress import describe_duration
 
     settings = StylizeSettings(
         style, device=device, precision=precision, engine=engine, paint=cast(Any, paint)
     )
     found = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
     if plotted is not None:
-        with atomic.whole(plotted) as part:
+        with atomic.atomic_write(plotted) as part:
             part.write_text(plot(found))
     if as_json:
         click.echo(json.dumps(found.as_json()))
@@ -82,7 +82,9 @@ def command(
     rows = []
     for stage in dict.fromkeys(timing.name for timing in found.timings):
         cells = {
-            t.size: f"{t.ms_per_frame:.1f} ({found.copies(t):.0f})" for t in found.timings if t.name == stage
+            t.size: f"{t.ms_per_frame:.1f} ({found.plane_copies(t):.0f})"
+            for t in found.timings
+            if t.name == stage
         }
         rows.append((stage, *(cells.get(size, "") for size in sizes)))
     terminal.table(("stage, CPU ms per frame (in copies of one float plane)", *sizes), rows)
@@ -91,7 +93,7 @@ def command(
     terminal.table(
         ("whole run", "CPU ms", "ms/MP", "x FFmpeg", "frames/s", "cores", "startup s", "peak MB"),
         [(name, f"{one.ms_per_frame:.0f}", f"{one.ms_per_frame / one.pixels * 1e6:.0f}",
-          f"{one.ratio:.1f}",
+          f"{one.ratio_to_ffmpeg:.1f}",
           f"{one.frames_per_s:.1f}", f"{one.cores_busy:.2f}", f"{one.start_s:.1f}", f"{one.peak_mb:.0f}")
          for name, one in runs],
     )  # fmt: skip
@@ -103,8 +105,8 @@ def command(
     about = dict(found.machine)
     terminal.out(str(Processor(about.pop("processor"), about.pop("instructions"))))
     terminal.out(", ".join(f"{key} {value}" for key, value in about.items()))
-    usual = found.usual()
+    usual = found.reference_run()
     terminal.out(
-        f"a minute of {usual.size.partition('x')[2]}p footage takes about {spoken(usual.minute_s)} on this "
+        f"a minute of {usual.size.partition('x')[2]}p footage takes about {describe_duration(usual.minute_s)} on this "
         "machine"
     )

@@ -9,8 +9,8 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.options import declared, some_options
-from scenivid.cli.parameters import Name, Seconds
+from scenivid.cli.options import setting_option, shared_options
+from scenivid.cli.parameters import NonEmptyPath, Seconds
 
 
 @click.command(
@@ -21,9 +21,9 @@ from scenivid.cli.parameters import Name, Seconds
         "scenivid compare examples/clip.mp4 examples/clip.mp4 wipe.mp4 --wipe --duration 2",
     ),
 )
-@click.argument("first", metavar="A", type=Name())
-@click.argument("second", metavar="B", type=Name())
-@click.argument("output", metavar="OUT", type=Name())
+@click.argument("first", metavar="A", type=NonEmptyPath())
+@click.argument("second", metavar="B", type=NonEmptyPath())
+@click.argument("output", metavar="OUT", type=NonEmptyPath())
 @click.option("--stacked", is_flag=True, help="Place A above B.")
 @click.option("--wipe", is_flag=True, help="Show one image with a wipe that moves between A and B.")
 @click.option(
@@ -32,8 +32,8 @@ from scenivid.cli.parameters import Name, Seconds
     help="Crop to 4:5 for phones. Without --wipe, A is above B, or beside it if A is a portrait video.",
 )
 @click.option("--duration", type=Seconds(), help="Stop after this duration.")
-@declared("overwrite")
-@some_options("strip-location")
+@setting_option("overwrite")
+@shared_options("strip-location")
 def command(
     first: Path,
     second: Path,

@@ -10,12 +10,12 @@ import click
 import scenivid
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.parameters import Name
-from scenivid.machine.atomic import writing
+from scenivid.cli.parameters import NonEmptyPath
+from scenivid.machine.atomic import output_errors
 
 
 @click.command("demo", cls=Command, examples=("scenivid demo",))
-@click.argument("output", metavar="[FILE.mp4]", type=Name(), default="examples/clip.mp4")
+@click.argument("output", metavar="[FILE.mp4]", type=NonEmptyPath(), default="examples/clip.mp4")
 def command(output: Path) -> None:
     """Write the sample clip that the examples in --help use. Its default name is examples/clip.mp4.
 
@@ -26,7 +26,7 @@ def command(output: Path) -> None:
     if output.exists():
         terminal.say(f"{output} already exists, so the sample clip was not written")
     else:
-        with writing(output):
+        with output_errors(output):
             output.parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(Path(scenivid.__file__).with_name("clip.mp4"), output)
     terminal.out(f"{output}; now try: scenivid stylize {output} out.mp4")

@@ -26,18 +26,18 @@ def command(context: click.Context, folders: tuple[Path, ...], thorough: bool) -
 
     Also lists temporary files that killed runs have left under each FOLDER (default: the current one).
     """
-    from scenivid.doctor import examine
+    from scenivid.doctor import run_checks
 
-    with terminal.working("importing every package") if thorough else nullcontext():
-        findings = list(examine(folders or (Path(),), thorough))
+    with terminal.spinner("importing every package") if thorough else nullcontext():
+        findings = list(run_checks(folders or (Path(),), thorough))
     terminal.table(
         ("", "what", "found"),
-        [(_mark(finding), finding.subject, finding.text) for finding in findings],
-        [_COLOURS[_mark(finding)] for finding in findings],
+        [(_status(finding), finding.subject, finding.text) for finding in findings],
+        [_COLOURS[_status(finding)] for finding in findings],
     )
-    if not all(finding.good for finding in findings):
+    if not all(finding.ok for finding in findings):
         context.exit(1)
 
 
-def _mark(finding: Finding) -> str:
-    return "missing" if finding.missing else "ok" if finding.good else "fix"
+def _status(finding: Finding) -> str:
+    return "missing" if finding.missing else "ok" if finding.ok else "fix"

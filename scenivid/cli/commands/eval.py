@@ -10,10 +10,10 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import MESSAGES
-from scenivid.cli.options import declared
+from scenivid.cli.headings import LOGGING_HEADINGS
+from scenivid.cli.options import setting_option
 from scenivid.cli.parameters import Seconds
-from scenivid.cli.progress import shown
+from scenivid.cli.progress import show_progress
 
 
 @click.group("eval")
@@ -30,7 +30,7 @@ _HEADINGS = {
     "Videos": "source styled per-frame start duration",
     "Measurement": "long-side flow flow-weights device",
     "Output": "report",
-    **MESSAGES,
+    **LOGGING_HEADINGS,
 }
 
 
@@ -54,11 +54,11 @@ _HEADINGS = {
     show_default=True,
     help="Optical flow method used for the measurement.",
 )
-@declared("flow_weights")
+@setting_option("flow_weights")
 @click.option("--start", type=Seconds(), help="The --start that was given to stylize.")
 @click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
 @click.option("--long-side", type=click.IntRange(64), help="Downscale frames to this size before measuring.")
-@declared("device")
+@setting_option("device")
 @click.option(
     "--report", type=click.Path(path_type=Path), help="Write an HTML report with plots into this folder."
 )
@@ -79,7 +79,7 @@ def flicker(
     """Measure the flicker of a stylized video, with fidelity metrics that expose blur or frozen frames."""
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
     from scenivid.evaluation.report import write_report
-    from scenivid.evaluation.verdict import verdict
+    from scenivid.evaluation.summary import describe_flicker
 
     settings = FlickerSettings(
         flow=flow,
@@ -89,9 +89,9 @@ def flicker(
         long_side=long_side,
         device=device,
     )
-    with shown("measuring") as tell:
+    with show_progress("measuring") as tell:
         measured = evaluate_flicker(source, styled, per_frame, settings, tell)
-    terminal.say(verdict(measured), "verdict")
+    terminal.say(describe_flicker(measured), "verdict")
     shown_rows = replace(measured, rows=tuple(row for row in measured.rows if row.measured))
     terminal.table(("metric", "source", "per-frame", "output", "better"), shown_rows.table(), err=True)
     for line in measured.omissions():
@@ -121,13 +121,13 @@ def flicker(
     type=click.Path(path_type=Path),
     help="Folder of the originals, with the same names.",
 )
-@declared("device")
+@setting_option("device")
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def images(generated: Path, style: Path, content: Path, device: str, as_json: bool) -> None:
     """Measure how close stylized images are to a reference style, and how much content they preserve."""
     from scenivid.evaluation.images import ImagesSettings, evaluate_images
 
-    with shown("measuring", "images") as tell:
+    with show_progress("measuring", "images") as tell:
         measured = evaluate_images(generated, style, content, ImagesSettings(device=device), tell)
     terminal.table(("metric", "generated", "content", "better"), measured.table(), err=True)
     for warning in measured.warnings:

@@ -10,10 +10,10 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.options import declared, progress_options
-from scenivid.cli.parameters import Count, Name, Seconds
-from scenivid.cli.progress import shown
-from scenivid.errors import counted
+from scenivid.cli.options import progress_options, setting_option
+from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
+from scenivid.cli.progress import show_progress
+from scenivid.errors import count_noun
 
 EXAMPLES = (
     "scenivid frame examples/clip.mp4 --at 0:00.5 frame.png",
@@ -22,8 +22,8 @@ EXAMPLES = (
 
 
 @click.command("frame", cls=Command, examples=EXAMPLES)
-@click.argument("source", metavar="INPUT", type=Name())
-@click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=Name())
+@click.argument("source", metavar="INPUT", type=NonEmptyPath())
+@click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=NonEmptyPath())
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")
 @click.option(
     "--suggest",
@@ -33,13 +33,13 @@ EXAMPLES = (
 )
 @click.option(
     "--paint",
-    type=Count("auto", "full"),
+    type=CountOrWord("auto", "full"),
     default="auto",
     show_default=True,
     help="Shorter side of the exported frame in pixels; auto is at most 540.",
 )
-@click.option("--lut", type=Name(), metavar="FILE.cube", help="Apply this LUT first, as in stylize.")
-@declared("overwrite")
+@click.option("--lut", type=NonEmptyPath(), metavar="FILE.cube", help="Apply this LUT first, as in stylize.")
+@setting_option("overwrite")
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 @progress_options
 def command(
@@ -67,13 +67,13 @@ def command(
         path, seen = save_frame(source, at or Fraction(0), output, look)
         rows = [(path, seen.time)]
     else:
-        with shown(source.name) as tell:
+        with show_progress(source.name) as tell:
             found = suggested(source, suggest, output or Path(f"{source.stem}-frames"), look, tell)
         rows = list(zip(found.files, found.times, strict=True))
         used, shots = len(set(found.shots)), found.shot_count
         origin = f" from {used} of {shots} shots" if shots > 1 else ""
         terminal.say(
-            f"{counted(len(rows), 'frame')}{origin}, covering {100 * found.shown:.0f} % of the content"
+            f"{count_noun(len(rows), 'frame')}{origin}, covering {100 * found.shown:.0f} % of the content"
         )
     if as_json:
         click.echo(json.dumps({"frames": [{"file": str(path), "time": float(time)} for path, time in rows]}))

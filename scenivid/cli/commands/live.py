@@ -15,30 +15,30 @@ from scenivid.cli import terminal
 from scenivid.cli.browser import open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
-from scenivid.cli.headings import FILMS
-from scenivid.cli.options import declared, some_options
-from scenivid.cli.parameters import Number, Seconds
-from scenivid.errors import counted
-from scenivid.machine.names import as_stored
+from scenivid.cli.headings import VIDEO_HEADINGS
+from scenivid.cli.options import setting_option, shared_options
+from scenivid.cli.parameters import FiniteRange, Seconds
+from scenivid.errors import count_noun
+from scenivid.machine.filenames import resolve_unicode_form
 
 EXAMPLES = ("scenivid live examples/clip.mp4 --no-open",)
 
 
 _COMMON = "style strength ink sky faces only consistency rate size loop duration host port open"
-_HEADINGS = {"Viewer": "host port open", **FILMS}
+_HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 
 
 @click.command("live", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
 @click.argument("source", metavar="CAMERA|FILE|URL")
-@some_options(
+@shared_options(
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
     " engine paint key-frames max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
     " sky glow faces face-strength only mask"
 )
-@declared("quality", "draft")
+@setting_option("quality", "draft")
 @click.option(
     "--rate",
-    type=Number(1, 240),
+    type=FiniteRange(1, 240),
     default=15,
     show_default=True,
     help="Target frame rate, from which the frame size is chosen.",
@@ -78,13 +78,13 @@ def command(
 
     Frames are dropped when necessary to keep the latency low. Press Ctrl-C to stop.
     """
-    from scenivid.live.dials import Dials
+    from scenivid.live.controls import LiveControls
+    from scenivid.live.loop import LiveSettings, Status, run_live
     from scenivid.live.server import LiveServer
-    from scenivid.live.sources import shown
-    from scenivid.live.watch import LiveSettings, Status, watch
+    from scenivid.live.sources import display_name
 
     settings = settings_from(options)
-    if (file := as_stored(Path(source))).exists():
+    if (file := resolve_unicode_form(Path(source))).exists():
         source = str(file)
     live = LiveSettings(rate, size, loop, None if duration is None else float(duration))
 
@@ -93,14 +93,14 @@ def command(
             f"{status.size}: {status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency", "size"
         )
 
-    dials = Dials(settings)
-    with LiveServer(shown(source), settings.style, host, port, dials) as server:
+    dials = LiveControls(settings)
+    with LiveServer(display_name(source), settings.style, host, port, dials) as server:
         terminal.say(f"streaming at {server.address}", "address")
         if opens and has_desktop():
             open_browser(server.address)
-        status = watch(source, settings, live, server, changed, dials=dials)
+        status = run_live(source, settings, live, server, changed, dials=dials)
     terminal.say(
-        f"{counted(status.shown, 'frame')} shown, {status.dropped} dropped, last {status.size} at "
+        f"{count_noun(status.shown, 'frame')} shown, {status.dropped} dropped, last {status.size} at "
         f"{status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency",
         "done",
     )

@@ -14,9 +14,9 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.options import declared
-from scenivid.cli.parameters import Name
-from scenivid.errors import counted
+from scenivid.cli.options import setting_option
+from scenivid.cli.parameters import NonEmptyPath
+from scenivid.errors import count_noun
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
 
 @click.command("probe", cls=Command, examples=("scenivid probe examples/clip.mp4",))
-@click.argument("file", type=Name())
-@declared("max_pixels")
+@click.argument("file", type=NonEmptyPath())
+@setting_option("max_pixels")
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def command(file: Path, max_pixels: int, as_json: bool) -> None:
     """Show the size, timing, colour properties and tracks of a video, an image or an image sequence."""
@@ -33,14 +33,14 @@ def command(file: Path, max_pixels: int, as_json: bool) -> None:
 
     info = probe(file, ReadSettings(max_pixels=max_pixels))
     if as_json:
-        values = {key: _plain(value) for key, value in asdict(info).items() if key not in _OF_RUNS}
+        values = {key: _to_json(value) for key, value in asdict(info).items() if key not in _INTERNAL_FIELDS}
         del values["color"]["kept"]
         click.echo(json.dumps(values))
     else:
         terminal.table(("property", "value"), _rows(info))
 
 
-_OF_RUNS = {"names", "profiles"}
+_INTERNAL_FIELDS = {"names", "profiles"}
 """Fields that only runs need: they aren't printed."""
 
 
@@ -49,7 +49,7 @@ def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
     from scenivid.video.side_data import SideData
 
     colour, aspect, sampling = info.color, info.sample_aspect, info.chroma
-    yield "file", _plain(info.path)
+    yield "file", _to_json(info.path)
     yield "format", info.codec if info.names else f"{info.codec} in {info.container}"
     yield "size", f"{info.width}x{info.height}"
     if aspect != 1:
@@ -80,19 +80,19 @@ def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
         language = f", {track.language}" if track.language else ""
         yield (
             "audio",
-            f"{track.codec}, {counted(track.channels, 'channel')}, {track.sample_rate_hz} Hz{language}",
+            f"{track.codec}, {count_noun(track.channels, 'channel')}, {track.sample_rate_hz} Hz{language}",
         )
     if info.subtitles:
-        yield "subtitles", counted(info.subtitles, "track")
+        yield "subtitles", count_noun(info.subtitles, "track")
 
 
-def _plain(value: Any) -> Any:
+def _to_json(value: Any) -> Any:
     if isinstance(value, Fraction):
         return value.numerator if value.denominator == 1 else round(float(value), 6)
     if isinstance(value, Path):
         return os.fsencode(value).decode(errors="backslashreplace")  # a name may be no UTF-8
     if isinstance(value, dict):
-        return {key: _plain(item) for key, item in value.items()}
+        return {key: _to_json(item) for key, item in value.items()}
     if isinstance(value, tuple | list):
-        return [_plain(item) for item in value]
+        return [_to_json(item) for item in value]
     return value

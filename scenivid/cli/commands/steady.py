@@ -9,23 +9,23 @@ from typing import Any
 import click
 
 from scenivid.cli.command import Command
-from scenivid.cli.film import make_film
-from scenivid.cli.headings import FILMS
-from scenivid.cli.options import declared, progress_options, some_options
-from scenivid.cli.parameters import Name, Rate
-from scenivid.cli.workers import crew_options
+from scenivid.cli.headings import VIDEO_HEADINGS
+from scenivid.cli.options import progress_options, setting_option, shared_options
+from scenivid.cli.parameters import FrameRate, NonEmptyPath
+from scenivid.cli.render import render_video
+from scenivid.cli.workers import worker_options
 
 EXAMPLES = ("scenivid steady examples/clip.mp4 examples/clip.mp4 out.mp4",)
 
 
 _COMMON = "consistency painted-fps finish unchecked start duration codec crf resume overwrite"
-_HEADINGS = {"Stylized input": "finish painted-fps unchecked", **FILMS}
+_HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 
 
 @click.command("steady", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
-@click.argument("source", metavar="SOURCE", type=Name())
-@click.argument("painted", metavar="PAINTED", type=Name())
-@click.argument("output", metavar="OUTPUT", type=Name())
+@click.argument("source", metavar="SOURCE", type=NonEmptyPath())
+@click.argument("painted", metavar="PAINTED", type=NonEmptyPath())
+@click.argument("output", metavar="OUTPUT", type=NonEmptyPath())
 @click.option(
     "--finish/--no-finish",
     default=True,
@@ -34,19 +34,19 @@ _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **FILMS}
 )
 @click.option(
     "--painted-fps",
-    type=Rate(),
+    type=FrameRate(),
     help="Override the frame rate of PAINTED. [default: inferred from its length]",
 )
 @click.option("--unchecked", is_flag=True, help="Skip the check that both videos show the same scene.")
-@some_options(
+@shared_options(
     "consistency flow flow-weights device hdr lut size codec crf preset pixel-format encoder decoder"
     " deinterlace fps max-pixels on-error strict overwrite strip-location resume serial json"
 )
-@crew_options
+@worker_options
 @progress_options
-@declared("start")
-@declared("duration")
-@declared("stream")
+@setting_option("start")
+@setting_option("duration")
+@setting_option("stream")
 def command(
     source: Path,
     painted: Path,
@@ -65,12 +65,12 @@ def command(
     the audio and timestamps of OUTPUT.
     """
     from scenivid.engine import StylizeSettings
-    from scenivid.engine.prestylized.film import settings_for
+    from scenivid.engine.prestylized.deflicker import deflicker_settings
 
     settings = StylizeSettings(
         **options,
         paint="auto" if finish else "full",
         painted_fps=painted_fps,
     )
-    settings = settings_for(source, painted, settings, checked=not unchecked)
-    make_film(source, output, settings, workers=workers, ray=ray, as_json=as_json)
+    settings = deflicker_settings(source, painted, settings, checked=not unchecked)
+    render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)

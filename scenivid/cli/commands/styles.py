@@ -14,14 +14,14 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import MESSAGES
-from scenivid.cli.options import chosen, declared, progress_options
-from scenivid.cli.parameters import Name, Number, Seconds
-from scenivid.cli.progress import shown
+from scenivid.cli.headings import LOGGING_HEADINGS
+from scenivid.cli.options import progress_options, setting_option, without_style_defaults
+from scenivid.cli.parameters import FiniteRange, NonEmptyPath, Seconds
+from scenivid.cli.progress import show_progress
 
 if TYPE_CHECKING:
     from scenivid.styles.card import ModelCard
-    from scenivid.styles.zoo import Entry
+    from scenivid.styles.zoo import StyleEntry
 
 
 @click.group("styles")
@@ -38,7 +38,7 @@ def command() -> None:
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 def list_(as_json: bool) -> None:
     """List the available styles."""
-    from scenivid.styles.places import earlier_editions
+    from scenivid.styles.paths import earlier_versions
     from scenivid.styles.zoo import entries
 
     found = entries()
@@ -49,20 +49,20 @@ def list_(as_json: bool) -> None:
             )
         )
         return
-    terminal.table(("name", "about"), [(entry.name, _about(entry)) for entry in found])
+    terminal.table(("name", "about"), [(entry.name, _description(entry)) for entry in found])
     versions: dict[str, list[str]] = {}
-    for name in earlier_editions():
+    for name in earlier_versions():
         versions.setdefault(name.rpartition("-")[0], []).append(name)
     terminal.out(
         "earlier model versions: " + ", ".join(f"{one[0]}..{one[-1][-1]}" for one in versions.values())
     )
 
 
-def _about(entry: Entry) -> str:
+def _description(entry: StyleEntry) -> str:
     """A style's description, with its place and licence unless it is built in."""
     if entry.place in ("embedded", "preset"):
         return entry.card.description
-    return f"{entry.card.description} ({entry.place}; {_briefly(entry.card)})".strip()
+    return f"{entry.card.description} ({entry.place}; {_short_licence(entry.card)})".strip()
 
 
 @command.command("show", cls=Command, examples=("scenivid styles show cel",))
@@ -86,11 +86,11 @@ def info(name: str, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps(_as_json(card)))
         return
-    rows = [(_LABELS.get(key, key), _told(getattr(card, key))) for key in _ASKED]
+    rows = [(_LABELS.get(key, key), _format_field(getattr(card, key))) for key in _CARD_FIELDS]
     terminal.table(("field", "value"), [row for row in rows if row[1]])
 
 
-_ASKED = (
+_CARD_FIELDS = (
     "name", "description", "licence", "commercial_use", "limits", "notes", "ink", "paint", "data", "recipe",
     "figures", "architecture",
 )  # fmt: skip
@@ -109,7 +109,7 @@ def _as_json(card: ModelCard) -> dict[str, Any]:
     return values
 
 
-def _briefly(card: ModelCard) -> str:
+def _short_licence(card: ModelCard) -> str:
     """A licence in a few words."""
     name = re.split(r" \(|[,;:]", card.licence)[0]
     return name if card.commercial_use else f"{name}, non-commercial"
@@ -119,7 +119,7 @@ def _as_text(value: object) -> str:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def _told(value: object) -> str:
+def _format_field(value: object) -> str:
     """A field of a card as lines."""
     if isinstance(value, bool):
         return "yes" if value else "no"
@@ -142,11 +142,11 @@ def import_(file: Path, name: str | None) -> None:
         name = install_style(file, name)
         terminal.out(f"{name}: installed; use it with --style {name}")
         return
-    from scenivid.styles.places import preset_of
-    from scenivid.styles.published import import_checkpoint
+    from scenivid.styles.install import import_checkpoint
+    from scenivid.styles.paths import resolve_style_file
 
     card = import_checkpoint(file, name)
-    if (hiding := preset_of(card.name)).base != card.name:
+    if (hiding := resolve_style_file(card.name)).base != card.name:
         terminal.say(f"{hiding.path} has the same name and takes precedence: delete it to use these weights")
     terminal.out(f"{card.name}: {card.licence}; use it with --style {card.name}")
 
@@ -158,14 +158,14 @@ def export(name: str, output: Path) -> None:
     """Export a style's network to ONNX, with dynamic sizes (multiples of 16 for the built-in styles)."""
     from scenivid.styles.onnx.export import export_onnx
 
-    with terminal.working(f"exporting {name}"):
+    with terminal.spinner(f"exporting {name}"):
         export_onnx(name, output)
     terminal.out(str(output))
 
 
 @command.command("sheet", cls=Command, examples=("scenivid styles sheet examples/clip.mp4 sheet.jpg",))
-@click.argument("source", metavar="IN", type=Name())
-@click.argument("output", metavar="OUT.jpg", type=Name())
+@click.argument("source", metavar="IN", type=NonEmptyPath())
+@click.argument("output", metavar="OUT.jpg", type=NonEmptyPath())
 @click.option(
     "--at",
     type=Seconds(),
@@ -179,13 +179,13 @@ def export(name: str, output: Path) -> None:
     metavar="NAME|FILE",
     help="Style to show; repeatable. [default: all installed styles]",
 )
-@declared("strength")
-@declared("ink")
+@setting_option("strength")
+@setting_option("ink")
 @click.option("--width", type=click.IntRange(16), default=480, show_default=True, help="Width of each image.")
 @click.option("--columns", type=click.IntRange(1), help="Images per row. [default: automatic]")
 @click.option("--labels/--no-labels", default=True, help="Write the style's name below each image.")
-@declared("device")
-@declared("overwrite")
+@setting_option("device")
+@setting_option("overwrite")
 def sheet(
     source: Path,
     output: Path,
@@ -203,12 +203,12 @@ def sheet(
     from scenivid.engine.settings import StylizeSettings
     from scenivid.engine.sheet import SheetSettings, sheet
 
-    look = StylizeSettings(**chosen({"strength": strength, "ink": ink}), device=device)
+    look = StylizeSettings(**without_style_defaults({"strength": strength, "ink": ink}), device=device)
     names = sheet(source, output, SheetSettings(styles, at, width, columns, labels, look, overwrite))
     terminal.out(f"{output}: {', '.join(names)}")
 
 
-_LEARN = (
+_LEARN_EXAMPLES = (
     "scenivid styles learn paintings/ --name mine --minutes 5",
     "scenivid styles learn --pairs before/ after/ --name mine --minutes 3",
 )
@@ -218,22 +218,22 @@ _HEADINGS = {
     "Style": "name from ink skin licence",
     "Training data": "pairs photos",
     "Run": "minutes out seed",
-    **MESSAGES,
+    **LOGGING_HEADINGS,
 }
 
 
-@command.command("learn", cls=Command, examples=_LEARN, headings=_HEADINGS)
-@click.argument("pictures", metavar="IMAGES...", nargs=-1, type=Name())
+@command.command("learn", cls=Command, examples=_LEARN_EXAMPLES, headings=_HEADINGS)
+@click.argument("pictures", metavar="IMAGES...", nargs=-1, type=NonEmptyPath())
 @click.option("--name", required=True, help="Name of the new style, for --style.")
 @click.option(
     "--pairs",
-    type=(Name(), Name()),
+    type=(NonEmptyPath(), NonEmptyPath()),
     metavar="BEFORE AFTER",
     help="Learn from originals and their painted versions: two images, or two folders with matching names.",
 )
 @click.option(
     "--minutes",
-    type=Number(0, min_open=True),
+    type=FiniteRange(0, min_open=True),
     help="Time limit. Repeat the command with a higher one to continue. [default: 3]",
 )
 @click.option(
@@ -244,7 +244,7 @@ _HEADINGS = {
 )
 @click.option(
     "--photos",
-    type=Name(),
+    type=NonEmptyPath(),
     metavar="DIR|VIDEO",
     help="Content to train on: photographs, or your own video. [default: data/open/photos or a bundled clip]",
 )
@@ -263,7 +263,7 @@ _HEADINGS = {
     help="Keep skin tones, or give them the colours of your images too.",
 )
 @click.option("--licence", default="", metavar="TEXT", help="Licence of the images, for the model card.")
-@click.option("--out", type=Name(), help="Output folder. [default: runs/NAME]")
+@click.option("--out", type=NonEmptyPath(), help="Output folder. [default: runs/NAME]")
 @click.option("--seed", type=click.IntRange(0), default=0, show_default=True, help="Random seed.")
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
 @progress_options
@@ -283,11 +283,11 @@ def learn(
         raise click.UsageError("give example IMAGES, or --pairs BEFORE AFTER")
     if pairs is not None and options["photos"] is not None:
         raise click.UsageError("--photos can't be combined with --pairs, which provides its own originals")
-    from scenivid.training.learn.paired import learn_style_from_pairs
+    from scenivid.training.learn.from_pairs import learn_style_from_pairs
     from scenivid.training.learn.run import LearnSettings, learn_style
 
     settings = LearnSettings(**options, minutes=minutes or LearnSettings.minutes)
-    with shown(settings.name, unit="s", resumed=True) as tell:
+    with show_progress(settings.name, unit="s", resumed=True) as tell:
 
         def progress(done: float, total: float) -> None:
             tell(int(done), int(total))

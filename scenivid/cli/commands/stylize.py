@@ -10,12 +10,12 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli.command import Command
-from scenivid.cli.film import default_output, make_film
-from scenivid.cli.headings import FILMS
-from scenivid.cli.options import chosen, declared, progress_options, stylize_options
-from scenivid.cli.parameters import Name, Number
-from scenivid.cli.progress import shown
-from scenivid.cli.workers import crew_options
+from scenivid.cli.headings import VIDEO_HEADINGS
+from scenivid.cli.options import progress_options, setting_option, stylize_options, without_style_defaults
+from scenivid.cli.parameters import FiniteRange, NonEmptyPath
+from scenivid.cli.progress import show_progress
+from scenivid.cli.render import default_output, render_video
+from scenivid.cli.workers import worker_options
 
 EXAMPLES = (
     "scenivid stylize examples/clip.mp4",
@@ -25,27 +25,27 @@ EXAMPLES = (
 )
 _COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
     crf resume overwrite"""
-_HEADINGS = FILMS | {"Accepted for existing scripts": "minutes"}
+_HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
 
 
 @click.command("stylize", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
-@click.argument("source", metavar="INPUT", type=Name())
-@click.argument("output", metavar="[OUTPUT]", type=Name(), required=False)
+@click.argument("source", metavar="INPUT", type=NonEmptyPath())
+@click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
 @stylize_options
-@crew_options
+@worker_options
 @progress_options
 @click.option(
     "--painted",
-    type=Name(),
+    type=NonEmptyPath(),
     metavar="IMAGE|DIR",
     help="Propagate keyframes that you painted (see `scenivid frame`) through the video. A number in a file"
     " name is read as the frame number. Transparent areas show the source, or the style if you pass --style;"
     " otherwise ProRes and PNG output holds only your paint, with alpha.",
 )
-@click.option("--minutes", type=Number(0, min_open=True), default=3.0, help="Has no effect.")
-@declared("start")
-@declared("duration")
-@declared("stream")
+@click.option("--minutes", type=FiniteRange(0, min_open=True), default=3.0, help="Has no effect.")
+@setting_option("start")
+@setting_option("duration")
+@setting_option("stream")
 def command(
     source: Path,
     output: Path | None,
@@ -68,22 +68,24 @@ def command(
     if output is None:
         output = default_output(source, settings.style if painted is None else "painted", settings.codec)
     if painted is not None:
-        settings = _as_painted(source, output, painted, minutes, settings)
-    make_film(source, output, settings, workers=workers, ray=ray, as_json=as_json)
+        settings = _with_keyframes(source, output, painted, minutes, settings)
+    render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
 
 
-def _as_painted(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
+def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
     """The settings with which a video is rendered from its painted keyframes."""
-    from scenivid.keyframes.film import painted_settings
-    from scenivid.training.learn.pairs import pictures_in, read_keyframe
+    from scenivid.keyframes.prepare import keyframe_settings
+    from scenivid.training.learn.pairs import list_images, read_keyframe
     from scenivid.video.patterns import check_output
 
     given = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE
-    if given and all(read_keyframe(path).shape[2] == 3 for path in pictures_in(painted)):
+    if given and all(read_keyframe(path).shape[2] == 3 for path in list_images(painted)):
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before minutes are spent on it
-    return painted_settings(source, painted, settings, minutes, shown, over=settings.style if given else None)
+    return keyframe_settings(
+        source, painted, settings, minutes, show_progress, over=settings.style if given else None
+    )
 
 
 def settings_from(options: dict[str, Any], **more: Any) -> Any:
@@ -91,7 +93,7 @@ def settings_from(options: dict[str, Any], **more: Any) -> Any:
     from scenivid.engine import StylizeSettings
     from scenivid.styles.onnx.options import OnnxOptions
 
-    values = chosen(options)
+    values = without_style_defaults(options)
     onnx = OnnxOptions(
         layout=values.pop("onnx_layout"),
         value_range=values.pop("onnx_range"),

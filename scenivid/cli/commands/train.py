@@ -11,10 +11,10 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import MESSAGES
+from scenivid.cli.headings import LOGGING_HEADINGS
 from scenivid.cli.options import progress_options
-from scenivid.cli.parameters import Number
-from scenivid.cli.progress import shown
+from scenivid.cli.parameters import FiniteRange
+from scenivid.cli.progress import show_progress
 
 PROGRAMS = {
     "data": "Make a data set of films and photographs.",
@@ -28,7 +28,7 @@ PROGRAMS = {
     "flow": "Train raft-small on synthetic motion.",
     "segmenter": "Train the people parser or the sky segmenter on labelled images.",
 }
-_SHORT = {
+_SHORTHANDS = {
     "inputs": {"data": "inputs"},
     "frames": {"data": "frames"},
     "photos": {"chain": "photos", "style": "photos", "pairs": "photo.photos"},
@@ -48,7 +48,7 @@ _HEADINGS = {
     "Data": "photos anime source frames",
     "Recipe": "preset recipe set",
     "Run": "out minutes resume dry-run",
-    **MESSAGES,
+    **LOGGING_HEADINGS,
 }
 
 
@@ -85,7 +85,7 @@ _HEADINGS = {
     help="For chain: a built-in recipe for a CPU (tiny, evening) or GPUs (256, paper). [default: tiny]",
 )
 @click.option("--out", type=click.Path(path_type=Path), help="Output folder. [default: runs/PROGRAM]")
-@click.option("--minutes", type=Number(0, min_open=True), help="Save and stop after this many minutes.")
+@click.option("--minutes", type=FiniteRange(0, min_open=True), help="Save and stop after this many minutes.")
 @click.option("--resume", is_flag=True, help="Fail if there is no run to resume.")
 @click.option(
     "--dry-run",
@@ -132,7 +132,7 @@ def command(
         raise click.UsageError(f"--preset applies only to chain; for {program}, use --recipe FILE")
     given = {"inputs": inputs, "frames": frames, "photos": photos, "anime": anime, "source": source}
     settings: Any = load_recipe(module.Recipe, recipe, (*overrides, *_as_overrides(program, given)))
-    with shown(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as tell:
+    with show_progress(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as tell:
         path = module.run(
             settings,
             folder,
@@ -149,11 +149,11 @@ def _as_overrides(program: str, given: Mapping[str, Any]) -> list[str]:
     for name, value in given.items():
         if not value:
             continue
-        if program not in _SHORT[name]:
+        if program not in _SHORTHANDS[name]:
             raise click.UsageError(
-                f"{name} applies only to {' and '.join(_SHORT[name])}; for {program}, use --set KEY=VALUE "
+                f"{name} applies only to {' and '.join(_SHORTHANDS[name])}; for {program}, use --set KEY=VALUE "
                 "or a recipe"
             )
         plain = [str(item) for item in value] if isinstance(value, tuple) else str(value)
-        said.append(f"{_SHORT[name][program]}={json.dumps(plain)}")
+        said.append(f"{_SHORTHANDS[name][program]}={json.dumps(plain)}")
     return said

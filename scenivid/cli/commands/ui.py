@@ -12,7 +12,7 @@ from scenivid.cli import terminal
 from scenivid.cli.browser import open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.live import has_desktop
-from scenivid.cli.options import declared
+from scenivid.cli.options import setting_option
 
 _HEADINGS = {
     "Network": "phone host port name multi-user",
@@ -39,7 +39,7 @@ _HEADINGS = {
               help="Folder for jobs and uploads. [default: $SCENIVID_HOME/ui, or the user's state"
                    " directory]")  # fmt: skip
 @click.option("--at-once", type=click.IntRange(1, 16), default=1, show_default=True, help="Concurrent jobs.")
-@declared("device")
+@setting_option("device")
 @click.option(
     "--multi-user", is_flag=True, help="Give each browser and each API secret its own files and jobs."
 )
@@ -63,8 +63,8 @@ def command(
 
     Jobs keep running when the browser is closed, and resume when the server is restarted.
     """
-    from scenivid.machine.addresses import opened_elsewhere
-    from scenivid.ui.reach import qr_lines
+    from scenivid.machine.addresses import lan_url
+    from scenivid.ui.remote import qr_lines
     from scenivid.ui.server import ServerSettings, serve
 
     host = "0.0.0.0" if phone and host == "127.0.0.1" else host
@@ -75,14 +75,14 @@ def command(
             f"scenivid is running at {address} (press Ctrl-C to stop; jobs resume at the next start)", "ready"
         )
         parts = urlsplit(address)
-        elsewhere = opened_elsewhere(host, parts.port or 0, parts.path.removeprefix("/"))
+        elsewhere = lan_url(host, parts.port or 0, parts.path.removeprefix("/"))
         if elsewhere is not None:
             terminal.say(f"on phones and other devices in this network: {elsewhere}", "elsewhere")
             terminal.say("anyone who has this address can use it")
         elif phone:
             terminal.say("phones can't reach this machine: it is not connected to a network")
         if phone and elsewhere is not None and sys.stderr.isatty():
-            terminal.picture(qr_lines(elsewhere))
+            terminal.print_blocks(qr_lines(elsewhere))
         if browse or (browse is None and sys.stderr.isatty() and has_desktop()):
             open_browser(address)
 

@@ -11,14 +11,14 @@ import numpy as np
 
 from scenivid.effects.masks.formats import Format, format_of, unselected
 from scenivid.effects.scene import Scene
-from scenivid.errors import InputError, counted
+from scenivid.errors import InputError, count_noun
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
 from scenivid.pixels import Clip
 from scenivid.video.container import is_pipe
 from scenivid.video.info import VideoInfo
-from scenivid.video.random_access import Film
-from scenivid.video.reading.pictures.profiles import quiet_open
+from scenivid.video.random_access import IndexedReader
+from scenivid.video.reading.images.profiles import quiet_open
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -68,13 +68,13 @@ class UserMask:
         self._path, self._source = path, source
         self._rate_hz = rate_hz if source is None else source.info.rate_hz
         self._start_s = Fraction(0) if source is None or rebased else source.info.start
-        self._film: Film | None = None
+        self._video: IndexedReader | None = None
         self._last: tuple[int, Plane] | None = None
-        with closing(Film(path, ReadSettings())) as film:
-            self._mask = mask = film.reader
+        with closing(IndexedReader(path, ReadSettings())) as video:
+            self._mask = mask = video.reader
             _check_shape(mask.info, source.info.shape if source else (size[1], size[0], Fraction(1)))
             samples = np.unique(np.linspace(0, (mask.frames or 1) - 1, _SAMPLES).astype(int))
-            self._format = format_of(_frame(film, int(number)) for number in samples)
+            self._format = format_of(_frame(video, int(number)) for number in samples)
         self._by_time = _matches_by_time(mask, source)
 
     def check(self, start: Fraction | None) -> None:
@@ -107,12 +107,12 @@ class UserMask:
     def __call__(self, scene: Scene) -> None:
         number = self._number(scene.time_s - self._start_s)
         if self._last is None or self._last[0] != number:
-            if self._film is None or number < self._film.number:
+            if self._video is None or number < self._video.number:
                 self.close()
-                self._film = Film(self._path, ReadSettings())
-            frame = _frame(self._film, number)
-            if self._film.number != number:
-                raise self._too_short(self._film.number + 1, number)
+                self._video = IndexedReader(self._path, ReadSettings())
+            frame = _frame(self._video, number)
+            if self._video.number != number:
+                raise self._too_short(self._video.number + 1, number)
             kept = unselected(frame, self._format)
             self._last = number, resize(kept, scene.result.size)
             _report(scene, kept)
@@ -126,9 +126,9 @@ class UserMask:
 
     def close(self) -> None:
         """Close the file; the next frame opens it again."""
-        if self._film is not None:
-            self._film.close()
-            self._film = None
+        if self._video is not None:
+            self._video.close()
+            self._video = None
 
     def _number(self, elapsed_s: Fraction) -> int:
         """The mask's frame for the source's frame that begins so long after its first."""
@@ -148,7 +148,7 @@ class UserMask:
     def _too_short(self, frames: int, number: int) -> InputError:
         rate = f" at its {float(self._mask.info.rate_hz):.4g} fps" if self._by_time else ""
         return InputError(
-            f"the mask {self._path} has {counted(frames, 'frame')}, but {number + 1} are needed{rate}; "
+            f"the mask {self._path} has {count_noun(frames, 'frame')}, but {number + 1} are needed{rate}; "
             "export one mask frame for each frame of the input, or use a single image"
         )
 
@@ -184,7 +184,7 @@ def _is_variable(video: VideoReader) -> bool:
 
 def _length(video: VideoReader) -> str:
     rate = f"{float(video.info.rate_hz):.4g} fps{' on average' if _is_variable(video) else ''}"
-    return rate if video.seconds is None else f"{counted(len(video.seconds), 'frame')} at {rate}"
+    return rate if video.seconds is None else f"{count_noun(len(video.seconds), 'frame')} at {rate}"
 
 
 def _number_at(video: VideoReader, elapsed_s: Fraction) -> int:
@@ -195,12 +195,12 @@ def _number_at(video: VideoReader, elapsed_s: Fraction) -> int:
     return max(0, int(np.searchsorted(video.seconds, float(elapsed_s), "right")) - 1) + beyond
 
 
-def _frame(film: Film, number: int) -> Clip:
+def _frame(video: IndexedReader, number: int) -> Clip:
     """A frame of the mask. Photoshop's alpha channels, which TIFF doesn't mark as opacity, become that."""
-    frame, info = film.frame(number), film.reader.info
+    frame, info = video.frame(number), video.reader.info
     if info.alpha or not info.names or not info.codec.startswith("tif"):
         return frame
-    path = (info.path if info.path.is_dir() else info.path.parent) / info.names[film.number]
+    path = (info.path if info.path.is_dir() else info.path.parent) / info.names[video.number]
     try:
         with quiet_open(path) as header:
             has_channel = header.mode.startswith("RGB") and _EXTRA_SAMPLES in header.getexif()

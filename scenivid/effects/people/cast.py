@@ -12,10 +12,10 @@ from scenivid.effects.people.geometry import (
     Array,
     View,
     blur_within,
-    blurred,
+    fast_blur,
     gradient,
-    inverted,
-    mapped,
+    invert,
+    map_points,
     ramp,
     ramps,
 )
@@ -28,10 +28,10 @@ from scenivid.effects.people.paints import (
     measure,
     measure_clothes,
     mix,
-    saturated,
+    saturate,
     skin_colour,
 )
-from scenivid.effects.people.parsing import Parts, Update
+from scenivid.effects.people.parsing import Parts, PartsUpdate
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
@@ -79,14 +79,17 @@ class Person:
             return skin_colour(self.paints[SKIN], self.skin_gains)
         colour = material_colour(self.paints[part], white)
         if part == FACIAL_HAIR and SKIN in self.paints:
-            stubble = saturated(self.colour(SKIN, white), 0.8) * 0.86
+            stubble = saturate(self.colour(SKIN, white), 0.8) * 0.86
             return mix(stubble, colour, self.beard_density)
         return colour
 
     def reflection(self, grid: View) -> Array:
         """The affine map that mirrors a grid about the line through the mouth and the chin."""
         mouth = self.centre + self.mouth_x * self.unit * self.down[::-1] * (1, -1)
-        linear, origin = 2 * np.outer(self.down, self.down) - np.eye(2), mapped(inverted(grid.matrix), mouth)
+        linear, origin = (
+            2 * np.outer(self.down, self.down) - np.eye(2),
+            map_points(invert(grid.matrix), mouth),
+        )
         return np.column_stack([linear, origin - linear @ origin])
 
     def coordinates(self, grid: View) -> tuple[Array, Array]:
@@ -113,7 +116,7 @@ class Cast:
 
 
 def locate_people(
-    update: Update, faces: list[Face], heads: list[Person], before: tuple[Person, ...]
+    update: PartsUpdate, faces: list[Face], heads: list[Person], before: tuple[Person, ...]
 ) -> tuple[Person, ...]:
     """A person for each face and for each other head, with the paints of whoever was there before."""
     if before and update.before is not None and update.warp is not None:
@@ -160,7 +163,7 @@ def find_heads(parts: Parts) -> list[Person]:
     depth = cv.distanceTransform(np.pad(silhouette, 1), cv2.DIST_L2, 3)[1:-1, 1:-1]
     heads, crowned = [], {0}
     _, blobs, stats, _ = cv.connectedComponentsWithStats(
-        ((blurred(covered, 1.0) > 0.4) & (person > 0.1)).view(np.uint8)
+        ((fast_blur(covered, 1.0) > 0.4) & (person > 0.1)).view(np.uint8)
     )
     for index, (left, top, width, height, area) in enumerate(stats[1:], 1):
         figure = int(figures[blobs == index][0])
@@ -176,7 +179,7 @@ def find_heads(parts: Parts) -> list[Person]:
             crown = np.flatnonzero(figures[min(top + int(unit), size[0] - 1)] == figure)
             heads.append((crown.mean() if len(crown) else left + width / 2, top + 1.7 * unit, unit))
     return [
-        Person(mapped(view.matrix, (x - 0.5, y - 0.5)), float(unit * view.scale), np.array([0.0, 1.0]))
+        Person(map_points(view.matrix, (x - 0.5, y - 0.5)), float(unit * view.scale), np.array([0.0, 1.0]))
         for x, y, unit in sorted(heads, key=lambda head: -head[2])
     ]
 
@@ -206,7 +209,12 @@ def ownership(people: tuple[Person, ...], grid: View, tones: Array | None = None
 
 
 def measure_cast(
-    before: Cast | None, people: tuple[Person, ...], update: Update, rgb: Array, tones: Array, styled: Array
+    before: Cast | None,
+    people: tuple[Person, ...],
+    update: PartsUpdate,
+    rgb: Array,
+    tones: Array,
+    styled: Array,
 ) -> Cast:
     """The cast after a frame that was observed.
 

@@ -15,11 +15,11 @@ from scenivid.effects.people.geometry import (
     Patch,
     View,
     bounds,
-    chained,
-    inverted,
-    mapped,
+    compose,
+    invert,
+    map_points,
     translation,
-    warped,
+    warp_affine,
 )
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve
@@ -85,7 +85,7 @@ class Cel:
 
     def through(self, matrix: Array) -> Cel:
         """The same with other coordinates, which `matrix` maps to the present ones."""
-        return replace(self, matrix=chained(self.matrix, matrix))
+        return replace(self, matrix=compose(self.matrix, matrix))
 
     @property
     def pixel(self) -> float:
@@ -96,11 +96,11 @@ class Cel:
 
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""
-        return View(chained(self.matrix, view.matrix), view.size).read(self.canvas)
+        return View(compose(self.matrix, view.matrix), view.size).read(self.canvas)
 
     def shape(self, *outlines: ArrayLike) -> Mask:
         """The coverage of the union of polygons."""
-        polygons = [mapped(self.matrix, outline) for outline in outlines]
+        polygons = [map_points(self.matrix, outline) for outline in outlines]
         if (box := self._box(np.concatenate(polygons))) is None:
             return Mask()
         left, top, right, bottom = box
@@ -118,8 +118,8 @@ class Cel:
     def image(self, patch: Patch, gain: float = 1.0, like: Mask | None = None) -> Mask:
         """A patch at the frame's resolution, times `gain`; with `like`, only on that mask's part."""
         height, width = patch.values.shape
-        matrix = chained(self.matrix, translation(patch.left, patch.top))
-        box = self._box(mapped(matrix, [(-0.5, -0.5), (width - 0.5, height - 0.5)])) if height else None
+        matrix = compose(self.matrix, translation(patch.left, patch.top))
+        box = self._box(map_points(matrix, [(-0.5, -0.5), (width - 0.5, height - 0.5)])) if height else None
         if box is None:
             return Mask()
         left, top, right, bottom = box
@@ -131,9 +131,9 @@ class Cel:
             )
         if left >= right or top >= bottom:
             return Mask()
-        to_patch = chained(inverted(matrix), translation(left, top))
+        to_patch = compose(invert(matrix), translation(left, top))
         return Mask(
-            left, top, warped(patch.values * np.float32(gain), to_patch, (bottom - top, right - left))
+            left, top, warp_affine(patch.values * np.float32(gain), to_patch, (bottom - top, right - left))
         )
 
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None) -> None:
@@ -144,7 +144,7 @@ class Cel:
         for (region, cover, step), paint in zip(self._regions(mask, opacity), paints, strict=False):
             if rgb.ndim > 1:
                 pixels = translation(mask.left + (step - 1) / 2, mask.top + (step - 1) / 2) * (step, step, 1)
-                paint = warped(paint, chained(inverted(self.matrix), pixels), region.shape)
+                paint = warp_affine(paint, compose(invert(self.matrix), pixels), region.shape)
             cv.accumulateProduct(paint - region, cover, region)
 
     def multiply(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:

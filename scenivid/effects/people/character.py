@@ -19,10 +19,10 @@ from scenivid.effects.people.features import (
 from scenivid.effects.people.geometry import Array, ramp
 from scenivid.effects.people.glasses import Glasses, draw_glasses, measure_glasses, wears_glasses
 from scenivid.effects.people.head import Head
-from scenivid.effects.people.palette import Palette
-from scenivid.effects.people.sheet import Sheet, eye_patches, measure
+from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.traits import FaceTraits, eye_patches, measure
 
-T = TypeVar("T", Sheet, Glasses)
+T = TypeVar("T", FaceTraits, Glasses)
 
 _SETTLED = 6.0
 """Frontal, open-eyed frames after which the sheet is fixed."""
@@ -32,7 +32,7 @@ _SETTLED = 6.0
 class Character:
     """Everything about a face that is carried from frame to frame, apart from the landmarks."""
 
-    sheet: Sheet
+    sheet: FaceTraits
     glasses: Glasses | None
     evidence: float
     """The number of good frames that `sheet` and `glasses` average."""
@@ -70,7 +70,7 @@ def observe(before: Character | None, head: Head, source: Canvas) -> Character:
     )
 
 
-def _quality(face: Face, sheet: Sheet | None) -> float:
+def _quality(face: Face, sheet: FaceTraits | None) -> float:
     """How much a frame says about a person's looks: little during a blink or in a turn."""
     usual = max(sheet.eye_opening if sheet else 0.0, 0.2)
     return max(ramp(face.openings.min() / usual, 0.6, 0.85), 0.02) * max(ramp(abs(face.yaw), 0.7, 0.3), 0.1)
@@ -86,7 +86,7 @@ def draw_mouth_and_nose(
     cel: Cel,
     face: Face,
     character: Character,
-    palette: Palette,
+    palette: FacePalette,
     strength: float,
     skin: Mask,
     lower_face: Mask,
@@ -105,7 +105,7 @@ def draw_mouth_and_nose(
 
 
 def draw_upper_face(
-    cel: Cel, face: Face, character: Character, palette: Palette, strength: float, skin: Mask
+    cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float, skin: Mask
 ) -> None:
     """Draw brows, eyes and glasses, with the arguments of `draw_mouth_and_nose`."""
     sheet, glasses = character.sheet, character.glasses

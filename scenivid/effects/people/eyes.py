@@ -10,16 +10,16 @@ import numpy as np
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
 from scenivid.effects.people.face import BROW_BOTTOMS, BROW_TOPS, EYE_CORNERS, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, ramp, ramps
-from scenivid.effects.people.paints import mix, saturated
-from scenivid.effects.people.palette import Palette
-from scenivid.effects.people.sheet import Sheet
+from scenivid.effects.people.paints import mix, saturate
+from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.traits import FaceTraits
 from scenivid.imaging.colour import LUMA
 
 SHUT = 0.12
 """An eye that is less open than this fraction is drawn as a line."""
 
 
-def next_openness(face: Face, sheet: Sheet, before: Array | None) -> Array:
+def next_openness(face: Face, sheet: FaceTraits, before: Array | None) -> Array:
     """How open each eye is drawn, where 1 is this person's usual opening, and the evidence of a wink: [3].
 
     The iris model leaves a gap of up to half the usual opening between closed lids, and in a blink it often
@@ -67,8 +67,8 @@ def next_gaze(face: Face, before: Array | None) -> Array:
 def draw_eyes(
     cel: Cel,
     face: Face,
-    sheet: Sheet,
-    palette: Palette,
+    sheet: FaceTraits,
+    palette: FacePalette,
     opened: Array,
     look: Array,
     strength: float,
@@ -96,8 +96,8 @@ def draw_eyes(
 
 def _eye(
     cel: Cel,
-    sheet: Sheet,
-    palette: Palette,
+    sheet: FaceTraits,
+    palette: FacePalette,
     height: float,
     opened: float,
     iris: Array,
@@ -148,11 +148,11 @@ def _eye(
     cel.paint(cel.shape(*lashes), palette.ink, 1, skin)
 
 
-def _iris(cel: Cel, sheet: Sheet, palette: Palette, centre: Array, tall: float, white: Mask) -> None:
+def _iris(cel: Cel, sheet: FaceTraits, palette: FacePalette, centre: Array, tall: float, white: Mask) -> None:
     wide = 0.275 - 0.04 * sheet.age + 0.2 * (tall - 0.3)
     # Black-and-white and sepia footage has no eye colour.
     colour = (
-        saturated(iris_colour(sheet), ramp(np.ptp(palette.skin) / (palette.skin.max() + 0.01), 0.1, 0.22))
+        saturate(iris_colour(sheet), ramp(np.ptp(palette.skin) / (palette.skin.max() + 0.01), 0.1, 0.22))
         * palette.white
     )
     cel.fill(ellipse(centre, wide, tall), mix(palette.ink, colour, 0.15), 1, white)
@@ -164,7 +164,7 @@ def _iris(cel: Cel, sheet: Sheet, palette: Palette, centre: Array, tall: float, 
     cel.fill(ellipse(centre, 0.38 * wide, 0.45 * tall), palette.ink, 0.92, white)
 
 
-def iris_colour(sheet: Sheet) -> Array:
+def iris_colour(sheet: FaceTraits) -> Array:
     """The iris's colour in white light. Filmed irises are dark and dull, so this one is more vivid."""
     filmed = sheet.iris * _TYPICAL_SKIN
     luma = float(sheet.iris @ LUMA)
@@ -174,7 +174,7 @@ def iris_colour(sheet: Sheet) -> Array:
     light = ramp(luma, 0.22, 0.32) * ramp(luma / (sheet.sclera + 0.01) - doubt, 0.4, 0.5)
     cool = light * ramp(red - green, 0.3, 0.12) * ramp(blue - red, 0.55, 0.35)
     brown = mix([0.3, 0.17, 0.11], [0.52, 0.32, 0.15], ramp(luma / max(sheet.sclera, 0.6), 0.2, 0.6))
-    brown = saturated(brown, 0.55 + 0.45 * ramp(red - green, 0.05, 0.3))
+    brown = saturate(brown, 0.55 + 0.45 * ramp(red - green, 0.05, 0.3))
     return mix(brown, mix([0.36, 0.47, 0.29], [0.29, 0.47, 0.64], ramp(blue - green, -0.2, 0.0)), cool)
 
 
@@ -182,9 +182,9 @@ _TYPICAL_SKIN = np.array([0.8, 0.62, 0.53])
 """Colours relative to the skin, multiplied by this, are roughly white-balanced."""
 
 
-def draw_brows(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> None:
+def draw_brows(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """Draw both brows, from the nose outwards."""
-    colour = saturated(palette.of(sheet.brow), 0.9)
+    colour = saturate(palette.of(sheet.brow), 0.9)
     contrast = (colour @ LUMA) / (palette.skin @ LUMA + 1e-3)
     colour = mix(colour, palette.hair, 0.3) * (0.66 + 0.1 * ramp(contrast, 0.5, 0.9))
     width = max(0.58 * sheet.brow_weight, 1.1 * cel.pixel)

@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, View, chained, inverted, mapped, ramp, rotation
+from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, ramp, rotation
 
 # Indices into MediaPipe's face mesh.
 JAW = [234, 93, 132, 58, 172, 136, 150, 149, 176, 148, 152, 377, 400, 378, 379, 365, 397, 288, 361, 323, 454]
@@ -45,7 +45,7 @@ UNIT = 44
 GRID = np.array([[1 / UNIT, 0, -1.5], [0, 1 / UNIT, -1.25]])
 """Affine map from the head grid, which holds the face, to head coordinates."""
 GRID_SIZE = (152, 132)
-TO_GRID = inverted(GRID)
+TO_GRID = invert(GRID)
 
 
 @dataclass(frozen=True, eq=False)
@@ -97,7 +97,7 @@ class Face:
     @cached_property
     def mesh(self) -> Array:
         """The mesh in head coordinates, [468, 2]."""
-        return mapped(inverted(self.matrix), self.points[:, :2])
+        return map_points(invert(self.matrix), self.points[:, :2])
 
     @cached_property
     def outline(self) -> Array:
@@ -112,12 +112,12 @@ class Face:
     @cached_property
     def lids(self) -> Array:
         """`eyes` in head coordinates."""
-        return mapped(inverted(self.matrix), self.eyes)
+        return map_points(invert(self.matrix), self.eyes)
 
     @cached_property
     def view(self) -> View:
         """The head grid in the frame."""
-        return View(chained(self.matrix, GRID), GRID_SIZE)
+        return View(compose(self.matrix, GRID), GRID_SIZE)
 
     @cached_property
     def eye_widths(self) -> Array:

@@ -10,8 +10,8 @@ from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUT
 from scenivid.effects.people.geometry import Array, Patch, curve, ellipse, ramp, ramps
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.paints import mix
-from scenivid.effects.people.palette import SKIN_SHADOW, Palette
-from scenivid.effects.people.sheet import BAGS, FOLDS, Sheet
+from scenivid.effects.people.palette import SKIN_SHADOW, FacePalette
+from scenivid.effects.people.traits import BAGS, FOLDS, FaceTraits
 from scenivid.imaging.colour import LUMA
 
 _JOWLS = [[57, 202, 211], [287, 422, 431]]
@@ -22,7 +22,7 @@ def pen(cel: Cel) -> float:
     return max(0.02, 0.85 * cel.pixel)
 
 
-def draw_cheeks(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> None:
+def draw_cheeks(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """A soft blush, on young faces more than on old ones."""
     amount = (0.25 + 0.55 * sheet.lashes) * ramp(sheet.age, 0.6, 0.1)
     radii = np.hypot(*np.meshgrid(*[np.linspace(-1.3, 1.3, 17, dtype=np.float32)] * 2))
@@ -37,7 +37,7 @@ def draw_cheeks(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask
         )
 
 
-def draw_nose(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> None:
+def draw_nose(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """A short stroke and a sliver of shadow at the tip. Older faces also get the bridge and the nostrils."""
     mesh, width = face.mesh, pen(cel)
     turn = float(np.clip(5 * face.yaw + 0.7, -1, 1))
@@ -78,7 +78,7 @@ def draw_nose(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) 
     )
 
 
-def draw_lines(cel: Cel, face: Face, sheet: Sheet, palette: Palette, skin: Mask) -> None:
+def draw_lines(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """The few strokes by which an animator shows age."""
     mesh, width, colour = face.mesh, pen(cel), mix(palette.line, palette.shade, 0.15)
     folds, bags, forehead = sheet.lines
@@ -121,7 +121,13 @@ def mouth_contents(head: Head) -> Array:
 
 
 def draw_mouth(
-    cel: Cel, face: Face, sheet: Sheet, palette: Palette, contents: Array, strength: float, skin: Mask
+    cel: Cel,
+    face: Face,
+    sheet: FaceTraits,
+    palette: FacePalette,
+    contents: Array,
+    strength: float,
+    skin: Mask,
 ) -> None:
     """The mouth as a line or an opening; lips are only hinted at, unless they are painted.
 

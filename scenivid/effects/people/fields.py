@@ -17,20 +17,20 @@ from scenivid.effects.people.geometry import (
     Array,
     View,
     blur_within,
-    blurred,
-    chained,
+    compose,
+    fast_blur,
     gradient,
-    inverted,
+    invert,
     ramp,
     ramps,
     translation,
-    warped,
+    warp_affine,
     window_of,
 )
 from scenivid.effects.people.hair import hair_fields
 from scenivid.effects.people.history import filter_into
 from scenivid.effects.people.paints import FLOOR, PAINT_STEPS, Paint, centre_of, mix, tones_of
-from scenivid.effects.people.parsing import Parts, Update
+from scenivid.effects.people.parsing import Parts, PartsUpdate
 from scenivid.effects.people.strokes import Direction, smooth_along, structure, tangents, valleys
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
@@ -44,7 +44,7 @@ _HAIR_UNIT = 40
 """Most pixels per head unit at which hair is analysed."""
 
 
-def carry_fields(before: Array, update: Update) -> Array:
+def carry_fields(before: Array, update: PartsUpdate) -> Array:
     """The previous frame's fields, [9, h, w], moved onto this frame and into its light."""
     assert update.warp is not None
     fields = update.warp.carry(before)
@@ -56,11 +56,11 @@ def carry_fields(before: Array, update: Update) -> Array:
 def plain_tones(raw: list[Array], unit: float) -> Array:
     """Tones without weave, pores and noise, but with edges, stripes and lettering: Lee's filter (1980)."""
     sigma = max(0.05 * unit, 1.6)
-    tones = [blurred(plane, max(0.009 * unit, 0.5)) for plane in raw]
+    tones = [fast_blur(plane, max(0.009 * unit, 0.5)) for plane in raw]
     for _ in range(2):
-        means = [blurred(plane, sigma) for plane in tones]
+        means = [fast_blur(plane, sigma) for plane in tones]
         details = [plane - mean for plane, mean in zip(tones, means, strict=True)]
-        contrast = blurred(
+        contrast = fast_blur(
             np.sum([(one / step) ** 2 for one, step in zip(details, PAINT_STEPS, strict=True)], 0),
             0.7 * sigma,
         )
@@ -78,9 +78,9 @@ def memberships(paints: tuple[Paint, ...], tones: Array, clothes: Array, sigma: 
     shares = np.exp(np.maximum(scores - scores.max(0), -20))
     # The pixels of an edge between two paints may resemble a third, so they count less.
     votes = clothes / (shares.sum(0) * (1 + (gradient(places[0]) / 0.2) ** 2))
-    shares = np.array([blurred(share * votes, sigma) for share in shares])
+    shares = np.array([fast_blur(share * votes, sigma) for share in shares])
     # The wide term settles specks between similar paints, and the mixed pixels along the silhouette.
-    shares += np.array([0.8 * blurred(share, 4 * sigma + 1) for share in shares])
+    shares += np.array([0.8 * fast_blur(share, 4 * sigma + 1) for share in shares])
     return np.asarray(shares / (shares.sum(0) + 1e-4))
 
 
@@ -99,13 +99,13 @@ def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) ->
     owners = ownership(cast.people, view)
     on_face = resize(face_zones(cast.people, view), grid.size)
 
-    fine = blurred(brightness, max(0.012 * unit, 0.55))
+    fine = fast_blur(brightness, max(0.012 * unit, 0.55))
     _, *terms = structure(resize(fine, half), 1.0, max(0.03 * unit, 1.0))
     folds = tangents(*(resize(term, grid.size) for term in terms))
     lines = _lines(fine, folds, max(0.05 * unit, 1.8), skin)
     # Broad creases, which the weave hides at full resolution.
     coarse = _lines(
-        blurred(resize(brightness, half), 0.025 * unit + 0.3), tangents(*terms), max(0.06 * unit, 1.5), 0.0
+        fast_blur(resize(brightness, half), 0.025 * unit + 0.3), tangents(*terms), max(0.06 * unit, 1.5), 0.0
     )
     coarse = cv.resize(coarse, grid.size[::-1], interpolation=cv2.INTER_CUBIC)
     ridge = ramps(coarse - cv.dilate(coarse, np.ones((5, 5), np.uint8)), -0.5, 0.0)
@@ -132,7 +132,7 @@ def measure_shapes(parts: Parts, cast: Cast, brightness: Array, tones: Array) ->
             (lit - small[0]).clip(-0.15, 0.35), weight * shares.max(0) ** 4, max(0.06 * unit, 1.2)
         )
         darker = smooth_along(
-            darker, tangents(*(blurred(term, 0.05 * unit + 0.5) for term in terms)), 0.2 * unit
+            darker, tangents(*(fast_blur(term, 0.05 * unit + 0.5) for term in terms)), 0.2 * unit
         )
         shadow += (resize(darker, grid.size) + 0.03 * np.minimum(coarse, 2) - 0.135) * clothes
 
@@ -147,7 +147,7 @@ def _lines(brightness: Array, folds: Direction, reach: float, skin: Array | floa
     """Dark valleys, scaled so that those above 1 are worth a line."""
     depth = smooth_along(valleys(brightness, folds, reach), folds, 2.5 * reach)
     # Knitwear and prints have valleys everywhere; only those that stand out from their surroundings count.
-    return np.asarray(np.maximum(depth, 0) / (0.024 + blurred(abs(depth), 4 * reach) * (1.5 - 0.8 * skin)))
+    return np.asarray(np.maximum(depth, 0) / (0.024 + fast_blur(abs(depth), 4 * reach) * (1.5 - 0.8 * skin)))
 
 
 def _skin_shadow(
@@ -172,14 +172,14 @@ def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Arr
     if window is None or person.full_beard == 1:
         return 1.25 * beard
     shift = translation(window[1].start, window[0].start)
-    reflection = chained(inverted(shift), chained(person.reflection(parts.grid), shift))
+    reflection = compose(invert(shift), compose(person.reflection(parts.grid), shift))
 
     def symmetric(plane: Array, share: float) -> Array:
         """From the smaller of a pixel and its mirror image to the larger. Shadows are not symmetric."""
-        mirrored = warped(plane, reflection, plane.shape)
+        mirrored = warp_affine(plane, reflection, plane.shape)
         return mix(np.minimum(plane, mirrored), np.maximum(plane, mirrored), share)
 
-    zone = symmetric(blurred(np.sqrt(beard[window]), 0.05 * unit + 0.3), 0.6) ** 2
+    zone = symmetric(fast_blur(np.sqrt(beard[window]), 0.05 * unit + 0.3), 0.6) ** 2
     zone *= parts.probabilities[SKIN][window] + beard[window]
     found = ramps(zone, 0.05, 0.35)
     if dense := ramp(person.beard_density, 0.25, 0.5):
@@ -188,7 +188,7 @@ def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Arr
         along = (
             unlike_skin(colours, parts.probabilities[SKIN][window], skin, unit) @ axis / (axis @ axis + 1e-3)
         )
-        along = symmetric(blurred(along.clip(0, 1), 0.025 * unit + 0.4), 0.4)
+        along = symmetric(fast_blur(along.clip(0, 1), 0.025 * unit + 0.4), 0.4)
         # A highlight must not make a hole.
         along = cv.morphologyEx(along, cv2.MORPH_CLOSE, np.ones((2 * int(0.05 * unit) + 1,) * 2, np.uint8))
         found = mix(found, ramps(zone, *FAINT_BEARD) * ramps(along + 0.18 * zone, 0.5, 0.9), dense)

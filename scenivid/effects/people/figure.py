@@ -14,16 +14,16 @@ from scenivid.effects.people.geometry import (
     Patch,
     View,
     blur_within,
-    blurred,
     bounds,
     curve,
-    inverted,
-    mapped,
+    fast_blur,
+    invert,
+    map_points,
     ramps,
 )
 from scenivid.effects.people.palette import SKIN_INK, SKIN_SHADOW
 from scenivid.effects.people.parsing import Parts
-from scenivid.effects.people.shapes import Region, Shapes
+from scenivid.effects.people.shapes import Material, Shapes
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 
@@ -95,7 +95,7 @@ class Figures:
             top : patch.top + height + 12, left : patch.left + width + 12
         ]
         corners = np.array([(left, top), np.add((left, top), clear.shape[::-1])])
-        view = View.over(mapped(grid.matrix, corners - 0.5) + 0.5, (len(clear) // 4, clear.shape[1] // 4))
+        view = View.over(map_points(grid.matrix, corners - 0.5) + 0.5, (len(clear) // 4, clear.shape[1] // 4))
         weight, sigma = resize(clear, view.size) + 1e-4, max(0.15 * self.shapes.unit / view.scale, 1.5)
         colours = cv.merge([blur_within(plane, weight, sigma) for plane in cv.split(self.frame.read(view))])
         self.frame.through(view.matrix).paint(self.frame.through(grid.matrix).image(patch), colours)
@@ -158,7 +158,7 @@ class Figures:
         self.frame.multiply(ink, SKIN_INK)
         return cover, ink
 
-    def _draw_hair(self, region: Region) -> tuple[Mask, Mask]:
+    def _draw_hair(self, region: Material) -> tuple[Mask, Mask]:
         """Returns its coverage and its signed distance."""
         edge = self._distance(region.edge)
         cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
@@ -179,17 +179,19 @@ def shape_jaw(head: Cel, face: Face, amount: float) -> None:
     mesh, canvas = face.mesh, head.canvas
     middle, chin = float(mesh[[172, 397, 152], 0].mean()), float(mesh[152, 1])
     corners = np.array([(x + middle, y) for x in (-_JAW_REACH, _JAW_REACH) for y in (0.1, chin + 1.1)])
-    if not amount or (box := bounds(mapped(head.matrix, corners), canvas.size)) is None:
+    if not amount or (box := bounds(map_points(head.matrix, corners), canvas.size)) is None:
         return
     left, top, right, bottom = canvas.aligned(box)
     cells = (np.mgrid[:32, :32][::-1].transpose(1, 2, 0) + 0.5) / 32
-    x, y = mapped(inverted(head.matrix), (left, top) + cells * (right - left, bottom - top)).transpose(
+    x, y = map_points(invert(head.matrix), (left, top) + cells * (right - left, bottom - top)).transpose(
         2, 0, 1
     )
     near = np.interp(abs(x - middle), [0, 0.95, _JAW_REACH - 0.05], [1, 1, 0])
     narrower = (x - middle) * near * np.interp(y, [0.2, 1.2, chin, chin + 1.0], [0, 0.085, 0.13, 0])
     shorter = near * np.interp(y, [0.2, 0.8, chin, chin + 1.0], [0, 0.035, 0.13, 0])
-    shift = blurred((np.dstack([narrower, shorter]) @ head.matrix[:, :2].T * amount).astype(np.float32), 0.9)
+    shift = fast_blur(
+        (np.dstack([narrower, shorter]) @ head.matrix[:, :2].T * amount).astype(np.float32), 0.9
+    )
     for planes, step, how in (
         ([canvas.luma], 1, cv2.INTER_CUBIC),
         (canvas.chroma, canvas.step, cv2.INTER_LINEAR),

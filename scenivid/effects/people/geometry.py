@@ -52,7 +52,7 @@ class View:
 
     def to_frame(self, fractions: Array) -> Array:
         """Frame coordinates of points [n, 2] that are given as fractions of the grid's width and height."""
-        return mapped(self.matrix, fractions * self.size[::-1] - 0.5)
+        return map_points(self.matrix, fractions * self.size[::-1] - 0.5)
 
     def box(self, size: tuple[int, int]) -> Box | None:
         """The part of a frame of this height and width that the grid covers, if any."""
@@ -87,7 +87,7 @@ class View:
         image = region((left, top, left + width * factor, top + height * factor), (height, width))
         matrix = self.matrix / factor
         matrix[:, 2] += (0.5 - np.array([left, top])) / factor - 0.5
-        return warped(image, matrix, self.size, border)
+        return warp_affine(image, matrix, self.size, border)
 
 
 @dataclass(frozen=True, eq=False)
@@ -126,25 +126,27 @@ class Patch:
         return np.asarray(cv.warpAffine(self.values, matrix, size, flags=flags, borderValue=outside))
 
 
-def warped(image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE) -> Array:
+def warp_affine(
+    image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE
+) -> Array:
     """An image of `size` (height, width) whose pixel p is `image` at `matrix` · p."""
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return np.asarray(cv.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=border))
 
 
-def mapped(matrix: Array, points: ArrayLike) -> Array:
+def map_points(matrix: Array, points: ArrayLike) -> Array:
     """Points [..., 2] under an affine map [2, 3]."""
     return np.asarray(np.asarray(points) @ matrix[:, :2].T + matrix[:, 2])
 
 
-def chained(outer: Array, inner: Array) -> Array:
+def compose(outer: Array, inner: Array) -> Array:
     """The affine map that applies `inner` first."""
     matrix: Array = outer[:, :2] @ inner
     matrix[:, 2] += outer[:, 2]
     return matrix
 
 
-def inverted(matrix: Array) -> Array:
+def invert(matrix: Array) -> Array:
     """The inverse of an affine map."""
     return np.asarray(cv.invertAffineTransform(matrix))
 
@@ -204,7 +206,7 @@ def ramps(values: Array, start: float, end: float) -> Array:
     return np.asarray(scaled.clip(0, 1, out=scaled))
 
 
-def blurred(image: Array, sigma: float) -> Array:
+def fast_blur(image: Array, sigma: float) -> Array:
     """A Gaussian blur for small grids; wide ones are two box filters, which is faster than resampling."""
     if sigma > 2.5:
         side = 2 * round(1.22 * sigma - 0.4) + 1
@@ -220,7 +222,7 @@ def gradient(image: Array) -> Array:
     return np.asarray(np.sqrt(across * across + down * down))
 
 
-def sampled(image: Array, points: Array) -> Array:
+def sample_at(image: Array, points: Array) -> Array:
     """An image at points [n, 2] or [m, n, 2], interpolated."""
     places = np.asarray(points, np.float32).reshape(-1, points.shape[-2], 2)
     values = cv.remap(image, places, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
@@ -243,4 +245,4 @@ def window_of(where: Array, margin: int = 0) -> tuple[slice, slice] | None:
 
 def blur_within(image: Array, weight: Array, sigma: float) -> Array:
     """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
-    return np.asarray(blurred(image * weight, sigma) / (blurred(weight, sigma) + 1e-5))
+    return np.asarray(fast_blur(image * weight, sigma) / (fast_blur(weight, sigma) + 1e-5))

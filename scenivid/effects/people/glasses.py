@@ -11,18 +11,18 @@ from scenivid.effects.people.cel import Cel, stroke
 from scenivid.effects.people.face import EYE_CORNERS, Face
 from scenivid.effects.people.geometry import (
     Array,
-    blurred,
-    chained,
+    compose,
     curve,
     ellipse,
+    fast_blur,
     gradient,
-    inverted,
-    mapped,
+    invert,
+    map_points,
     ramp,
 )
 from scenivid.effects.people.head import Head
-from scenivid.effects.people.paints import mix, saturated
-from scenivid.effects.people.palette import Palette
+from scenivid.effects.people.paints import mix, saturate
+from scenivid.effects.people.palette import FacePalette
 from scenivid.imaging.colour import LUMA
 from scenivid.perception.people_parser import GLASSES
 
@@ -61,7 +61,7 @@ def _lens_plane(face: Face) -> Array:
     """Affine map from the plane in which lenses sit to head coordinates."""
     right, down, back = face.axes * face.unit
     origin = face.points[np.ravel(EYE_CORNERS)].mean(0) - 0.27 * back
-    return chained(inverted(face.matrix), np.column_stack([right[:2], down[:2], origin[:2]]))
+    return compose(invert(face.matrix), np.column_stack([right[:2], down[:2], origin[:2]]))
 
 
 def measure_glasses(head: Head) -> Glasses:
@@ -71,17 +71,19 @@ def measure_glasses(head: Head) -> Glasses:
     steps = np.arange(0.5, 50) * _STEP
     centres, radii, rims, tints = [], [], [], []
     for mirror in _MIRROR:
-        region = (head.probability(GLASSES, mapped(plane, cells * mirror)) > 0.5) + 1e-3
+        region = (head.probability(GLASSES, map_points(plane, cells * mirror)) > 0.5) + 1e-3
         centre = np.tensordot(region, cells * mirror, 2) / region.sum()
-        rays = mapped(plane, centre + (_RAYS * mirror)[:, None] * steps[:, None])
+        rays = map_points(plane, centre + (_RAYS * mirror)[:, None] * steps[:, None])
         inside = np.minimum.accumulate(np.clip(4 * head.probability(GLASSES, rays) - 1.5, 0, 1), axis=1)
         # The median removes the bridge and the temple.
         radius = np.median([np.roll(inside.sum(1) * _STEP, shift) for shift in range(-3, 4)], axis=0)
         across = radius[:, None] - np.arange(-1, 12) * _STEP
         rims.append(
-            head.at(head.source, mapped(plane, centre + (_RAYS * mirror)[:, None] * across[..., None]))
+            head.at(head.source, map_points(plane, centre + (_RAYS * mirror)[:, None] * across[..., None]))
         )
-        tints.append(head.at(head.source, mapped(plane, centre + _RAYS[3:18] * 0.55 * radius[3:18, None])))
+        tints.append(
+            head.at(head.source, map_points(plane, centre + _RAYS[3:18] * 0.55 * radius[3:18, None]))
+        )
         centres.append(centre)
         radii.append(radius)
     nearer = ramp(head.face.yaw, 0.5, -0.5)
@@ -118,22 +120,22 @@ def _fit_rim(head: Head, plane: Array, centres: Array, radii: Array) -> Array:
         *np.broadcast_arrays(sizes[:, None, None] * _RAYS[:, 0], sizes[:, None] * _RAYS[:, 1])
     )
     variants = (squared[:, None, None] * stretches * radii).reshape(-1, len(radii))
-    ridges = np.sqrt(abs(head.brightness - blurred(head.brightness, 2.2)) + 2 * gradient(head.brightness))
+    ridges = np.sqrt(abs(head.brightness - fast_blur(head.brightness, 2.2)) + 2 * gradient(head.brightness))
     scores = sum(
-        head.at(ridges, mapped(plane, centre + variants[..., None] * _RAYS * mirror)).mean(1)
+        head.at(ridges, map_points(plane, centre + variants[..., None] * _RAYS * mirror)).mean(1)
         for centre, mirror in zip(centres, _MIRROR, strict=True)
     )
     best = np.argsort(-scores * (1 - 0.3 * abs(variants / radii - 0.97).mean(1)), kind="stable")[:3]
     return np.asarray(variants[best].mean(0) + 0.01)
 
 
-def draw_glasses(cel: Cel, face: Face, glasses: Glasses, palette: Palette) -> None:
+def draw_glasses(cel: Cel, face: Face, glasses: Glasses, palette: FacePalette) -> None:
     """Rims, bridge and temples, with a reflection on each lens."""
     plane, width = _lens_plane(face), max(glasses.thickness, 1.1 * cel.pixel)
     outline = _RAYS * (glasses.radii - width / 2)[:, None]
     # Drawn eyes are taller than real ones, so a narrow lens grows to hold them.
     outline[:, 1] *= max(0.5 / np.ptp(outline[:, 1]), 1)
-    rims = mapped(plane, glasses.centres[:, None] + outline * _MIRROR[:, None])
+    rims = map_points(plane, glasses.centres[:, None] + outline * _MIRROR[:, None])
     ends = rims[:, 23]
     paths = [curve([ends[0], ends.mean(0) - (0, 0.05), ends[1]])]
     dark = np.minimum(palette.of(glasses.tint) * 0.9 + 0.06 * palette.white, 1)
@@ -151,7 +153,7 @@ def draw_glasses(cel: Cel, face: Face, glasses: Glasses, palette: Palette) -> No
         closed = np.vstack([rim[-2:], rim, rim[:2]])
         paths += [closed[:24], closed[21:]]  # a closed stroke would cancel itself
     # Around a dark lens, what differs most from it is the skin, not the rim.
-    colour = mix(saturated(palette.of(glasses.colour), 1.1), 0.6 * dark, glasses.darkness)
+    colour = mix(saturate(palette.of(glasses.colour), 1.1), 0.6 * dark, glasses.darkness)
     pale = ramp(colour @ LUMA / (palette.skin @ LUMA + 1e-3), 0.45, 0.7) * ramp(width, 0.03, 0.045)
     for paint, extra, opacity in (
         (palette.line, max(0.024, cel.pixel), pale),

@@ -10,7 +10,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, blur_within, blurred, distance, ramp, ramps
+from scenivid.effects.people.geometry import Array, blur_within, distance, fast_blur, ramp, ramps
 from scenivid.effects.people.paints import mix
 from scenivid.effects.people.strokes import neighbours, smooth_along, structure, tangents
 from scenivid.imaging.planes import cv
@@ -31,14 +31,14 @@ def hair_fields(parts: Array, brightness: Array, x: Array, y: Array, unit: float
         unit: pixels per unit of head coordinates.
     """
     hair, beard, hat, person = parts
-    either, uncovered = hair + beard, ramps(blurred(hat, 0.25 * unit), 0.3, 0.1)
+    either, uncovered = hair + beard, ramps(fast_blur(hat, 0.25 * unit), 0.3, 0.1)
     inside = ramps(either, 0.5, 0.9) + 1e-4
     brightness = blur_within(brightness, inside, 0.6)
     depth = _signed_distance(person, unit)
     # Where the source shows no strands, hair falls from the crown along the meridians of the skull.
     meridians = x / np.sqrt(ramps(y, -2.4, -0.2) + 0.03)
     # Shading and the silhouette are no strands, so only fine detail from well inside the hair counts.
-    core = inside * ramps(blurred(inside, 0.05 * unit + 0.5), 0.75, 0.95) + 1e-4
+    core = inside * ramps(fast_blur(inside, 0.05 * unit + 0.5), 0.75, 0.95) + 1e-4
     fine = brightness - blur_within(brightness, inside, 0.05 * unit + 0.8)
     energy, cosine, sine = structure(fine, core, 0.25 * unit)
     coherence = np.sqrt(cosine * cosine + sine * sine) / (energy + 1e-3)
@@ -51,12 +51,12 @@ def hair_fields(parts: Array, brightness: Array, x: Array, y: Array, unit: float
 
     period = max(_LOCK * unit, 6.0)
     detail = _band(brightness, period) * inside
-    wave = detail / (blurred(abs(detail), period) + 0.004) + 0.7 * np.cos(
+    wave = detail / (fast_blur(abs(detail), period) + 0.004) + 0.7 * np.cos(
         meridians * (2 * np.pi * unit / period)
     )
     for _ in range(2):
         wave = _band(smooth_along(wave, strands, 1.5 * period), period)
-        wave /= blurred(abs(wave), 0.4 * period) + 0.02
+        wave /= fast_blur(abs(wave), 0.4 * period) + 0.02
     wave = smooth_along(wave, strands, 0.8 * period)
     # The phase of a sinusoid is a triangular wave whatever its amplitude: 1 in the middle of a lock.
     across = cv.subtract(*neighbours(wave, (strands[1], -strands[0]), 0.5))
@@ -66,15 +66,16 @@ def hair_fields(parts: Array, brightness: Array, x: Array, y: Array, unit: float
     tips = 0.5 * locks + 0.22 * locks * locks - 0.03
     # Where locks fork, the wave vanishes and its phase would make specks.
     amplitude = np.hypot(wave, across * (period / (2 * np.pi)))
-    tips *= ramps(blurred(cv.erode(amplitude, np.ones((3, 3), np.uint8)), 0.15 * period), 0.35, 0.95)
+    tips *= ramps(fast_blur(cv.erode(amplitude, np.ones((3, 3), np.uint8)), 0.15 * period), 0.35, 0.95)
     shapes, endings = [], []
     for part, length, smoothing in ((hair, 0.5, 0.075), (beard, 0.12, 0.035)):
         shape = _smooth(_signed_distance(part, unit), smoothing * unit + 0.3)
         # Tips form where strands run into the border. They are short on short hair, hairline and crown.
-        ending = blurred(
-            abs(cv.subtract(*neighbours(blurred(shape, 0.1 * unit), strands, 0.2 * unit))) / 0.4, 0.06 * unit
+        ending = fast_blur(
+            abs(cv.subtract(*neighbours(fast_blur(shape, 0.1 * unit), strands, 0.2 * unit))) / 0.4,
+            0.06 * unit,
         )
-        ending = ramps(ending, 0.08, 0.65) * ramps(blurred(part, 0.35 * unit), 0.12, 0.4) * (1 - curly)
+        ending = ramps(ending, 0.08, 0.65) * ramps(fast_blur(part, 0.35 * unit), 0.12, 0.4) * (1 - curly)
         ending *= uncovered
         ending *= 1 - ramps(y, -0.75, -1.25) * (0.55 + 0.3 * ramps(depth, 0.4, 0.15))
         shapes.append(shape + length * (ending * tips + curly * (0.42 - radius) * 0.8))
@@ -129,10 +130,10 @@ def _signed_distance(probability: Array, unit: float) -> Array:
 def _smooth(shape: Array, sigma: float) -> Array:
     """Round a signed distance's outline without thinning it or bending it at the frame's edge."""
     margin = min(round(3 * sigma), min(shape.shape) - 1)
-    once = blurred(np.pad(shape, margin, "reflect", reflect_type="odd"), sigma)
-    return np.asarray((1.6 * once - 0.6 * blurred(once, sigma))[margin:-margin, margin:-margin])
+    once = fast_blur(np.pad(shape, margin, "reflect", reflect_type="odd"), sigma)
+    return np.asarray((1.6 * once - 0.6 * fast_blur(once, sigma))[margin:-margin, margin:-margin])
 
 
 def _band(image: Array, period: float) -> Array:
     """A band-pass filter around this wavelength."""
-    return np.asarray(blurred(image, 0.17 * period) - blurred(image, 0.32 * period))
+    return np.asarray(fast_blur(image, 0.17 * period) - fast_blur(image, 0.32 * period))

@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 
 from scenivid.effects.people.face import CHEEKS, TO_GRID, Face
-from scenivid.effects.people.geometry import Array, blurred, mapped, ramp, sampled
+from scenivid.effects.people.geometry import Array, fast_blur, map_points, ramp, sample_at
 from scenivid.effects.people.paints import opponent_colours
 from scenivid.effects.people.parsing import Parts
 from scenivid.imaging.colour import LUMA
@@ -33,11 +33,11 @@ class Head:
 
     def at(self, image: Array, points: Array) -> Array:
         """An image of the head grid at points in head coordinates."""
-        return sampled(image, mapped(TO_GRID, points))
+        return sample_at(image, map_points(TO_GRID, points))
 
     def probability(self, part: int, points: Array) -> Array:
         """The parser's probability of a class at points in head coordinates."""
-        return self.parts.at(self.parts.probabilities[part], mapped(self.face.matrix, points))
+        return self.parts.at(self.parts.probabilities[part], map_points(self.face.matrix, points))
 
     @cached_property
     def skin(self) -> Array:
@@ -64,7 +64,7 @@ class Head:
     @cached_property
     def grain(self) -> float:
         """Local contrast of the fine detail on the cheeks."""
-        texture = blurred(np.minimum(abs(self.brightness - blurred(self.brightness, 0.8)), 0.06), 1.5)
+        texture = fast_blur(np.minimum(abs(self.brightness - fast_blur(self.brightness, 0.8)), 0.06), 1.5)
         cheeks, below_glasses = (
             np.percentile(self.at(texture, self.face.mesh[points]), 40)
             for points in (_SKIN_POINTS, [205, 425, 187, 411, 5, 4, 207, 427])

@@ -12,13 +12,13 @@ from scenivid.effects.people.geometry import (
     Array,
     Patch,
     View,
-    blurred,
-    chained,
-    inverted,
-    mapped,
+    compose,
+    fast_blur,
+    invert,
+    map_points,
     ramps,
-    sampled,
-    warped,
+    sample_at,
+    warp_affine,
 )
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
@@ -44,18 +44,18 @@ class Warp:
     @classmethod
     def of(cls, grid: View, previous: View, flow: Array | None, frame: tuple[int, int]) -> Warp:
         """Resample a flow that covers a frame of this height and width; None stands for no motion."""
-        to_previous = inverted(previous.matrix)
+        to_previous = invert(previous.matrix)
         rows, columns = grid.size
-        steps = chained(to_previous, grid.matrix).astype(np.float32)
+        steps = compose(to_previous, grid.matrix).astype(np.float32)
         u = np.tile(np.arange(columns, dtype=np.float32) * (steps[0, 0] - 1) + steps[0, 2], (rows, 1))
         v = np.tile(
             np.arange(rows, dtype=np.float32)[:, None] * (steps[1, 1] - 1) + steps[1, 2], (1, columns)
         )
         if flow is not None:
             to_frame = View.over((0, 0, *frame[::-1]), (flow.shape[0], flow.shape[1])).matrix
-            to_flow = chained(inverted(to_frame), grid.matrix)
+            to_flow = compose(invert(to_frame), grid.matrix)
             for axis, (part, out) in enumerate(zip(cv.split(flow), (u, v), strict=True)):
-                out += warped(
+                out += warp_affine(
                     part * float(to_frame[axis, axis] * to_previous[axis, axis]), to_flow, grid.size
                 )
         return cls(grid, previous, u, v)
@@ -79,7 +79,7 @@ class Warp:
         dx, dy = (cv.Sobel(both, -1, *order, scale=1 / 16) for order in ((1, 0), (0, 1)))
         size = max(len(now) // _REFINE_STEP, 1), max(now.shape[1] // _REFINE_STEP, 1)
         xx, xy, yy, xe, ye = (
-            blurred(resize(one, size), 2.0) for one in (dx * dx, dx * dy, dy * dy, dx * error, dy * error)
+            fast_blur(resize(one, size), 2.0) for one in (dx * dx, dx * dy, dy * dy, dx * error, dy * error)
         )
         xx, yy = xx + 2e-5, yy + 2e-5
         determinant = xx * yy - xy * xy
@@ -126,19 +126,19 @@ class Warp:
 
     def origins(self, points: Array) -> Array:
         """Where points of this frame, [..., 2] in its pixels, were before."""
-        places = mapped(inverted(self.grid.matrix), points)
-        return mapped(self.previous.matrix, places + self._at(places))
+        places = map_points(invert(self.grid.matrix), points)
+        return map_points(self.previous.matrix, places + self._at(places))
 
     def advance(self, points: Array) -> Array:
         """The inverse of `origins`."""
-        before = mapped(inverted(self.previous.matrix), points)
-        places = mapped(inverted(self.grid.matrix), points)
+        before = map_points(invert(self.previous.matrix), points)
+        places = map_points(invert(self.grid.matrix), points)
         for _ in range(3):
             places = before - self._at(places)
-        return mapped(self.grid.matrix, places)
+        return map_points(self.grid.matrix, places)
 
     def _at(self, places: Array) -> Array:
-        return np.stack([sampled(part, places) for part in (self.u, self.v)], -1)
+        return np.stack([sample_at(part, places) for part in (self.u, self.v)], -1)
 
     @cached_property
     def _ranges(self) -> list[tuple[float, float]]:

@@ -8,7 +8,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import EYE_CORNERS, RIGID, Face
 from scenivid.effects.people.geometry import Array, View, ramps
-from scenivid.effects.people.parsing import Update
+from scenivid.effects.people.parsing import PartsUpdate
 from scenivid.perception.people import EYE_SIDE, FACE_SIDE, MESH_SIDE, PeopleModels
 
 _TILE_UNITS = 9.0
@@ -85,7 +85,7 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
     return Face(points, np.array(eyes))
 
 
-def advance(face: Face, update: Update) -> Face:
+def advance(face: Face, update: PartsUpdate) -> Face:
     """The face of the previous frame, moved along the optical flow."""
     points, centre = face.points[:, :2], face.points[_SKULL, :2].mean(0)
     # At the silhouette, the flow is mixed with that of the background.
@@ -99,7 +99,7 @@ def advance(face: Face, update: Update) -> Face:
     return Face(moved, face.eyes + shifts[EYE_CORNERS].mean(1, keepdims=True))
 
 
-def steadied_mesh(before: Face, points: Array) -> Array:
+def filter_mesh(before: Face, points: Array) -> Array:
     """Filter a mesh against its prediction: differences as small as the model's noise are damped.
 
     The head's rigid motion is filtered first, from many points, so that it doesn't count as expression.
@@ -122,7 +122,7 @@ def steadied_mesh(before: Face, points: Array) -> Array:
     )
 
 
-def steadied_eyes(before: Face, face: Face) -> Face:
+def filter_eyes(before: Face, face: Face) -> Face:
     """Filter eyelids and irises relative to the corners of the eyes, which are filtered with the mesh."""
     noise = 0.009 * before.unit + 0.15
     corners = [one.points[EYE_CORNERS, :2].mean(1, keepdims=True) for one in (before, face)]

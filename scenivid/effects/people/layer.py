@@ -14,16 +14,16 @@ from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import draw_mouth_and_nose, draw_upper_face, observe
 from scenivid.effects.people.fields import carry_fields, measure_shapes, plain_tones
 from scenivid.effects.people.figure import Figures, shape_jaw
-from scenivid.effects.people.geometry import Array, View, chained, inverted, ramp, warped
+from scenivid.effects.people.geometry import Array, View, compose, invert, ramp, warp_affine
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.history import filter_into
 from scenivid.effects.people.landmarks import tiles_due
 from scenivid.effects.people.paints import tones_of
-from scenivid.effects.people.palette import Palette
-from scenivid.effects.people.parsing import Parser, Parts, Update, parse, upright
+from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.parsing import Parser, Parts, PartsUpdate, parse, upright
 from scenivid.effects.people.shapes import Shapes, blend_shapes, carry_shapes, trace
-from scenivid.effects.people.tracking import Track, follow
-from scenivid.effects.people.visibility import SMALLEST_UNIT, judge
+from scenivid.effects.people.tracking import FaceTrack, follow
+from scenivid.effects.people.visibility import SMALLEST_UNIT, check_visibility
 from scenivid.effects.scene import Scene
 from scenivid.imaging.planes import cv
 from scenivid.perception.people import PeopleModels
@@ -34,13 +34,13 @@ _FADE_IN, _FADE_OUT = 0.25, 0.34
 
 
 @dataclass(frozen=True, eq=False)
-class Drawing:
+class PeopleState:
     """What is carried from one frame with people to the next."""
 
     parts: Parts
     fields: Array
     cast: Cast
-    tracks: list[Track]
+    tracks: list[FaceTrack]
     traced: Shapes
     """The shapes of the last observation."""
     start: Shapes | None = None
@@ -66,14 +66,14 @@ class People:
         `strength` scales anime's proportions; below one half, the drawing also becomes transparent.
         """
         self._parser, self._models, self._strength = parser, models, strength
-        self.drawing: Drawing | None = None
+        self.drawing: PeopleState | None = None
         self._frames = 0
 
     def __call__(self, scene: Scene, /) -> None:
         if scene.cut:
             self.drawing, self._frames = None, 0
         source, before = scene.displayed, self.drawing
-        frame = Cel(scene.result, inverted(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
+        frame = Cel(scene.result, invert(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
         for _ in range(2):
             quarters = _quarters(self.drawing)
             parser, parts = upright(self._parser, quarters), before.parts if before else None
@@ -95,7 +95,9 @@ class People:
     def restore(self, state: Any, /) -> None:
         self.drawing, self._frames = state
 
-    def _next(self, before: Drawing | None, update: Update, source: Canvas, frame: Cel) -> Drawing | None:
+    def _next(
+        self, before: PeopleState | None, update: PartsUpdate, source: Canvas, frame: Cel
+    ) -> PeopleState | None:
         parts = update.parts
         if update.rgb is None or update.weight is None:
             assert before is not None
@@ -115,14 +117,16 @@ class People:
         cast = measure_cast(before.cast if before else None, people, update, update.rgb, tones, styled)
         fields = np.concatenate([tones, measure_shapes(parts, cast, raw[0], tones)])
         if before is None or update.warp is None:
-            return Drawing(parts, fields, cast, tracks, trace(parts, fields, cast))
+            return PeopleState(parts, fields, cast, tracks, trace(parts, fields, cast))
         fields, seen = carry_fields(before.fields, update), fields
         filter_into(fields, seen, update.weight)
         traced = trace(parts, fields, cast)
         start = carry_shapes(before.shapes, update.warp, traced)
-        return Drawing(parts, fields, cast, tracks, traced, start, before.parts.skipped + 1)
+        return PeopleState(parts, fields, cast, tracks, traced, start, before.parts.skipped + 1)
 
-    def _tracks(self, tracks: list[Track], update: Update, source: Canvas, tiles: list[View]) -> list[Track]:
+    def _tracks(
+        self, tracks: list[FaceTrack], update: PartsUpdate, source: Canvas, tiles: list[View]
+    ) -> list[FaceTrack]:
         if self._models is None:
             return []
         observed = []
@@ -130,7 +134,7 @@ class People:
             head = Head(track.face, track.face.view.read(source), update.parts)
             clear, appearance = np.zeros(2, bool), track.appearance
             if not track.missed:
-                clear, appearance = judge(head, appearance, track.clear)
+                clear, appearance = check_visibility(head, appearance, track.clear)
             character = observe(track.character, head, source) if clear[0] else track.character
             opacity = np.clip(
                 track.opacity + np.where(clear, _FADE_IN if self._frames else 1, -_FADE_OUT), 0, 1
@@ -140,7 +144,7 @@ class People:
             )
         return observed
 
-    def _draw(self, drawing: Drawing, frame: Cel) -> None:
+    def _draw(self, drawing: PeopleState, frame: Cel) -> None:
         parts, cast = drawing.parts, drawing.cast
         opacity = ramp(self._strength, 0, 0.5)
         plain = frame.canvas.copy() if opacity < 1 or parts.fading else None
@@ -155,7 +159,7 @@ class People:
             if track.character is None or SKIN not in person.paints:
                 continue
             skin = person.colour(SKIN, cast.white)
-            palette = Palette(
+            palette = FacePalette(
                 skin, person.colour(HAIR, cast.white) if HAIR in person.paints else 0.4 * skin, cast.white
             )
             upper, lower = (
@@ -166,10 +170,10 @@ class People:
             shape_jaw(lower, track.face, self._strength * lower.opacity)
         if plain is not None:
             hidden = parts.current(1 - np.float32(opacity) * np.where(parts.opacity > 0, parts.opacity, 1))
-            to_grid = inverted(chained(frame.matrix, parts.current_grid.matrix))
-            frame.canvas.mix(plain, warped(hidden, to_grid, plain.size))
+            to_grid = invert(compose(frame.matrix, parts.current_grid.matrix))
+            frame.canvas.mix(plain, warp_affine(hidden, to_grid, plain.size))
 
-    def _report(self, scene: Scene, tracks: list[Track]) -> None:
+    def _report(self, scene: Scene, tracks: list[FaceTrack]) -> None:
         """Tell the scene whether a face was drawn. Missing models have a note of their own."""
         if self._models is None or any(track.opacity[0] for track in tracks):
             scene.applied("faces")
@@ -185,7 +189,7 @@ class People:
             )
 
 
-def _quarters(drawing: Drawing | None) -> int:
+def _quarters(drawing: PeopleState | None) -> int:
     """The roll of the largest face in right angles, with a bias towards upright."""
     roll = drawing.tracks[0].face.roll if drawing and drawing.tracks else 0.0
     return round(roll / (np.pi / 2)) if abs(roll) > 1 else 0

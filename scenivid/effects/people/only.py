@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.effects.people.geometry import View, chained, inverted, ramps, warped
+from scenivid.effects.people.geometry import View, compose, invert, ramps, warp_affine
 from scenivid.effects.people.layer import People
 from scenivid.effects.people.parsing import Parser, Parts, parse
 from scenivid.effects.scene import Scene
@@ -30,9 +30,9 @@ class Only:
             return
         scene.applied("only")
         pixels = View.over((0, 0, *scene.displayed.size[::-1]), scene.result.size)
-        to_grid = chained(inverted(parts.current_grid.matrix), pixels.matrix)
+        to_grid = compose(invert(parts.current_grid.matrix), pixels.matrix)
         matte = parts.current(ramps(parts.person, 0.3, 0.7) * parts.opacity)
-        matte = warped(matte, to_grid, pixels.size)
+        matte = warp_affine(matte, to_grid, pixels.size)
         scene.result.mix(scene.source, np.subtract(1, matte) if self._stylized == "people" else matte)
 
     def state(self) -> object:

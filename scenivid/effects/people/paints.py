@@ -158,7 +158,7 @@ def material_colour(paint: Paint, white: float) -> Array:
     """
     filmed, styled = paint.filmed * paint.light, paint.styled + 0.005
     luma = float(filmed @ LUMA)
-    colour = saturated(mix(filmed, styled * luma / (styled @ LUMA), 0.2) * 1.13, 1.2)
+    colour = saturate(mix(filmed, styled * luma / (styled @ LUMA), 0.2) * 1.13, 1.2)
     return np.asarray((colour + white * ramp(luma, 0.5, 0.0) * np.array([0.085, 0.08, 0.11])).clip(0, 0.97))
 
 
@@ -167,6 +167,6 @@ def mix(one: ArrayLike, other: ArrayLike, share: Array | float) -> Array:
     return np.asarray(np.add(one, share * np.subtract(other, one)))
 
 
-def saturated(colour: Array, gain: float) -> Array:
+def saturate(colour: Array, gain: float) -> Array:
     """A colour with the same luma and `gain` times its chroma."""
     return np.asarray(mix(colour @ LUMA, colour, gain).clip(0, 1))

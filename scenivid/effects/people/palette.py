@@ -15,7 +15,7 @@ SKIN_SHADOW, SKIN_INK = (0.87, 0.76, 0.78), (0.4, 0.25, 0.25)
 
 
 @dataclass(frozen=True, eq=False)
-class Palette:
+class FacePalette:
     """All colours are RGB in 0..1."""
 
     skin: Array

@@ -18,14 +18,14 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.geometry import (
     Array,
     View,
-    blurred,
-    chained,
+    compose,
+    fast_blur,
     gradient,
-    inverted,
-    mapped,
+    invert,
+    map_points,
     ramps,
-    sampled,
-    warped,
+    sample_at,
+    warp_affine,
 )
 from scenivid.effects.people.history import Warp, filter_into
 from scenivid.imaging.planes import cv
@@ -97,11 +97,11 @@ class Parts:
 
     def at(self, plane: Array, points: Array) -> Array:
         """A plane at points of the current frame."""
-        return sampled(plane, mapped(inverted(self.grid.matrix), self.origins(points)))
+        return sample_at(plane, map_points(invert(self.grid.matrix), self.origins(points)))
 
 
 @dataclass(frozen=True, eq=False)
-class Update:
+class PartsUpdate:
     """`Parts` after one more frame, and how to update other images on their grid in the same way."""
 
     parts: Parts
@@ -124,7 +124,7 @@ class Update:
 
 def parse(
     parser: Parser, source: Canvas, flow: Array | None, before: Parts | None, frames: int
-) -> Update | None:
+) -> PartsUpdate | None:
     """The people in a frame that is `frames` frames into its shot; None if there are none.
 
     The parser runs only when the flow no longer explains the frame, and at least in every fifth frame.
@@ -152,7 +152,7 @@ def parse(
         seen = _snap(seen, rgb := grid.read(source))
         opacity = _opacity(seen, np.zeros_like(luma), grid, frame, 1.0 if frames == 0 else _FADE)
         return (
-            Update(Parts(grid, seen, luma, opacity, crops), rgb=rgb, weight=np.ones_like(luma))
+            PartsUpdate(Parts(grid, seen, luma, opacity, crops), rgb=rgb, weight=np.ones_like(luma))
             if opacity.any()
             else None
         )
@@ -173,7 +173,7 @@ def parse(
     )
     steady = exposure == 1 and not new and not before.fading
     if steady and before.skipped < len(_TOLERATED) and stale < _TOLERATED[before.skipped]:
-        return Update(replace(before, skipped=before.skipped + 1, warp=warp), before, warp)
+        return PartsUpdate(replace(before, skipped=before.skipped + 1, warp=warp), before, warp)
 
     crops = _crops(boxes, frame, before.crops)
     seen = _snap(_observe(parser, source, crops, grid), rgb := grid.read(source))
@@ -183,14 +183,14 @@ def parse(
     )
     # A region about which the parser has changed its mind altogether is followed faster.
     differs = np.maximum(*(abs(seen[part] - probabilities[part]) for part in (BACKGROUND, GLASSES)))
-    differs = blurred(resize(differs, change.shape), 1.5)
+    differs = fast_blur(resize(differs, change.shape), 1.5)
     weight = np.maximum(np.maximum(change, 0.7 * ramps(differs, 0.45, 0.9)), _SLOWEST)
     weight = resize(weight, grid.size)
     filter_into(past, luma[None], weight)
     filter_into(probabilities, seen, weight)
     opacity = _opacity(probabilities, warp.fetch(before.opacity), grid, frame, _FADE)
     parts = Parts(grid, probabilities, past[0], opacity, crops, before.observations + 1)
-    return Update(parts, before, warp, rgb, weight, exposure) if opacity.any() else None
+    return PartsUpdate(parts, before, warp, rgb, weight, exposure) if opacity.any() else None
 
 
 def upright(parser: Parser, quarters: int) -> Parser:
@@ -201,8 +201,8 @@ def upright(parser: Parser, quarters: int) -> Parser:
 def _change(now: Array, past: Array) -> Array:
     """At half the size: 0 where the history explains the frame up to noise and misalignment, else up to 1."""
     now, past = halve(now), halve(past)
-    error = blurred(abs(now - past) - 0.25 * gradient(past), 0.8) / (now + 0.35)
-    return blurred(cv.dilate(ramps(error, 0.02, 0.09), np.ones((3, 3), np.uint8)), 0.8)
+    error = fast_blur(abs(now - past) - 0.25 * gradient(past), 0.8) / (now + 0.35)
+    return fast_blur(cv.dilate(ramps(error, 0.02, 0.09), np.ones((3, 3), np.uint8)), 0.8)
 
 
 def _search(parser: Parser, source: Canvas) -> list[Array]:
@@ -224,13 +224,13 @@ def _observe(
         order = -1 if mirror else 1
         found = np.ascontiguousarray(parser(crop.read(source)[:, ::order])[:, :, ::order])
         rows, columns = found.shape[1:]
-        to_crop = chained(inverted(View.over(crop.extent, (rows, columns)).matrix), grid.matrix)
+        to_crop = compose(invert(View.over(crop.extent, (rows, columns)).matrix), grid.matrix)
         # Where crops overlap, the one that has more context around a pixel counts more.
         trust = np.outer(np.hanning(rows + 2)[1:-1] + 0.05, np.hanning(columns + 2)[1:-1] + 0.05)
-        trust = warped(trust.astype(np.float32), to_crop, grid.size, cv2.BORDER_CONSTANT)
+        trust = warp_affine(trust.astype(np.float32), to_crop, grid.size, cv2.BORDER_CONSTANT)
         total += trust
         for plane, out in zip(found, seen, strict=True):
-            cv.accumulateProduct(warped(blurred(plane, 0.55), to_crop, grid.size), trust, out)
+            cv.accumulateProduct(warp_affine(fast_blur(plane, 0.55), to_crop, grid.size), trust, out)
     return np.asarray(seen / total)
 
 
@@ -244,7 +244,7 @@ def _snap(probabilities: Array, rgb: Array) -> Array:
             plane *= 0.7
             continue
         weight = resize(plane, size) ** 4 + 1e-6
-        mean = blurred(small * weight[..., None], 1.5) / blurred(weight, 1.5)[..., None]
+        mean = fast_blur(small * weight[..., None], 1.5) / fast_blur(weight, 1.5)[..., None]
         difference = colours - resize(mean.astype(np.float32), plane.shape)
         plane *= 0.1 + 1 / (1 + cv.transform(difference * difference, np.full((1, 3), 100, np.float32)))
     return np.asarray(probabilities / probabilities.sum(0))

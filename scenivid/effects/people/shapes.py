@@ -14,12 +14,12 @@ from scenivid.effects.people.geometry import (
     Patch,
     View,
     blur_within,
-    blurred,
     distance,
+    fast_blur,
     gradient,
     ramps,
     translation,
-    warped,
+    warp_affine,
     window_of,
 )
 from scenivid.effects.people.history import Warp
@@ -35,7 +35,7 @@ _EASED_PX = 3.0
 
 
 @dataclass(frozen=True, eq=False)
-class Region:
+class Material:
     """One material of all figures. A colour is RGB, or an RGB image over the grid if people differ."""
 
     edge: Patch
@@ -51,10 +51,10 @@ class Region:
 class Shapes:
     """What is drawn until the next observation."""
 
-    clothes: Region
-    skin: Region
-    beard: Region
-    hair: Region
+    clothes: Material
+    skin: Material
+    beard: Material
+    hair: Material
     lines: Patch
     glasses: Patch
     lenses: Patch
@@ -74,7 +74,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     p, sigma, tones = parts.probabilities, max(0.02 * unit, 0.6), fields[channel.TONES]
     # Cloth has long, smooth contours, while skin has fingers.
     skin, clothes, filmed_hair = (
-        blurred(plane, scale * sigma) * shown
+        fast_blur(plane, scale * sigma) * shown
         for plane, scale in (
             (p[SKIN] + p[GLASSES] + p[FACIAL_HAIR], 1.2),
             (p[CLOTHES] + p[HAT], 2),
@@ -91,7 +91,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     body = skin + clothes - 0.5
     bare = np.minimum(body, _bare(skin, clothes, tones, cast, parts.grid))
     # An island of skin that is smaller than a fingertip is a mistake.
-    nearby = cv.dilate(blurred(resize(ramps(bare, -0.1, 0.1), coarse), 0.035 * unit + 0.3), _NEIGHBOURS)
+    nearby = cv.dilate(fast_blur(resize(ramps(bare, -0.1, 0.1), coarse), 0.035 * unit + 0.3), _NEIGHBOURS)
     bare -= resize(ramps(nearby, 0.45, 0.3), bare.shape)
     hair, beard = (
         (fields[one].clip(-0.15) + 0.15) * shown - 0.15 for one in (channel.HAIR_SHAPE, channel.BEARD_SHAPE)
@@ -101,7 +101,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     visible = hair < 0.05
 
     x, y = cast.people[0].down * 0.15 * unit
-    fringe = warped(
+    fringe = warp_affine(
         np.maximum(hair, 0.2 * (p[HAT] - 0.5)), translation(-x - 0.2 * y, 0.2 * x - y), hair.shape
     )
     shadow, dressed = fields[channel.SHADOW], (bare < 0.2) & (body > 0) & visible
@@ -110,23 +110,23 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     # A line is as wide as its field is above 1. The slope is taken from its flanks; its middle has none.
     lines = fields[channel.LINES]
     # A line that is only just above its threshold, and has no continuation, would be a speck.
-    lines = lines * (0.72 + 0.28 * ramps(blurred(ramps(lines, 0.8, 1.4), 0.07 * unit + 1.5), 0.02, 0.075))
+    lines = lines * (0.72 + 0.28 * ramps(fast_blur(ramps(lines, 0.8, 1.4), 0.07 * unit + 1.5), 0.02, 0.075))
     lines = (lines - 1) / (cv.dilate(gradient(lines), _NEIGHBOURS) + 0.03)
     wisps = ramps(cv.dilate(filmed_hair, _NEIGHBOURS, iterations=2), 0.04, 0.16) * ramps(body, 0.2, 0.0)
     return Shapes(
         _clothes(body, clothes, dressed, shadow, tones, cast, unit),
-        Region(
+        Material(
             Patch.edge(bare, visible),
             colours[SKIN],
             Patch.edge(np.maximum(shadow, fringe), (bare > 0) & visible),
         ),
-        Region(
+        Material(
             Patch.edge(beard),
             colours[FACIAL_HAIR],
             Patch.edge(fields[channel.HAIR_SHADOW], beard > 0),
             ink=0.75 * density,
         ),
-        Region(
+        Material(
             Patch.edge(hair),
             colours[HAIR],
             Patch.edge(fields[channel.HAIR_SHADOW], hair > 0),
@@ -166,7 +166,7 @@ def _combine(shapes: Shapes, other: Shapes, combine: Callable[[Patch, Patch], Pa
     def border(one: Patch, counterpart: Patch) -> Patch:
         return combine(one, counterpart) if one.values.size else one
 
-    def region(one: Region, counterpart: Region) -> Region:
+    def region(one: Material, counterpart: Material) -> Material:
         overlays = one.overlays
         if len(overlays) == len(counterpart.overlays):
             pairs = zip(overlays, counterpart.overlays, strict=True)
@@ -203,9 +203,9 @@ def _bare(skin: Array, clothes: Array, tones: Array, cast: Cast, grid: View) -> 
     for paint in cast.clothes:
         squares = ((places / PAINT_STEPS[:, None, None] - centre_of(paint)[:, None, None]) ** 2).sum(0)
         from_clothes = np.minimum(from_clothes, np.sqrt(squares))
-    odds = np.exp(blurred((2.6 * from_skin - 2.0 * from_clothes + 1.5).clip(-1.5, 3.5), 0.7))
+    odds = np.exp(fast_blur((2.6 * from_skin - 2.0 * from_clothes + 1.5).clip(-1.5, 3.5), 0.7))
     # Outside of faces, a garment's colour that is not the skin's is clothing, whatever the parser says.
-    veto = ramps(blurred(odds, 1.5), 16, 30) * (
+    veto = ramps(fast_blur(odds, 1.5), 16, 30) * (
         1 - face_zones(cast.people, View.over(grid.extent, odds.shape))
     )
     clothes = clothes * resize(odds, skin.shape) + 3 * skin * resize(veto, skin.shape)
@@ -219,16 +219,16 @@ def _colours(grid: View, tones: Array, cast: Cast, part: int) -> Array:
         # A region too small to be measured is a few pixels, and gets the colour of a line.
         return np.asarray(colours[0] if people else np.full(3, 0.25 * cast.white, np.float32))
     size = grid.size[0] // 4, grid.size[1] // 4
-    small = np.dstack([blurred(resize(plane, size), 1.0) for plane in tones])
+    small = np.dstack([fast_blur(resize(plane, size), 1.0) for plane in tones])
     return np.tensordot(ownership(people, View.over(grid.extent, size), small, part), colours, (0, 0))
 
 
 def _clothes(
     body: Array, clothes: Array, where: Array, shadow: Array, tones: Array, cast: Cast, unit: float
-) -> Region:
+) -> Material:
     paints, window = cast.clothes, window_of(where, 6)
     if not paints or window is None:
-        return Region(Patch(), np.zeros(3), Patch())
+        return Material(Patch(), np.zeros(3), Patch())
     top, left = window[0].start, window[1].start
     shares = channel.memberships(
         paints,
@@ -244,9 +244,9 @@ def _clothes(
         )
         below = np.maximum(below, share)
     # Under the skin the clothes end, so that they can't show along its outline.
-    reach = blurred(cv.dilate(where.astype(np.float32), _NEIGHBOURS, iterations=2)[window], 1.0) - 0.5
+    reach = fast_blur(cv.dilate(where.astype(np.float32), _NEIGHBOURS, iterations=2)[window], 1.0) - 0.5
     edge = Patch(left, top, np.minimum(distance(body[window]), 6 * reach))
-    return Region(edge, material_colour(paints[0], cast.white), Patch.edge(shadow, where), tuple(overlays))
+    return Material(edge, material_colour(paints[0], cast.white), Patch.edge(shadow, where), tuple(overlays))
 
 
 def _lenses(glasses: Array, brightness: Array, cast: Cast, unit: float) -> tuple[Patch, Patch]:

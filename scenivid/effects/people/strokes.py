@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, blurred
+from scenivid.effects.people.geometry import Array, fast_blur
 from scenivid.imaging.planes import cv
 from scenivid.motion.sampler import ALONG_FLOW
 
@@ -19,7 +19,7 @@ def structure(image: Array, weight: Array | float, sigma: float) -> tuple[Array,
     xx, yy = dx * dx, dy * dy
     # Strong edges count only by their square root, or they would overrule the strands beside them.
     weight = weight / np.sqrt(xx + yy + 1e-4)
-    energy, cosine, sine = (blurred(one * weight, sigma) for one in (xx + yy, xx - yy, 2 * dx * dy))
+    energy, cosine, sine = (fast_blur(one * weight, sigma) for one in (xx + yy, xx - yy, 2 * dx * dy))
     return energy, cosine, sine
 
 

@@ -13,13 +13,13 @@ from scenivid.effects.people.geometry import Array, View
 from scenivid.effects.people.landmarks import (
     advance,
     detect,
+    filter_eyes,
+    filter_mesh,
     locate,
     mesh_view,
-    steadied_eyes,
-    steadied_mesh,
     with_eyes,
 )
-from scenivid.effects.people.parsing import Parts, Update
+from scenivid.effects.people.parsing import Parts, PartsUpdate
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, PeopleModels
 from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, SKIN
 
@@ -32,7 +32,7 @@ _MEMORY = 20
 
 
 @dataclass(frozen=True, eq=False)
-class Track:
+class FaceTrack:
     """One person in a shot."""
 
     face: Face
@@ -44,7 +44,7 @@ class Track:
     character: Character | None = None
     """None until the eyes have been in view."""
     appearance: Array | None = None
-    """What `visibility.judge` remembers of the uncovered face."""
+    """What `visibility.check_visibility` remembers of the uncovered face."""
     clear: Array = field(default_factory=lambda: np.zeros(2, bool))
     """Whether the eyes are in view, and whether the whole face is."""
     opacity: Array = field(default_factory=lambda: np.zeros(2))
@@ -52,11 +52,11 @@ class Track:
 
 
 def follow(
-    models: PeopleModels, source: Canvas, tracks: list[Track], tiles: list[View], update: Update
-) -> list[Track]:
+    models: PeopleModels, source: Canvas, tracks: list[FaceTrack], tiles: list[View], update: PartsUpdate
+) -> list[FaceTrack]:
     """The tracks after one more frame, largest first. `tiles` are searched for new faces."""
     tracks = [replace(track, face=advance(track.face, update)) for track in tracks]
-    tracks = [_followed(models, source, update.parts, track, mesh_view(track.face)) for track in tracks]
+    tracks = [_update_track(models, source, update.parts, track, mesh_view(track.face)) for track in tracks]
     jumped = [track.face for track in tracks if track.missed in (1, 2)]
     tiles = tiles + [View.square(_centre(face), 14 * face.unit, FACE_SIDE, face.roll) for face in jumped]
     views = detect(models, source, tiles)
@@ -70,14 +70,14 @@ def follow(
         lost = [index for index, track in enumerate(tracks) if track.missed and distances[index] < 1]
         if lost:
             index = min(lost, key=distances.__getitem__)
-            found = _followed(models, source, update.parts, tracks[index], view)
+            found = _update_track(models, source, update.parts, tracks[index], view)
             tracks[index] = tracks[index] if found.missed else found
         elif len(tracks) < 2 * MOST_FACES:
             points, presence = settle(models, source, view)
             if presence > _FOUND and _on_skin(update.parts, points):
                 # Once more, as the next frame will see it, or a still face would twitch.
                 points, _ = locate(models, source, mesh_view(Face(points, np.empty(0))))
-                tracks.append(Track(with_eyes(models, source, points)))
+                tracks.append(FaceTrack(with_eyes(models, source, points)))
     return _distinct([track for track in tracks if track.missed <= _MEMORY])
 
 
@@ -106,19 +106,21 @@ def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, flo
     return points, presence
 
 
-def _followed(models: PeopleModels, source: Canvas, parts: Parts, track: Track, view: View) -> Track:
+def _update_track(
+    models: PeopleModels, source: Canvas, parts: Parts, track: FaceTrack, view: View
+) -> FaceTrack:
     points, presence = settle(models, source, view)
     if presence < (_FOUND if track.missed else _LOST) or not _on_skin(parts, points):
         return replace(track, missed=track.missed + 1, surprise=0.0)
     if track.missed:
         return replace(track, face=with_eyes(models, source, points), missed=0)
-    face = steadied_eyes(track.face, with_eyes(models, source, steadied_mesh(track.face, points)))
+    face = filter_eyes(track.face, with_eyes(models, source, filter_mesh(track.face, points)))
     return replace(track, face=face, surprise=float(np.linalg.norm(_centre(face) - _centre(track.face))))
 
 
-def _distinct(tracks: list[Track]) -> list[Track]:
+def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
     """Where faces cross, two tracks end up on the one in front: it stays with the track that expected it."""
-    kept: list[Track] = []
+    kept: list[FaceTrack] = []
     for track in sorted(tracks, key=lambda one: (one.missed, one.surprise)):
         if all(np.linalg.norm(_centre(track.face) - _centre(one.face)) > 0.8 * one.face.unit for one in kept):
             kept.append(track)

@@ -49,7 +49,7 @@ _LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
 _ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
 
 
-def judge(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array | None]:
+def check_visibility(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array | None]:
     """Whether the eyes and whether the whole face are in view, [2], and the next frame's `usual`.
 
     Args:

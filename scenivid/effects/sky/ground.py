@@ -10,7 +10,7 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.light import regrade, skin_likeness
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.matte import Matte
-from scenivid.effects.sky.palettes import Palette
+from scenivid.effects.sky.palettes import SkyPalette
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
@@ -65,7 +65,7 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
 def relight(
     canvas: Canvas,
     display_size: tuple[int, int],
-    palette: Palette,
+    palette: SkyPalette,
     amount: float,
     sky: Skylight | None = None,
 ) -> None:

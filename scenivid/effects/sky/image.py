@@ -8,17 +8,17 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.sky.layout import Layout
+from scenivid.effects.sky.layout import SkyLayout
 from scenivid.effects.sky.palettes import hour_of
 from scenivid.effects.sky.pose import FLAT
-from scenivid.effects.sky.view import DENSEST, View
+from scenivid.effects.sky.view import DENSEST, SkyView
 from scenivid.errors import InputError
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.pixels import Bitmap
-from scenivid.video.reading.pictures.images import read_picture
-from scenivid.video.reading.pictures.profiles import profile_of, to_srgb
+from scenivid.video.reading.images.profiles import read_profile, to_srgb
+from scenivid.video.reading.images.stills import decode_image
 
 _SMALLEST = 256, 128
 """Least width and height of a user's sky, in pixels."""
@@ -37,7 +37,7 @@ class ImageSky:
         """
         if not path.is_file():
             raise InputError(f"--sky takes keep, auto, day, dusk, night or an image file; {path} is no file")
-        pixels = to_srgb(read_picture(path), profile_of(path))
+        pixels = to_srgb(decode_image(path), read_profile(path))
         height, width = pixels.shape[:2]
         if width < _SMALLEST[0] or height < _SMALLEST[1]:
             raise InputError(
@@ -61,7 +61,7 @@ class ImageSky:
         self.hour = hour_of(resize(rgb, (32, 64)).reshape(-1, 3))
         """The time of day that the image shows, for the light on the ground."""
 
-    def render(self, layout: Layout, hours: Plane, view: View, like: Canvas) -> Canvas:
+    def render(self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas) -> Canvas:
         """As `PaintedSky.render`."""
         aspect = self._image.shape[1] / self._image.shape[0]
         above = layout.horizon + like.size[0] / view.unit / 2

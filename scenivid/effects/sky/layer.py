@@ -11,13 +11,13 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.ground import relight, skylight
 from scenivid.effects.sky.image import ImageSky
-from scenivid.effects.sky.layout import Layout, compose
+from scenivid.effects.sky.layout import SkyLayout, compose
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, Palette, hour_of, palette_at
+from scenivid.effects.sky.palettes import HOURS, SkyPalette, hour_of, palette_at
 from scenivid.effects.sky.presence import Presence, Segmenter, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
-from scenivid.effects.sky.view import View
+from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
@@ -34,7 +34,7 @@ _LIT = np.array([0.5, 0.35, 0.1], np.float32)
 
 
 @dataclass(frozen=True, eq=False)
-class Shot:
+class SkyState:
     """What the layer remembers within a shot."""
 
     time_s: float
@@ -43,7 +43,7 @@ class Shot:
     """Brightness of the source's highlights, filtered over time."""
     midtone: float
     """Mean luma of the source's ground, filtered over time."""
-    layout: Layout | None = None
+    layout: SkyLayout | None = None
     """None while the shot has no sky."""
     tracking: Tracking | None = None
     hour: str = "day"
@@ -66,7 +66,7 @@ class Sky:
         self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
         self._segmenter, self._optional = segmenter, sky == "auto"
-        self._shot: Shot | None = None
+        self._shot: SkyState | None = None
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
@@ -95,16 +95,16 @@ class Sky:
     def state(self) -> object:
         return self._shot
 
-    def restore(self, state: Shot | None) -> None:
+    def restore(self, state: SkyState | None) -> None:
         self._shot = state
 
-    def _advanced(self, before: Shot | None, scene: Scene, highlights: float) -> Shot:
+    def _advanced(self, before: SkyState | None, scene: Scene, highlights: float) -> SkyState:
         time_s = float(scene.time_s)
         elapsed_s = 0.0 if before is None else min(max(time_s - before.time_s, 1e-3), 0.25)
         presence = observe(None if before is None else before.presence, scene, self._segmenter, elapsed_s)
         ground = 1.001 - presence.probability[::4, ::4]
         midtone = float((luma_of(scene.small[::4, ::4]) * ground).sum() / ground.sum())
-        shot = before or Shot(
+        shot = before or SkyState(
             time_s, presence, highlights, midtone, hour=self._hour if self._hour in HOURS else "day"
         )
         exposure = shot.exposure + elapsed_s / _ADAPT_S * (highlights - shot.exposure)
@@ -113,23 +113,25 @@ class Sky:
         if presence.opacity == 0:
             return replace(shot, layout=None, tracking=None, hours=_only(shot.hour))
 
-        grey, picture = _tracked_image(scene)
+        grey, valid = _tracked_image(scene)
         colours = scene.small[::4, ::4][presence.probability[::4, ::4] > 0.8]
         seen = hour_of(colours, highlights) if self._hour == "auto" and len(colours) else shot.hour
         if shot.tracking is None or shot.hours is None:
             layout = compose(
                 scene.small, presence.probability * _inside(scene, scene.small.shape), scene.time_s
             )
-            tracking = start_tracking(grey, layout.horizon, picture)
+            tracking = start_tracking(grey, layout.horizon, valid)
             return replace(shot, layout=layout, tracking=tracking, hour=seen, hours=_only(seen))
         doubt_s = 0.0 if seen == shot.hour else shot.doubt_s + elapsed_s
         hour = seen if doubt_s > _HOUR_S else shot.hour
         gap = _only(hour) - shot.hours
         hours = _only(hour) - gap * max(0.0, 1 - elapsed_s / _HOUR_S / max(float(gap.max()), 1e-6))
-        tracking = track(shot.tracking, grey, presence.probability, picture)
+        tracking = track(shot.tracking, grey, presence.probability, valid)
         return replace(shot, tracking=tracking, hour=hour, hours=hours, doubt_s=doubt_s)
 
-    def _replace(self, scene: Scene, shot: Shot, palette: Palette, relit: float, brightness: float) -> None:
+    def _replace(
+        self, scene: Scene, shot: SkyState, palette: SkyPalette, relit: float, brightness: float
+    ) -> None:
         assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
         result = scene.result
         matte = sky_matte(scene.source, scene.small, shot.presence.probability)
@@ -138,7 +140,7 @@ class Sky:
             return
         scene.applied("sky")
         rows = len(matte.alphas[0])
-        view = View.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
+        view = SkyView.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
         sky = self._backdrop.render(shot.layout, shot.hours, view, result)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
@@ -150,7 +152,7 @@ class Sky:
             cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
 
 
-def _continues(shot: Shot | None, scene: Scene) -> bool:
+def _continues(shot: SkyState | None, scene: Scene) -> bool:
     """Whether the frame belongs to the shot. Earlier releases stored it in pixels that weren't square."""
     if shot is None or scene.cut or shot.presence.probability.shape != scene.small.shape[:2]:
         return False
@@ -163,7 +165,7 @@ def _only(hour: str) -> Plane:
 
 def _inside(scene: Scene, size: tuple[int, ...], margin: int = 0) -> Grey:
     """1 in the image and 0 in letterbox bars and a margin, at any size."""
-    rows, columns = scene.bars.picture(scene.source.size, (size[0], size[1]))
+    rows, columns = scene.bars.content(scene.source.size, (size[0], size[1]))
     inside = np.zeros(size[:2], np.uint8)
     inside[rows.start + margin : rows.stop - margin, columns.start + margin : columns.stop - margin] = 1
     return inside

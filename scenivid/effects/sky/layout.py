@@ -23,7 +23,7 @@ _ROW = 0.3
 
 
 @dataclass(frozen=True)
-class Layout:
+class SkyLayout:
     """The composition of one shot's sky; lengths are in canvas units."""
 
     seed: int
@@ -39,7 +39,7 @@ class Layout:
     """-1 if the light comes from the left, 1 from the right."""
 
 
-def compose(rgb: Plane, sky: Plane, time_s: Fraction) -> Layout:
+def compose(rgb: Plane, sky: Plane, time_s: Fraction) -> SkyLayout:
     """Compose a sky for the first frame that shows one.
 
     Args:
@@ -69,10 +69,12 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction) -> Layout:
     tower = places[
         np.argmax((shows + 1) * thirds * np.random.default_rng(seed).uniform(0.85, 1, len(places)))
     ]
-    return Layout(seed, float(low - sky.shape[0] / unit / 2), height, width, float(tower - 0.5) * width, sun)
+    return SkyLayout(
+        seed, float(low - sky.shape[0] / unit / 2), height, width, float(tower - 0.5) * width, sun
+    )
 
 
-def clouds_in(layout: Layout, bounds: Bounds, turn: int) -> Iterator[Cloud]:
+def clouds_in(layout: SkyLayout, bounds: Bounds, turn: int) -> Iterator[Cloud]:
     """The clouds that reach into an area, back to front. They repeat after `turn` canvas units."""
     left, top, right, bottom = bounds
     rows = range(max(0, math.floor((-bottom - layout.height) / _ROW)), math.ceil(max(-top, 0) / _ROW) + 2)
@@ -89,7 +91,7 @@ def clouds_in(layout: Layout, bounds: Bounds, turn: int) -> Iterator[Cloud]:
 
 
 @lru_cache(256)
-def _group(layout: Layout, column: int, row: int) -> list[tuple[int, Cloud]]:
+def _group(layout: SkyLayout, column: int, row: int) -> list[tuple[int, Cloud]]:
     """The clouds of one canvas unit of width, centred on x = 0, each with its drawing order."""
     rng = np.random.default_rng([layout.seed, column % 2**32, row])
     size, clouds = layout.height, []

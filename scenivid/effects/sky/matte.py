@@ -119,27 +119,27 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
     sure = cv.erode(smoothstep(probability, 0.6, 0.92), _square(side / 240))
     if sure.max() < 0.5:
         return None
-    colour = _filled(small, sure, side / 160)
+    colour = _normalized_convolution(small, sure, side / 160)
     differences = np.abs(cv.transform(small - colour, from_rgb))
     distance = cv.transform(differences, np.array([[1, _CHROMA, _CHROMA]], np.float32))
-    same = _NOISE + 2.2 * _filled(np.minimum(distance, 0.1), sure, side / 60)
+    same = _NOISE + 2.2 * _normalized_convolution(np.minimum(distance, 0.1), sure, side / 60)
     ground = smoothstep(probability, 0.6, 0.2)
-    contrast = _filled(distance, ground * np.minimum(distance, 0.3), side / 120)
+    contrast = _normalized_convolution(distance, ground * np.minimum(distance, 0.3), side / 120)
     # Away from what the segmenter calls sky, a colour must match closely.
     loose = smoothstep(cv.dilate(probability, _square(side / 120)), 0.05, 0.5)
     other = np.clip(0.85 * contrast, same + 0.03, same + 0.09 + loose)
 
-    alike = _filled(smoothstep(distance, 2.2 * same, same), ground, side / 90)
+    alike = _normalized_convolution(smoothstep(distance, 2.2 * same, same), ground, side / 90)
     decided = smoothstep(probability, 0.25, 0.6)
     near = smoothstep(wide_blur(decided, side / 45), 0.015, 0.12)
-    most = np.maximum(_grown(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
+    most = np.maximum(_grow(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
     likely = smoothstep(probability, 0.45, 0.7)
     inside = smoothstep(cv.blur(cv.erode(likely, _square(side / 80)), _square(side / 160).shape), 0.1, 0.9)
     faint = smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
     return _Fields(colour, same, other, np.maximum(inside, faint), most)
 
 
-def _grown(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:
+def _grow(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:
     """Geodesic dilation: the sky flows into adjoining areas of its colour, as far as the next edge."""
     edges = cv.morphologyEx(cv.blur(distance, (2, 2)), cv2.MORPH_GRADIENT, _square(1))
     passable = smoothstep(distance, 2 * same, same) * smoothstep(edges, 0.022, 0.01)
@@ -158,7 +158,7 @@ def _unless_thin(luma: Plane, side: int) -> NDArray[np.uint8]:
     return kept
 
 
-def _filled(values: Plane, weight: Plane, sigma: float) -> Plane:
+def _normalized_convolution(values: Plane, weight: Plane, sigma: float) -> Plane:
     """Normalized convolution: weighted local means, from farther away where there is no weight nearby."""
     factor = 2 ** max(0, round(math.log2(sigma / 1.5)))
     size = tuple(-(-side // factor) for side in weight.shape)

@@ -11,9 +11,9 @@ from numpy.typing import NDArray
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
-from scenivid.effects.sky.layout import Layout, clouds_in
-from scenivid.effects.sky.palettes import MOON_HEIGHT, Palette, along, palette_at
-from scenivid.effects.sky.view import View
+from scenivid.effects.sky.layout import SkyLayout, clouds_in
+from scenivid.effects.sky.palettes import MOON_HEIGHT, SkyPalette, palette_at, sample_ramp
+from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve, resize_linear
@@ -27,10 +27,10 @@ _MARGIN = 0.1
 
 
 @dataclass(frozen=True)
-class _Look:
+class _PlateKey:
     """Everything that decides the colour of a texel."""
 
-    layout: Layout
+    layout: SkyLayout
     hours: tuple[float, ...]
     density: float
     turn: int
@@ -42,7 +42,7 @@ class _Look:
 class _Plate:
     """A painted part of the canvas. A texel's value doesn't depend on which part it is."""
 
-    look: _Look
+    key: _PlateKey
     window: Window
     planes: list[Plane]
     """Y at full size; Cb and Cr at the frame's chroma resolution."""
@@ -61,9 +61,9 @@ class PaintedSky:
         self._sprites: dict[tuple[Cloud, float, float], tuple[Texture, Texture]] = {}
         self._plate: _Plate | None = None
 
-    def render(self, layout: Layout, hours: Plane, view: View, like: Canvas) -> Canvas:
+    def render(self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas) -> Canvas:
         """The sky in the view's rows, in the format of `like`; `hours` as for `palette_at`."""
-        look = _Look(
+        plate_key = _PlateKey(
             layout,
             tuple(hours.tolist()),
             view.density,
@@ -72,40 +72,48 @@ class PaintedSky:
         )
         left, top, right, bottom = window = _window(view)
         plate = self._plate
-        if plate is None or plate.look != look or not plate.covers(window):
-            more = 0 if plate is None or plate.look != look else round(_MARGIN * look.density / _TILE) * _TILE
+        if plate is None or plate.key != plate_key or not plate.covers(window):
+            more = (
+                0
+                if plate is None or plate.key != plate_key
+                else round(_MARGIN * plate_key.density / _TILE) * _TILE
+            )
             wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
             zenith = cv.transform(palette_at(hours).air[-1:, None], like.from_rgb)[0, 0]
-            plate = self._plate = _Plate(look, wider, self._painted(look, wider, like), zenith)
+            plate = self._plate = _Plate(plate_key, wider, self._painted(plate_key, wider, like), zenith)
 
         # Coordinates are relative to the view's own window, so that rounding doesn't depend on the cache.
         x, y = left - plate.window[0], top - plate.window[1]
         planes: list[Plane] = []
         for plane, step, overhead in zip(plate.planes, (1, like.step, like.step), plate.zenith, strict=True):
             if not planes or planes[-1].shape[1] * step != view.size[1]:
-                across = view.spread((view.across * look.density - left) / step - 0.5, step)
-                down = view.spread((view.down * look.density - top) / step - 0.5, step)
+                across = view.spread((view.across * plate_key.density - left) / step - 0.5, step)
+                down = view.spread((view.down * plate_key.density - top) / step - 0.5, step)
             part = plane[y // step : (y + bottom - top) // step, x // step : (x + right - left) // step]
             planes.append(cv.remap(part, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE))
             if view.detail.min() < 1:
                 planes[-1] += (overhead - planes[-1]) * view.spread(1 - view.detail, step)
         return Canvas(planes[0], np.stack(planes[1:]), like.matrix)
 
-    def _painted(self, look: _Look, window: Window, like: Canvas) -> list[Plane]:
+    def _painted(self, plate_key: _PlateKey, window: Window, like: Canvas) -> list[Plane]:
         left, top, right, bottom = window
-        palette, density = palette_at(np.array(look.hours, np.float32)), look.density
-        planes = [np.ascontiguousarray(plane) for plane in _air(look, window, palette, like)]
+        palette, density = palette_at(np.array(plate_key.hours, np.float32)), plate_key.density
+        planes = [np.ascontiguousarray(plane) for plane in _air(plate_key, window, palette, like)]
         if palette.stars > 0:
             planes[0] += (
-                (1 - planes[0]) * _stars(look.layout, window, density, look.turn) * (palette.stars / 255)
+                (1 - planes[0])
+                * _stars(plate_key.layout, window, density, plate_key.turn)
+                * (palette.stars / 255)
             )
-        colours = cv.transform(along(palette.cloud, np.linspace(0, 1, 256, dtype="f4"))[None], like.from_rgb)
+        colours = cv.transform(
+            sample_ramp(palette.cloud, np.linspace(0, 1, 256, dtype="f4"))[None], like.from_rgb
+        )
         sprites = {}
         bounds = left / density, top / density, right / density, bottom / density
-        for cloud in clouds_in(look.layout, bounds, look.turn):
-            x, y = (look.grain * round(side * density / look.grain) for side in cloud.bounds[:2])
-            key = replace(cloud, x=0.0), density, look.layout.sun
-            sprites[key] = tone, opacity = self._sprites.get(key) or _sprite(*key, look.grain)
+        for cloud in clouds_in(plate_key.layout, bounds, plate_key.turn):
+            x, y = (plate_key.grain * round(side * density / plate_key.grain) for side in cloud.bounds[:2])
+            key = replace(cloud, x=0.0), density, plate_key.layout.sun
+            sprites[key] = tone, opacity = self._sprites.get(key) or _sprite(*key, plate_key.grain)
             x0, y0, x1, y1 = (
                 max(x, left),
                 max(y, top),
@@ -126,7 +134,7 @@ class PaintedSky:
         return planes
 
 
-def _window(view: View) -> Window:
+def _window(view: SkyView) -> Window:
     """Whole tiles around the part of the canvas in which the view shows detail."""
     seen = cv.dilate(view.detail, np.ones((3, 3), np.uint8)) > 0
     if not seen.any():
@@ -146,21 +154,21 @@ def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Textu
     return cv.convertScaleAbs(tone, alpha=255), cv.convertScaleAbs(alpha, alpha=255)
 
 
-def _sun_place(layout: Layout) -> float:
+def _sun_x(layout: SkyLayout) -> float:
     """Canvas x of the sun or the moon."""
     return layout.sun * 0.36 * layout.width
 
 
-def _air(look: _Look, window: Window, palette: Palette, like: Canvas) -> list[Plane]:
+def _air(plate_key: _PlateKey, window: Window, palette: SkyPalette, like: Canvas) -> list[Plane]:
     """The clear sky with the glow of the sun, computed on a coarse grid, as the planes of a plate."""
-    cell, layout = 8, look.layout
+    cell, layout = 8, plate_key.layout
     left, top, right, bottom = (side // cell for side in window)
     x, y = (
-        ((np.arange(first - 1, last + 1) + 0.5) * cell / look.density).astype(np.float32)
+        ((np.arange(first - 1, last + 1) + 0.5) * cell / plate_key.density).astype(np.float32)
         for first, last in ((left, right), (top, bottom))
     )
-    air = along(palette.air, 1 - np.exp(np.minimum(y, 0) / (1.05 * layout.height)))[:, None]
-    beside = (x - _sun_place(layout) + look.turn / 2) % look.turn - look.turn / 2
+    air = sample_ramp(palette.air, 1 - np.exp(np.minimum(y, 0) / (1.05 * layout.height)))[:, None]
+    beside = (x - _sun_x(layout) + plate_key.turn / 2) % plate_key.turn - plate_key.turn / 2
     distance = np.hypot(0.6 * beside, y[:, None] + palette.sun_height * layout.height) / layout.height
     rgb = air + np.exp(-2.6 * distance)[..., None] * palette.sun * (1 - air)
     sizes = (cell, cell // like.step, cell // like.step)
@@ -170,7 +178,7 @@ def _air(look: _Look, window: Window, palette: Palette, like: Canvas) -> list[Pl
     ]
 
 
-def _stars(layout: Layout, window: Window, density: float, turn: int) -> Texture:
+def _stars(layout: SkyLayout, window: Window, density: float, turn: int) -> Texture:
     """Brightness of the stars and the moon in a window."""
     left, top, right, bottom = window
     image = np.zeros((bottom - top, right - left), np.uint8)
@@ -191,7 +199,7 @@ def _stars(layout: Layout, window: Window, density: float, turn: int) -> Texture
         if place == 0:
             _moon(
                 image,
-                (column + _sun_place(layout)) * density - left,
+                (column + _sun_x(layout)) * density - left,
                 -MOON_HEIGHT * layout.height * density - top,
                 0.019 * density,
             )

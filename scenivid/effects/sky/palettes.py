@@ -14,7 +14,7 @@ HOURS = ("day", "dusk", "night")
 
 
 @dataclass(frozen=True, eq=False)
-class Palette:
+class SkyPalette:
     """RGB in 0..1; a ramp has evenly spaced stops, [n, 3]."""
 
     air: Plane
@@ -44,7 +44,7 @@ def _values(*values: float) -> Plane:
 
 
 _PALETTES = (
-    Palette(
+    SkyPalette(
         air=_ramp("d2eef6 8fd6f6 55b4f0 3493e6 2274d8 1a5cc4 174bae"),
         cloud=_ramp("6490d2 84aee4 aecdf2 dfe9f7 fffcf2"),
         sun=_values(0.42, 0.42, 0.3),
@@ -54,7 +54,7 @@ _PALETTES = (
         shade=_values(0.88, 0.96, 1.06),
         skin=_values(1, 1, 1),
     ),
-    Palette(
+    SkyPalette(
         air=_ramp("ffd58a ffa878 e2849a 9670b4 5258a4 2f4088 1f2c6a"),
         cloud=_ramp("54488e 7e60a4 c87aa0 ffa888 ffdfa8"),
         sun=_values(0.95, 0.62, 0.22),
@@ -64,7 +64,7 @@ _PALETTES = (
         shade=_values(0.54, 0.45, 0.7),
         skin=_values(0.92, 0.76, 0.7),
     ),
-    Palette(
+    SkyPalette(
         air=_ramp("5a92c4 3064b0 1c4296 142e7a 0e205e 0a1648 081036"),
         cloud=_ramp("121f54 182e6c 284888 466eb0 86a8dc"),
         sun=_values(0.1, 0.17, 0.24),
@@ -77,17 +77,17 @@ _PALETTES = (
 )
 
 
-def palette_at(weights: Plane) -> Palette:
+def palette_at(weights: Plane) -> SkyPalette:
     """A blend of the palettes of `HOURS`; the weights, [3], add up to 1."""
-    return Palette(
+    return SkyPalette(
         *(
             np.einsum("h,h...->...", weights, np.stack([getattr(one, part.name) for one in _PALETTES]))
-            for part in fields(Palette)
+            for part in fields(SkyPalette)
         )
     )
 
 
-def along(ramp: Plane, position: Plane) -> Plane:
+def sample_ramp(ramp: Plane, position: Plane) -> Plane:
     """Colours of a ramp at positions in 0..1, [...] to [..., 3]."""
     stops = np.linspace(0, 1, len(ramp))
     return np.stack([np.interp(position, stops, part) for part in ramp.T], axis=-1).astype(np.float32)

@@ -57,36 +57,36 @@ class Tracking:
     """Frames since the shot began."""
 
 
-def start_tracking(grey: Grey, horizon: float, picture: Grey) -> Tracking:
-    """Begin at a frame whose horizon is at that y; `picture` has the size of `grey`, and 0 in bars."""
+def start_tracking(grey: Grey, horizon: float, valid: Grey) -> Tracking:
+    """Begin at a frame whose horizon is at that y; `valid` has the size of `grey`, and 0 in bars."""
     none = np.zeros((0, 2), np.float32)
-    return _refilled(Tracking(Pose(horizon=horizon), grey, none, none, np.zeros(4)), picture)
+    return _refill(Tracking(Pose(horizon=horizon), grey, none, none, np.zeros(4)), valid)
 
 
-def track(before: Tracking, grey: Grey, sky: Plane, picture: Grey) -> Tracking:
+def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey) -> Tracking:
     """Follow the camera to the next frame.
 
     Args:
         sky: probability of sky in this frame, [h, w] of any size.
     """
-    moved, found = _followed(before, grey, picture)
+    moved, found = _track_corners(before, grey, valid)
     now = replace(before, grey=grey, corners=moved[found], strays=before.strays[found], age=before.age + 1)
     if found.sum() < _FEWEST:
         velocity = 0.8 * before.velocity
-        return _refilled(replace(now, pose=_stepped(before.pose, velocity), velocity=velocity), picture)
+        return _refill(replace(now, pose=_apply_step(before.pose, velocity), velocity=velocity), valid)
     was, are = (image_points(pixels[found].T.astype(float), grey.shape) for pixels in (before.corners, moved))
-    now = _fitted(now, was, are, _distance_weights(now, sky))
-    return _refilled(now, picture) if now.age % _REFILL == 0 or found.mean() < 0.8 else now
+    now = _fit_pose(now, was, are, _distance_weights(now, sky))
+    return _refill(now, valid) if now.age % _REFILL == 0 or found.mean() < 0.8 else now
 
 
-def _followed(before: Tracking, grey: Grey, picture: Grey) -> tuple[Plane, NDArray[np.bool_]]:
+def _track_corners(before: Tracking, grey: Grey, valid: Grey) -> tuple[Plane, NDArray[np.bool_]]:
     """Pyramidal Lucas-Kanade with a forward-backward check."""
     if not len(before.corners):
         return before.corners, np.zeros(0, bool)
     (height, width), pose = grey.shape, before.pose
     frame = np.array([[0, width, width, 0, width / 2], [0, 0, height, height, height / 2]])
     points = image_points(frame, grey.shape)
-    ahead = (_stepped(pose, before.velocity).project(pose.rays(points)) - points) * max(grey.shape)
+    ahead = (_apply_step(pose, before.velocity).project(pose.rays(points)) - points) * max(grey.shape)
     # Expect the last motion again. Its distortion is applied to the image, because roll, zoom and perspective
     # bias a window whose texture is off its centre, as on the skyline. Its shift is the search's first guess.
     quads = (np.ascontiguousarray(one[:, :4].T, np.float32) for one in (frame, frame + ahead - ahead[:, 4:]))
@@ -96,35 +96,35 @@ def _followed(before: Tracking, grey: Grey, picture: Grey) -> tuple[Plane, NDArr
     guess = start + ahead[:, 4].astype(np.float32)
     moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, start, guess, maxLevel=4, **_WINDOW)
     back, here, _ = cv.calcOpticalFlowPyrLK(grey, expected, moved, start.copy(), maxLevel=1, **_WINDOW)
-    inside = _sampled(picture, moved, grey.shape) > 0
+    inside = _sample(valid, moved, grey.shape) > 0
     return moved, (there & here).ravel().astype(bool) & inside & (np.hypot(*(back - start).T) < 0.5)
 
 
 def _distance_weights(now: Tracking, sky: Plane) -> Points:
     """How likely each corner is to be far away: it lies in the sky, or next to it and near the horizon."""
     size, pose = now.grey.shape, now.pose
-    beside = smoothstep(_sampled(wide_blur(sky, max(sky.shape) / 50), now.corners, size), 0.0, 0.3)
-    within = smoothstep(_sampled(wide_blur(sky, max(sky.shape) / 120), now.corners, size), 0.9, 0.99)
+    beside = smoothstep(_sample(wide_blur(sky, max(sky.shape) / 50), now.corners, size), 0.0, 0.3)
+    within = smoothstep(_sample(wide_blur(sky, max(sky.shape) / 120), now.corners, size), 0.9, 0.99)
     points = image_points(now.corners.T.astype(float), size)
     low = 1 / (1 + (pose.on_canvas(points)[0][1] / 0.1) ** 2)
     outer = 0.5 + np.abs(2 * now.corners[:, 0] / size[1] - 1)  # people stand in the middle
     return np.asarray((0.02 + 0.1 * low + beside * (0.2 + low) + within) * outer)
 
 
-def _fitted(now: Tracking, was: Points, are: Points, weights: Points) -> Tracking:
+def _fit_pose(now: Tracking, was: Points, are: Points, weights: Points) -> Tracking:
     """Fit the change of pose by consensus, then by iteratively reweighted least squares."""
     pose, unit = now.pose, max(now.grey.shape)
 
     def misfit(step: Points) -> Points:
         start = replace(pose, wide=max(pose.wide + float(step[4]), _WIDE[0]))
-        return np.asarray((are - _stepped(start, step).project(start.rays(was))) * unit)
+        return np.asarray((are - _apply_step(start, step).project(start.rays(was))) * unit)
 
     weights = weights / (1 + (now.strays**2).sum(axis=1) / _TOLERANCE_PX**2)
     weights *= min(len(weights), 60) / weights.sum()
-    slopes = _slopes(misfit)
+    slopes = _jacobian(misfit)
     step = np.append(_consensus(misfit(np.zeros(5)), slopes, weights), 0.0)
     prior = np.array([1e-3, 1e-3, 1e3, 1e3, now.evidence if now.evidence > 0 else _FIXED])
-    step, evidence = _refined(misfit, step, weights, prior, slopes)
+    step, evidence = _refine(misfit, step, weights, prior, slopes)
     strays = (0.8 * now.strays + 0.2 * misfit(step).T).astype(np.float32)
     # A zoom magnifies near and far things alike. If the near ground disagrees, the camera is travelling,
     # which changes neither the size of the sky nor what is known of the lens.
@@ -133,10 +133,10 @@ def _fitted(now: Tracking, was: Points, are: Points, weights: Points) -> Trackin
     parallax = np.quantile(speeds[ground], 0.3) if ground.sum() >= 2 * _FEWEST else np.quantile(speeds, 0.4)
     if parallax > _PARALLAX_PX + 0.01 * np.abs(step[:4]).max() * unit:
         prior[3:] = _FIXED
-        step, evidence = _refined(misfit, step * (1, 1, 1, 0, 0), weights, prior, slopes)[0], now.evidence
+        step, evidence = _refine(misfit, step * (1, 1, 1, 0, 0), weights, prior, slopes)[0], now.evidence
     if np.abs(step[:4] * (1, 1, 0.5, 0.5)).max() * unit < _STILL_PX:
         return replace(now, strays=strays, velocity=np.zeros(4))
-    pose = _stepped(pose, step)
+    pose = _apply_step(pose, step)
     if now.evidence > 0:
         pose = replace(pose, wide=float(np.clip(pose.wide + step[4], *_WIDE)))
     else:
@@ -146,7 +146,7 @@ def _fitted(now: Tracking, was: Points, are: Points, weights: Points) -> Trackin
     return replace(now, pose=pose, strays=strays, velocity=step[:4], evidence=evidence)
 
 
-def _refined(
+def _refine(
     misfit: Misfit, step: Points, weights: Points, prior: Points, slopes: Points
 ) -> tuple[Points, float]:
     """Gauss-Newton with a tightening robust loss; `prior` pulls each parameter's change towards 0.
@@ -164,7 +164,7 @@ def _refined(
     return step, float(1 / np.linalg.inv(system)[4, 4])
 
 
-def _slopes(misfit: Misfit) -> Points:
+def _jacobian(misfit: Misfit) -> Points:
     """How each corner's predicted position changes with pan, tilt, roll and zoom, [4, 2, n]."""
     here = misfit(np.zeros(5))
     return np.stack([(here - misfit(nudge)) / 1e-5 for nudge in 1e-5 * np.eye(5)[:4]])
@@ -182,17 +182,17 @@ def _consensus(motion: Points, slopes: Points, weights: Points) -> Points:
     return np.asarray(steps[np.argmax((weights / (1 + errors / tolerance**2)).sum(axis=1))])
 
 
-def _stepped(pose: Pose, step: Points) -> Pose:
+def _apply_step(pose: Pose, step: Points) -> Pose:
     pan, tilt, roll, zoom = (np.array([pose.pan, pose.tilt, pose.roll, pose.zoom]) + step[:4]).tolist()
     return replace(pose, pan=pan, tilt=tilt, roll=roll, zoom=min(max(zoom, -2.0), 3.0))
 
 
-def _refilled(now: Tracking, picture: Grey) -> Tracking:
+def _refill(now: Tracking, valid: Grey) -> Tracking:
     """Keep the oldest corner of each grid cell, and add the strongest one to each empty cell."""
     height, width = now.grey.shape
     rows, columns = -(-height // _CELL), -(-width // _CELL)
     strength = np.zeros((rows * _CELL, columns * _CELL), np.float32)
-    strength[:height, :width] = cv.cornerMinEigenVal(now.grey, 7) * (picture > 0)
+    strength[:height, :width] = cv.cornerMinEigenVal(now.grey, 7) * (valid > 0)
     cells = strength.reshape(rows, _CELL, columns, _CELL).transpose(0, 2, 1, 3).reshape(rows * columns, -1)
     cell_x, cell_y = (now.corners // _CELL).astype(int).T
     taken, kept = np.unique(cell_y * columns + cell_x, return_index=True)
@@ -204,7 +204,7 @@ def _refilled(now: Tracking, picture: Grey) -> Tracking:
     return replace(now, corners=corners, strays=strays)
 
 
-def _sampled(image: NDArray[Any], pixels: Plane, size: tuple[int, ...]) -> NDArray[Any]:
+def _sample(image: NDArray[Any], pixels: Plane, size: tuple[int, ...]) -> NDArray[Any]:
     """Values of an image of any size at pixel coordinates of an image of `size`; the border is repeated."""
     height, width = image.shape
     x, y = np.nan_to_num((pixels + 0.5) * (width / size[1], height / size[0])).T

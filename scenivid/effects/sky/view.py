@@ -20,7 +20,7 @@ _GRID = 32
 
 
 @dataclass(frozen=True, eq=False)
-class View:
+class SkyView:
     """Where the upper rows of a frame lie on the sky's canvas."""
 
     pose: Pose
@@ -36,7 +36,7 @@ class View:
     """0 near the zenith, where clouds and stars fade out, else 1."""
 
     @classmethod
-    def of(cls, pose: Pose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> View:
+    def of(cls, pose: Pose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> SkyView:
         """The view of the first `rows` rows of a frame of that height and width; see `Scene.pixel_aspect`."""
         unit = max(frame[0], round(frame[1] * pixel_aspect))
         y, x = np.mgrid[-1 : -(-rows // _GRID) + 1, -1 : -(-frame[1] // _GRID) + 1]

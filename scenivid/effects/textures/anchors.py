@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.textures.history import Motion
+from scenivid.effects.textures.history import TextureMotion
 from scenivid.imaging.filters import gaussian_blur, smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
@@ -40,7 +40,7 @@ class Anchor:
     fade: float = 0.0
     """Weight of the second of `drifts`, 0..1."""
 
-    def moved(self, motion: Motion) -> Anchor:
+    def moved(self, motion: TextureMotion) -> Anchor:
         """The anchor one frame later."""
         width = motion.flow.shape[1]
         x, y = (before + now / width for before, now in zip(self.shift, motion.pan, strict=True))
@@ -50,7 +50,7 @@ class Anchor:
             (flow - np.array(motion.pan, np.float32)) / width,
         )
         drifts = [
-            _relaxed(cv.remap(drift, along, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE) + own)
+            _relax(cv.remap(drift, along, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE) + own)
             for drift in self.drifts or (np.zeros_like(flow),) * 2
         ]
         strain = float(np.quantile(_strain(drifts[1]), 0.9))
@@ -65,13 +65,13 @@ class Anchor:
         """A square tile, repeated over a frame of this height and width, as the camera has moved it."""
         side = len(tile)
         x, y = (shift * size[1] % side + (side - 1) / 2 for shift in self.shift)
-        tile = cv.getRectSubPix(repeated(tile, (2 * side + 1, 2 * side + 1)), (side, side), (x, y))
-        return repeated(tile, size)
+        tile = cv.getRectSubPix(tile_over(tile, (2 * side + 1, 2 * side + 1)), (side, side), (x, y))
+        return tile_over(tile, size)
 
     def advected(self, tile: Grey, size: tuple[int, int]) -> Grey:
         """A square tile of noise, [n, n] or [n, n, c], repeated over a frame as the scene has moved it."""
         if not self.drifts:
-            return repeated(tile, size)
+            return tile_over(tile, size)
         # Sampling is far faster inside an image than across its border, so the tile is repeated first.
         start = np.array(
             [(shift * size[1] - _MARGIN) % len(tile) + _MARGIN for shift in self.shift], np.float32
@@ -80,7 +80,7 @@ class Anchor:
             len(tile) * math.ceil((side + _MARGIN + at) / len(tile))
             for side, at in zip(size[::-1], start, strict=True)
         )
-        sheet = repeated(tile, (down, across))
+        sheet = tile_over(tile, (down, across))
         old, new = (
             cv.remap(
                 sheet,
@@ -94,7 +94,7 @@ class Anchor:
         return np.asarray(cv.addWeighted(old, 1 - self.fade, new, self.fade, 0), np.uint8)
 
 
-def repeated(tile: Grey, size: tuple[int, int]) -> Grey:
+def tile_over(tile: Grey, size: tuple[int, int]) -> Grey:
     """A tile, repeated to fill this height and width."""
     tile = tile[: size[0], : size[1]]
     below, beside = size[0] - tile.shape[0], size[1] - tile.shape[1]
@@ -107,7 +107,7 @@ def _strain(drift: Plane) -> Plane:
     return np.asarray(np.sqrt(np.add(*cv.split(sum(slope * slope for slope in slopes)))))
 
 
-def _relaxed(drift: Plane) -> Plane:
+def _relax(drift: Plane) -> Plane:
     """Let coordinates slip where they would draw the noise out into streaks, as beside a moving object."""
     for _ in range(3):
         slip = smoothstep(cv.dilate(_strain(drift), None), *_SLIP)

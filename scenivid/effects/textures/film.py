@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.textures.ground import Ground
+from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Film
 from scenivid.imaging.filters import gaussian_blur, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
@@ -17,24 +17,24 @@ _FADED = "#141a2a", "#f4e0d4"
 """Black and white of a fully faded print."""
 
 
-def draw_film(canvas: Canvas, ground: Ground, film: Film) -> None:
+def draw_film(canvas: Canvas, inputs: TextureInput, film: Film) -> None:
     """Photograph the frame. The grain moves with the scene, since new grain in each frame would boil."""
-    scale, size = ground.scale, ground.image.size
+    scale, size = inputs.scale, inputs.image.size
     pixel = scale * canvas.size[0] / size[0]
-    luma = resize(ground.image.luma, ground.skin.shape)
-    spared = 1 - 0.75 * ground.figure  # dark skin would turn pale and violet
-    halo = film.halation * spared * _halo(luma * np.float32(ground.exposure**0.5), scale)
+    luma = resize(inputs.image.luma, inputs.skin.shape)
+    spared = 1 - 0.75 * inputs.figure  # dark skin would turn pale and violet
+    halo = film.halation * spared * _halo(luma * np.float32(inputs.exposure**0.5), scale)
     # Both effects are linear at a given place: value · gain + offset.
     black, white = (np.float32(film.fade) * np.array(canvas.planes_of(code), np.float32) for code in _FADED)
     glow = canvas.planes_of(_HALO)
     gain = float(1 - film.fade + white[0])
     for index, plane in enumerate(canvas.chroma, 1):
         tint = (1.2 * glow[index] * halo + black[index] * spared) * (1 - luma) + white[index] * luma
-        tint = resize_linear(tint * (1 - ground.colourless), plane.shape)
+        tint = resize_linear(tint * (1 - inputs.colourless), plane.shape)
         cv.addWeighted(gaussian_blur(plane, pixel / canvas.step), 0.92 * gain, tint, 1, 0, dst=plane)
-    lifted = 1 - ground.skin * smoothstep(luma, 0.06, 0.25)
+    lifted = 1 - inputs.skin * smoothstep(luma, 0.06, 0.25)
     veil = resize_linear(glow[0] * halo + black[0] * lifted, size)
-    offset = resize_linear(veil + ground.tooth("scene") * (0.02 * film.grain), canvas.size)
+    offset = resize_linear(veil + inputs.tooth("scene") * (0.02 * film.grain), canvas.size)
     np.multiply(
         gaussian_blur(canvas.luma, min(0.3 + 0.5 * pixel, 1.3)),
         resize_linear(gain - veil, canvas.size),

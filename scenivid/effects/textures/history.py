@@ -25,7 +25,7 @@ _MISMATCH = 0.16, 0.04
 
 
 @dataclass(frozen=True, eq=False)
-class Motion:
+class TextureMotion:
     """Backward motion, from a frame to the previous one, in pixels of the flow field."""
 
     flow: Plane
@@ -34,7 +34,7 @@ class Motion:
     """The camera's share in it, as one translation."""
 
     @classmethod
-    def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> Motion:
+    def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> TextureMotion:
         """Estimate the flow. Plain areas, where it would be a guess, move with the camera."""
         flow, detail = estimator.between(grey, previous), _detail(grey)
         camera, (x, y) = _camera(flow, detail)
@@ -50,7 +50,9 @@ class Motion:
 class History:
     """Blends named planes of one frame with those of the previous frame, and collects them for the next."""
 
-    def __init__(self, luma: Plane, past: Mapping[str, Plane], motion: Motion | None, weight: float) -> None:
+    def __init__(
+        self, luma: Plane, past: Mapping[str, Plane], motion: TextureMotion | None, weight: float
+    ) -> None:
         """Args:
         luma: the frame at a reduced size, by which the flow is judged.
         past: `kept` of the previous frame.
@@ -74,7 +76,7 @@ class History:
         self._weight = limit * np.maximum(1 - worst * worst, 0)
         self.kept["luma"] = blend(luma, before, self._weight, before)
 
-    def steadied(self, name: str, plane: Plane, factor: float = 1.0) -> Plane:
+    def filter(self, name: str, plane: Plane, factor: float = 1.0) -> Plane:
         """A plane of any size, blended with its history. Neither it nor the result may be modified later.
 
         Args:

@@ -13,13 +13,13 @@ from scenivid.effects.light import skin_likeness
 from scenivid.effects.scene import Scene
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.effects.textures.film import draw_film
-from scenivid.effects.textures.ground import PIXELS, Ground
-from scenivid.effects.textures.history import History, Motion
+from scenivid.effects.textures.history import History, TextureMotion
+from scenivid.effects.textures.inputs import PIXELS, TextureInput
 from scenivid.effects.textures.parameters import Textures
 from scenivid.effects.textures.pen import draw_pen
-from scenivid.effects.textures.posterize import posterized
+from scenivid.effects.textures.posterize import draw_flat_tones
 from scenivid.effects.textures.screentone import draw_screentone
-from scenivid.effects.textures.wash import draw_paper, washed
+from scenivid.effects.textures.wash import draw_paper, draw_wash
 from scenivid.imaging.filters import smoothstep, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv, half_size
 from scenivid.imaging.resampling import resize, resize_linear
@@ -33,12 +33,12 @@ _FLOW_SIDE = 720
 _FINAL_WEIGHT = 0.85
 """Factor on the history's weight for the finished frame. More would wear down the grain where it moves."""
 _HIGHLIGHTS = 0.62
-"""Luma to which `Ground.exposure` raises the brightest twentieth of a dark shot."""
+"""Luma to which `TextureInput.exposure` raises the brightest twentieth of a dark shot."""
 _MOST_EXPOSURE = 2.5
 
 
 @dataclass(frozen=True, eq=False)
-class Carry:
+class TextureState:
     """What the layer remembers from one frame of a shot to the next."""
 
     planes: dict[str, Plane]
@@ -51,7 +51,7 @@ class Carry:
     colourless: float
 
 
-class Medium:
+class TextureLayer:
     """Redraws the frame in the medium that a style's textures describe."""
 
     def __init__(self, textures: Textures, ink: float, consistency: float) -> None:
@@ -59,44 +59,44 @@ class Medium:
         self._textures, self._ink = textures, ink
         self._weight = 0.92 * (1 - (1 - consistency) ** 3)
         self._flow = Dis(Effort.BRISK)
-        self._carry: Carry | None = None
+        self._carry: TextureState | None = None
 
     def __call__(self, scene: Scene, /) -> None:
         grey = to_uint8(resize(scene.reduced.luma, working_size(*scene.display_size, _FLOW_SIDE)))
-        textures, canvas, ground = self._textures, scene.result, self._ground(scene, grey)
-        paint = ground.image
+        textures, canvas, inputs = self._textures, scene.result, self._ground(scene, grey)
+        paint = inputs.image
         if textures.posterize:
-            paint = posterized(ground, textures.posterize)
+            paint = draw_flat_tones(inputs, textures.posterize)
         if textures.wash:
-            paint = washed(paint, ground, textures.wash)
+            paint = draw_wash(paint, inputs, textures.wash)
         if textures.screentone:
-            draw_screentone(canvas, scene.display_size, ground, textures.screentone)
-        elif paint is not ground.image:
+            draw_screentone(canvas, scene.display_size, inputs, textures.screentone)
+        elif paint is not inputs.image:
             canvas.luma[:] = cv.resize(paint.luma, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
             for plane, out in zip(paint.chroma, canvas.chroma, strict=True):
                 out[:] = resize_linear(plane, out.shape)
         if textures.pen and self._ink > 0:
-            draw_pen(canvas, ground, textures.pen, self._ink)
+            draw_pen(canvas, inputs, textures.pen, self._ink)
         if textures.paper:
-            draw_paper(canvas, scene.display_size, ground, textures.paper)
+            draw_paper(canvas, scene.display_size, inputs, textures.paper)
         if textures.film:
-            draw_film(canvas, ground, textures.film)
+            draw_film(canvas, inputs, textures.film)
         if textures.follow_flow:  # other patterns would be smeared
-            _steady(canvas, ground)
+            _deflicker(canvas, inputs)
         np.clip(canvas.luma, 0, 1, out=canvas.luma)
-        self._carry = Carry(
-            ground.history.kept, grey, ground.anchor, ground.exposure, ground.haze, ground.colourless
+        self._carry = TextureState(
+            inputs.history.kept, grey, inputs.anchor, inputs.exposure, inputs.haze, inputs.colourless
         )
 
     def state(self) -> object:
         return self._carry
 
-    def restore(self, state: Carry | None, /) -> None:
+    def restore(self, state: TextureState | None, /) -> None:
         self._carry = state
 
-    def _ground(self, scene: Scene, grey: Grey) -> Ground:
+    def _ground(self, scene: Scene, grey: Grey) -> TextureInput:
         coarse = (self._textures.wash or self._textures.film) and math.prod(scene.display_size) <= 4 * PIXELS
-        image = _reduced(scene.result, scene.display_size, _SOFT_PIXELS if coarse else PIXELS)
+        image = _downscale(scene.result, scene.display_size, _SOFT_PIXELS if coarse else PIXELS)
         shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
         haze = min(shadows, 0.15)
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
@@ -106,7 +106,7 @@ class Medium:
         # Earlier releases stored the state of a stopped run in pixels that weren't square.
         fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, image.chroma.shape[1:])
         if past is not None and fits and not scene.cut:
-            motion = Motion.between(grey, past.grey, self._flow)
+            motion = TextureMotion.between(grey, past.grey, self._flow)
             anchor = past.anchor.moved(motion)
             # All fall quickly, so that a shot that fades in from black soon looks right.
             exposure, haze, colourless = (
@@ -123,19 +123,19 @@ class Medium:
         history = History(
             resize(image.luma, image.chroma.shape[1:]), past.planes if past else {}, motion, self._weight
         )
-        skin = np.clip(history.steadied("skin", resize(likeness, image.chroma.shape[1:])), 0, 1)
-        return Ground(image, skin, exposure, haze, colourless, anchor, history)
+        skin = np.clip(history.filter("skin", resize(likeness, image.chroma.shape[1:])), 0, 1)
+        return TextureInput(image, skin, exposure, haze, colourless, anchor, history)
 
 
-def _steady(canvas: Canvas, ground: Ground) -> None:
+def _deflicker(canvas: Canvas, inputs: TextureInput) -> None:
     """Blend the finished frame with its history at the working size: sharp lines amplify any jitter."""
-    planes = zip((canvas.luma, *canvas.chroma), (ground.image.luma, *ground.image.chroma), strict=True)
+    planes = zip((canvas.luma, *canvas.chroma), (inputs.image.luma, *inputs.image.chroma), strict=True)
     for name, (plane, small) in zip(("final Y", "final Cb", "final Cr"), planes, strict=True):
         now = resize(plane, small.shape).copy()
-        plane += resize_linear(ground.history.steadied(name, now, _FINAL_WEIGHT) - now, plane.shape)
+        plane += resize_linear(inputs.history.filter(name, now, _FINAL_WEIGHT) - now, plane.shape)
 
 
-def _reduced(canvas: Canvas, display_size: tuple[int, int], pixels: int) -> Canvas:
+def _downscale(canvas: Canvas, display_size: tuple[int, int], pixels: int) -> Canvas:
     """A copy of at most about that many square pixels, with chroma at half its size."""
     factor = min(1.0, math.sqrt(pixels / math.prod(display_size)))
     size = [max(1, round(side * factor)) for side in display_size]

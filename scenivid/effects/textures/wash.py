@@ -7,7 +7,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures import patterns
-from scenivid.effects.textures.ground import Ground
+from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Paper, Wash
 from scenivid.imaging.filters import gaussian_blur, smoothstep, sobel_magnitude, stairs, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
@@ -20,68 +20,68 @@ _DARKS = 0.038, -0.008
 """Cb and Cr that are added to deep shadows, which painters mix from blue rather than black."""
 
 
-def washed(image: Canvas, ground: Ground, wash: Wash) -> Canvas:
+def draw_wash(image: Canvas, inputs: TextureInput, wash: Wash) -> Canvas:
     """An image of the working size as transparent washes on white."""
-    scale, half = ground.scale, ground.skin.shape
-    stains = ground.anchored(wash.anchor).advected(patterns.stains(scale), image.size)
+    scale, half = inputs.scale, inputs.skin.shape
+    stains = inputs.anchored(wash.anchor).advected(patterns.stains(scale), image.size)
     pigment, x, y = map(patterns.deviations, cv.split(stains))
-    beige = smoothstep(ground.hues[1], 0.055, 0.03) * smoothstep(resize(image.luma, half), 0.35, 0.5)
-    skin = np.maximum(ground.skin * (1 - beige), 0.7 * ground.colourless)
+    beige = smoothstep(inputs.hues[1], 0.055, 0.03) * smoothstep(resize(image.luma, half), 0.35, 0.5)
+    skin = np.maximum(inputs.skin * (1 - beige), 0.7 * inputs.colourless)
     skin = resize_linear(gaussian_blur(skin, 2 * scale), image.size)
     lit = float(smoothstep(image.luma.mean(), 0.005, 0.05))  # a fade to black ends in black
-    value = _thinned(
-        gaussian_blur(_displaced(image.luma, x, y, 0.7 * scale), 0.35 + 0.7 * scale), ground, skin, lit
+    value = _lighten(
+        gaussian_blur(_displace(image.luma, x, y, 0.7 * scale), 0.35 + 0.7 * scale), inputs, skin, lit
     )
-    glazed = _glazed(value, skin, scale)
+    glazed = _glaze(value, skin, scale)
     pooled = gaussian_blur(np.clip(gaussian_blur(glazed, 3.2 * scale) - glazed, 0, 0.024), 0.9 * scale + 0.3)
     painted = np.clip(glazed * (1 - wash.pooling * 10.5 * pooled * (1 + 0.3 * x)), 0, 1)
-    painted = np.clip(ground.history.steadied("wash", painted), 0, 1)
+    painted = np.clip(inputs.history.filter("wash", painted), 0, 1)
     # Pigment density as in Bousseau et al. 2006: C' = C − (C − C²)(d − 1)
-    density = 0.3 * pigment - wash.granulation * 0.105 * ground.tooth(wash.anchor) * (1 + 0.2 * y)
+    density = 0.3 * pigment - wash.granulation * 0.105 * inputs.tooth(wash.anchor) * (1 + 0.2 * y)
     density *= (1 - 0.3 * skin) * (0.8 + 0.4 * painted)
     painted -= painted * (1 - painted) * density
 
     now, was, plain, x, y = (resize(plane, half) for plane in (painted, image.luma, value, x, y))
     # Colour is as strong as the pigment is dense.
     dense = np.clip((1.15 - now) / np.maximum(1.15 - plain, 0.15), 0, 1.5) * smoothstep(now, 1.1, 0.8)
-    gain = dense * np.sqrt((plain + 0.1) / (was + 0.1)) * (1.2 - 0.15 * ground.skin)
-    tinted = lit * (1 - ground.colourless)
-    dark = tinted * smoothstep(now, 0.65, 0.2) * (1 - ground.figure)
-    mixed = 0.04 * tinted * np.minimum(1 - now, 0.3) * (1 - 0.7 * ground.skin)
+    gain = dense * np.sqrt((plain + 0.1) / (was + 0.1)) * (1.2 - 0.15 * inputs.skin)
+    tinted = lit * (1 - inputs.colourless)
+    dark = tinted * smoothstep(now, 0.65, 0.2) * (1 - inputs.figure)
+    mixed = 0.04 * tinted * np.minimum(1 - now, 0.3) * (1 - 0.7 * inputs.skin)
     chroma = []
     for name, plane, tint, noise in zip(("wash Cb", "wash Cr"), image.chroma, _DARKS, (x, y), strict=True):
-        bled = _displaced(gaussian_blur(plane, 1.5 * scale), y, x, 1.1 * scale) * gain + tint * dark
+        bled = _displace(gaussian_blur(plane, 1.5 * scale), y, x, 1.1 * scale) * gain + tint * dark
         separated = mixed * wide_blur(noise, 9 * scale)  # the pigments of a mixture settle apart
-        chroma.append(ground.history.steadied(name, bled) + separated)
+        chroma.append(inputs.history.filter(name, bled) + separated)
     return Canvas(painted, np.stack(chroma), image.matrix)
 
 
-def draw_paper(canvas: Canvas, display_size: tuple[int, int], ground: Ground, paper: Paper) -> None:
+def draw_paper(canvas: Canvas, display_size: tuple[int, int], inputs: TextureInput, paper: Paper) -> None:
     """Multiply the frame by a sheet of paper that is lit from the upper left."""
     white, *tints = canvas.planes_of(paper.color)
     slope = np.array([[-1, -1, 0], [-1, 0, 1], [0, 1, 1]], np.float32) * (0.01 * paper.tooth)
-    relief = cv.filter2D(ground.tooth(paper.anchor), -1, slope, delta=white)
+    relief = cv.filter2D(inputs.tooth(paper.anchor), -1, slope, delta=white)
     luma = resize(canvas.luma, canvas.chroma.shape[1:])
     for plane, tint in zip(canvas.chroma, tints, strict=True):
         cv.addWeighted(plane, white, luma, tint, 0, dst=plane)
     relief = cv.resize(relief, canvas.size[::-1], interpolation=cv2.INTER_CUBIC)
-    if canvas.size[0] > 2.7 * ground.image.size[0]:  # without finer fibres, a large frame looks out of focus
-        fibres = ground.anchored(paper.anchor).rigid(patterns.tooth(0.6), display_size)
+    if canvas.size[0] > 2.7 * inputs.image.size[0]:  # without finer fibres, a large frame looks out of focus
+        fibres = inputs.anchored(paper.anchor).rigid(patterns.tooth(0.6), display_size)
         fibres = cv.resize(fibres, canvas.size[::-1], interpolation=cv2.INTER_AREA)
         gain = 0.0009 * paper.tooth
         cv.addWeighted(relief, 1, fibres, gain, -128 * gain, dst=relief, dtype=cv2.CV_32F)
     np.multiply(canvas.luma, relief, out=canvas.luma)
 
 
-def _thinned(luma: Plane, ground: Ground, skin: Plane, lit: float) -> Plane:
+def _lighten(luma: Plane, inputs: TextureInput, skin: Plane, lit: float) -> Plane:
     """Lighten the image, since the paper shines through the paint. Skin keeps most of its depth."""
-    midtones = 0.5 * ground.exposure**0.7 * (1 - skin * np.minimum(1.2 - 0.5 * luma, 1.1))
-    shadows = 0.15 * (1 - 0.7 * ground.colourless) * (1 - gaussian_blur(ground.figure, 3 * ground.scale))
+    midtones = 0.5 * inputs.exposure**0.7 * (1 - skin * np.minimum(1.2 - 0.5 * luma, 1.1))
+    shadows = 0.15 * (1 - 0.7 * inputs.colourless) * (1 - gaussian_blur(inputs.figure, 3 * inputs.scale))
     floor = lit * (0.075 + resize_linear(shadows, luma.shape) * (1 - luma))
     return np.asarray(0.97 * luma + floor * (1 - luma) + midtones * luma * (1.1 - luma), np.float32)
 
 
-def _glazed(value: Plane, skin: Plane, scale: float) -> Plane:
+def _glaze(value: Plane, skin: Plane, scale: float) -> Plane:
     """Divide shading into layers with hard edges. Even areas and skin are painted wet in wet, without."""
     broad = gaussian_blur(value, 2 * scale)
     small = resize(broad, tuple(-(-side // 2) for side in broad.shape))
@@ -92,5 +92,5 @@ def _glazed(value: Plane, skin: Plane, scale: float) -> Plane:
     return np.asarray(np.clip(value + dry * step, 0, 1))
 
 
-def _displaced(plane: Plane, x: Plane, y: Plane, pixels: float) -> Plane:
+def _displace(plane: Plane, x: Plane, y: Plane, pixels: float) -> Plane:
     return np.asarray(cv.remap(plane, x * pixels, y * pixels, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))

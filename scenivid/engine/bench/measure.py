@@ -15,8 +15,15 @@ from typing import TYPE_CHECKING, Any
 
 import av
 
-from scenivid.engine.bench.yardsticks import Used, Yardstick, ffmpeg_alone, machine, make_clip, run
-from scenivid.engine.build import Request, build, device_of
+from scenivid.engine.bench.baselines import (
+    Baseline,
+    ResourceUsage,
+    make_clip,
+    measure_command,
+    measure_machine,
+    time_ffmpeg,
+)
+from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.processor import processor
@@ -42,7 +49,7 @@ _MINUTE = 60 * 30
 
 
 @dataclass(frozen=True)
-class Timing:
+class StageTiming:
     """One stage at one size, run alone."""
 
     stage: str
@@ -59,7 +66,7 @@ class Timing:
 
 
 @dataclass(frozen=True)
-class Whole:
+class RunTiming:
     """A whole run, a process of its own: from the file to the file."""
 
     size: str
@@ -76,7 +83,7 @@ class Whole:
     """What FFmpeg alone takes to decode and encode the same video."""
 
     @property
-    def ratio(self) -> float:
+    def ratio_to_ffmpeg(self) -> float:
         """Cost relative to FFmpeg alone."""
         return self.ms_per_frame / max(self.ffmpeg_ms_per_frame, 1e-9)
 
@@ -87,23 +94,23 @@ class Whole:
 
 
 @dataclass(frozen=True)
-class Bench:
+class BenchReport:
     """Everything that was measured."""
 
     machine: dict[str, Any]
-    yardsticks: list[Yardstick]
-    timings: list[Timing]
-    runs: list[Whole]
+    yardsticks: list[Baseline]
+    timings: list[StageTiming]
+    runs: list[RunTiming]
     peak_share: float | None
     """Speed of a lite network relative to matrix multiplication in the same precision."""
-    runs_fp32: list[Whole] = field(default_factory=list)
+    runs_fp32: list[RunTiming] = field(default_factory=list)
     """`runs` repeated in float32, if they used less: what a processor without bf16 can expect."""
 
-    def usual(self) -> Whole:
+    def reference_run(self) -> RunTiming:
         """The run at 1920x1080, or the first where that wasn't measured."""
         return next((one for one in self.runs if one.size == "1920x1080"), self.runs[0])
 
-    def copies(self, timing: Timing) -> float:
+    def plane_copies(self, timing: StageTiming) -> float:
         """A stage's time, as a multiple of what copying one float32 plane of its size takes here."""
         width, height = map(int, timing.size.split("x"))
         speed = next(stick.value for stick in self.yardsticks if stick.unit == "GB/s")
@@ -111,7 +118,7 @@ class Bench:
 
     def as_json(self) -> dict[str, Any]:
         """Plain values."""
-        timings = [{**asdict(one), "plane_copies": self.copies(one)} for one in self.timings]
+        timings = [{**asdict(one), "plane_copies": self.plane_copies(one)} for one in self.timings]
         return {
             **asdict(self),
             "timings": timings,
@@ -126,7 +133,7 @@ def bench(
     told: Callable[[str], None] = lambda text: None,
     repeats: int = 1,
     clip: Path | None = None,
-) -> Bench:
+) -> BenchReport:
     """Measure on this machine.
 
     Args:
@@ -141,12 +148,12 @@ def bench(
     """
     sizes = SIZES[:_QUICK] if quick else SIZES
     frames = 6 if quick else 24
-    device = device_of(settings.device)
+    device = select_device(settings.device)
     told("yardsticks")
-    sticks = machine(quick)
-    timings: list[Timing] = []
-    runs: list[Whole] = []
-    runs_fp32: list[Whole] = []
+    sticks = measure_machine(quick)
+    timings: list[StageTiming] = []
+    runs: list[RunTiming] = []
+    runs_fp32: list[RunTiming] = []
     settled: Mapping[str, Any] = {}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         folder = Path(scratch)
@@ -161,16 +168,16 @@ def bench(
             rounds = [_stages(measured, settings, device) for _ in range(repeats)]
             settled = rounds[0][1]
             timings += [min(same, key=_cost) for same in zip(*(stages for stages, _ in rounds), strict=True)]
-            runs.append(min((_whole(info, settings, count) for _ in range(repeats)), key=_cost))
+            runs.append(min((_time_run(info, settings, count) for _ in range(repeats)), key=_cost))
             if settled.get("precision") in ("bf16", "fp16"):
                 told(f"{info.width}x{info.height} in float32")
                 exact = replace(settings, precision="fp32")
-                runs_fp32.append(min((_whole(info, exact, count) for _ in range(repeats)), key=_cost))
+                runs_fp32.append(min((_time_run(info, exact, count) for _ in range(repeats)), key=_cost))
     here = processor()
     about = {
         "processor": here.name,
         "instructions": here.instructions,
-        "cores": cores.available(),
+        "cores": cores.available_cores(),
         "device": str(device),
         "torch": version("torch") if find_spec("torch") else "none",
         "engine": settled.get("engine", "none"),
@@ -178,7 +185,7 @@ def bench(
         "style": settings.style,
         "frames": frames,
     }
-    return Bench(about, sticks, timings, runs, _share(settings, sticks, timings), runs_fp32)
+    return BenchReport(about, sticks, timings, runs, _share(settings, sticks, timings), runs_fp32)
 
 
 def _beyond(whole: float, start: float) -> float:
@@ -186,17 +193,17 @@ def _beyond(whole: float, start: float) -> float:
     return whole - start if whole > start else whole
 
 
-def _plain(run: Whole) -> dict[str, Any]:
-    return {**asdict(run), "ratio_to_ffmpeg": run.ratio, "minute_s": run.minute_s}
+def _plain(run: RunTiming) -> dict[str, Any]:
+    return {**asdict(run), "ratio_to_ffmpeg": run.ratio_to_ffmpeg, "minute_s": run.minute_s}
 
 
-def _cost(measured: Timing | Whole) -> float:
+def _cost(measured: StageTiming | RunTiming) -> float:
     return measured.ms_per_frame
 
 
 def _stages(
     clip: Path, settings: StylizeSettings, device: torch.device | str
-) -> tuple[list[Timing], Mapping[str, Any]]:
+) -> tuple[list[StageTiming], Mapping[str, Any]]:
     """Each stage alone, over the same frames; and what was settled for them."""
     watch = Stopwatch(time.process_time)
     with ExitStack() as opened:
@@ -213,7 +220,7 @@ def _stages(
                 reader.clips(chain.batch) if stored is None else reader.stored_clips(chain.batch)
             )
         serial = replace(chain, serial=True)
-        with cores.set_up(chain.threads):
+        with cores.use_threads(chain.threads):
             with serial.running(chain.parts(source[:_WARM]), Stopwatch()) as parts:
                 list(parts)
             with serial.running(chain.parts(source), watch) as parts:
@@ -225,10 +232,10 @@ def _stages(
         frames = sum(len(one) for one in source)
     name = f"{size[1]}x{size[0]}"
     timings = [
-        Timing(FORMER_NAMES.get(stage, stage), name, 1000 * spent / frames)
+        StageTiming(FORMER_NAMES.get(stage, stage), name, 1000 * spent / frames)
         for stage, spent in watch.seconds().items()
     ]
-    return timings, chain.settled
+    return timings, chain.resolved
 
 
 def _beginning(clip: Path, copy: Path, frames: int) -> tuple[Path, int]:
@@ -246,19 +253,21 @@ def _beginning(clip: Path, copy: Path, frames: int) -> tuple[Path, int]:
     return copy, count
 
 
-def _whole(info: VideoInfo, settings: StylizeSettings, frames: int) -> Whole:
+def _time_run(info: VideoInfo, settings: StylizeSettings, frames: int) -> RunTiming:
     """The program itself, once for one frame and once for all."""
     clip, one = info.path, ["--duration", f"{float(0.9 / info.rate_hz):.4f}"]
     words = [sys.executable, "-m", "scenivid", "stylize", str(clip), str(clip.with_name("whole.mp4"))]
     words += ["--overwrite", "--quiet", "--style", settings.style, "--device", settings.device]
     words += ["--precision", settings.precision, "--engine", settings.engine]
     words += ["--paint", str(settings.paint), "--consistency", str(settings.consistency)]
-    run([*words, *one])  # what is measured and kept at first use isn't counted
-    start, whole = run([*words, *one]), run(words)
-    alone = ffmpeg_alone(clip)
-    more = Used(_beyond(whole.cpu_s, start.cpu_s), _beyond(whole.wall_s, start.wall_s), whole.peak_mb)
+    measure_command([*words, *one])  # what is measured and kept at first use isn't counted
+    start, whole = measure_command([*words, *one]), measure_command(words)
+    alone = time_ffmpeg(clip)
+    more = ResourceUsage(
+        _beyond(whole.cpu_s, start.cpu_s), _beyond(whole.wall_s, start.wall_s), whole.peak_mb
+    )
     count = max(frames - 1, 1)
-    return Whole(
+    return RunTiming(
         f"{info.width}x{info.height}",
         info.width * info.height,
         1000 * more.cpu_s / count,
@@ -270,7 +279,7 @@ def _whole(info: VideoInfo, settings: StylizeSettings, frames: int) -> Whole:
     )
 
 
-def _share(settings: StylizeSettings, sticks: list[Yardstick], timings: list[Timing]) -> float | None:
+def _share(settings: StylizeSettings, sticks: list[Baseline], timings: list[StageTiming]) -> float | None:
     """How near an embedded style's network comes to the speed of matrix multiplication at 960x540."""
     spent = [one.ms_per_frame for one in timings if one.name == "stylize" and one.size == "960x540"]
     if not spent or not spent[0] or settings.model == "none" or Path(settings.model).suffix == ".onnx":

@@ -6,14 +6,14 @@ import math
 from collections.abc import Sequence
 from html import escape
 
-from scenivid.engine.bench.measure import Bench
+from scenivid.engine.bench.measure import BenchReport
 
 _WIDTH, _HEIGHT, _LEFT, _RIGHT, _TOP, _BOTTOM = 640, 400, 64, 150, 24, 48
 _COLOURS = ("#2b7de0", "#8a8f98", "#e08a2e", "#3a9d5d", "#a04fc0", "#c0504d", "#6a7f10", "#555555")
 Point = tuple[float, float]
 
 
-def plot(found: Bench) -> str:
+def plot(found: BenchReport) -> str:
     """Milliseconds of processor time a frame against megapixels, both logarithmic: a whole SVG file."""
     curves: dict[str, list[Point]] = {
         "whole run": [(run.pixels / 1e6, run.ms_per_frame) for run in found.runs],

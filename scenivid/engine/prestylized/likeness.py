@@ -14,11 +14,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.engine.prestylized.painting import Painting, frames_of, part_of, sized
+from scenivid.engine.prestylized.reader import PrestylizedReader, frames_of, part_of, sized
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
-from scenivid.pixels import Picture
-from scenivid.video.random_access import Film
+from scenivid.pixels import PlanarImage
+from scenivid.video.random_access import IndexedReader
 
 _LEAST = 0.3
 """Likeness below which two films count as different: it lies between the two figures above."""
@@ -38,11 +38,11 @@ def check_alike(source: Path, painted: Path, settings: StylizeSettings) -> None:
         source, painted: files or folders, no pipes.
 
     Raises:
-        InputError: they show different things, or what `Painting` raises.
+        InputError: they show different things, or what `PrestylizedReader` raises.
     """
     with ExitStack() as stack:
-        film = stack.enter_context(closing(Film(source, settings.reading)))
-        other = stack.enter_context(closing(Painting(painted, film.reader, settings)))
+        film = stack.enter_context(closing(IndexedReader(source, settings.reading)))
+        other = stack.enter_context(closing(PrestylizedReader(painted, film.reader, settings)))
         frames = frames_of(film.reader)
         assert frames is not None, "no pipe"
         first, stop = part_of(frames, settings)
@@ -59,7 +59,7 @@ def check_alike(source: Path, painted: Path, settings: StylizeSettings) -> None:
         )
 
 
-def likeness(one: Picture, other: Picture) -> tuple[float, float] | None:
+def likeness(one: PlanarImage, other: PlanarImage) -> tuple[float, float] | None:
     """Correlations of fine luma (negative for a negative) and of edges; None where a picture is blank."""
     lights = [picture.mean(0) for picture in (one, other)]
     fine = [_band(light, 2.0, 5.0) for light in lights]

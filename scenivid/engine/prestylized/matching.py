@@ -16,10 +16,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.errors import InputError, counted
-from scenivid.video.reading.times.timeline import milliseconds
+from scenivid.errors import InputError, count_noun
+from scenivid.video.reading.timestamps.timeline import format_seconds
 
-FEW = 8
+MAX_MISSING_FRAMES = 8
 """Frames that may be missing at the end of a painted film: its last one stands in for them."""
 _EARLY_S = 0.002
 """Seconds before its end at which a painted film counts as over: containers round times to milliseconds."""
@@ -28,7 +28,7 @@ _RATES = 0.02
 
 
 @dataclass(frozen=True, eq=False)
-class Frames:
+class FrameTimes:
     """The frames of a film, as far as can be known without decoding them."""
 
     name: str
@@ -41,28 +41,28 @@ class Frames:
     timed: bool = True
     """Whether the film has times of its own; a folder of pictures hasn't."""
 
-    def part(self, first: int, stop: int) -> Frames:
+    def part(self, first: int, stop: int) -> FrameTimes:
         """Frames `first` to `stop` - 1, as a film of their own."""
         end = self.length if stop == len(self.seconds) else float(self.seconds[stop])
         begin = float(self.seconds[first])
         places = self.places[first:stop] - self.places[first]
-        return Frames(self.name, self.seconds[first:stop] - begin, end - begin, places, self.timed)
+        return FrameTimes(self.name, self.seconds[first:stop] - begin, end - begin, places, self.timed)
 
 
 @dataclass(frozen=True, eq=False)
-class Match:
+class FrameMatch:
     """For each frame of a part of the source, the painted one that belongs to it."""
 
     first: int
     """Number of the part's first frame in the source."""
-    painted: NDArray[np.int64]
+    indices: NDArray[np.int64]
     own: NDArray[np.bool_]
     """Whether this is the first frame that the painted one belongs to."""
     notes: tuple[str, ...]
     """Remarks for the user, in sentences."""
 
 
-def match(source: Frames, first: int, stop: int, painted: Frames) -> Match:
+def match_frames(source: FrameTimes, first: int, stop: int, painted: FrameTimes) -> FrameMatch:
     """Match the frames `first` to `stop` - 1 of a source.
 
     Args:
@@ -91,16 +91,16 @@ def match(source: Frames, first: int, stop: int, painted: Frames) -> Match:
     else:
         wanted = part.places + shown.places[skipped]
         found, late = np.searchsorted(painted.places, wanted, "right") - 1, wanted > painted.places[-1]
-    if np.count_nonzero(late) > FEW:
+    if np.count_nonzero(late) > MAX_MISSING_FRAMES:
         raise _too_short(part, painted, int(np.argmax(late)))
     notes = (
         [] if whole or shown is source else [f"{painted.name} is assumed to cover only the requested part"]
     )
     notes += _notes_on(found, late, shown, painted, by_time, stop == len(source.seconds) or shown is part)
-    return Match(first, found.astype(np.int64), np.diff(found, prepend=-1) > 0, tuple(notes))
+    return FrameMatch(first, found.astype(np.int64), np.diff(found, prepend=-1) > 0, tuple(notes))
 
 
-def numbers_in(names: Sequence[str], sparse: int = 2) -> NDArray[np.int64]:
+def sequence_positions(names: Sequence[str], sparse: int = 2) -> NDArray[np.int64]:
     """Position of each picture: its number, if the names number the pictures, even with gaps; else its rank.
 
     Args:
@@ -128,7 +128,7 @@ def _closest(times: NDArray[np.float64], to: NDArray[np.float64]) -> NDArray[np.
     return np.searchsorted((times[1:] + times[:-1]) / 2, to)
 
 
-def _difference(painted: Frames, source: Frames, by_time: bool) -> float:
+def _difference(painted: FrameTimes, source: FrameTimes, by_time: bool) -> float:
     """Of their lengths, as a share of the source's."""
     if by_time:
         return abs(painted.length / max(source.length, 1e-3) - 1)
@@ -136,7 +136,12 @@ def _difference(painted: Frames, source: Frames, by_time: bool) -> float:
 
 
 def _notes_on(
-    found: NDArray[Any], late: NDArray[Any], source: Frames, painted: Frames, by_time: bool, to_the_end: bool
+    found: NDArray[Any],
+    late: NDArray[Any],
+    source: FrameTimes,
+    painted: FrameTimes,
+    by_time: bool,
+    to_the_end: bool,
 ) -> list[str]:
     """What was repeated and what left out, in a sentence, if anything was."""
     steps = np.diff(found)
@@ -145,13 +150,13 @@ def _notes_on(
     left_out += len(painted.seconds) - 1 - int(found[-1]) if to_the_end else 0
     said = []
     if again:
-        said.append(f"{counted(again, 'frame')} of the source without a stylized frame")
+        said.append(f"{count_noun(again, 'frame')} of the source without a stylized frame")
     if late.any():
         said.append(
-            f"the last stylized frame is reused for {counted(int(late.sum()), 'more frame')} at the end"
+            f"the last stylized frame is reused for {count_noun(int(late.sum()), 'more frame')} at the end"
         )
     if left_out:
-        said.append(f"{counted(left_out, 'painted frame')} left out")
+        said.append(f"{count_noun(left_out, 'painted frame')} left out")
     rates = [len(film.seconds) / max(film.length, 1e-3) for film in (source, painted)]
     differ = painted.timed and abs(rates[1] / rates[0] - 1) > _RATES
     if not said and not differ:
@@ -161,13 +166,15 @@ def _notes_on(
     return [f"{painted.name} is matched {how}{pace}" + "".join(f"; {text}" for text in said)]
 
 
-def _too_short(part: Frames, painted: Frames, there: int) -> InputError:
+def _too_short(part: FrameTimes, painted: FrameTimes, there: int) -> InputError:
     """The painting ends with frame `there` of the part."""
-    has, wanted = counted(len(painted.seconds), "frame"), str(len(part.seconds))
+    has, wanted = count_noun(len(painted.seconds), "frame"), str(len(part.seconds))
     if painted.timed:
         has, wanted = f"{has} in {painted.length:.3f} s", f"{wanted} in {part.length:.3f} s"
     until = (
-        f"stop at its end with --duration {milliseconds(Fraction(part.seconds[there]))}, or " if there else ""
+        f"stop at its end with --duration {format_seconds(Fraction(part.seconds[there]))}, or "
+        if there
+        else ""
     )
     return InputError(
         f"{painted.name} has {has}, and the source {wanted}: stylize the rest, or {until}give their frame "

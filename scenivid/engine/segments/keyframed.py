@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from scenivid.engine.fingerprint import Fingerprint, network_of
+from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.settings import StylizeSettings
 
 _CACHE_FILE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
@@ -39,5 +39,7 @@ def _cache_file(before: Fingerprint) -> Path | None:
 
 def _usable(file: Path, before: Fingerprint) -> bool:
     return (
-        file.suffix == ".npz" and file.is_file() and network_of(str(file)) == before.settings.get("network")
+        file.suffix == ".npz"
+        and file.is_file()
+        and weights_digest(str(file)) == before.settings.get("network")
     )

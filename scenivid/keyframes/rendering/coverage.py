@@ -27,7 +27,7 @@ class Keyframe:
 
 
 @dataclass(frozen=True)
-class Doubt:
+class UncertainFrame:
     """A frame that the keyframes explain only in part."""
 
     time: float
@@ -43,7 +43,7 @@ class Keyframes:
     """The painted keyframes of a video, in order of time."""
 
     placed: tuple[Keyframe, ...]
-    least_certain: Doubt | None
+    least_certain: UncertainFrame | None
     """Where another keyframe would help most; None if the keyframes explain everything."""
     transparent: bool = False
     """Whether any of them has transparency."""
@@ -53,7 +53,7 @@ class Keyframes:
         return asdict(self) | {"placed": [asdict(one) for one in self.placed]}
 
 
-def keyframes_of(carried: Path | None) -> Keyframes | None:
+def read_keyframes(carried: Path | None) -> Keyframes | None:
     """The keyframes behind `StylizeSettings.carried`; None without it, or for an earlier release's file."""
     if carried is None:
         return None
@@ -64,4 +64,4 @@ def keyframes_of(carried: Path | None) -> Keyframes | None:
         return None  # `Carried` reports damage
     doubt = held["least_certain"]
     placed = tuple(Keyframe(**one) for one in held["placed"])
-    return Keyframes(placed, doubt and Doubt(**doubt), held["transparent"])
+    return Keyframes(placed, doubt and UncertainFrame(**doubt), held["transparent"])

@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.rendering.even import calm
-from scenivid.keyframes.rendering.places import sampled, unlike
+from scenivid.keyframes.rendering.correspondences import sampled, unlike
+from scenivid.keyframes.rendering.flow import fill_flat_areas
 from scenivid.pixels import Bitmap
 
 _LARGE = 0.02
@@ -38,7 +38,7 @@ def with_figure(way: Plane, picture: Bitmap, reference: Bitmap, figure: Bitmap, 
     inner = sure * (sampled(cv2.erode(figure, np.ones((_OUTLINE, _OUTLINE), np.uint8)), way) > 127)
     if (inner > 0.8).sum() < _DETAIL:
         return way
-    own, errors, near = calm(way, inner), [], np.zeros(sure.shape, np.bool_)
+    own, errors, near = fill_flat_areas(way, inner), [], np.zeros(sure.shape, np.bool_)
     for one in (way, own):
         covered = sampled(figure, one) / np.float32(255)
         error = unlike(picture, np.asarray(sampled(reference, one), np.uint8), 1) * covered

@@ -14,13 +14,19 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.rendering.correspondences import (
+    Correspondences,
+    Mask,
+    inside,
+    sample_exemplars,
+    sampled,
+)
 from scenivid.keyframes.rendering.figure import figures
-from scenivid.keyframes.rendering.places import Mask, Places, inside, sampled, shown
 from scenivid.keyframes.rendering.regression import REACH, Regression
 from scenivid.pixels import Bitmap
 
 NO_MARKS = 128
-"""The value of `Artwork.guide`'s fourth channel where brush marks change nothing."""
+"""The value of `Exemplar.guide`'s fourth channel where brush marks change nothing."""
 COVERING = 128
 """Labels from this value on are strokes of one colour, which hide what changes beneath them."""
 _NOISE = 3.5
@@ -48,7 +54,7 @@ Box = tuple[slice, slice]
 
 
 @dataclass(frozen=True, eq=False)
-class Artwork:
+class Exemplar:
     """A painted keyframe or a synthesized one, with what is needed to redraw parts of it."""
 
     paint: Bitmap
@@ -81,15 +87,19 @@ def widened(change: Bitmap, diameter: int = _GROW) -> Bitmap:
     return np.asarray(cv2.blur(cv2.dilate(wide, _CROSS, iterations=2), (3, 3)), np.uint8)
 
 
-def redrawn(picture: Bitmap, places: Places, artworks: Mapping[int, Artwork], model: Regression) -> Bitmap:
+def redrawn(
+    picture: Bitmap, places: Correspondences, artworks: Mapping[int, Exemplar], model: Regression
+) -> Bitmap:
     """The paint at `places`, redrawn where it doesn't show the frame.
 
     Args:
         picture: the frame, RGB, [H, W, 3].
         artworks: those that `places` name, at the frame's size and with guides.
     """
-    made = shown({key: one.paint for key, one in artworks.items()}, places, cv2.INTER_CUBIC)
-    guide = shown({key: one.guide for key, one in artworks.items() if one.guide is not None}, places)
+    made = sample_exemplars({key: one.paint for key, one in artworks.items()}, places, cv2.INTER_CUBIC)
+    guide = sample_exemplars(
+        {key: one.guide for key, one in artworks.items() if one.guide is not None}, places
+    )
     change = changed(picture, np.asarray(cv2.cvtColor(guide, cv2.COLOR_RGBA2RGB), np.uint8))
     within = inside(places.shift)
     tracked = None
@@ -118,7 +128,7 @@ def _beyond(one: Bitmap, other: Bitmap) -> Bitmap:
     return np.asarray(cv2.max(above, below), np.uint8)
 
 
-def _stretched_near(change: Bitmap, places: Places) -> Bitmap:
+def _stretched_near(change: Bitmap, places: Correspondences) -> Bitmap:
     """Where paint beside a change is stretched, 0 to 255: optical flow pulls shut lips over an open mouth."""
     size = change.shape[::-1]
     slopes = []

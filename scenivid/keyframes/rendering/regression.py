@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.rendering.places import Mask
+from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
 
 REACH = 16

@@ -17,12 +17,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.motion.consistency import working_size
-from scenivid.pixels import Clip, Pixels, of_depth
+from scenivid.pixels import Clip, Pixels, convert_depth
 
-Image = NDArray[np.uint8]
+BgrThumbnail = NDArray[np.uint8]
 Thumb = NDArray[np.float32]
 
-SIDE = 256
+THUMBNAIL_SIDE = 256
 """Longer side, in pixels, of the pictures that are compared."""
 _THUMB = (54, 96)
 """Height and width, in pixels, of the thumbnails that tell whether two frames show the same scene."""
@@ -66,17 +66,17 @@ class CutDetector:
     def __init__(self) -> None:
         self._past: deque[_FrameStats] = deque(maxlen=_REMEMBERED)
         self._count = 0
-        self._last: Image | None = None
+        self._last: BgrThumbnail | None = None
 
     def cuts(self, clip: Clip) -> list[bool]:
         """For each frame of `clip`, whether it begins a shot; the very first frame always does."""
         return [self.is_cut(thumbnail(frame)) for frame in clip.array]
 
-    def is_cut(self, image: Image) -> bool:
+    def is_cut(self, image: BgrThumbnail) -> bool:
         """Whether a frame, already shrunk, begins a shot.
 
         Args:
-            image: blue, green and red, [h, w, 3], its longer side about `SIDE` pixels, or less where the
+            image: blue, green and red, [h, w, 3], its longer side about `THUMBNAIL_SIDE` pixels, or less where the
                 frame has less; kept, so don't change it afterwards.
         """
         seen = self._look(image)
@@ -110,7 +110,7 @@ class CutDetector:
             _FrameStats(thumb, float(score), float(contrast)) for thumb, score, contrast in rows
         )
 
-    def _look(self, image: Image) -> _FrameStats:
+    def _look(self, image: BgrThumbnail) -> _FrameStats:
         score = 0.0
         if self._last is not None and self._last.shape == image.shape:
             score = _content_score(self._last, image)
@@ -120,14 +120,14 @@ class CutDetector:
         return _FrameStats(fine, score, float(thumb.std()))
 
 
-def thumbnail(picture: Pixels) -> Image:
+def thumbnail(picture: Pixels) -> BgrThumbnail:
     """RGB, [3, H, W], as the detector wants it."""
-    height, width = working_size(picture.shape[1], picture.shape[2], SIDE)
+    height, width = working_size(picture.shape[1], picture.shape[2], THUMBNAIL_SIDE)
     small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in picture[::-1]]
-    return np.asarray(cv2.merge([of_depth(plane, np.uint8) for plane in small]), np.uint8)
+    return np.asarray(cv2.merge([convert_depth(plane, np.uint8) for plane in small]), np.uint8)
 
 
-def _content_score(one: Image, other: Image) -> float:
+def _content_score(one: BgrThumbnail, other: BgrThumbnail) -> float:
     """Mean difference of hue, saturation and value in OpenCV's 8-bit ranges: PySceneDetect's score."""
     hsv = [cv2.cvtColor(image, cv2.COLOR_BGR2HSV) for image in (one, other)]
     return float(cv2.absdiff(hsv[0], hsv[1]).mean())

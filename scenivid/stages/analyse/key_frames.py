@@ -12,9 +12,9 @@ from scenivid.imaging.filters import box_blur
 from scenivid.imaging.planes import PlaneMotion, Planes
 from scenivid.motion.camera import Camera
 from scenivid.motion.overlays import Mask
-from scenivid.motion.planes import Match, MotionAnalyser, MotionFrame
+from scenivid.motion.planes import FlowMatch, MotionAnalyser, MotionFrame
 
-FARTHEST = 4
+MAX_INTERVAL = 4
 """Distance of two key frames, at most: more would save painting, and interpolate over longer motion."""
 _HELD = 16
 """The same where the paintings are given, so that no more can be made."""
@@ -28,13 +28,13 @@ painted: a turning head is a small part of the picture."""
 
 
 @dataclass(frozen=True, eq=False)
-class Sought:
+class FrameChoice:
     """A frame compared with the last key frame."""
 
     frame: MotionFrame
     key: bool
     """Whether the frame is painted, as a key frame."""
-    match: Match | None = None
+    match: FlowMatch | None = None
     """The frame's pixels, found in the last key frame; None where that is of another shot."""
     motion: PlaneMotion | None = None
     """Motion since the last key frame, for `SteadyPlanes`; key frames only."""
@@ -44,7 +44,7 @@ class Sought:
     """What stays in place on the screen while a drawing is held; see `overlays.static_overlays`."""
 
 
-class KeyMotion(MotionAnalyser):
+class IntervalSelector(MotionAnalyser):
     """Chooses key frames, and finds motion against the last one. One thread at a time."""
 
     def __init__(
@@ -58,7 +58,7 @@ class KeyMotion(MotionAnalyser):
         super().__init__(height, width)
         self._farthest, self._own, self._since = farthest, own, 0
 
-    def seek(self, source: Planes, cut: bool, last: bool, at_s: Fraction) -> Sought:
+    def seek(self, source: Planes, cut: bool, last: bool, at_s: Fraction) -> FrameChoice:
         """Decide on the next frame.
 
         Args:
@@ -71,28 +71,28 @@ class KeyMotion(MotionAnalyser):
         now, before = self._matcher.frame(source), self._last
         self._since += 1
         if before is None or cut:
-            return self._keep(Sought(now, True))
+            return self._keep(FrameChoice(now, True))
         match = self._matcher.match(now, before)
         near = self._since < self._farthest and _explains(match) if own is None else self._since < _HELD
         if near and not last and not own:
-            return Sought(now, False, match)
-        return self._keep(Sought(now, True, match, self._matcher.motion(now, before, match)))
+            return FrameChoice(now, False, match)
+        return self._keep(FrameChoice(now, True, match, self._matcher.motion(now, before, match)))
 
-    def _keep(self, sought: Sought) -> Sought:
+    def _keep(self, sought: FrameChoice) -> FrameChoice:
         self._last, self._since = sought.frame, 0
         return sought
 
 
-def unexplained(match: Match) -> float:
+def unmatched_fraction(match: FlowMatch) -> float:
     """Share of a frame's pixels that weren't found in the other frame."""
     return float(np.mean(match.likeness < _UNLIKE))
 
 
-def _explains(match: Match) -> bool:
+def _explains(match: FlowMatch) -> bool:
     """Whether a frame can be drawn; what has come in at the edges is known from the next key frame."""
     height, width = match.likeness.shape
     across = match.flow[0] + np.arange(width, dtype=np.float32)
     down = match.flow[1] + np.arange(height, dtype=np.float32)[:, None]
     inside = (across > 0) & (across < width - 1) & (down > 0) & (down < height - 1)
     unlike = ((match.likeness < _UNLIKE) & inside).astype(np.float32)
-    return unexplained(match) < _UNKNOWN and float(np.max(box_blur(unlike, _AREA))) < _GATHERED
+    return unmatched_fraction(match) < _UNKNOWN and float(np.max(box_blur(unlike, _AREA))) < _GATHERED

@@ -16,12 +16,12 @@ from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import estimate_motion, working_size
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.planes import MotionAnalyser
-from scenivid.pixels import Clip, Picture, Pixels, StoredClip
-from scenivid.stages.analyse.cuts import SIDE, Image
-from scenivid.stages.analyse.key_frames import KeyMotion
-from scenivid.stages.analyse.twos import TwosMotion
-from scenivid.stages.bars import Barred, light_in
-from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
+from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
+from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
+from scenivid.stages.analyse.key_frames import IntervalSelector
+from scenivid.stages.analyse.twos import TwosSelector
+from scenivid.stages.bars import Letterboxed, clip_luma
+from scenivid.stages.frame import Frame, matrix_of, rgb_to_planes, with_state
 from scenivid.stages.plan import Plan
 
 if TYPE_CHECKING:
@@ -40,9 +40,9 @@ class Analyse:
         self._plan = plan
         self._motion: MotionAnalyser | _FieldMotion | None = None
         if plan.twos:
-            self._motion = TwosMotion(*plan.small)
+            self._motion = TwosSelector(*plan.small)
         elif plan.key_frames > 1:
-            self._motion = KeyMotion(*plan.small, plan.key_frames, plan.own)
+            self._motion = IntervalSelector(*plan.small, plan.key_frames, plan.own)
         elif plan.reuse is not None:
             self._motion = MotionAnalyser(*plan.small, effort=plan.reuse.effort)
         elif plan.consistency > 0:
@@ -53,23 +53,23 @@ class Analyse:
     def __call__(self, frame: Frame) -> Frame:
         rgb, planes, guide = self._shrunk(frame.source)
         shots = self._plan.shots
-        seen = shots.look(_thumbnail(planes, matrix_of(self._plan)), light_in(frame.source))
+        seen = shots.look(_thumbnail(planes, matrix_of(self._plan)), clip_luma(frame.source))
         if seen.bars:
-            barred = Barred(frame.source, seen.bars)
-            frame = replace(frame, source=barred.picture, barred=(barred,))
+            barred = Letterboxed(frame.source, seen.bars)
+            frame = replace(frame, source=barred.picture, letterboxed=(barred,))
             rgb, planes, guide = self._shrunk(frame.source)
-        edges, cut = shots.edges(frame.edges.mark, seen), seen.cut
-        done = replace(frame, edges=edges, rgb=rgb, planes=planes, guide=guide, cut=cut)
-        if isinstance(self._motion, KeyMotion | TwosMotion):
+        edges, cut = shots.segment(frame.segment.mark, seen), seen.cut
+        done = replace(frame, segment=edges, rgb=rgb, planes=planes, guide=guide, cut=cut)
+        if isinstance(self._motion, IntervalSelector | TwosSelector):
             sought = self._motion.seek(planes, cut, edges.ends, frame.source.pts[0])
             done = replace(done, sought=sought, motion=sought.motion)
-            if done.between:
+            if done.skipped:
                 return replace(done, rgb=None, planes=None)
         elif self._motion is not None:
             done = replace(done, motion=self._motion.step(planes, cut))
         return with_state(done, self)
 
-    def _shrunk(self, source: Clip | StoredClip) -> tuple[Picture | None, Planes, colour.Plane]:
+    def _shrunk(self, source: Clip | StoredClip) -> tuple[PlanarImage | None, Planes, colour.Plane]:
         """RGB, planes of the result's matrix, and luma of the source's own, at the painting size."""
         small = self._plan.small
         if isinstance(source, StoredClip):
@@ -79,7 +79,7 @@ class Analyse:
                 return None, planes, planes.luma
             return _shrunk(source, small, matrix)
         rgb = _small_rgb(source.array[0], small)
-        planes = as_planes(rgb, RGB_MATRIX)
+        planes = rgb_to_planes(rgb, RGB_MATRIX)
         return rgb, planes, planes.luma
 
     def state(self) -> object:
@@ -117,12 +117,12 @@ class _FieldMotion:
 
 def _shrunk(
     source: StoredClip, size: tuple[int, int], matrix: colour.Matrix
-) -> tuple[Picture, Planes, colour.Plane]:
+) -> tuple[PlanarImage, Planes, colour.Plane]:
     """RGB, planes of `matrix`, and luma of the source's own matrix, at the painting size."""
     own, planes = colour.MATRICES[source.layout.matrix], _planes(source, size)
     chroma = planes.chroma if source.luma.shape[1:] == size else chroma_at(source, size)
     rgb = colour.to_rgb(planes.luma, chroma, own, clamped=True)
-    return rgb, planes if matrix == own else as_planes(rgb, matrix), planes.luma
+    return rgb, planes if matrix == own else rgb_to_planes(rgb, matrix), planes.luma
 
 
 def _planes(source: StoredClip, size: tuple[int, int]) -> Planes:
@@ -138,17 +138,17 @@ def chroma_at(source: StoredClip, size: tuple[int, int]) -> colour.Plane:
     return values
 
 
-def _small_rgb(planes: Pixels, size: tuple[int, int]) -> Picture:
-    """`stages.finish.tensors.at_painting_size` of one frame, [3, H, W], as an array."""
+def _small_rgb(planes: Pixels, size: tuple[int, int]) -> PlanarImage:
+    """`stages.finish.tensors.downscale` of one frame, [3, H, W], as an array."""
     small = np.empty((3, *size), np.float32)
     for plane, out in zip(planes, small, strict=True):
         np.multiply(_resized(plane, size), np.float32(1 / np.iinfo(planes.dtype).max), out=out)
     return small
 
 
-def _thumbnail(planes: Planes, matrix: colour.Matrix) -> Image:
+def _thumbnail(planes: Planes, matrix: colour.Matrix) -> BgrThumbnail:
     """What the cut detector looks at."""
-    size = working_size(planes.luma.shape[0], planes.luma.shape[1], SIDE)
+    size = working_size(planes.luma.shape[0], planes.luma.shape[1], THUMBNAIL_SIDE)
     luma, *chroma = (resize(plane, size) for plane in (planes.luma, *planes.chroma))
     rgb = colour.to_rgb(luma, np.stack(chroma), matrix, clamped=True)
     return np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in rgb[::-1]]), np.uint8)

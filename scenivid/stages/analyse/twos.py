@@ -9,7 +9,7 @@ from scenivid.imaging.planes import Plane, Planes, State
 from scenivid.motion.camera import fit_camera
 from scenivid.motion.overlays import static_overlays
 from scenivid.motion.planes import MotionAnalyser
-from scenivid.stages.analyse.key_frames import Sought
+from scenivid.stages.analyse.key_frames import FrameChoice
 
 _LITTLE_PX = 0.5
 """Independent motion since the last drawing, in pixels of the search, up to which it is held for a third
@@ -19,7 +19,7 @@ _RATE_HZ = 31
 see."""
 
 
-class TwosMotion(MotionAnalyser):
+class TwosSelector(MotionAnalyser):
     """Chooses the frames that are drawn, and finds motion against the last one. One thread at a time."""
 
     def __init__(self, height: int, width: int) -> None:
@@ -29,7 +29,7 @@ class TwosMotion(MotionAnalyser):
         self._luma: Plane | None = None
         """Of the last frame that was drawn; no state, since a run resumes with a drawing."""
 
-    def seek(self, source: Planes, cut: bool, last: bool, at_s: Fraction) -> Sought:
+    def seek(self, source: Planes, cut: bool, last: bool, at_s: Fraction) -> FrameChoice:
         """Decide on the next frame.
 
         Args:
@@ -40,7 +40,7 @@ class TwosMotion(MotionAnalyser):
         """
         now, before = self._matcher.frame(source), self._last
         self._since += 1
-        sought = Sought(now, True)
+        sought = FrameChoice(now, True)
         if before is not None and not cut:
             match = self._matcher.match(now, before)
             camera = fit_camera(match.found, match.likeness)
@@ -48,10 +48,10 @@ class TwosMotion(MotionAnalyser):
             held = self._since < frames or at_s - self._at_s < Fraction(frames, _RATE_HZ)
             if held and not last and not self._afresh:
                 assert self._luma is not None
-                return Sought(
+                return FrameChoice(
                     now, False, camera=camera, overlays=static_overlays(source.luma, self._luma, camera.view)
                 )
-            sought = Sought(now, True, match, self._matcher.motion(now, before, match), camera)
+            sought = FrameChoice(now, True, match, self._matcher.motion(now, before, match), camera)
         self._last, self._since, self._at_s, self._afresh = now, 0, at_s, last
         self._luma = source.luma.copy()
         return sought

@@ -6,22 +6,22 @@ import cv2
 import numpy as np
 
 from scenivid.effects.scene import Scene
-from scenivid.keyframes.rendering.carried import Carried
-from scenivid.stages.finish.planes import painting_size
-from scenivid.stages.stylize.fetch import within_bars
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+from scenivid.stages.finish.planes import size_for_inference
+from scenivid.stages.stylize.fetch import render_within_bars
 
 
 class Overlay:
     """Lay the tracked paint over the result, or replace the result with it."""
 
-    def __init__(self, paintings: Carried, opacity: float, alone: bool) -> None:
+    def __init__(self, paintings: KeyframeRenderer, opacity: float, alone: bool) -> None:
         """`opacity`: 0 to 1; `alone`: whether the output gets the paint with its alpha."""
         self._paintings, self._opacity, self.alone = paintings, opacity, alone
 
     def __call__(self, scene: Scene, /) -> None:
         height, width = size = scene.source.size
-        rgb = scene.source.read(size=painting_size(height, width, self._paintings.short_side))
-        layer = within_bars(self._paintings, np.moveaxis(rgb, 2, 0), scene.time_s, scene.bars, size)
+        rgb = scene.source.read(size=size_for_inference(height, width, self._paintings.short_side))
+        layer = render_within_bars(self._paintings, np.moveaxis(rgb, 2, 0), scene.time_s, scene.bars, size)
         *colours, alpha = (
             cv2.resize(plane, (width, height), interpolation=cv2.INTER_LINEAR) for plane in layer
         )

@@ -16,11 +16,11 @@ from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Grey, Plane
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.bars import Barred
+from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
-from scenivid.stages.formats import as_wanted
+from scenivid.stages.formats import convert_format
 from scenivid.stages.frame import Frame
-from scenivid.stages.pipeline import Closing
+from scenivid.stages.pipeline import Closeable
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch
@@ -76,16 +76,16 @@ class Composite:
         self._previous: Grey | None = None
 
     def __call__(self, part: Frame | Batch) -> Frame | Batch:
-        if isinstance(part, Frame) and part.between:
+        if isinstance(part, Frame) and part.skipped:
             return part
         if isinstance(part, Frame):
             assert part.result is not None
             flow = None if part.motion is None else part.motion.flow
-            done = self._frame(part.source, part.result, part.cut, part.number, flow, *part.barred)
+            done = self._frame(part.source, part.result, part.cut, part.number, flow, *part.letterboxed)
             part = replace(part, result=done)
         else:
             part = replace(part, result=self._batch(part))
-        return replace(part, edges=part.edges.with_state(self.name, self.state))
+        return replace(part, segment=part.segment.with_state(self.name, self.state))
 
     def state(self) -> object:
         return self._previous, [layer.state() for layer in (*self._drawing, *self._textures, *self._masking)]
@@ -98,7 +98,7 @@ class Composite:
     def close(self) -> None:
         """Close the files that layers have open."""
         for layer in self._masking:
-            if isinstance(layer, Closing):
+            if isinstance(layer, Closeable):
                 layer.close()
 
     def _batch(self, batch: Batch) -> Clip:
@@ -112,7 +112,7 @@ class Composite:
             if batch.motion is None or not self._tracks
             else batch.motion.flow.float().cpu().permute(0, 2, 3, 1).numpy()
         )
-        for index, (cut, barred) in enumerate(zip(batch.cuts, batch.barred, strict=True)):
+        for index, (cut, barred) in enumerate(zip(batch.cuts, batch.letterboxed, strict=True)):
             source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
             done = self._frame(source, styled, cut, batch.number + index, flows[index], barred)
             assert isinstance(done, Clip)
@@ -128,10 +128,10 @@ class Composite:
         cut: bool,
         number: int,
         flow: Plane | None,
-        barred: Barred | None = None,
+        barred: Letterboxed | None = None,
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
-            source = as_wanted(source, None, styled.layout)
+            source = convert_format(source, None, styled.layout)
         previous = None if cut else self._previous
         result = Canvas.of(styled)
         scene = Scene(

@@ -31,7 +31,7 @@ from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
 
 
-class SteadyPlanes:
+class PlaneDeflicker:
     """Steadies one frame after another; luma and line at full size, chroma at half or full.
 
     One thread at a time. A frame whose source is the same as the one before gets the same result.

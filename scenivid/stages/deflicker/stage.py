@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from scenivid.imaging.planes import State, copy_state
-from scenivid.stages.deflicker.planes import SteadyPlanes
+from scenivid.stages.deflicker.planes import PlaneDeflicker
 from scenivid.stages.frame import Frame, planes_of, with_state
 from scenivid.stages.plan import Plan
 
@@ -20,12 +20,12 @@ class Deflicker:
     name, workers = "deflicker", 1
 
     def __init__(self, plan: Plan) -> None:
-        self._steady = SteadyPlanes(*plan.small, plan.consistency)
+        self._steady = PlaneDeflicker(*plan.small, plan.consistency)
         self._plan = plan
         self._afresh = False
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.between:
+        if frame.skipped:
             return frame
         if frame.kept:  # nothing of it is remembered, and its successor has no history
             self._afresh = True

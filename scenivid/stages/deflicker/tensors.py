@@ -32,7 +32,7 @@ DEFAULT_CONSISTENCY = 0.7
 """Makes a strongly flickering network nearly as steady as its source, and keeps its sharpness."""
 AREA = 8
 """Side in pixels of the areas over which light and contrast are judged; smaller details are sharpened."""
-OLDEST = 1000.0
+MAX_AGE = 1000.0
 """Age in frames up to which history is counted; beyond, it makes no difference."""
 MOST_GAIN = 0.25
 """Share by which a band of detail may be amplified, at most."""
@@ -53,7 +53,7 @@ WIDE = 4
 FAINT = 1e-6
 """Mean square of detail over an area below which there is none."""
 _STILL_FLOOR, _STILL_POWER = 0.0025, 1.615
-"""`rates` of still pixels: floor ** (consistency ** power). A lower floor holds the past for longer."""
+"""`blend_rates` of still pixels: floor ** (consistency ** power). A lower floor holds the past for longer."""
 _MOVING_FLOOR, _MOVING_POWER = 0.12, 0.64
 """The same for moving pixels: higher, since their history is resampled at each frame and wears."""
 MOVING_PX = 0.3
@@ -61,8 +61,8 @@ MOVING_PX = 0.3
 
 
 @dataclass(frozen=True, eq=False)
-class Memory:
-    """What `steady` carries from frame to frame, all float32. Areas are 8×8 pixels, sides rounded up."""
+class DeflickerState:
+    """What `deflicker` carries from frame to frame, all float32. Areas are 8×8 pixels, sides rounded up."""
 
     source: Tensor
     """Previous source frame, [1, 3, H, W] in [0, 1]."""
@@ -83,9 +83,9 @@ class Memory:
     `source`."""
 
 
-def steady(
-    source: Tensor, styled: Tensor, memory: Memory | None, motion: Motion | None, consistency: float
-) -> tuple[Tensor, Memory]:
+def deflicker(
+    source: Tensor, styled: Tensor, memory: DeflickerState | None, motion: Motion | None, consistency: float
+) -> tuple[Tensor, DeflickerState]:
     """Blend a stylised frame with its past, moved along the motion of the source.
 
     A source frame identical to the one before gives an output identical to the one before.
@@ -106,7 +106,7 @@ def steady(
     if memory is None or consistency <= 0:
         age = torch.ones_like(downsample(now[:, :1], 2))
         contrast = torch.full_like(light_now[:, :1], FAINT).expand(-1, 4, -1, -1)
-        return styled, Memory(now, frame, planes, light_now, light_now, age, contrast)
+        return styled, DeflickerState(now, frame, planes, light_now, light_now, age, contrast)
     if motion is None:
         motion = estimate_motion(None, now, memory.source)
     half = (memory.age.shape[-2], memory.age.shape[-1])
@@ -123,7 +123,7 @@ def steady(
     if motion.assumed is not None:
         trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
     trust = torch.minimum(trust, mean3(trust))
-    age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=OLDEST)
+    age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=MAX_AGE)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))
 
     mean = torch.lerp(planes, past, enlarge(keep, (now.shape[-2], now.shape[-1])))
@@ -135,11 +135,11 @@ def steady(
     output = torch.where(same, memory.output, _colours(crisp).clamp(0, 1))
     mean = torch.where(same, memory.mean, mean)
     grey = torch.lerp(grey_now, grey, keep)
-    return output.to(styled.dtype), Memory(now, output, mean, reference, light, age, contrast, grey)
+    return output.to(styled.dtype), DeflickerState(now, output, mean, reference, light, age, contrast, grey)
 
 
 def check_styled(styled: Tensor) -> None:
-    """Refuse a network's result with NaN or infinity, before `steady` sees it; waits for the device.
+    """Refuse a network's result with NaN or infinity, before `deflicker` sees it; waits for the device.
 
     Raises:
         InputError: NaN or infinity; such a frame must not be remembered.
@@ -148,7 +148,7 @@ def check_styled(styled: Tensor) -> None:
         raise InputError("the stylized frame contains NaN or infinite values")
 
 
-def rates(consistency: float) -> tuple[float, float]:
+def blend_rates(consistency: float) -> tuple[float, float]:
     """Share of the current frame in the output where the history is trusted: for still and for moving pixels.
 
     Both fall from 1 at 0 to a floor at 1, below which the past would rule for hundreds of frames or, where
@@ -158,8 +158,8 @@ def rates(consistency: float) -> tuple[float, float]:
 
 
 def _rate(flow: Tensor, consistency: float) -> Tensor:
-    """`rates` by place, [1, 1, h, w]; the flow is [1, 2, h, w] in half-size pixels."""
-    still, moving = rates(consistency)
+    """`blend_rates` by place, [1, 1, h, w]; the flow is [1, 2, h, w] in half-size pixels."""
+    still, moving = blend_rates(consistency)
     speed_px = 2 * flow.square().sum(dim=1, keepdim=True).sqrt()
     rate: Tensor = still * (moving / still) ** (speed_px / MOVING_PX).clamp(max=1)
     return rate

@@ -19,17 +19,17 @@ from scenivid.stages.deflicker.tensors import (
     LEAST_LIGHT,
     LIGHT,
     LOOSE,
+    MAX_AGE,
     MOST_LIGHT,
     MOVING_PX,
-    OLDEST,
     SPREAD,
     WIDE,
-    rates,
+    blend_rates,
 )
 from scenivid.stages.deflicker.warper import Warper
 
 _NAMES = "reference", "light", "age", "grey", "source luma", "source chroma"
-"""Keys of the state; `tensors.Memory` describes the arrays."""
+"""Keys of the state; `tensors.DeflickerState` describes the arrays."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -52,7 +52,7 @@ class HistoryWeights:
     def __init__(self, height: int, width: int, consistency: float, warper: Warper) -> None:
         """`warper` is pointed at each frame's flow, so that the caller can use it afterwards."""
         self._half, self._areas = half_size(height, width), (-(-height // AREA), -(-width // AREA))
-        self._rates = rates(consistency)
+        self._rates = blend_rates(consistency)
         self._warper, self._area_maps = warper, FlowSampler(self._areas, cubic=False)
         self._memory: dict[str, Plane] = {}
 
@@ -116,7 +116,7 @@ class HistoryWeights:
     def _keep_share(self, trust: Plane, age: Plane, speed_px: Plane | None) -> tuple[Plane, Plane]:
         """Share of the past in the mean, and the new age, both at half size."""
         trust = np.minimum(trust, mean3(trust))
-        age = np.minimum(np.maximum(age, 1) * trust + 1, OLDEST)
+        age = np.minimum(np.maximum(age, 1) * trust + 1, MAX_AGE)
         still, moving = self._rates
         rate: Any = np.float32(still)
         if speed_px is not None:

@@ -14,7 +14,7 @@ import numpy as np
 
 from scenivid.imaging.colour import FLOATS, Levels, Plane
 from scenivid.imaging.resampling import halve
-from scenivid.styles.card import NEARLY
+from scenivid.styles.card import RESIZE_THRESHOLD
 
 WINDOW = 3
 """Side of the windows in which painting and source are compared, in pairs of small pixels: there is one
@@ -39,7 +39,7 @@ _BAND = 96 * 1024
 """Pixels in a band, about: as many as fit the processor's cache."""
 
 
-def painting_size(height: int, width: int, short_side: int | None) -> tuple[int, int]:
+def size_for_inference(height: int, width: int, short_side: int | None) -> tuple[int, int]:
     """Height and width at which a frame is painted: even, and never larger than the frame.
 
     Args:
@@ -47,7 +47,7 @@ def painting_size(height: int, width: int, short_side: int | None) -> tuple[int,
         short_side: of the painting, in pixels; None paints at full size.
     """
     short = min(height, width)
-    if short_side is None or short <= NEARLY * short_side:
+    if short_side is None or short <= RESIZE_THRESHOLD * short_side:
         return height, width
     scale = short_side / short
     return 2 * max(1, round(height * scale / 2)), 2 * max(1, round(width * scale / 2))
@@ -143,7 +143,7 @@ def finish_plane(
     _crispen(out, reach(full.shape[0] / painted.shape[0]))
 
 
-def put_plane(painted: Plane, out: Plane, levels: Levels, ink: Ink | None = None) -> None:
+def write_plane(painted: Plane, out: Plane, levels: Levels, ink: Ink | None = None) -> None:
     """Write a plane that was painted at full size, with its lines."""
     for rows in Bands(painted.shape, painted.shape):
         _put(painted[rows] * np.float32(levels.scale), rows, out, levels, ink)

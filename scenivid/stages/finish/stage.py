@@ -10,8 +10,8 @@ from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.ink import TINT
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip
 from scenivid.stages.finish.ink_planes import ChromaInk, LumaInk, mean_tint
-from scenivid.stages.finish.planes import GuideStats, Ink, finish_plane, put_plane
-from scenivid.stages.formats import as_wanted, with_layout
+from scenivid.stages.finish.planes import GuideStats, Ink, finish_plane, write_plane
+from scenivid.stages.formats import convert_format, convert_layout
 from scenivid.stages.frame import Frame, planes_of, with_state
 from scenivid.stages.plan import Plan, finished
 
@@ -25,12 +25,12 @@ class Finish:
         self._plan = plan
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.between:
+        if frame.skipped:
             return frame
         source = frame.source
         done: Clip | StoredClip
         if frame.kept:
-            done = as_wanted(source, self._plan.depth, self._plan.stored)
+            done = convert_format(source, self._plan.depth, self._plan.stored)
         elif isinstance(source, StoredClip):
             done = self._stored(frame, source)
         else:
@@ -39,8 +39,8 @@ class Finish:
         result = Frame(
             source,
             frame.number,
-            frame.edges,
-            frame.barred,
+            frame.segment,
+            frame.letterboxed,
             cut=frame.cut,
             motion=frame.motion,
             sought=frame.sought,
@@ -67,7 +67,7 @@ class Finish:
                 finish_plane(plane, stats, full, out, ink=pen)
         elif any(pens):
             for plane, out, pen in zip(flat, picture, pens, strict=True):
-                put_plane(plane, out, colour.FLOATS, pen)
+                write_plane(plane, out, colour.FLOATS, pen)
         else:
             picture = flat
         done: Pixels = np.empty((3, *plan.size), depth)
@@ -102,11 +102,11 @@ class Finish:
             for plane, out, drawn in zip(planes.chroma, chroma, pens[1:], strict=True):
                 finish_plane(plane, stats, full, out, own, tint, drawn)
         else:
-            put_plane(planes.luma, luma, light, pens[0])
+            write_plane(planes.luma, luma, light, pens[0])
             for plane, out, drawn in zip(planes.chroma, chroma, pens[1:], strict=True):
-                put_plane(plane, out, tint, drawn)
+                write_plane(plane, out, tint, drawn)
         if plan.blend < 1:
-            kept = with_layout(source, layout)
+            kept = convert_layout(source, layout)
             cv2.addWeighted(luma, plan.blend, kept.luma[0], 1 - plan.blend, 0, dst=luma)
             for plane, out in zip(kept.chroma[0], chroma, strict=True):
                 cv2.addWeighted(out, plan.blend, plane, 1 - plan.blend, 0, dst=out)

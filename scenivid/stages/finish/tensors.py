@@ -46,7 +46,7 @@ from scenivid.stages.finish.planes import (
 )
 
 
-def at_painting_size(pixels: Tensor, size: tuple[int, int]) -> Tensor:
+def downscale(pixels: Tensor, size: tuple[int, int]) -> Tensor:
     """Frames as a network wants them: means of areas, in float.
 
     Args:

@@ -38,7 +38,7 @@ class Hold:
     def __call__(self, frame: Frame) -> list[Frame]:
         """The frames that can go on."""
         assert frame.sought is not None
-        if frame.between:
+        if frame.skipped:
             self._held.append(frame)
             return []
         done = self._shown(frame)

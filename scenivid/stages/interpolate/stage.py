@@ -1,4 +1,4 @@
-"""Frames between key frames, drawn from the painted ones on both sides (`stages.interpolate.drawing`)."""
+"""Frames between key frames, drawn from the painted ones on both sides (`stages.interpolate.interpolator`)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import numpy as np
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import Matcher, MotionFrame
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.interpolate.drawing import InBetweens, Neighbour
+from scenivid.stages.interpolate.interpolator import FrameInterpolator, Neighbour
 from scenivid.stages.plan import Plan
 
 _Key = tuple[MotionFrame, Planes]
@@ -23,7 +23,7 @@ class Interpolate:
 
     def __init__(self, plan: Plan) -> None:
         self._matcher = Matcher(*plan.small)
-        self._drawing = InBetweens(*plan.small)
+        self._drawing = FrameInterpolator(*plan.small)
         self._before: _Key | None = None
         self._held: list[Frame] = []
 

@@ -34,7 +34,7 @@ from scenivid.imaging.resampling import resize
 from scenivid.stages.deflicker.tensors import AREA, MOVING_PX
 from scenivid.stages.deflicker.warper import Warper
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
-from scenivid.stages.reuse.tiles import TILE_WIDTH, Grid, Region
+from scenivid.stages.reuse.tiles import TILE_WIDTH, TileGrid, TileRegion
 
 _TILE, _PEAK = 2.5, 8.0
 """Tolerances for a tile and for one area of 8×8 pixels, divided by that for the frame."""
@@ -53,11 +53,11 @@ _AT_ONCE = 0.5
 
 
 @dataclass(frozen=True, eq=False)
-class Update:
+class TileUpdate:
     """What turns the history into the output for a frame. Its planes have half the frame's size."""
 
     mix: Mix
-    regions: tuple[Region, ...] | None
+    regions: tuple[TileRegion, ...] | None
     """Where the model runs; None for the whole frame."""
     weight: Plane
     """Of the model's output in the history, within the regions."""
@@ -67,10 +67,10 @@ class Update:
     """The lag that remains in the output, to be added to it."""
 
 
-class Selector:
-    """Computes the `Update` of one frame after another. One thread at a time."""
+class TileSelector:
+    """Computes the `TileUpdate` of one frame after another. One thread at a time."""
 
-    def __init__(self, grid: Grid, consistency: float, tolerance: float) -> None:
+    def __init__(self, grid: TileGrid, consistency: float, tolerance: float) -> None:
         """`tolerance`: root mean square of the lag that may remain in a frame, in [0, 1]."""
         self._grid, self._half, self._tolerance = grid, half_size(*grid.size), tolerance
         self._warper = Warper()
@@ -89,7 +89,7 @@ class Selector:
         self._wear = np.zeros_like(self._wear)
         self._lag = Planes(*map(np.zeros_like, self._copy.arrays))
 
-    def step(self, source: Planes, motion: PlaneMotion) -> Update | None:
+    def step(self, source: Planes, motion: PlaneMotion) -> TileUpdate | None:
         """The update for the next frame; None if it equals the previous one."""
         assert self._copy is not None and self._lag is not None
         if (mix := self._weights.step(source, motion)) is None:
@@ -121,7 +121,7 @@ class Selector:
                 history += added
                 rest -= added
         self._copy, self._lag, self._kept, self._wear = copy, lag, kept, wear
-        return Update(mix, regions, weight, shown, correction)
+        return TileUpdate(mix, regions, weight, shown, correction)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""

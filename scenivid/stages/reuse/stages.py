@@ -10,13 +10,13 @@ import numpy as np
 from scenivid.imaging import colour
 from scenivid.imaging.planes import Plane, Planes, State, cv, is_finite, planes_from_state, planes_to_state
 from scenivid.imaging.resampling import resize, resize_linear
-from scenivid.pixels import Picture, StoredClip
+from scenivid.pixels import PlanarImage, StoredClip
 from scenivid.stages.analyse.stage import chroma_at
 from scenivid.stages.deflicker.warper import Warper
-from scenivid.stages.frame import Frame, as_planes, matrix_of, with_state
+from scenivid.stages.frame import Frame, matrix_of, rgb_to_planes, with_state
 from scenivid.stages.plan import Plan, Reuse, failed
-from scenivid.stages.reuse.selection import Selector, Update
-from scenivid.stages.reuse.tiles import Region
+from scenivid.stages.reuse.selection import TileSelector, TileUpdate
+from scenivid.stages.reuse.tiles import TileRegion
 from scenivid.styles.interface import Stylizer
 
 _CHROMA_FOLLOWS = 0.7
@@ -29,7 +29,7 @@ class Select:
     name, workers = "select", 1
 
     def __init__(self, plan: Plan, reuse: Reuse) -> None:
-        self._selector = Selector(reuse.grid, plan.consistency, reuse.tolerance)
+        self._selector = TileSelector(reuse.grid, plan.consistency, reuse.tolerance)
 
     def __call__(self, frame: Frame) -> Frame:
         assert frame.planes is not None
@@ -76,7 +76,7 @@ class StylizeTiles:
     def restore(self, state: None) -> None:
         """Do nothing: this stage has no state."""
 
-    def _rgb(self, frame: Frame, regions: tuple[Region, ...] | None) -> Picture:
+    def _rgb(self, frame: Frame, regions: tuple[TileRegion, ...] | None) -> PlanarImage:
         """The model's input: the whole frame, or the strip of some regions."""
         if frame.rgb is not None:
             return frame.rgb if regions is None else self._grid.strip(frame.rgb, regions)
@@ -88,11 +88,11 @@ class StylizeTiles:
             luma, chroma = self._grid.strip(luma, regions), self._grid.strip(chroma, regions, step)
         return colour.to_rgb(luma, chroma, matrix_of(self._plan), clamped=True)
 
-    def _run(self, model: Stylizer, rgb: Picture) -> Planes:
+    def _run(self, model: Stylizer, rgb: PlanarImage) -> Planes:
         matrix, stored = matrix_of(self._plan), self._plan.stored is not None
         if stored and (found := model.paint_planes(rgb, matrix)):
             return Planes(*found)
-        return as_planes(model.paint(rgb, False, None)[0], matrix, whole=not stored)
+        return rgb_to_planes(model.paint(rgb, False, None)[0], matrix, whole=not stored)
 
 
 class DeflickerTiles:
@@ -127,7 +127,7 @@ class DeflickerTiles:
     def restore(self, state: State) -> None:
         self._history, self._output = planes_from_state(state), planes_from_state(state, "output ")
 
-    def _updated(self, history: Planes, update: Update, patches: tuple[Planes, ...]) -> Planes:
+    def _updated(self, history: Planes, update: TileUpdate, patches: tuple[Planes, ...]) -> Planes:
         """Blend the patches into the warped history, in place; returns the frame's output."""
         luma, chroma = (
             resize_linear(update.correction.luma, history.luma.shape),

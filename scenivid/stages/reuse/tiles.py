@@ -36,7 +36,7 @@ _FADE = 16
 
 
 @dataclass(frozen=True)
-class Region:
+class TileRegion:
     """A rectangle of whole tiles, in pixels; it may reach beyond the frame's right and bottom edges."""
 
     top: int
@@ -50,7 +50,7 @@ class Region:
 
 
 @dataclass(frozen=True)
-class Grid:
+class TileGrid:
     """The tiles of a frame."""
 
     size: tuple[int, int]
@@ -86,7 +86,7 @@ class Grid:
         """Whether the frame is large enough for inference on parts of it to save time."""
         return self.size[0] >= self.window[0] and self._share(2) < _WHOLE_FROM
 
-    def regions(self, chosen: NDArray[np.bool_], errors: Plane) -> tuple[Region, ...] | None:
+    def regions(self, chosen: NDArray[np.bool_], errors: Plane) -> tuple[TileRegion, ...] | None:
         """Regions that cover the chosen tiles; None if the whole frame would be faster.
 
         Args:
@@ -103,12 +103,12 @@ class Grid:
                 chosen, found = more, wider
         return found
 
-    def or_whole(self, regions: tuple[Region, ...] | None) -> tuple[Region, ...]:
+    def or_whole(self, regions: tuple[TileRegion, ...] | None) -> tuple[TileRegion, ...]:
         """A result of `regions`, with the region of all tiles in place of None."""
-        whole = Region(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
+        whole = TileRegion(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
         return (whole,) if regions is None else regions
 
-    def strip(self, planes: Plane, regions: Sequence[Region], step: int = 1) -> Plane:
+    def strip(self, planes: Plane, regions: Sequence[TileRegion], step: int = 1) -> Plane:
         """The regions of [..., h, w] side by side with their margins; the frame's edges are repeated.
 
         Args:
@@ -119,20 +119,20 @@ class Grid:
         at = 0
         for region in regions:
             top = self._first_row(region)
-            box = Region(top, top + height, region.left - self.margin, region.right + self.margin)
+            box = TileRegion(top, top + height, region.left - self.margin, region.right + self.margin)
             _copy_padded(planes, box, step, strip[..., at // step : (at + box.right - box.left) // step])
             at += box.right - box.left
         return strip
 
     def stylized(
-        self, strip: Plane, regions: Sequence[Region], model: Callable[[Plane], Planes]
+        self, strip: Plane, regions: Sequence[TileRegion], model: Callable[[Plane], Planes]
     ) -> list[Planes]:
         """Run a model on the `strip` of an RGB frame; returns views of the regions' planes."""
         margin, width = self.margin, self.window[1]
         starts = range(0, strip.shape[-1] - 2 * margin, _WINDOW_WIDTH)
         windows = [model(np.ascontiguousarray(strip[..., at : at + width])).arrays for at in starts]
         steps = [width // plane.shape[-1] for plane in windows[0]]
-        inner = Region(0, self.window[0], margin, width - margin)
+        inner = TileRegion(0, self.window[0], margin, width - margin)
         joined = [
             np.concatenate([inner.of(plane, step) for plane in planes], -1)
             for planes, step in zip(zip(*windows, strict=True), steps, strict=True)
@@ -140,7 +140,7 @@ class Grid:
         patches, at = [], 0
         for region in regions:
             top, length = region.top - self._first_row(region), region.right - region.left
-            place = Region(top, top + self.row_height, at, at + length)
+            place = TileRegion(top, top + self.row_height, at, at + length)
             patches.append(
                 Planes(*(place.of(plane, step) for plane, step in zip(joined, steps, strict=True)))
             )
@@ -157,7 +157,7 @@ class Grid:
         joined: list[Plane] = []
         for index, top in enumerate(tops):
             band = np.empty((3, *self.band), np.float32)
-            _copy_padded(rgb, Region(top, top + height, 0, self.size[1]), 1, band)
+            _copy_padded(rgb, TileRegion(top, top + height, 0, self.size[1]), 1, band)
             for number, plane in enumerate(model(band).arrays):
                 step = height // plane.shape[-2]
                 if index == 0:
@@ -173,22 +173,22 @@ class Grid:
         """Rows that neighbouring bands have in common, at least."""
         return max(2 * self.margin, _FADE)
 
-    def _covering(self, chosen: NDArray[np.bool_]) -> tuple[Region, ...]:
-        found: list[Region] = []
+    def _covering(self, chosen: NDArray[np.bool_]) -> tuple[TileRegion, ...]:
+        found: list[TileRegion] = []
         height = self.row_height
         for row, column in np.argwhere(chosen).tolist():
             top, left, right = row * height, column * TILE_WIDTH, (column + 1) * TILE_WIDTH
             if found and found[-1].top == top and left - found[-1].right <= 2 * self.margin:
                 left = found.pop().left  # the gap is no wider than the two margins that it replaces
-            found.append(Region(top, top + height, left, right))
+            found.append(TileRegion(top, top + height, left, right))
         return tuple(found)
 
-    def _first_row(self, region: Region) -> int:
+    def _first_row(self, region: TileRegion) -> int:
         """Of the window around a region. It stays inside the frame where it can, as the model saw frames."""
         lowest = _aligned(self.size[0]) - self.window[0]
         return max(0, min(region.top - self.margin, lowest), region.bottom - self.window[0])
 
-    def _windows(self, regions: Sequence[Region]) -> int:
+    def _windows(self, regions: Sequence[TileRegion]) -> int:
         length = sum(region.right - region.left + 2 * self.margin for region in regions) - 2 * self.margin
         return max(0, -(-length // _WINDOW_WIDTH))
 
@@ -208,9 +208,9 @@ def _aligned(pixels: int) -> int:
     return -(-pixels // _STRIDE) * _STRIDE
 
 
-def _copy_padded(planes: Plane, box: Region, step: int, out: Plane) -> None:
+def _copy_padded(planes: Plane, box: TileRegion, step: int, out: Plane) -> None:
     """Copy a box that may overhang the left, right and bottom edges, repeating them."""
-    inside = Region(box.top, box.bottom, max(box.left, 0), box.right).of(planes, step)
+    inside = TileRegion(box.top, box.bottom, max(box.left, 0), box.right).of(planes, step)
     left, (height, width) = max(-box.left, 0) // step, inside.shape[-2:]
     out[..., :height, left : left + width] = inside
     out[..., :height, :left] = inside[..., :1]

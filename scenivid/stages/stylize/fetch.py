@@ -9,9 +9,9 @@ from typing import Protocol
 import numpy as np
 
 from scenivid.imaging.letterbox import Bars
-from scenivid.keyframes.rendering.carried import Carried
-from scenivid.pixels import Picture
-from scenivid.stages.bars import mirrored
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+from scenivid.pixels import PlanarImage
+from scenivid.stages.bars import mirror_into_bars
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.plan import Plan
 
@@ -19,7 +19,7 @@ from scenivid.stages.plan import Plan
 class Paintings(Protocol):
     """Frames painted elsewhere."""
 
-    def picture(self, number: int, pts: Fraction, size: tuple[int, int], cut: bool = False) -> Picture:
+    def picture(self, number: int, pts: Fraction, size: tuple[int, int], cut: bool = False) -> PlanarImage:
         """The painting of a frame, [3, *size], the caller's.
 
         Args:
@@ -39,11 +39,11 @@ class Fetch:
         self._plan, self._paintings = plan, paintings
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.between:
+        if frame.skipped:
             return frame
         painted = self._paintings.picture(frame.number, frame.source.pts[0], self._plan.small, frame.cut)
-        if frame.barred:
-            painted = mirrored(painted, frame.barred[0].bars, self._plan.size)
+        if frame.letterboxed:
+            painted = mirror_into_bars(painted, frame.letterboxed[0].bars, self._plan.size)
         return with_state(replace(frame, painted=painted), self)
 
     def state(self) -> object:
@@ -53,20 +53,20 @@ class Fetch:
         """Do nothing: this stage has no state, since paintings are found by their time."""
 
 
-class Carry:
+class PropagateKeyframes:
     """Paint each frame with the strokes of painted ones."""
 
     name = "carry"
 
-    def __init__(self, plan: Plan, paintings: Carried) -> None:
+    def __init__(self, plan: Plan, paintings: KeyframeRenderer) -> None:
         self._plan, self._paintings, self.workers = plan, paintings, plan.workers
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.between:
+        if frame.skipped:
             return frame
         assert frame.rgb is not None
-        bars = frame.barred[0].bars if frame.barred else Bars()
-        painted = within_bars(self._paintings, frame.rgb, frame.source.pts[0], bars, self._plan.size)
+        bars = frame.letterboxed[0].bars if frame.letterboxed else Bars()
+        painted = render_within_bars(self._paintings, frame.rgb, frame.source.pts[0], bars, self._plan.size)
         return with_state(replace(frame, painted=painted), self)
 
     def state(self) -> object:
@@ -76,16 +76,16 @@ class Carry:
         """Do nothing: this stage has no state, since stations are found by their time."""
 
 
-def within_bars(
-    paintings: Carried, rgb: Picture, time: Fraction, bars: Bars, size: tuple[int, int]
-) -> Picture:
-    """`Carried.painted` for a frame that is mirrored into its bars; the keyframes show the bars themselves.
+def render_within_bars(
+    paintings: KeyframeRenderer, rgb: PlanarImage, time: Fraction, bars: Bars, size: tuple[int, int]
+) -> PlanarImage:
+    """`KeyframeRenderer.painted` for a frame that is mirrored into its bars; the keyframes show the bars themselves.
 
     Args:
         size: height and width that the bars are given for.
     """
     if not bars or not paintings.indexed:
         return paintings.painted(rgb, time)
-    barred, picture = np.zeros_like(rgb), (slice(None), *bars.picture(size, (rgb.shape[1], rgb.shape[2])))
+    barred, picture = np.zeros_like(rgb), (slice(None), *bars.content(size, (rgb.shape[1], rgb.shape[2])))
     barred[picture] = rgb[picture]
-    return mirrored(paintings.painted(barred, time), bars, size)
+    return mirror_into_bars(paintings.painted(barred, time), bars, size)

@@ -11,11 +11,11 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.stylize.regions import Plane, disagreement, looked_at, regions
+from scenivid.stages.stylize.regions import Plane, classify_regions, comparison_size, disagreement
 
-EVERY = 3
+CHECK_INTERVAL = 3
 """Frames from one comparison to the next, counted from the beginning of a shot."""
 _RISE, _FALL = 0.3, 0.1
 """Share of its distance to the last comparison that the mask covers with each frame, rising and falling."""
@@ -26,7 +26,7 @@ _NOTHING = 0.02
 
 
 @dataclass(frozen=True, eq=False)
-class Watched:
+class GuardState:
     """What the guard remembers of a shot; [h, w] each."""
 
     seen: Plane
@@ -37,29 +37,29 @@ class Watched:
     """Frames since the shot began."""
 
 
-def watch(source: Picture, styled: Picture, before: Watched | None) -> Watched:
+def update_guard(source: PlanarImage, styled: PlanarImage, before: GuardState | None) -> GuardState:
     """Look at one frame.
 
     Args:
-        source, styled: RGB [3, h, w] at the size of `looked_at`; used at every `EVERY`th frame only.
+        source, styled: RGB [3, h, w] at the size of `comparison_size`; used at every `CHECK_INTERVAL`th frame only.
         before: what was returned for the frame before; None at the beginning of a shot.
     """
     if before is None:
         seen = _wrong(source, styled)
-        return Watched(seen, seen, 0)
+        return GuardState(seen, seen, 0)
     age = before.age + 1
-    seen = _wrong(source, styled) if age % EVERY == 0 else before.seen
+    seen = _wrong(source, styled) if age % CHECK_INTERVAL == 0 else before.seen
     rate = np.where(seen > before.mask, np.float32(_RISE), np.float32(_FALL))
     mask: Plane = (before.mask + rate * (seen - before.mask)).astype(np.float32)
-    return Watched(seen, mask, age)
+    return GuardState(seen, mask, age)
 
 
-def looks(before: Watched | None) -> bool:
-    """Whether `watch` will look at the next frame's pictures."""
-    return before is None or (before.age + 1) % EVERY == 0
+def looks(before: GuardState | None) -> bool:
+    """Whether `update_guard` will look at the next frame's pictures."""
+    return before is None or (before.age + 1) % CHECK_INTERVAL == 0
 
 
-def mask_at(watched: Watched, size: tuple[int, int]) -> Plane | None:
+def mask_at(watched: GuardState, size: tuple[int, int]) -> Plane | None:
     """The share of the source at each pixel, [H, W]; None if that is 0 everywhere."""
     if float(watched.mask.max()) < _NOTHING:
         return None
@@ -73,10 +73,10 @@ class Guard:
     name, workers = "guard", 1
 
     def __init__(self) -> None:
-        self._watched: Watched | None = None
+        self._watched: GuardState | None = None
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.between:
+        if frame.skipped:
             return frame
         if frame.kept:
             self._watched = None if frame.cut else self._watched
@@ -84,9 +84,9 @@ class Guard:
         assert frame.rgb is not None and frame.painted is not None
         before = None if frame.cut else self._watched
         if looks(before):
-            self._watched = watch(_small(frame.rgb), _small(frame.painted[:3]), before)
+            self._watched = update_guard(_small(frame.rgb), _small(frame.painted[:3]), before)
         else:
-            self._watched = watch(frame.rgb, frame.painted, before)
+            self._watched = update_guard(frame.rgb, frame.painted, before)
         mask = mask_at(self._watched, frame.rgb.shape[1:])
         painted = frame.painted if mask is None else _eased(frame.painted, frame.rgb, mask)
         return with_state(replace(frame, painted=painted, rgb=None), self)
@@ -94,21 +94,21 @@ class Guard:
     def state(self) -> object:
         return self._watched
 
-    def restore(self, state: Watched | None) -> None:
+    def restore(self, state: GuardState | None) -> None:
         self._watched = state
 
 
-def _wrong(source: Picture, styled: Picture) -> Plane:
-    return disagreement(regions(source), regions(styled))
+def _wrong(source: PlanarImage, styled: PlanarImage) -> Plane:
+    return disagreement(classify_regions(source), classify_regions(styled))
 
 
-def _small(picture: Picture) -> Picture:
-    size = looked_at(picture.shape[1:])
+def _small(picture: PlanarImage) -> PlanarImage:
+    size = comparison_size(picture.shape[1:])
     planes = [cv2.resize(plane, (size[1], size[0]), interpolation=cv2.INTER_AREA) for plane in picture]
     return np.asarray(np.stack(planes), np.float32)
 
 
-def _eased(painted: Picture, source: Picture, mask: Plane) -> Picture:
+def _eased(painted: PlanarImage, source: PlanarImage, mask: Plane) -> PlanarImage:
     """The painting with `mask` of the source; its lines fade as much."""
     out = np.empty(painted.shape, np.float32)
     np.subtract(source, painted[:3], out=out[:3])

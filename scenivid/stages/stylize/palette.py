@@ -37,7 +37,7 @@ _GRAIN = 6e-5
 
 
 @dataclass(frozen=True, eq=False)
-class Palette:
+class PaletteStats:
     """Statistics of a picture, or of several."""
 
     light: Array
@@ -65,7 +65,7 @@ class ToneMap:
         return ToneMap(*(one + share * (two - one) for one, two in pairs))
 
 
-def palette_of(images: Sequence[Array]) -> Palette:
+def measure_palette(images: Sequence[Array]) -> PaletteStats:
     """The statistics of pictures taken together, each weighing the same.
 
     Args:
@@ -79,7 +79,7 @@ def palette_of(images: Sequence[Array]) -> Palette:
     apart = lab[:, None, 1:] - colour
     spread = np.einsum("pk,pki,pkj->kij", weights, apart, apart) / total[..., None]
     ends = np.rint(np.linspace(0, len(lab) - 1, _RANKS)).astype(int)
-    return Palette(lab[ends, 0], colour, spread)
+    return PaletteStats(lab[ends, 0], colour, spread)
 
 
 def identity_map() -> ToneMap:
@@ -87,7 +87,7 @@ def identity_map() -> ToneMap:
     return ToneMap(np.linspace(0, 1, LEVELS), np.zeros((LEVELS, 2)), np.tile(np.eye(2), (LEVELS, 1, 1)))
 
 
-def map_between(source: Palette, target: Palette, gain: float = MOST_GAIN) -> ToneMap:
+def map_between(source: PaletteStats, target: PaletteStats, gain: float = MOST_GAIN) -> ToneMap:
     """The map that brings colours of one palette to another: monotone in light, optimal transport of colour.
 
     Args:

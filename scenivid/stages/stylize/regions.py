@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 
 Plane = NDArray[np.float32]
 
@@ -36,14 +36,14 @@ class Regions:
     """Mean luma difference of neighbouring pixels, over an area: small at a single edge."""
 
 
-def looked_at(size: tuple[int, int]) -> tuple[int, int]:
+def comparison_size(size: tuple[int, int]) -> tuple[int, int]:
     """Height and width at which a picture of this height and width is looked at."""
     scale = min(1.0, SHORT / min(size))
     return max(1, round(size[0] * scale)), max(1, round(size[1] * scale))
 
 
-def regions(small: Picture) -> Regions:
-    """The regions of an RGB picture [3, h, w] in [0, 1], already shrunk to the size of `looked_at`."""
+def classify_regions(small: PlanarImage) -> Regions:
+    """The regions of an RGB picture [3, h, w] in [0, 1], already shrunk to the size of `comparison_size`."""
     red, green, blue = small
     luma = 0.2126 * red + 0.7152 * green + 0.0722 * blue
     mean = _around(luma)

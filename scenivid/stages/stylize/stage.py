@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from scenivid.imaging.planes import Planes, is_finite
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 from scenivid.stages.frame import Frame, matrix_of, with_state
 from scenivid.stages.plan import Plan, failed
 from scenivid.styles.interface import StyleState, Stylizer
@@ -22,7 +22,7 @@ class Stylize:
         self.workers = plan.workers
 
     def __call__(self, frame: Frame) -> Frame:
-        if frame.between:
+        if frame.skipped:
             return frame
         assert frame.rgb is not None
         content = frame.rgb if frame.painted is None else frame.painted
@@ -39,7 +39,7 @@ class Stylize:
         rgb = frame.rgb if self._plan.guard else None
         return with_state(replace(frame, painted=painted, rgb=rgb), self)
 
-    def _planes(self, rgb: Picture) -> Planes | None:
+    def _planes(self, rgb: PlanarImage) -> Planes | None:
         """The painting as planes, where nobody wants the picture and the painter can do without."""
         if self._plan.stored is None or self._plan.guard:
             return None

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, pulled, rgb_to_oklab, rise
+from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, pull_into_gamut, rgb_to_oklab, smooth_step
 
 Array = NDArray[np.float32]
 Curve = tuple[float, ...]
@@ -55,7 +55,7 @@ class Grade:
         if min(self.limit) <= 0 or not 0 <= self.strength <= 1:
             raise ConfigError("grade: limit must be above 0, strength between 0 and 1")
 
-    def softened(self, strength: float) -> Grade:
+    def attenuate(self, strength: float) -> Grade:
         """The same grade with less change: 1 is the grade itself, 0 leaves a picture as it is."""
         return replace(self, strength=self.strength * strength)
 
@@ -63,18 +63,20 @@ class Grade:
         """A picture, graded; both sRGB in [0, 1], [3, h, w]."""
         lab = rgb_to_oklab(rgb)
         light, chroma, hue = lab[0], np.hypot(lab[1], lab[2]), np.degrees(np.arctan2(lab[2], lab[1]))
-        vivid, seen = rise(chroma, *_VIVID), rise(light, 0.1, 0.35)
+        vivid, seen = smooth_step(chroma, *_VIVID), smooth_step(light, 0.1, 0.35)
 
         def by_hue(curve: Curve) -> Array:
             near = [np.interp(hue + aside, HUES, curve, period=360) for aside in (-12, 0, 12)]
             return np.asarray(np.mean(near, 0), np.float32)
 
         lift = np.interp(light, np.linspace(0, 1, len(self.curve)), self.curve) - light
-        lit = light + lift * (1 - 0.55 * rise(chroma, 0.03, 0.24))  # lighter, strong colours would be pale
+        lit = light + lift * (
+            1 - 0.55 * smooth_step(chroma, 0.03, 0.24)
+        )  # lighter, strong colours would be pale
         limit = by_hue(self.limit)
         raised = limit * np.tanh(chroma * by_hue(self.gain) * np.sqrt(lit / light) / limit)
         raised += vivid * (0.95 * chroma - raised).clip(0)
-        sunny = rise(lit, 0.4, 0.85)
+        sunny = smooth_step(lit, 0.4, 0.85)
         turn = (1 - sunny) * by_hue(self.turn_shade) + sunny * by_hue(self.turn_light)
         angle = np.radians(hue + turn * (1 - 0.6 * vivid))
         grey = np.exp(-chroma / 0.06)
@@ -88,4 +90,4 @@ class Grade:
         graded = (lab + self.strength * (np.stack([lit, a, b]) - lab)).astype(np.float32)
         # What no screen shows is drawn towards the colour it was: towards grey alone, yellow would turn pink.
         inside = 0.6 * oklab_to_linear(lab).clip(0, 1) + 0.4 * graded[:1].clip(0, 1) ** 3
-        return np.asarray(linear_to_srgb(pulled(oklab_to_linear(graded), inside)), np.float32)
+        return np.asarray(linear_to_srgb(pull_into_gamut(oklab_to_linear(graded), inside)), np.float32)

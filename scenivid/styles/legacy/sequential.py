@@ -7,9 +7,9 @@ from typing import Any, ClassVar
 
 import numpy as np
 
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 from scenivid.styles.card import ModelCard
-from scenivid.styles.int8 import quantized
+from scenivid.styles.int8 import quantize
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.lite.shape import SLOPE
 
@@ -24,7 +24,7 @@ class SequentialPainter(Stylizer):
         self.card = ModelCard(name, self.architecture)
         self._size, self._network, self._params, self._local = size, network, params, threading.local()
 
-    def _drawn(self, image: Picture) -> list[Picture]:
+    def _drawn(self, image: PlanarImage) -> list[PlanarImage]:
         """The graph's outputs; overwritten by this thread's next call."""
         if not hasattr(self._local, "request"):
             self._local.request = self._network.create_infer_request()
@@ -41,7 +41,7 @@ def convolution(y: Any, weights: Any, number: int, int8: bool, bend: bool, part:
     weight, bias = (weights.arrays[f"convolutions.{number}.{kind}"][part] for kind in ("weight", "bias"))
     kernel, side = op.constant(weight), weight.shape[2]
     if int8 and number:
-        y, kernel = quantized(y, weight, weights.params.spans[number - 1])
+        y, kernel = quantize(y, weight, weights.params.spans[number - 1])
     pad, stride = [(side - 1) // 2] * 2, [2 - side % 2] * 2
     if weight.shape[1] == 1:
         y = op.group_convolution(y, op.unsqueeze(kernel, op.constant(np.int64(1))), stride, pad, pad, [1, 1])

@@ -42,7 +42,7 @@ def decode(output: NDArray[Any], options: OnnxOptions, name: str) -> Tensor:
     return torch.cat([colours.flip(1) if options.channels == "bgr" else colours, lines], 1)
 
 
-def sides_of(output: NDArray[Any], options: OnnxOptions) -> tuple[int, ...]:
+def output_size(output: NDArray[Any], options: OnnxOptions) -> tuple[int, ...]:
     """Height and width of a network's output; nothing where it has no such axes."""
     if output.ndim != 4:
         return (1, 1)  # `decode` says what is wrong

@@ -20,16 +20,16 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, DependencyError, OutputError
-from scenivid.machine.atomic import whole
+from scenivid.machine.atomic import atomic_write
 from scenivid.pixels import from_signed, to_signed
 from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.colour_grade import grade_of
-from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
-from scenivid.styles.offered import spelled
-from scenivid.styles.onnx.opening import VERSION
+from scenivid.styles.colour_grade import parse_grade
+from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
+from scenivid.styles.names import canonical_name
+from scenivid.styles.onnx.loading import VERSION
 from scenivid.styles.onnx.session import open_session
-from scenivid.styles.places import preset_of
+from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.zoo import card_of, find, model_values
@@ -43,7 +43,7 @@ _EXPORTED = ("grade", "lut", "ink", "paint")
 _log = logging.getLogger(__name__)
 
 
-class Unit(nn.Module):
+class UnitRange(nn.Module):
     """A style network with [0, 1] at both ends."""
 
     def __init__(self, network: nn.Module) -> None:
@@ -58,10 +58,10 @@ class Unit(nn.Module):
         return result
 
 
-class _Graded(nn.Module):
-    """A `Unit` followed by a 3D LUT, as `table_tensor` gives it. The line field passes through."""
+class _GradedNetwork(nn.Module):
+    """A `UnitRange` followed by a 3D LUT, as `lut_to_tensor` gives it. The line field passes through."""
 
-    def __init__(self, unit: Unit, table: Tensor) -> None:
+    def __init__(self, unit: UnitRange, table: Tensor) -> None:
         super().__init__()
         self.unit, self.table, self.multiple = unit, table, getattr(unit.network, "multiple", 1)
 
@@ -70,25 +70,25 @@ class _Graded(nn.Module):
         return torch.cat([apply_to_tensor(self.table, styled[:, :3].clamp(0, 1)), styled[:, 3:]], 1)
 
 
-def left_out(name_or_path: str) -> list[str]:
+def unexported_keys(name_or_path: str) -> list[str]:
     """The keys of a style's file that an export can't hold, such as `sky` and `textures`."""
-    return [key for key in preset_of(spelled(name_or_path)).values if key not in _EXPORTED]
+    return [key for key in resolve_style_file(canonical_name(name_or_path)).values if key not in _EXPORTED]
 
 
 def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     """A style's network and card, with the colour grade, LUT, ink and inference size of its style file."""
     network, _ = load_checkpoint(find(name_or_path))
-    file, card = preset_of(spelled(name_or_path)), card_of(name_or_path)
+    file, card = resolve_style_file(canonical_name(name_or_path)), card_of(name_or_path)
     paint = file.values.get("paint", "auto")
     if paint != "auto":
         card = replace(card, paint=paint if isinstance(paint, int) else None)
-    grade = grade_of(file.values, model_values(file.base).get("grade", {}))
+    grade = parse_grade(file.values, model_values(file.base).get("grade", {}))
     if grade is None:
         return network, card
     if not isinstance(network, Pyramid):
-        return _Graded(Unit(network), table_tensor(tabulate(grade.over(None)))), card
-    network.params = replace(network.params, look=grade.over(network.params.look))
-    return network.at(1.0), card
+        return _GradedNetwork(UnitRange(network), lut_to_tensor(bake_lut(grade.combine_with(None)))), card
+    network.params = replace(network.params, look=grade.combine_with(network.params.look))
+    return network.with_strength(1.0), card
 
 
 def export_onnx(name_or_path: str, path: Path) -> float:
@@ -116,16 +116,16 @@ def export_onnx(name_or_path: str, path: Path) -> float:
     if path.suffix.lower() != ".onnx":
         raise OutputError(f"{path} should end in .onnx")
     network, card = load_graded(name_or_path)
-    if keys := left_out(name_or_path):
+    if keys := unexported_keys(name_or_path):
         _log.warning("%s holds only the model, its colours and its ink, without %s", path, ", ".join(keys))
     multiple = int(getattr(network, "multiple", 1))
-    unit = Unit(network).eval()
+    unit = UnitRange(network).eval()
     numbers = {"paint": card.paint, "ink": card.ink}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         draft = Path(scratch) / "model.onnx"
         trace(unit, multiple, draft)
         model = onnx.load(str(draft))
-        _forget_source(model)
+        _strip_source_info(model)
         for key, value in (
             ("scenivid_version", str(VERSION)),
             ("scenivid_range", "unit"),
@@ -135,10 +135,10 @@ def export_onnx(name_or_path: str, path: Path) -> float:
         ):
             model.metadata_props.add(key=key, value=value)
         onnx.save(model, str(draft))
-        difference = _difference(unit, multiple, draft)
+        difference = _max_difference(unit, multiple, draft)
         if not difference <= TOLERANCE:
             raise CheckpointError(f"the ONNX export of {card.name} differs from torch by {difference:.2g}")
-        with whole(path) as part:
+        with atomic_write(path) as part:
             shutil.copyfile(draft, part)
     return difference
 
@@ -160,7 +160,7 @@ def trace(unit: nn.Module, multiple: int, path: Path) -> None:
         )
 
 
-def _forget_source(model: Any) -> None:
+def _strip_source_info(model: Any) -> None:
     """Drop what the exporter notes of the lines of code that each part comes from: paths of this machine."""
     graph = model.graph
     bodies = (graph, *model.functions)
@@ -170,7 +170,7 @@ def _forget_source(model: Any) -> None:
         part.ClearField("doc_string")
 
 
-def _difference(unit: nn.Module, multiple: int, path: Path) -> float:
+def _max_difference(unit: nn.Module, multiple: int, path: Path) -> float:
     session = open_session(path, torch.device("cpu"))
     worst = 0.0
     for batch, rows, columns in ((1, 5, 3), (3, 2, 4)):

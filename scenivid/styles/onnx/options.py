@@ -39,7 +39,7 @@ class OnnxOptions:
             raise ConfigError(f"onnx multiple must be at least 1, got {self.multiple}")
 
 
-def no_style_wanted(path: str | Path) -> ConfigError:
+def unexpected_style_image(path: str | Path) -> ConfigError:
     """The error for a style picture given to a network that takes none."""
     return ConfigError(
         "--style-image and --style-predictor apply only to ONNX networks that take a style image, and "

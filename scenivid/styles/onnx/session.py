@@ -17,9 +17,9 @@ import torch
 from numpy.typing import NDArray
 
 from scenivid.errors import CheckpointError, DependencyError
-from scenivid.machine.cards import onnxruntime_for
 from scenivid.machine.devices import free_memory
-from scenivid.machine.places import cache_dir
+from scenivid.machine.nvidia import onnxruntime_requirement
+from scenivid.machine.paths import cache_dir
 
 _CPU = "CPUExecutionProvider"
 _CUDA = "CUDAExecutionProvider"
@@ -31,7 +31,7 @@ _BY_DEVICE = {
     "cpu": ("DmlExecutionProvider", "OpenVINOExecutionProvider"),
 }
 """DirectML serves GPUs that torch doesn't know; it and OpenVINO come only with builds installed for them."""
-_BRINGS = {
+_REQUIRED_PROVIDER = {
     "cuda": (_CUDA, "onnxruntime-gpu"),
     "mps": ("CoreMLExecutionProvider", "onnxruntime"),
     "xpu": ("OpenVINOExecutionProvider", "onnxruntime-openvino"),
@@ -51,50 +51,50 @@ def providers_for(device: torch.device, available: Sequence[str], tensorrt: bool
     return [*(name for name in wanted if name in available), _CPU]
 
 
-def report(name: str, device: torch.device, running: Sequence[str]) -> str:
+def describe_provider(name: str, device: torch.device, running: Sequence[str]) -> str:
     """Which provider runs the network `name`; and where that isn't the device asked for, what would change
     it.
 
     Args:
         running: the session's providers, in their order.
     """
-    wanted, package = _BRINGS.get(device.type, (running[0], ""))
+    wanted, package = _REQUIRED_PROVIDER.get(device.type, (running[0], ""))
     text = f"{name}: {running[0]} of ONNX Runtime"
     if wanted in running:
         return text
     if wanted == _CUDA:
-        package = onnxruntime_for(torch.version.cuda)
+        package = onnxruntime_requirement(torch.version.cuda)
     return f"{text}, because {wanted} is not available: pip uninstall onnxruntime, then pip install {package}"
 
 
-def settings_for(name: str, device: torch.device) -> dict[str, str]:
+def provider_options(name: str, device: torch.device) -> dict[str, str]:
     """Options that select the device: by default a provider takes the first card, and OpenVINO the CPU."""
     if name in (_CUDA, _TENSORRT):
         chosen = {} if device.index is None else {"device_id": str(device.index)}
-        return {**chosen, **_compiled()} if name == _TENSORRT else chosen
+        return {**chosen, **_tensorrt_cache_options()} if name == _TENSORRT else chosen
     if name == "OpenVINOExecutionProvider" and device.type == "xpu":
         return {"device_type": "GPU" if device.index is None else f"GPU.{device.index}"}
     return {}
 
 
-def _compiled() -> dict[str, str]:
+def _tensorrt_cache_options() -> dict[str, str]:
     """Where TensorRT keeps what it has compiled, which takes it minutes for each size of frames."""
     place = cache_dir() / "tensorrt"
     place.mkdir(parents=True, exist_ok=True)
     return {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(place)}
 
 
-OPENING_S = 60.0
+OPEN_TIMEOUT_S = 60.0
 """Seconds that a network may take to open, and for one test picture."""
-FRAME_S = 600.0
+FRAME_TIMEOUT_S = 600.0
 """Seconds that a network may take for one call, and to open with TensorRT."""
-MOST_GROWTH = 8
+MAX_UPSCALE = 8
 """Ratio of the output's sides to the input's, at most."""
-_MEMORY_SHARE = 0.8
+_MEMORY_FRACTION = 0.8
 """Share of the free memory that all ONNX networks of this process may use together."""
-_LETTING_GO_S = 1.0
+_CANCEL_GRACE_S = 1.0
 """Seconds that a cancelled call gets to end."""
-_TICK_S = 0.2
+_POLL_S = 0.2
 """Seconds between two checks for Ctrl-C and for the time limit."""
 _log = logging.getLogger(__name__)
 T = TypeVar("T")
@@ -117,13 +117,13 @@ def open_session(path: Path, device: torch.device, tensorrt: bool = False) -> An
     if not path.is_file():
         raise CheckpointError(f"no such file: {path}")
     onnxruntime.disable_telemetry_events()  # official builds for Windows have them on
-    _bound_memory()
+    _limit_memory()
     options = onnxruntime.SessionOptions()
     options.log_severity_level = 4
     options.intra_op_num_threads = torch.get_num_threads()
     options.add_session_config_entry("session.use_env_allocators", "1")
     wanted = providers_for(device, onnxruntime.get_available_providers(), tensorrt)
-    limit_s = FRAME_S if tensorrt else OPENING_S
+    limit_s = FRAME_TIMEOUT_S if tensorrt else OPEN_TIMEOUT_S
 
     def build() -> Any:
         session = _with_providers(onnxruntime, path, options, wanted, device)
@@ -152,7 +152,7 @@ def _with_providers(
                 str(path),
                 options,
                 providers=list(wanted[at:]),
-                provider_options=[settings_for(each, device) for each in wanted[at:]],
+                provider_options=[provider_options(each, device) for each in wanted[at:]],
                 enable_fallback=0,
             )
         except Exception as exc:  # onnxruntime's errors share no narrower class
@@ -166,7 +166,9 @@ def _with_providers(
     raise AssertionError("the CPU is always wanted")
 
 
-def run_session(session: Any, array: NDArray[Any], name: str, limit_s: float = FRAME_S) -> NDArray[Any]:
+def run_session(
+    session: Any, array: NDArray[Any], name: str, limit_s: float = FRAME_TIMEOUT_S
+) -> NDArray[Any]:
     """The first output for `array` as the only input.
 
     Raises:
@@ -188,7 +190,7 @@ def run_session(session: Any, array: NDArray[Any], name: str, limit_s: float = F
 
     shape = list(array.shape)
     if session.get_providers()[0] == _TENSORRT:
-        limit_s = FRAME_S  # it compiles during the first call
+        limit_s = FRAME_TIMEOUT_S  # it compiles during the first call
     try:
         return _with_timeout(call, end, limit_s)
     except TimeoutError as exc:
@@ -200,7 +202,7 @@ def run_session(session: Any, array: NDArray[Any], name: str, limit_s: float = F
         raise CheckpointError(f"{name} rejected a frame of shape {shape} ({reason})") from exc
 
 
-def check_growth(output: tuple[int, ...], height: int, width: int, name: str) -> None:
+def check_output_size(output: tuple[int, ...], height: int, width: int, name: str) -> None:
     """Refuse outputs that are empty or absurdly large for an input of height × width.
 
     Args:
@@ -209,19 +211,19 @@ def check_growth(output: tuple[int, ...], height: int, width: int, name: str) ->
     Raises:
         CheckpointError: they are.
     """
-    if min(output) < 1 or output[0] > MOST_GROWTH * height or output[1] > MOST_GROWTH * width:
+    if min(output) < 1 or output[0] > MAX_UPSCALE * height or output[1] > MAX_UPSCALE * width:
         raise CheckpointError(
             f"{name} is not an image-to-image network: for {height} x {width} pixels it returns "
-            f"{' x '.join(map(str, output))} (at most {MOST_GROWTH} times as many in each direction)"
+            f"{' x '.join(map(str, output))} (at most {MAX_UPSCALE} times as many in each direction)"
         )
 
 
 @cache
-def _bound_memory() -> None:
+def _limit_memory() -> None:
     """Give all ONNX networks of this process one CPU arena, not larger than most of what is free now."""
     import onnxruntime as ort
 
-    limit = int(free_memory(torch.device("cpu")) * _MEMORY_SHARE)
+    limit = int(free_memory(torch.device("cpu")) * _MEMORY_FRACTION)
     info = ort.OrtMemoryInfo("Cpu", ort.OrtAllocatorType.ORT_ARENA_ALLOCATOR, 0, ort.OrtMemType.DEFAULT)
     ort.create_and_register_allocator(info, ort.OrtArenaCfg({"max_mem": limit, "arena_extend_strategy": 1}))
 
@@ -247,13 +249,13 @@ def _with_timeout(call: Callable[[], T], end: Callable[[], None], limit_s: float
     threading.Thread(target=run, name="scenivid-onnx", daemon=True).start()
     left = limit_s
     try:
-        while not ended.wait(_TICK_S):
-            left -= _TICK_S
+        while not ended.wait(_POLL_S):
+            left -= _POLL_S
             if left <= 0:
                 raise TimeoutError
     except BaseException:
         end()
-        ended.wait(_LETTING_GO_S)
+        ended.wait(_CANCEL_GRACE_S)
         raise
     if errors:
         raise errors[0]

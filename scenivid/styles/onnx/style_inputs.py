@@ -22,8 +22,8 @@ from torch import Tensor
 
 from scenivid.errors import CheckpointError
 from scenivid.pixels import to_float
-from scenivid.styles.onnx.session import OPENING_S, open_session, run_session
-from scenivid.video.reading.pictures.images import read_image
+from scenivid.styles.onnx.session import OPEN_TIMEOUT_S, open_session, run_session
+from scenivid.video.reading.images.stills import read_image
 
 TYPES = {"tensor(float)": np.float32, "tensor(float16)": np.float16, "tensor(uint8)": np.uint8}
 """Number types that an input may have."""
@@ -36,7 +36,7 @@ _MULTIPLE = 32
 _log = logging.getLogger(__name__)
 
 
-class Bound:
+class BoundSession:
     """A session in which all inputs but the content's are already set."""
 
     def __init__(self, session: Any, content: Any, values: Mapping[str, NDArray[Any]]) -> None:
@@ -79,22 +79,24 @@ class StyleInputs:
     """The session that makes the vector; None where the style is a picture."""
     name: str
 
-    def bound(self, picture: Tensor, encode: Encode) -> Bound:
+    def bound(self, picture: Tensor, encode: Encode) -> BoundSession:
         """The network with its style picture, [1, 3, H, W] in [0, 1].
 
         Raises:
             CheckpointError: the network refuses it.
         """
         values: dict[str, NDArray[Any]] = {
-            entry.name: np.ones(_known(entry.shape, 1), TYPES.get(entry.type, np.float32))
+            entry.name: np.ones(_concrete_shape(entry.shape, 1), TYPES.get(entry.type, np.float32))
             for entry in self.numbers
         }
         if self.predictor is None:
-            values[self.style.name] = _encoded(picture, self.style, encode)
+            values[self.style.name] = _encode_style_image(picture, self.style, encode)
         else:
             taken = self.predictor.get_inputs()[0]
-            vector = run_session(self.predictor, _encoded(picture, taken, encode), self.name, OPENING_S)
-            shape = _known(self.style.shape, 1)
+            vector = run_session(
+                self.predictor, _encode_style_image(picture, taken, encode), self.name, OPEN_TIMEOUT_S
+            )
+            shape = _concrete_shape(self.style.shape, 1)
             free = [place for place, side in enumerate(self.style.shape) if not isinstance(side, int)]
             if free and free[-1] > 0:  # the file leaves the length open
                 shape[free[-1]] = vector.size
@@ -103,7 +105,7 @@ class StyleInputs:
                     f"{self.name} expects a style vector of shape {shape}, got {list(vector.shape)}"
                 )
             values[self.style.name] = vector.reshape(shape).astype(TYPES.get(self.style.type, np.float32))
-        return Bound(self.session, self.content, values)
+        return BoundSession(self.session, self.content, values)
 
 
 def style_inputs(
@@ -121,16 +123,16 @@ def style_inputs(
     inputs = session.get_inputs()
     if len(inputs) == 1:
         length = _vector_length(session)
-        painter = None if length is None else _beside(path, device, _paints_with(length))
+        painter = None if length is None else _find_sibling(path, device, _accepts_vector(length))
         return None if painter is None else style_inputs(painter[0], painter[1], device, path)
-    pictures = [entry for entry in inputs if _is_picture(entry)]
-    numbers = tuple(entry for entry in inputs if _is_number(entry))
+    pictures = [entry for entry in inputs if _is_image(entry)]
+    numbers = tuple(entry for entry in inputs if _is_scalar(entry))
     vectors = [entry for entry in inputs if entry not in pictures and entry not in numbers]
     if len(pictures) == 2 and not vectors:
-        content, style = sorted(pictures, key=_says_style)
+        content, style = sorted(pictures, key=_style_rank)
         return StyleInputs(session, content, style, numbers, None, path.name)
     if len(pictures) == 1 and len(vectors) == 1:
-        found = _predictor(path, device, predictor, _length(vectors[0].shape))
+        found = _open_predictor(path, device, predictor, _length(vectors[0].shape))
         return StyleInputs(session, pictures[0], vectors[0], numbers, found, path.name)
     signature = "; ".join(f"{entry.name} {entry.type} {entry.shape}" for entry in inputs)
     raise CheckpointError(
@@ -148,10 +150,10 @@ def read_style_image(path: Path) -> Tensor:
     return to_float(torch.from_numpy(read_image(path)).permute(2, 0, 1)[None])
 
 
-def _predictor(path: Path, device: torch.device, given: Path | None, length: int) -> Any:
+def _open_predictor(path: Path, device: torch.device, given: Path | None, length: int) -> Any:
     if given is not None:
         return open_session(given, device)
-    other = _beside(path, device, lambda session: _fits(_vector_length(session), length))
+    other = _find_sibling(path, device, lambda session: _lengths_match(_vector_length(session), length))
     if other is None:
         raise CheckpointError(
             f"{path} needs a style vector of {length if length > 0 else 'some'} numbers: give the network "
@@ -161,7 +163,7 @@ def _predictor(path: Path, device: torch.device, given: Path | None, length: int
     return other[1]
 
 
-def _encoded(picture: Tensor, entry: Any, encode: Encode) -> NDArray[Any]:
+def _encode_style_image(picture: Tensor, entry: Any, encode: Encode) -> NDArray[Any]:
     """A style picture as an input wants it: cut to its shape, never squeezed."""
     layout = "nhwc" if entry.shape[3] == 3 and entry.shape[1] != 3 else "nchw"
     axes = (1, 2) if layout == "nhwc" else (2, 3)
@@ -179,7 +181,7 @@ def _encoded(picture: Tensor, entry: Any, encode: Encode) -> NDArray[Any]:
     return encode(picture[..., top : top + wanted[0], left : left + wanted[1]], layout, TYPES[entry.type])
 
 
-def _is_picture(entry: Any) -> bool:
+def _is_image(entry: Any) -> bool:
     shape = entry.shape or []
     if len(shape) != 4 or entry.type not in TYPES:
         return False
@@ -187,12 +189,12 @@ def _is_picture(entry: Any) -> bool:
     return shape[1] == 3 or shape[3] == 3 or free
 
 
-def _is_number(entry: Any) -> bool:
+def _is_scalar(entry: Any) -> bool:
     shape = entry.shape or []
     return len(shape) < 2 and all(side == 1 or not isinstance(side, int) for side in shape)
 
 
-def _says_style(entry: Any) -> int:
+def _style_rank(entry: Any) -> int:
     """Orders content before style, by name; by place where names say nothing."""
     name = entry.name.lower()
     return ("style" in name or "reference" in name) - ("content" in name)
@@ -201,7 +203,7 @@ def _says_style(entry: Any) -> int:
 def _vector_length(session: Any) -> int | None:
     """How many numbers a predictor of styles gives; -1: the file doesn't say; None: it is none."""
     inputs, outputs = session.get_inputs(), session.get_outputs()
-    if len(inputs) != 1 or not _is_picture(inputs[0]) or len(outputs) != 1:
+    if len(inputs) != 1 or not _is_image(inputs[0]) or len(outputs) != 1:
         return None
     wide = [side for side in (outputs[0].shape or [])[1:] if side != 1]
     return (wide[0] if isinstance(wide[0], int) else -1) if len(wide) == 1 else None
@@ -209,23 +211,23 @@ def _vector_length(session: Any) -> int | None:
 
 def _length(shape: list[Any]) -> int:
     """Numbers of a style vector of this shape; below 0 where it is open."""
-    return int(np.prod(_known(shape[1:], -1))) if len(shape) > 1 else -1
+    return int(np.prod(_concrete_shape(shape[1:], -1))) if len(shape) > 1 else -1
 
 
-def _fits(one: int | None, other: int) -> bool:
+def _lengths_match(one: int | None, other: int) -> bool:
     return one is not None and (one == other or min(one, other) < 0)
 
 
-def _paints_with(length: int) -> Callable[[Any], bool]:
+def _accepts_vector(length: int) -> Callable[[Any], bool]:
     def paints(session: Any) -> bool:
         inputs = session.get_inputs()
-        vectors = [entry for entry in inputs if not _is_picture(entry) and not _is_number(entry)]
-        return len(inputs) > 1 and len(vectors) == 1 and _fits(length, _length(vectors[0].shape))
+        vectors = [entry for entry in inputs if not _is_image(entry) and not _is_scalar(entry)]
+        return len(inputs) > 1 and len(vectors) == 1 and _lengths_match(length, _length(vectors[0].shape))
 
     return paints
 
 
-def _beside(path: Path, device: torch.device, wanted: Callable[[Any], bool]) -> tuple[Path, Any] | None:
+def _find_sibling(path: Path, device: torch.device, wanted: Callable[[Any], bool]) -> tuple[Path, Any] | None:
     """The one network in the same folder that fits.
 
     Raises:
@@ -250,5 +252,5 @@ def _beside(path: Path, device: torch.device, wanted: Callable[[Any], bool]) -> 
     return found[0] if found else None
 
 
-def _known(shape: list[Any] | None, free: int) -> list[int]:
+def _concrete_shape(shape: list[Any] | None, free: int) -> list[int]:
     return [side if isinstance(side, int) and side > 0 else free for side in shape or []]

@@ -19,9 +19,9 @@ from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.pixels import pad, unpad
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import StyleState, Stylizer
-from scenivid.styles.onnx.arrays import aligned, decode, encode, extend, resize, sides_of
+from scenivid.styles.onnx.arrays import aligned, decode, encode, extend, output_size, resize
 from scenivid.styles.onnx.options import OnnxOptions
-from scenivid.styles.onnx.session import check_growth, run_session
+from scenivid.styles.onnx.session import check_output_size, run_session
 from scenivid.styles.tiling import check_tile, run_blended
 
 _OVERLAP = 64
@@ -38,7 +38,7 @@ class OnnxStylizer(Stylizer):
     """Format of its input and output, with every "auto" resolved."""
     size: tuple[int | None, int | None]
     """Height and width the network insists on."""
-    whole_batch: bool
+    dynamic_batch: bool
     """Whether it takes any number of frames at once."""
     dtype: Any
     """Number type of its input."""
@@ -56,7 +56,7 @@ class OnnxStylizer(Stylizer):
     ) -> tuple[Tensor, StyleState | None]:
         if tile is not None:
             check_tile(tile)
-        step = len(image) if self.whole_batch and image.device.type == "cuda" else 1
+        step = len(image) if self.dynamic_batch and image.device.type == "cuda" else 1
         styled = [self._frames(part, tile) for part in torch.split(image.float(), step)]
         return torch.cat(styled), None
 
@@ -96,7 +96,7 @@ class OnnxStylizer(Stylizer):
         """[N, 3, H, W] in [0, 1] to the same, of a size the network takes."""
         array = encode(image, self.options, self.dtype)
         output = run_session(self.session, array, self.card.name)
-        check_growth(sides_of(output, self.options), image.shape[-2], image.shape[-1], self.card.name)
+        check_output_size(output_size(output, self.options), image.shape[-2], image.shape[-1], self.card.name)
         styled = decode(output, self.options, self.card.name).to(image.device)
         if styled.shape[-2:] != image.shape[-2:]:  # a network that enlarges, or drops a few rows at the edge
             styled = resize(styled, *image.shape[-2:])

@@ -8,13 +8,13 @@ from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_grade import ColourGrade
 from scenivid.styles.families import Family
-from scenivid.styles.graph_style import GraphStyle
-from scenivid.styles.pyramid.painter import PyramidPainter, pyramid_graph
-from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.styles.openvino_stylizer import OpenVinoStylizer
+from scenivid.styles.pyramid.compiled import CompiledPyramid, pyramid_graph
+from scenivid.styles.pyramid.params import PyramidParams
 
 
-class _Graph(GraphStyle):
-    params_type, graph, painter_type = PyramidParams, staticmethod(pyramid_graph), PyramidPainter
+class _Graph(OpenVinoStylizer):
+    params_type, graph, compiled_type = PyramidParams, staticmethod(pyramid_graph), CompiledPyramid
 
     def __init__(self, card: ModelCard, weights: Any, strength: float, precision: str) -> None:
         super().__init__(card, weights, strength, precision)
@@ -29,14 +29,16 @@ def _network(params: Any) -> Any:
 
 def _graded(style: Any, grade: ColourGrade) -> Any:
     """The network ends in a 3D LUT anyway, so a grade costs nothing per frame."""
-    look = grade.over(PyramidParams(**style.card.params).look).softened(style.strength)
+    look = grade.combine_with(PyramidParams(**style.card.params).look).attenuate(style.strength)
     graded = copy.copy(style)
-    if isinstance(style, GraphStyle):
+    if isinstance(style, OpenVinoStylizer):
         graded.weights = replace(style.weights, params=replace(style.weights.params, look=look))
-    else:  # `at` builds a new module from the params
+    else:  # `with_strength` builds a new module from the params
         network = copy.copy(style.network)
         network.params = replace(network.params, look=look)
-        graded.network = network.at(1.0).requires_grad_(False).to(memory_format=torch.channels_last)
+        graded.network = (
+            network.with_strength(1.0).requires_grad_(False).to(memory_format=torch.channels_last)
+        )
     return graded
 
 

@@ -13,17 +13,17 @@ import cv2
 import numpy as np
 
 from scenivid.machine.lazy import torch
-from scenivid.pixels import resampled
+from scenivid.pixels import resize_bilinear
 
-_SLOPE, _SAME = (-0.5, 0.0, 0.5), (1.0,)
+_DERIVATIVE, _IDENTITY = (-0.5, 0.0, 0.5), (1.0,)
 
 
-def library(x: Any) -> Any:
+def array_module(x: Any) -> Any:
     """`numpy` or `torch`."""
     return np if isinstance(x, np.ndarray) else torch
 
 
-def mixed(x: Any, weights: tuple[float, float, float], plus: float) -> Any:
+def mix_channels(x: Any, weights: tuple[float, float, float], plus: float) -> Any:
     """The weighted sum of three channels, with its axis."""
     if isinstance(x, np.ndarray):
         total = cv2.addWeighted(x[0], weights[0], x[1], weights[1], plus)
@@ -31,12 +31,12 @@ def mixed(x: Any, weights: tuple[float, float, float], plus: float) -> Any:
     return sum((weight * x[:, index : index + 1] for index, weight in enumerate(weights)), plus)
 
 
-def summed(x: Any) -> Any:
+def sum_channels(x: Any) -> Any:
     """The channels in one."""
     return x.sum(-3)[..., None, :, :]
 
 
-def inner(x: Any, margin: int) -> Any:
+def zero_border(x: Any, margin: int) -> Any:
     """With zeros in so many of the outermost rows and columns."""
     middle = x[..., margin:-margin, margin:-margin]
     if isinstance(x, np.ndarray):
@@ -44,36 +44,36 @@ def inner(x: Any, margin: int) -> Any:
     return torch.nn.functional.pad(middle, [margin] * 4)
 
 
-def scaled(x: Any, times: float) -> Any:
+def rescale(x: Any, times: float) -> Any:
     """Bilinearly, which averages when it halves."""
     if isinstance(x, np.ndarray):
-        return resampled(x, (int(times * x.shape[1]), int(times * x.shape[2])))
+        return resize_bilinear(x, (int(times * x.shape[1]), int(times * x.shape[2])))
     return torch.nn.functional.interpolate(x, scale_factor=times, mode="bilinear", align_corners=False)
 
 
-def pooled(x: Any, side: int) -> Any:
+def average_pool(x: Any, side: int) -> Any:
     """Means of squares; their side is a power of two that divides the picture's."""
-    return x if side == 1 else pooled(scaled(x, 0.5), side // 2)
+    return x if side == 1 else average_pool(rescale(x, 0.5), side // 2)
 
 
-def box_blurred(x: Any, side: int) -> Any:
+def box_filter(x: Any, side: int) -> Any:
     """The mean of the square around each pixel; its side is odd."""
-    return _filtered(x, [1 / side] * side, [1 / side] * side)
+    return _separable_filter(x, [1 / side] * side, [1 / side] * side)
 
 
-def blurred(x: Any, sigma: float, tail: float = 2.5) -> Any:
+def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
     """By a Gaussian, which is cut off after `tail` times `sigma`."""
     kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
-    return _filtered(x, kernel, kernel)
+    return _separable_filter(x, kernel, kernel)
 
 
-def squared_slope(x: Any) -> Any:
+def squared_gradient(x: Any) -> Any:
     """Of each channel, per pixel."""
-    across, down = _filtered(x, _SLOPE, _SAME), _filtered(x, _SAME, _SLOPE)
+    across, down = _separable_filter(x, _DERIVATIVE, _IDENTITY), _separable_filter(x, _IDENTITY, _DERIVATIVE)
     return across * across + down * down
 
 
-def _filtered(x: Any, across: Sequence[float], down: Sequence[float]) -> Any:
+def _separable_filter(x: Any, across: Sequence[float], down: Sequence[float]) -> Any:
     if isinstance(x, np.ndarray):
         result, kernels = np.empty_like(x), (np.array(across, np.float32), np.array(down, np.float32))
         for plane, place in zip(x, result, strict=True):

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.styles.colour_table import NODES, Array, trilinear
+from scenivid.styles.colour_lut import NODES, Array, trilinear
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,7 @@ class Lut:
         side = round((len(values) / 3) ** (1 / 3))
         return np.asarray(values.reshape(side, side, side, 3) / 255, np.float32)
 
-    def softened(self, strength: float) -> Lut:
+    def attenuate(self, strength: float) -> Lut:
         """The same grade, weaker: 1 is the grade itself, 0 leaves an image unchanged."""
         return replace(self, strength=self.strength * strength)
 

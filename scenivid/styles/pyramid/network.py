@@ -21,15 +21,15 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.imaging.tensors import sample_border
-from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
-from scenivid.styles.pyramid.patches import patched
-from scenivid.styles.pyramid.shading import shaded
-from scenivid.styles.pyramid.shape import LEVELS, MID_GREY, MULTIPLE, REACH, PyramidParams, unet
+from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
+from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, PyramidParams, unet
+from scenivid.styles.pyramid.patches import flatten_patches
+from scenivid.styles.pyramid.shading import cel_shade
 
-__all__ = ["Drawing", "Pyramid", "PyramidParams"]
+__all__ = ["Pyramid", "PyramidParams", "UngradedPyramid"]
 
 
-class Drawing(nn.Module):
+class UngradedPyramid(nn.Module):
     """[N, 3, H, W] in [0, 1] to flat RGB, neither graded nor clamped, `line` and `share`, [N, 5, H, W].
 
     H and W are multiples of `multiple`.
@@ -73,27 +73,29 @@ class Drawing(nn.Module):
         share = share.sigmoid()
         ink = ink.sigmoid() * (1 - share)
         if self.params.shading:
-            flat = shaded(flat, ink / (1 + distance**2) ** 2, self.params.shading)
+            flat = cel_shade(flat, ink / (1 + distance**2) ** 2, self.params.shading)
         if self.params.patches:
-            flat = patched(flat, self.params.patches)
+            flat = flatten_patches(flat, self.params.patches)
         side = enlarge(side)
-        flat = _fetched(flat, enlarge(offset.clamp(-REACH, REACH)) * (side / (1 + side.abs())))
+        flat = _upsample_with_offsets(
+            flat, enlarge(offset.clamp(-MAX_OFFSET, MAX_OFFSET)) * (side / (1 + side.abs()))
+        )
         line = enlarge(ink) / (1 + enlarge(distance) ** 2) ** 2
         share = enlarge(share)
         return torch.cat([flat + share * (frame - flat), line, share], 1)
 
 
-class Pyramid(Drawing):
+class Pyramid(UngradedPyramid):
     """A drawing in the colours of its look, in [0, 1]."""
 
     def __init__(self, params: PyramidParams | None = None) -> None:
         super().__init__(params)
         self.table: Tensor
-        self.register_buffer("table", table_tensor(tabulate(self.params.look)), persistent=False)
+        self.register_buffer("table", lut_to_tensor(bake_lut(self.params.look)), persistent=False)
 
-    def at(self, strength: float) -> Pyramid:
+    def with_strength(self, strength: float) -> Pyramid:
         """The same network, whose look is softened."""
-        softened = Pyramid(self.params.at(strength)).to(next(self.parameters()))
+        softened = Pyramid(self.params.with_strength(strength)).to(next(self.parameters()))
         softened.load_state_dict(self.state_dict())
         return softened.train(self.training)
 
@@ -105,7 +107,7 @@ class Pyramid(Drawing):
         return torch.cat([apply_to_tensor(self.table, flat.clamp(0, 1)), drawn[:, 3:4]], 1)
 
 
-def _fetched(half: Tensor, offset: Tensor) -> Tensor:
+def _upsample_with_offsets(half: Tensor, offset: Tensor) -> Tensor:
     """A picture at twice its size, each pixel from where `offset`, [N, 2, H, W] in pixels (x, y), points."""
     height, width = offset.shape[-2:]
     rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))

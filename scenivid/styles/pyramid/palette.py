@@ -12,8 +12,8 @@ from dataclasses import dataclass, fields, replace
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.oklab import oklab_to_rgb, rgb_to_oklab, rise
-from scenivid.styles.colour_table import NODES, Array
+from scenivid.imaging.oklab import oklab_to_rgb, rgb_to_oklab, smooth_step
+from scenivid.styles.colour_lut import NODES, Array
 
 Curve = tuple[float, ...]
 HUES = 0, 45, 85, 105, 125, 150, 195, 235, 265, 305
@@ -63,7 +63,7 @@ class Palette:
         if min(self.limit) <= 0 or not 0 <= self.strength <= 1:
             raise ConfigError("colour grade: limit must be above 0, and strength between 0 and 1")
 
-    def softened(self, strength: float) -> Palette:
+    def attenuate(self, strength: float) -> Palette:
         """The same grade, weaker: 1 is the grade itself, 0 leaves an image unchanged."""
         return replace(self, strength=self.strength * strength)
 
@@ -71,9 +71,11 @@ class Palette:
         """Grade an image; input and output are sRGB in [0, 1], [3, h, w]."""
         lab = rgb_to_oklab(rgb)
         light, chroma, hue = lab[0], np.hypot(lab[1], lab[2]), np.degrees(np.arctan2(lab[2], lab[1]))
-        spread, vivid = np.ptp(rgb, axis=0), rise(chroma, *_VIVID)
+        spread, vivid = np.ptp(rgb, axis=0), smooth_step(chroma, *_VIVID)
         coloured = (
-            np.interp(spread, _NEUTRAL, (0, 1)) * rise(light, 0.1, 0.3) * (1 - 0.7 * rise(light, *_WHITE))
+            np.interp(spread, _NEUTRAL, (0, 1))
+            * smooth_step(light, 0.1, 0.3)
+            * (1 - 0.7 * smooth_step(light, *_WHITE))
         )
 
         def by_hue(curve: Curve) -> Array:
@@ -86,10 +88,12 @@ class Palette:
         # The lift grows slowly with chroma; a steep onset would turn chroma noise into blotches of light.
         lit += lift * coloured * np.tanh(chroma / 0.04)
         limit = by_hue(self.limit)
-        gain = by_hue(self.gain) ** rise(lit, 0.05, 0.62)  # a saturated dark blue would read as daylight
+        gain = by_hue(self.gain) ** smooth_step(
+            lit, 0.05, 0.62
+        )  # a saturated dark blue would read as daylight
         raised = limit * np.tanh(chroma * gain / limit)
         raised += vivid * (chroma - raised).clip(0)
-        sunny = rise(lit, 0.35, 0.75)
+        sunny = smooth_step(lit, 0.35, 0.75)
         turn = (1 - sunny) * by_hue(self.turn_shade) + sunny * by_hue(self.turn_light)
         angle = np.radians(hue + turn * (1 - vivid))
         cool = by_hue(self.cool) * (1 - sunny) * (1 - vivid)

@@ -16,14 +16,14 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.styles.tiling import Box, boxes
+from scenivid.styles.tiling import TileBox, boxes
 from scenivid.styles.translator.blur import BlurDown, BlurUp, blur_down
-from scenivid.styles.translator.network import ResidualBlock, Translator
+from scenivid.styles.translator.network import Translator, TranslatorBlock
 from scenivid.styles.translator.norms import InstanceNorm, Moments, merge, moments, normalise
 
 Adapt = Callable[[int, Moments], Moments]
 """Takes the number of a normalisation layer and the moments measured there; returns the moments to use."""
-Span = tuple[int, int]
+Interval = tuple[int, int]
 """First row (or column) and the one after the last."""
 
 
@@ -40,13 +40,13 @@ def translate_whole(network: Translator, image: Tensor, adapt: Adapt) -> Tensor:
         if isinstance(layer, InstanceNorm):
             count += 1
             return normalise(x, adapt(count - 1, moments(x)))
-        if isinstance(layer, ResidualBlock):
+        if isinstance(layer, TranslatorBlock):
             return x + run(layer.conv_block, x)
         if isinstance(layer, nn.Sequential):
             for inner in layer:
                 x = run(inner, x)
             return x
-        result: Tensor = layer(_for(layer, x))
+        result: Tensor = layer(_cast_for(layer, x))
         return result
 
     return run(network.model, image)
@@ -59,7 +59,7 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
         image: [1, 3, H, W] in [-1, 1]; H and W multiples of 4, at least 8.
     """
     device = image.device
-    run = _Run(image.cpu(), device, tile, image.shape[-1])
+    run = _TiledPass(image.cpu(), device, tile, image.shape[-1])
     count = 0
 
     def walk(layer: nn.Module) -> None:
@@ -69,9 +69,9 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
                 walk(inner)
         elif isinstance(layer, InstanceNorm):
             measured = run.finish()
-            run.pending.append(_apply(adapt(count, measured)))
+            run.pending.append(_normaliser(adapt(count, measured)))
             count += 1
-        elif isinstance(layer, ResidualBlock):
+        elif isinstance(layer, TranslatorBlock):
             run.finish()
             skip = run.features
             walk(layer.conv_block)
@@ -83,7 +83,7 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
         elif isinstance(layer, nn.ReflectionPad2d):
             run.reflect = True
         else:
-            run.windows.append(_window(layer, run.reflect))
+            run.windows.append(_spatial_op(layer, run.reflect))
             run.reflect = False
 
     walk(network.model)
@@ -91,7 +91,7 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
     return run.features.to(device)
 
 
-class _Run:
+class _TiledPass:
     """A walk through the layers: finished features, and what is still to be done to them."""
 
     def __init__(self, features: Tensor, device: torch.device, tile: int, full_width: int) -> None:
@@ -101,7 +101,7 @@ class _Run:
         self.full_width = full_width
         self.pending: list[Callable[[Tensor], Tensor]] = []
         """Pixelwise steps not yet done to `features`."""
-        self.windows: list[_Window] = []
+        self.windows: list[_SpatialOp] = []
         """Steps with a neighbourhood, after the pixelwise ones."""
         self.reflect = False
 
@@ -146,9 +146,9 @@ class _Run:
         self,
         source: Tensor,
         sizes: list[tuple[int, ...]],
-        box: Box,
+        box: TileBox,
         pending: list[Callable[[Tensor], Tensor]],
-        windows: list[_Window],
+        windows: list[_SpatialOp],
     ) -> Tensor:
         rows, columns = (box.top, box.bottom), (box.left, box.right)
         plan = []
@@ -166,7 +166,7 @@ class _Run:
 
 
 @dataclass(frozen=True)
-class _Window:
+class _SpatialOp:
     """A step with a neighbourhood, along one axis: which input it needs, and how to do it on padded input."""
 
     kind: str
@@ -178,7 +178,7 @@ class _Window:
     def length(self, before: int) -> int:
         return {"conv": before, "down": before // 2, "up": before * 2}[self.kind]
 
-    def needs(self, wanted: Span) -> Span:
+    def needs(self, wanted: Interval) -> Interval:
         low, high = wanted
         if self.kind == "conv":
             return low - self.reach, high + self.reach
@@ -186,10 +186,10 @@ class _Window:
             return 2 * low - 1, 2 * high
         return math.floor((low - 1) / 2), math.floor(high / 2) + 1
 
-    def run(self, padded: Tensor, rows: Span, columns: Span) -> Tensor:
+    def run(self, padded: Tensor, rows: Interval, columns: Interval) -> Tensor:
         layer = self.layer
         if isinstance(layer, nn.Conv2d):
-            return F.conv2d(_for(layer, padded), layer.weight, layer.bias)
+            return F.conv2d(_cast_for(layer, padded), layer.weight, layer.bias)
         if isinstance(layer, BlurDown):
             return blur_down(padded, layer.filt)
         assert isinstance(layer, BlurUp), f"no tiled form of {type(layer).__name__}"
@@ -198,24 +198,24 @@ class _Window:
         return doubled[..., top : top + rows[1] - rows[0], left : left + columns[1] - columns[0]]
 
 
-def _window(layer: nn.Module, reflect: bool) -> _Window:
+def _spatial_op(layer: nn.Module, reflect: bool) -> _SpatialOp:
     if isinstance(layer, nn.Conv2d):
-        return _Window("conv", layer, "reflect" if reflect else "constant", layer.kernel_size[0] // 2)
+        return _SpatialOp("conv", layer, "reflect" if reflect else "constant", layer.kernel_size[0] // 2)
     if isinstance(layer, BlurDown):
-        return _Window("down", layer, "reflect")
-    return _Window("up", layer, "replicate")
+        return _SpatialOp("down", layer, "reflect")
+    return _SpatialOp("up", layer, "replicate")
 
 
-def _for(layer: nn.Module, x: Tensor) -> Tensor:
+def _cast_for(layer: nn.Module, x: Tensor) -> Tensor:
     """`x` in the dtype of a convolution's weights: some layers may be kept in higher precision."""
     return x.to(layer.weight.dtype) if isinstance(layer, nn.Conv2d) else x
 
 
-def _clip(span: Span, length: int) -> tuple[Span, int, int]:
+def _clip(span: Interval, length: int) -> tuple[Interval, int, int]:
     """The part of `span` inside the frame, and how many rows stick out on either side."""
     inside = max(span[0], 0), min(span[1], length)
     return inside, inside[0] - span[0], span[1] - inside[1]
 
 
-def _apply(by: Moments) -> Callable[[Tensor], Tensor]:
+def _normaliser(by: Moments) -> Callable[[Tensor], Tensor]:
     return lambda x: normalise(x, Moments(by.mean.to(x.device), by.variance.to(x.device)))

@@ -29,7 +29,7 @@ class TranslatorParams:
             raise ConfigError(f"translator: width {self.width} and blocks {self.blocks} must be at least 1")
 
 
-class ResidualBlock(nn.Module):
+class TranslatorBlock(nn.Module):
     """x + IN(conv(ReLU(IN(conv(x))))), reflected at the border; nothing after the sum."""
 
     def __init__(self, width: int) -> None:
@@ -72,7 +72,7 @@ class Translator(nn.Module):
             InstanceNorm(),
             nn.ReLU(inplace=True),
             BlurDown(4 * width),
-            *(ResidualBlock(4 * width) for _ in range(params.blocks)),
+            *(TranslatorBlock(4 * width) for _ in range(params.blocks)),
             BlurUp(4 * width),
             nn.Conv2d(4 * width, 2 * width, 3, padding=1),
             InstanceNorm(),

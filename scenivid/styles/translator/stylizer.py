@@ -18,7 +18,7 @@ from scenivid.styles.translator.norms import Moments, smooth
 
 
 @dataclass(frozen=True, eq=False)
-class _Smoothed:
+class _SmoothedMoments:
     """The translator's state."""
 
     moments: tuple[Moments, ...]
@@ -60,8 +60,8 @@ class TranslatorStylizer(Stylizer):
 
     def _run(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
-    ) -> tuple[Tensor, _Smoothed]:
-        assert state is None or isinstance(state, _Smoothed), "a state of another stylizer"
+    ) -> tuple[Tensor, _SmoothedMoments]:
+        assert state is None or isinstance(state, _SmoothedMoments), "a state of another stylizer"
         before = None if state is None else state.moments
         kept: list[Moments] = []
 
@@ -75,4 +75,4 @@ class TranslatorStylizer(Stylizer):
             styled = translate_whole(self.network, image, adapt)
         else:
             styled = translate_tiled(self.network, image, adapt, tile)
-        return styled, _Smoothed(tuple(kept))
+        return styled, _SmoothedMoments(tuple(kept))

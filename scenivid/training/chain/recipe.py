@@ -13,29 +13,29 @@ from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.pairs import run as pairs
-from scenivid.training.recipe import harmless
+from scenivid.training.recipe import changeable
 from scenivid.training.style import recipe as style_recipe
 from scenivid.training.stylegan import run as stylegan
-from scenivid.training.stylegan.results import NETWORKS
+from scenivid.training.stylegan.results import NETWORKS_FILE
 from scenivid.training.translator import recipe as translator_recipe
-from scenivid.training.translator.run import STYLE
+from scenivid.training.translator.run import STYLE_FILE
 
 STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", "lite")
 """Each is run by the `program` of its recipe: `lite`, the distillation, by `train style`."""
 
 
 @dataclass(frozen=True)
-class Shares:
+class TimeShares:
     """How a time limit is divided among the stages; what one leaves unused goes to the next."""
 
-    stylegan: float = harmless(0.45)
-    finetune: float = harmless(0.12)
-    pairs: float = harmless(0.05)
-    redraw: float = harmless(0.05)
-    translator: float = harmless(0.26)
-    plain: float = harmless(0.26)
-    lite: float = harmless(0.1)
-    page: float = harmless(0.02)
+    stylegan: float = changeable(0.45)
+    finetune: float = changeable(0.12)
+    pairs: float = changeable(0.05)
+    redraw: float = changeable(0.05)
+    translator: float = changeable(0.26)
+    plain: float = changeable(0.26)
+    lite: float = changeable(0.1)
+    page: float = changeable(0.02)
     """Share for the figures, the sheet and the clip at the end."""
 
     def __post_init__(self) -> None:
@@ -51,34 +51,34 @@ class Recipe:
     photos: Path = Path("data/open/photos")
     anime: Path = Path("data/open/paintings")
     """Pictures of the style."""
-    heldout: Path | None = harmless(None)
+    heldout: Path | None = changeable(None)
     """Photographs for the figures and the sheet that aren't trained on; none = `photos`."""
-    side: int | None = harmless(None)
+    side: int | None = changeable(None)
     """Side, in pixels, of the crops for the figures and the sheet; none = as the translator's."""
-    beside: tuple[str, ...] = harmless(())
+    beside: tuple[str, ...] = changeable(())
     """Other styles that are measured on the same photographs."""
-    minutes: float | None = harmless(None)
+    minutes: float | None = changeable(None)
     """Time limit of the chain, where the command gives none."""
-    clip: Path | None = harmless(None)
+    clip: Path | None = changeable(None)
     """Video that is stylised at the end; none = a slow look across one of the photographs."""
     source: Path | None = None
     """Networks of a StyleGAN2 of photographs, of the published layout, in place of the first stage."""
-    name: str = harmless("chain")
+    name: str = changeable("chain")
     """Name of the style files that are written."""
-    licence: str = harmless("")
+    licence: str = changeable("")
     """Licence of the styles; empty = unknown, and their cards say so."""
-    commercial_use: bool = harmless(False)
-    data: tuple[str, ...] = harmless(())
+    commercial_use: bool = changeable(False)
+    data: tuple[str, ...] = changeable(())
     """Sources of the images with their licences, for the cards."""
     crops: int = 256
     """Crops on which the distances to the style are taken."""
-    shares: Shares = Shares()
+    shares: TimeShares = TimeShares()
     stylegan: stylegan.Recipe = stylegan.Recipe()
     finetune: finetune.Recipe = finetune.Recipe()
     redraw: pairs.Recipe | None = None
     """More pairs: photographs, and what a style makes of them; none = only those of the StyleGAN2s."""
     pairs: pairs.Recipe = pairs.Recipe()
-    compare: bool = harmless(False)
+    compare: bool = changeable(False)
     """Whether to train the translator once more without StylePatchNCE, to see what that does."""
     translator: translator_recipe.Recipe = translator_recipe.Recipe()
     style: style_recipe.Recipe = style_recipe.Recipe(ink=0.8)
@@ -111,8 +111,8 @@ def preset(name: str) -> Path:
 
 def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
     """Each stage's own recipe, its inputs being the outputs of those before it in `out`."""
-    first = recipe.source or out / "stylegan" / NETWORKS
-    gans = replace(recipe.pairs.stylegan, source=first, target=out / "finetune" / NETWORKS)
+    first = recipe.source or out / "stylegan" / NETWORKS_FILE
+    gans = replace(recipe.pairs.stylegan, source=first, target=out / "finetune" / NETWORKS_FILE)
     card: dict[str, Any] = {
         "name": recipe.name, "licence": recipe.licence,
         "commercial_use": recipe.commercial_use, "data": recipe.data,
@@ -121,7 +121,9 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         "stylegan": replace(recipe.stylegan, images=recipe.photos),
         "finetune": replace(recipe.finetune, source=first, images=recipe.anime),
         "pairs": replace(recipe.pairs, pairs="stylegan", stylegan=gans),
-        "lite": replace(recipe.style, photos=recipe.photos, teacher=str(out / "translator" / STYLE), **card),
+        "lite": replace(
+            recipe.style, photos=recipe.photos, teacher=str(out / "translator" / STYLE_FILE), **card
+        ),
     }
     supervision: Path | tuple[Path, ...] = out / "pairs"
     if recipe.redraw is not None:
@@ -134,7 +136,7 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
     made["plain"] = replace(translator, weights=replace(translator.weights, style_nce=0.0))
     if (begun := out / "lite" / "recipe.toml").is_file() and read_toml(begun).get("program") == "lite":
         lite = replace(recipe.lite, run=recipe.style.run)
-        made["lite"] = replace(lite, photos=recipe.photos, teacher=out / "translator" / STYLE, **card)
+        made["lite"] = replace(lite, photos=recipe.photos, teacher=out / "translator" / STYLE_FILE, **card)
     return {name: made[name] for name in recipe.stages}
 
 

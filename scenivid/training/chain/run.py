@@ -19,18 +19,18 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.machine.atomic import whole
-from scenivid.styles.places import find_here
-from scenivid.training.chain.finish import finish
+from scenivid.machine.atomic import atomic_write
+from scenivid.styles.paths import find_local
+from scenivid.training.chain.evaluate import finish
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
 from scenivid.training.programs import program_of
+from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress
-from scenivid.training.run.missing import Needed, ask_for, look_for
-from scenivid.training.run.record import as_begun, differences, to_dict
-from scenivid.training.run.world import open_world
+from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, open_if_present
+from scenivid.training.run.saved_recipe import differences, to_dict, with_saved_settings
 from scenivid.training.stylegan.network import StyleGAN2Params
-from scenivid.training.stylegan.results import NETWORKS
-from scenivid.training.translator.run import STYLE
+from scenivid.training.stylegan.results import NETWORKS_FILE
+from scenivid.training.translator.run import STYLE_FILE
 
 _log = logging.getLogger(__name__)
 
@@ -40,12 +40,12 @@ BEGUN = "chain.json"
 UNIT = "steps"
 VERSION = 1
 """Version of that file; one without it has version 1."""
-_EVERY_S = 10.0
+_SAVE_INTERVAL_S = 10.0
 """Least seconds between two updates of the time spent on a stage: a kill loses no more."""
 
 
 @dataclass
-class Entry:
+class StageRecord:
     """One stage."""
 
     seconds: float = 0.0
@@ -62,14 +62,14 @@ class ChainState:
 
     def __init__(self, out: Path, stages: tuple[str, ...], writes: bool = True) -> None:
         self.path, self.writes = out / BEGUN, writes
-        self.entries = {name: Entry() for name in stages}
+        self.entries = {name: StageRecord() for name in stages}
         self._begun = self._noted = 0.0
         if self.path.exists():
             try:
                 held = json.loads(self.path.read_text(encoding="utf-8"))
                 if held.get("version", 1) > VERSION:
                     raise DataError(f"{self.path} was written by a newer scenivid: update scenivid")
-                self.entries |= {name: Entry(**held[name]) for name in stages if name in held}
+                self.entries |= {name: StageRecord(**held[name]) for name in stages if name in held}
             except (ValueError, TypeError, AttributeError) as exc:
                 raise DataError(
                     f"{self.path} can't be read ({exc}); delete it to check every stage again"
@@ -105,17 +105,17 @@ class ChainState:
         """Add the time since `begin` or the last note.
 
         Args:
-            now: False writes only if the last note is `_EVERY_S` old.
+            now: False writes only if the last note is `_SAVE_INTERVAL_S` old.
         """
         passed = time.monotonic() - self._noted
-        if not now and passed < _EVERY_S:
+        if not now and passed < _SAVE_INTERVAL_S:
             return
         self._noted += passed
         entry = self.entries[stage]
         entry.seconds, entry.finished = entry.seconds + passed, finished
         if self.writes:
             held = {name: asdict(entry) for name, entry in self.entries.items()}
-            with whole(self.path) as part:
+            with atomic_write(self.path) as part:
                 part.write_text(json.dumps({"version": VERSION, **held}, indent=2) + "\n", encoding="utf-8")
 
 
@@ -141,16 +141,16 @@ def run(
     if dry_run:
         _plan(recipe, recipes, out)
         return out / "chain.html"
-    _check(recipe)
+    _check_report_inputs(recipe)
     world = open_world()
     if world.rank == 0:
         out.mkdir(parents=True, exist_ok=True)
     world.wait()
     state = ChainState(out, recipe.stages, writes=world.rank == 0)
     recipes |= {
-        name: _going_on(name, held, out) for name, held in recipes.items() if not state.finished(name)
+        name: _resumed_recipe(name, held, out) for name, held in recipes.items() if not state.finished(name)
     }
-    ask_for(weights_of({name: held for name, held in recipes.items() if not state.finished(name)}))
+    fetch_weights(weights_of({name: held for name, held in recipes.items() if not state.finished(name)}))
     shares = {name: share for name, share in asdict(recipe.shares).items() if name in (*recipes, "page")}
     steps = {stage: steps_of(held) for stage, held in recipes.items()}
     for number, (stage, held) in enumerate(recipes.items()):
@@ -163,7 +163,10 @@ def run(
         state.begin()
         try:
             program_of(held.program).run(
-                held, out / stage, minutes=left, progress=_part(stage, steps, state, minutes, progress)
+                held,
+                out / stage,
+                minutes=left,
+                progress=_stage_progress(stage, steps, state, minutes, progress),
             )
         except BaseException:
             state.note(stage)
@@ -172,28 +175,28 @@ def run(
         world.wait()  # what one process has written is read by all
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"
-        with whole(style) as part:
+        with atomic_write(style) as part:
             shutil.copyfile(out / "lite" / style.name, part)
         finish(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
     return out / "chain.html"
 
 
-def _check(recipe: Recipe) -> None:
+def _check_report_inputs(recipe: Recipe) -> None:
     """Have what the page needs before hours of training."""
     for name, path in (("clip", recipe.clip), ("heldout", recipe.heldout)):
         if path is not None and not path.exists():
             raise DataError(f"{name}: {path} doesn't exist; give another path, or omit it")
     for style in recipe.beside:
-        if find_here(style) is None:
+        if find_local(style) is None:
             raise ConfigError(
                 f"beside: unknown style {style!r}; `scenivid styles list` shows the available styles"
             )
 
 
-def _going_on(stage: str, recipe: Any, out: Path) -> Any:
+def _resumed_recipe(stage: str, recipe: Any, out: Path) -> Any:
     """The recipe of a stage, as it has begun: presets change from release to release."""
-    begun = as_begun(recipe, out / stage)
+    begun = with_saved_settings(recipe, out / stage)
     if changed := differences(recipe, to_dict(begun)):
         _log.info(
             "%s continues with its original settings, although the recipe has changed: %s",
@@ -203,9 +206,9 @@ def _going_on(stage: str, recipe: Any, out: Path) -> Any:
     return begun
 
 
-def weights_of(recipes: Mapping[str, Any]) -> list[Needed]:
+def weights_of(recipes: Mapping[str, Any]) -> list[RequiredWeights]:
     """Published weights that any stage needs, so that they are fetched before the first begins."""
-    needed: list[Needed] = []
+    needed: list[RequiredWeights] = []
     for held in recipes.values():
         found = getattr(program_of(held.program), "weights_of", None)
         needed += [] if found is None else found(held)
@@ -215,16 +218,16 @@ def weights_of(recipes: Mapping[str, Any]) -> list[Needed]:
 def _plan(recipe: Recipe, recipes: dict[str, Any], out: Path) -> None:
     """What each stage says of itself; what earlier ones are going to make isn't missing."""
     coming: dict[Path, StyleGAN2Params | None] = {out / stage: None for stage in recipes}
-    coming |= {out / stage / NETWORKS: recipe.stylegan.network for stage in ("stylegan", "finetune")}
-    coming[out / "translator" / STYLE] = None
+    coming |= {out / stage / NETWORKS_FILE: recipe.stylegan.network for stage in ("stylegan", "finetune")}
+    coming[out / "translator" / STYLE_FILE] = None
     for stage, held in recipes.items():
         _log.info("%s:", stage)
         program_of(held.program).plan(held, coming)
     if recipe.clip is not None:
-        look_for("clip", lambda: True, recipe.clip)
+        open_if_present("clip", lambda: True, recipe.clip)
 
 
-def _part(
+def _stage_progress(
     stage: str,
     steps: Mapping[str, int],
     state: ChainState,

@@ -32,7 +32,7 @@ class Augment:
 
 
 @dataclass(frozen=True)
-class Placement:
+class CropParams:
     """One draw, free of any image's size."""
 
     zoom: float
@@ -42,14 +42,14 @@ class Placement:
     flip: bool
 
 
-def draw(augment: Augment, generator: torch.Generator) -> Placement:
+def draw_crop(augment: Augment, generator: torch.Generator) -> CropParams:
     """Draw a placement."""
     zoom, left, top, flip = torch.rand(4, generator=generator, dtype=torch.float64).tolist()
     span = augment.zoom_max - augment.zoom_min
-    return Placement(augment.zoom_min + zoom * span, left, top, augment.flip and flip < 0.5)
+    return CropParams(augment.zoom_min + zoom * span, left, top, augment.flip and flip < 0.5)
 
 
-def place(image: Image.Image, placement: Placement, size: int) -> Tensor:
+def apply_crop(image: Image.Image, placement: CropParams, size: int) -> Tensor:
     """Cut the placed square out of `image` and resize it (bicubic, antialiased) in one resampling.
 
     Returns:

@@ -17,17 +17,17 @@ import numpy as np
 from PIL import Image, ImageOps, UnidentifiedImageError
 
 from scenivid.errors import DataError
-from scenivid.video.reading.pictures.profiles import to_srgb
+from scenivid.video.reading.images.profiles import to_srgb
 
 _log = logging.getLogger(__name__)
 
-_BESIDE = frozenset((".json", ".jsonl", ".html", ".toml"))
+_METADATA_SUFFIXES = frozenset((".json", ".jsonl", ".html", ".toml"))
 """Suffixes of files that describe a data set: skipped without a warning."""
-_UNREADABLE = (OSError, ValueError, SyntaxError, UnidentifiedImageError, Image.DecompressionBombError)
+_DECODE_ERRORS = (OSError, ValueError, SyntaxError, UnidentifiedImageError, Image.DecompressionBombError)
 
 
 @dataclass(frozen=True)
-class Entry:
+class ImageEntry:
     """One image: a file, or a member of a tar file."""
 
     path: Path
@@ -42,7 +42,7 @@ class Entry:
         """The encoded image as a file; only what is read of it is fetched."""
         if self.offset is None:
             return self.path.open("rb")
-        return io.BufferedReader(_Member(self.path, self.offset, self.size))
+        return io.BufferedReader(_TarMemberReader(self.path, self.offset, self.size))
 
     def read(self) -> bytes:
         """The encoded bytes."""
@@ -55,7 +55,7 @@ class Entry:
         return str(PurePosixPath(self.name).with_suffix(""))
 
 
-class _Member(io.RawIOBase):
+class _TarMemberReader(io.RawIOBase):
     """The part of a file that a tar member takes, as a file of its own."""
 
     def __init__(self, path: Path, offset: int, size: int) -> None:
@@ -84,10 +84,10 @@ class _Member(io.RawIOBase):
         super().close()
 
 
-def scan(folder: Path, smallest: int = 32) -> tuple[Entry, ...]:
+def scan(folder: Path, min_side: int = 32) -> tuple[ImageEntry, ...]:
     """All usable images below `folder` (also inside *.tar, read at random places), sorted by name.
 
-    Only headers are read. What can't be used (not an image, animated, a side below `smallest` pixels) is
+    Only headers are read. What can't be used (not an image, animated, a side below `min_side` pixels) is
     skipped, and what has to be converted (CMYK, 16 bits, transparency) counted, in one warning.
 
     Raises:
@@ -95,9 +95,11 @@ def scan(folder: Path, smallest: int = 32) -> tuple[Entry, ...]:
     """
     if not folder.is_dir():
         raise DataError(f"{folder} is not a folder; it should contain the training images")
-    found = [entry for entry in entries(folder) if PurePosixPath(entry.name).suffix not in _BESIDE]
+    found = [
+        entry for entry in list_files(folder) if PurePosixPath(entry.name).suffix not in _METADATA_SUFFIXES
+    ]
     with ThreadPoolExecutor(8) as pool:
-        verdicts = list(pool.map(partial(_inspect, smallest=smallest), found))
+        verdicts = list(pool.map(partial(_inspect, min_side=min_side), found))
     good = tuple(entry for entry, (skip, _) in zip(found, verdicts, strict=True) if skip is None)
     skipped = Counter(skip for skip, _ in verdicts if skip is not None)
     converted = Counter(how for skip, how in verdicts if skip is None and how is not None)
@@ -112,7 +114,7 @@ def scan(folder: Path, smallest: int = 32) -> tuple[Entry, ...]:
     return good
 
 
-def entries(folder: Path) -> Iterator[Entry]:
+def list_files(folder: Path) -> Iterator[ImageEntry]:
     """All files below `folder` and inside its tar files, sorted, hidden ones left out.
 
     Raises:
@@ -125,10 +127,10 @@ def entries(folder: Path) -> Iterator[Entry]:
         if path.suffix == ".tar":
             yield from _members(path)
         else:
-            yield Entry(path, name)
+            yield ImageEntry(path, name)
 
 
-def decode(entry: Entry) -> Image.Image:
+def decode(entry: ImageEntry) -> Image.Image:
     """The image as 8-bit sRGB, upright; transparent parts over white.
 
     Raises:
@@ -138,7 +140,7 @@ def decode(entry: Entry) -> Image.Image:
         with Image.open(io.BytesIO(entry.read())) as image:
             profile = image.info.get("icc_profile") or b""
             rgb = _to_rgb(ImageOps.exif_transpose(image))
-    except _UNREADABLE as exc:
+    except _DECODE_ERRORS as exc:
         raise DataError(f"{entry.path} ({entry.name}) can't be decoded: {exc}") from exc
     if profile[16:20] != b"RGB ":
         return rgb
@@ -147,30 +149,30 @@ def decode(entry: Entry) -> Image.Image:
     return rgb if converted is pixels else Image.fromarray(converted)
 
 
-def _members(path: Path) -> Iterator[Entry]:
+def _members(path: Path) -> Iterator[ImageEntry]:
     try:
         with tarfile.open(path, "r:") as shard:
             for member in shard:
                 if member.isfile():
-                    yield Entry(path, member.name, member.offset_data, member.size)
+                    yield ImageEntry(path, member.name, member.offset_data, member.size)
     except tarfile.TarError as exc:
         raise DataError(f"{path} is not an uncompressed tar file: {exc}") from exc
 
 
-def _inspect(entry: Entry, smallest: int) -> tuple[str | None, str | None]:
+def _inspect(entry: ImageEntry, min_side: int) -> tuple[str | None, str | None]:
     """(why it can't be used or None, how it has to be converted or None), from its header."""
     try:
         with entry.open() as file, Image.open(file) as image:
             if getattr(image, "is_animated", False) and image.format != "MPO":
                 return "animated", None
-            if min(image.size) < smallest:
-                return f"smaller than {smallest} px", None
+            if min(image.size) < min_side:
+                return f"smaller than {min_side} px", None
             if image.mode == "CMYK":
                 return None, "CMYK"
             if image.mode.startswith("I"):
                 return None, "16-bit"
             return None, "transparent" if image.has_transparency_data else None
-    except _UNREADABLE:
+    except _DECODE_ERRORS:
         return "not an image", None
 
 

@@ -20,30 +20,37 @@ from scenivid.errors import ConfigError
 from scenivid.perception.semantic import SemanticEncoder
 from scenivid.pixels import to_float, to_signed
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.memory import MemorySet
-from scenivid.training.data.samples import ImageSet
+from scenivid.training.data.datasets import ImageSet
+from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.losses.semantic import image_direction
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress
-from scenivid.training.run.missing import NOTHING, Coming, Needed, ask_for, look_for, name_missing
+from scenivid.training.run.prerequisites import (
+    NO_PENDING_OUTPUTS,
+    PendingOutputs,
+    RequiredWeights,
+    fetch_weights,
+    open_if_present,
+    report_missing_weights,
+)
 from scenivid.training.run.program import Stateful
 from scenivid.training.run.random_state import generator
-from scenivid.training.run.world import World, open_world
-from scenivid.training.stylegan.constraints import Constraints, Held, open_judges
+from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints, open_judges
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import Gan
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, load_generator
 from scenivid.training.stylegan.realism import RealismSettings
-from scenivid.training.stylegan.results import NETWORKS, sample, train_and_save
+from scenivid.training.stylegan.results import NETWORKS_FILE, sample, train_and_save
 from scenivid.training.stylegan.run import open_critic, open_images, open_realism, open_stream, plan_gan
 from scenivid.training.stylegan.settings import GanSettings
 from scenivid.weights.catalogue import CLIP, DINO, VGG16, VGG19
 
 _log = logging.getLogger(__name__)
-_AT_ONCE = 8
+_CHUNK = 8
 """Pairs measured at a time, which bounds memory."""
 _PUBLISHED = {"clip": CLIP, "dino": DINO, "vgg19": VGG19}
 """Published weights of each encoder that needs some."""
@@ -68,7 +75,7 @@ class Recipe:
     zoom_max: float = 1.0
     flip: bool = True
     in_memory: bool = False
-    workers: int = harmless(2)
+    workers: int = changeable(2)
 
     def __post_init__(self) -> None:
         if self.gan.trained_blocks < 1:
@@ -91,8 +98,8 @@ def run(
     """
     if dry_run:
         plan(recipe)
-        return out / NETWORKS
-    ask_for(weights_of(recipe))
+        return out / NETWORKS_FILE
+    fetch_weights(weights_of(recipe))
     source = load_generator(recipe.source)
     discriminator = load_discriminator(recipe.source, source.params)
     augment = Augment(source.params.size, recipe.zoom_min, recipe.zoom_max, recipe.flip)
@@ -103,21 +110,21 @@ def run(
     return train_and_save(program, program.gan, recipe, out, minutes, progress)
 
 
-def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
+def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """What a dry run tells."""
-    held = look_for("source", partial(load_generator, recipe.source), recipe.source, coming=coming)
+    held = open_if_present("source", partial(load_generator, recipe.source), recipe.source, pending=coming)
     params = held.params if held is not None else coming.get(recipe.source) or StyleGAN2Params()
     if held is not None:
         load_discriminator(recipe.source, params)
     augment = Augment(params.size, recipe.zoom_min, recipe.zoom_max, recipe.flip)
     plan_gan(recipe, augment, params, recipe.constraints)
-    name_missing(weights_of(recipe))
+    report_missing_weights(weights_of(recipe))
 
 
-def weights_of(recipe: Recipe) -> list[Needed]:
+def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     """Published weights that the losses need."""
     settings = recipe.constraints
-    found: list[Needed] = []
+    found: list[RequiredWeights] = []
     if settings.active and settings.encoder in _PUBLISHED:
         found.append((_PUBLISHED[settings.encoder], settings.weights))
     if settings.wants_lpips:
@@ -133,7 +140,7 @@ class FinetuneProgram:
         recipe: Recipe,
         source: Generator,
         d: Discriminator,
-        images: ImageSet | MemorySet,
+        images: ImageSet | InMemoryImageSet,
         world: World,
     ) -> None:
         self.recipe, self.images, self.device = recipe, images, world.device
@@ -161,7 +168,7 @@ class FinetuneProgram:
         if self.held is not None:
             rng = generator(self.recipe.run.seed, 7, index, device=self.device)
             extra = partial(self.held.losses, rng=rng)
-        return logged | self.gan.joint(losses | self.gan.generator_step(index, extra))
+        return logged | self.gan.mean_metrics(losses | self.gan.generator_step(index, extra))
 
     def samples(self) -> Tensor:
         """Rows of the source's images above the fine-tuned generator's of the same w; a row of real ones."""
@@ -179,17 +186,17 @@ class FinetuneProgram:
         # The two generators share the mapping and the stored noise, so samples of one number are a pair.
         count = min(64, self.recipe.realism.images)
         scores = []
-        for first in range(0, count, _AT_ONCE):
-            some = min(_AT_ONCE, count - first)
+        for first in range(0, count, _CHUNK):
+            some = min(_CHUNK, count - first)
             x, y = (sample(net, seed, first, some, 0.7) for net in (self.source, self.gan.ema))
             scores += score_pairs(self.segmenter, x, y)
         return {"fd_effnet": distance, "agreement": sum(score.agreement for score in scores) / len(scores)}
 
-    def _hold(self) -> Held:
+    def _hold(self) -> ConstraintLosses:
         settings = self.recipe.constraints
         judges = open_judges(settings, self.device)
         direction = self._direction(judges.encoder) if settings.semantic * settings.directional else None
-        return Held(self.source, judges, settings, direction)
+        return ConstraintLosses(self.source, judges, settings, direction)
 
     def _direction(self, encoder: SemanticEncoder) -> Tensor:
         """From the source domain to the target's: by texts where they are given, else by images of both."""

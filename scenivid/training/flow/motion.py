@@ -58,7 +58,7 @@ class MotionPair:
 
 
 @dataclass(frozen=True)
-class _Map:
+class _LayerMotion:
     """A smooth map from frame 1 to frame 2: a homography and then a bend."""
 
     matrix: Array
@@ -71,32 +71,32 @@ def motion_pair(
     """Draw one scene from photographs `images` (RGB uint8 [h, w, 3], any size)."""
     height, width = recipe.height, recipe.width
     grid = _grid(height, width)
-    camera = _speed(recipe, rng)
-    world = _homography(camera, (width / 2, height / 2), rng)
-    ground = _Map(world, _bend(camera * recipe.bend, grid, rng) if rng.random() < 0.6 else None)
-    texture = _texture(images, height, width, rng)
-    first = _inside(texture)
-    second = _fetch(texture, _backward(ground, grid), cv2.BORDER_REFLECT_101)
-    flow = _forward(ground, grid) - grid
+    camera = _draw_speed(recipe, rng)
+    world = _draw_homography(camera, (width / 2, height / 2), rng)
+    ground = _LayerMotion(world, _draw_bend(camera * recipe.bend, grid, rng) if rng.random() < 0.6 else None)
+    texture = _draw_texture(images, height, width, rng)
+    first = _crop_margin(texture)
+    second = _sample(texture, _backward_map(ground, grid), cv2.BORDER_REFLECT_101)
+    flow = _forward_map(ground, grid) - grid
     for _ in range(int(rng.integers(0, recipe.layers + 1))):
-        texture = _texture(images, height, width, rng)
-        alpha, centre = _shape(height, width, rng)
-        own = _homography(_speed(recipe, rng), centre, rng)
+        texture = _draw_texture(images, height, width, rng)
+        alpha, centre = _draw_mask(height, width, rng)
+        own = _draw_homography(_draw_speed(recipe, rng), centre, rng)
         mode = rng.random()
         if mode < 0.45:  # a thing that moves in a moving view
             own = own @ world
         elif mode < 0.75:  # a still thing nearer to the camera: parallax only
-            own = _nearer(world, 1 + float(rng.exponential(0.6)))
-        layer = _Map(own, _bend(0.15 * camera, grid, rng) if rng.random() < 0.3 else None)
-        back = _backward(layer, grid)
-        before = _inside(alpha)[..., None]
-        after = _fetch(alpha, back, cv2.BORDER_CONSTANT)[..., None]
-        first = first * (1 - before) + _inside(texture) * before
-        second = second * (1 - after) + _fetch(texture, back, cv2.BORDER_REFLECT_101) * after
-        flow = np.where(before > 0.5, _forward(layer, grid) - grid, flow)
+            own = _parallax(world, 1 + float(rng.exponential(0.6)))
+        layer = _LayerMotion(own, _draw_bend(0.15 * camera, grid, rng) if rng.random() < 0.3 else None)
+        back = _backward_map(layer, grid)
+        before = _crop_margin(alpha)[..., None]
+        after = _sample(alpha, back, cv2.BORDER_CONSTANT)[..., None]
+        first = first * (1 - before) + _crop_margin(texture) * before
+        second = second * (1 - after) + _sample(texture, back, cv2.BORDER_REFLECT_101) * after
+        flow = np.where(before > 0.5, _forward_map(layer, grid) - grid, flow)
     if recipe.effects:
         first, second = _camera_effects(first, second, rng)
-    return _flipped(MotionPair(first, second, flow.astype(np.float32)), rng)
+    return _random_flip(MotionPair(first, second, flow.astype(np.float32)), rng)
 
 
 def _grid(height: int, width: int) -> Array:
@@ -104,14 +104,14 @@ def _grid(height: int, width: int) -> Array:
     return np.dstack([x, y])
 
 
-def _speed(recipe: MotionRecipe, rng: np.random.Generator) -> float:
+def _draw_speed(recipe: MotionRecipe, rng: np.random.Generator) -> float:
     if rng.random() < 0.04:
         return 0.0
     scale = float(rng.choice(recipe.scales_px, p=np.array(recipe.odds) / sum(recipe.odds)))
     return float(min(rng.exponential(scale), 60.0))
 
 
-def _homography(speed: float, centre: tuple[float, float], rng: np.random.Generator) -> Array:
+def _draw_homography(speed: float, centre: tuple[float, float], rng: np.random.Generator) -> Array:
     """Shift by `speed` px in a random direction, turn and zoom in proportion about `centre`."""
     lively = min(speed, 12.0) / 6
     angle, zoom = rng.normal(0, 0.02 * lively), np.exp(rng.normal(0, 0.018 * lively))
@@ -130,13 +130,13 @@ def _homography(speed: float, centre: tuple[float, float], rng: np.random.Genera
     return result
 
 
-def _nearer(world: Array, factor: float) -> Array:
+def _parallax(world: Array, factor: float) -> Array:
     """The camera's motion as a nearer layer sees it: the departure from identity, `factor` times."""
     nearer: Array = np.eye(3) + factor * (world / world[2, 2] - np.eye(3))
     return nearer
 
 
-def _bend(size: float, grid: Array, rng: np.random.Generator) -> Array:
+def _draw_bend(size: float, grid: Array, rng: np.random.Generator) -> Array:
     cells = int(rng.choice([3, 4, 6, 8]))
     field = rng.normal(0, size, (cells, cells, 2)).astype(np.float32)
     bent: Array = cv2.resize(field, (grid.shape[1], grid.shape[0]), interpolation=cv2.INTER_CUBIC)
@@ -151,13 +151,13 @@ def _project(matrix: Array, points: Array) -> Array:
     return np.dstack([u, v]).astype(np.float32)
 
 
-def _forward(layer: _Map, grid: Array) -> Array:
+def _forward_map(layer: _LayerMotion, grid: Array) -> Array:
     """Where each pixel of frame 1 lands in frame 2."""
     moved = _project(layer.matrix, grid)
     return moved if layer.bend is None else moved + layer.bend
 
 
-def _backward(layer: _Map, grid: Array) -> Array:
+def _backward_map(layer: _LayerMotion, grid: Array) -> Array:
     """Where each pixel of frame 2 came from; the bend is undone by fixed-point iteration."""
     inverse = np.linalg.inv(layer.matrix)
     origin = _project(inverse, grid)
@@ -169,16 +169,18 @@ def _backward(layer: _Map, grid: Array) -> Array:
     return origin
 
 
-def _inside(canvas: Array) -> Array:
+def _crop_margin(canvas: Array) -> Array:
     return canvas[MARGIN:-MARGIN, MARGIN:-MARGIN]
 
 
-def _fetch(canvas: Array, where: Array, border: int) -> Array:
+def _sample(canvas: Array, where: Array, border: int) -> Array:
     fetched: Array = cv2.remap(canvas, where + MARGIN, _NO_MAP, cv2.INTER_LINEAR, borderMode=border)
     return fetched
 
 
-def _texture(images: list[NDArray[np.uint8]], height: int, width: int, rng: np.random.Generator) -> Array:
+def _draw_texture(
+    images: list[NDArray[np.uint8]], height: int, width: int, rng: np.random.Generator
+) -> Array:
     image = images[int(rng.integers(len(images)))]
     target_h, target_w = height + 2 * MARGIN, width + 2 * MARGIN
     zoom = rng.uniform(0.6, 1.4)
@@ -193,7 +195,7 @@ def _texture(images: list[NDArray[np.uint8]], height: int, width: int, rng: np.r
     return texture[:, ::-1] if rng.random() < 0.5 else texture
 
 
-def _shape(height: int, width: int, rng: np.random.Generator) -> tuple[Array, tuple[float, float]]:
+def _draw_mask(height: int, width: int, rng: np.random.Generator) -> tuple[Array, tuple[float, float]]:
     """An alpha mask on the canvas, and its centre in frame coordinates."""
     mask = np.zeros((height + 2 * MARGIN, width + 2 * MARGIN), np.float32)
     x = rng.uniform(MARGIN * 0.7, width + MARGIN * 1.3)
@@ -253,7 +255,7 @@ def _camera_effects(first: Array, second: Array, rng: np.random.Generator) -> tu
     return first, second
 
 
-def _flipped(pair: MotionPair, rng: np.random.Generator) -> MotionPair:
+def _random_flip(pair: MotionPair, rng: np.random.Generator) -> MotionPair:
     first, second, flow = pair.first, pair.second, pair.flow
     if rng.random() < 0.5:
         first, second, flow = first[:, ::-1], second[:, ::-1], flow[:, ::-1] * np.array([-1, 1], np.float32)

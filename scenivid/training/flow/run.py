@@ -25,19 +25,19 @@ from torchvision.utils import flow_to_image
 from scenivid.errors import CheckpointError, DataError
 from scenivid.machine.devices import resolve_device
 from scenivid.styles.checkpoint import ModelCard, write_tensors
+from scenivid.training.data.datasets import BatchStream
 from scenivid.training.data.images import decode, scan
-from scenivid.training.data.samples import Stream
 from scenivid.training.flow.motion import MotionRecipe, motion_pair
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.run.acceleration import MixedPrecision, Precision, compile_if
+from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.program import Stateful, set_learning_rate, update_ema, warmup_then_cosine
-from scenivid.training.run.speed import Mixed, Precision, compiled
-from scenivid.training.run.world import World, open_world
 from scenivid.weights.torch_file import read_state
 
 _log = logging.getLogger(__name__)
-_CLIP = 1.0
+_MAX_GRADIENT_NORM = 1.0
 """Largest norm of the gradient."""
 
 
@@ -64,9 +64,9 @@ class Recipe:
     ema: float = 0.999
     """Decay of the averaged network that is kept."""
     precision: Precision = "bf16"
-    compile: bool = harmless(False)
+    compile: bool = changeable(False)
     """Let torch.compile make a program of the network."""
-    workers: int = harmless(1)
+    workers: int = changeable(1)
 
 
 def run(
@@ -130,21 +130,21 @@ class FlowProgram:
         self.recipe, self.world = recipe, world or World(resolve_device("auto"))
         torch.manual_seed(recipe.run.seed)
         self.device = self.world.device
-        self.mixed = Mixed(self.device, recipe.precision)
+        self.mixed = MixedPrecision(self.device, recipe.precision)
         self.net = raft_small(weights=None)
         if recipe.start is not None:
             _load_start(self.net, recipe.start)
         self.net.to(self.device, memory_format=torch.channels_last).train()
         self.ema = copy.deepcopy(self.net).requires_grad_(False)
-        compiled(self.net, recipe.compile)
+        compile_if(self.net, recipe.compile)
         self.optimizer = torch.optim.AdamW(
             self.net.parameters(),
             lr=recipe.learning_rate,
             weight_decay=recipe.weight_decay,
             fused=self.device.type == "cuda" or None,
         )
-        self._scenes = _Scenes(list(images), recipe.motion, recipe.run.seed)
-        self._stream = Stream(
+        self._scenes = _SceneDataset(list(images), recipe.motion, recipe.run.seed)
+        self._stream = BatchStream(
             {"scene": self._scenes}, recipe.batch, recipe.workers, self.world.rank, self.world.size
         )
 
@@ -163,12 +163,12 @@ class FlowProgram:
         loss = sequence_loss([estimate.float() for estimate in estimates], flow, recipe.gamma)
         self.optimizer.zero_grad(set_to_none=True)
         self.mixed.scale(loss).backward()  # type: ignore[no-untyped-call]
-        self.mixed.step(self.optimizer, _CLIP, self.world.average_gradients)
+        self.mixed.step(self.optimizer, _MAX_GRADIENT_NORM, self.world.average_gradients)
         self.mixed.update()
         update_ema(self.ema, self.net, min(recipe.ema, (1 + index) / (10 + index)))
         error = (estimates[-1].detach().float() - flow).norm(dim=1).mean()
         metrics = {"loss": loss.detach(), "epe": error, "epe_zero": flow.norm(dim=1).mean()}
-        return self.world.joint(metrics) | {"learning_rate": rate}
+        return self.world.mean_metrics(metrics) | {"learning_rate": rate}
 
     def batch(self, index: int) -> tuple[Tensor, Tensor, Tensor]:
         """Batch `index`: two frames [N, 3, H, W] in [0, 1] and the flow [N, 2, H, W] in pixels."""
@@ -177,7 +177,7 @@ class FlowProgram:
 
     def samples(self) -> Tensor | None:
         """Rows of frame 1, true flow, estimated flow."""
-        held_out = _Scenes(self._scenes.images, self.recipe.motion, seed=-1 - self.recipe.run.seed)
+        held_out = _SceneDataset(self._scenes.images, self.recipe.motion, seed=-1 - self.recipe.run.seed)
         first, second, flow = (
             torch.stack(part) for part in zip(*(held_out[i] for i in range(4)), strict=True)
         )
@@ -228,7 +228,7 @@ def load_photos(folder: Path, motion: MotionRecipe) -> list[NDArray[np.uint8]]:
     return images
 
 
-class _Scenes(Dataset[tuple[Tensor, Tensor, Tensor]]):
+class _SceneDataset(Dataset[tuple[Tensor, Tensor, Tensor]]):
     """Scene i is a function of (seed, i): order, workers and resuming don't matter."""
 
     def __init__(self, images: list[NDArray[np.uint8]], motion: MotionRecipe, seed: int) -> None:

@@ -16,13 +16,13 @@ import torch
 from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.machine.atomic import whole
-from scenivid.training.data.images import Entry
+from scenivid.machine.atomic import atomic_write
+from scenivid.training.data.images import ImageEntry
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint, save_checkpoint
-from scenivid.training.run.record import to_dict
-from scenivid.training.style.examples import reduced
+from scenivid.training.run.saved_recipe import to_dict
+from scenivid.training.style.examples import read_downscaled
 from scenivid.training.style.program import StyleProgram
 from scenivid.training.style.recipe import Recipe
 
@@ -66,7 +66,7 @@ class RunFolder:
 
     def save(self, minutes: float) -> None:
         """Record the inputs, the time spent and the time limit."""
-        with whole(self.path / _STATE) as part:
+        with atomic_write(self.path / _STATE) as part:
             state = {"inputs": self._digest, "seconds": round(self.spent(), 1), "minutes": minutes}
             part.write_text(json.dumps(state), encoding="utf-8")
 
@@ -75,7 +75,7 @@ class RunFolder:
         for stale in list((self.path / name).rglob("[0-9][0-9][0-9][0-9].[jp][pn]g")):
             stale.unlink()
 
-    def copy_images(self, name: str, entries: Sequence[Entry], most: int) -> None:
+    def copy_images(self, name: str, entries: Sequence[ImageEntry], most: int) -> None:
         """Fill a subfolder with up to `most` of the images, at the inference size, unless the run resumes.
 
         Raises:
@@ -87,11 +87,11 @@ class RunFolder:
         self.clear(name)
         for number, entry in enumerate(entries[:: -(-len(entries) // most)]):
             try:
-                pixels = (255 * reduced(entry, Recipe.paint) + 0.5).astype("uint8").transpose(1, 2, 0)
+                pixels = (255 * read_downscaled(entry, Recipe.paint) + 0.5).astype("uint8").transpose(1, 2, 0)
             except DataError as exc:
                 _log.warning("%s; skipped", exc)
                 continue
-            with whole(folder / f"{number:04d}.jpg") as part:
+            with atomic_write(folder / f"{number:04d}.jpg") as part:
                 Image.fromarray(pixels).save(part, "JPEG", quality=97, subsampling=0)
 
     def recipe(self, new: Callable[[], Recipe]) -> Recipe:
@@ -106,7 +106,7 @@ class RunFolder:
     def adopt(self, program: StyleProgram) -> None:
         """Make the checkpoint fit the program: the folder may have moved, or be of an earlier release."""
         if self._checkpoint is not None and self._resumes:
-            with whole(self.path / CHECKPOINT) as part:
+            with atomic_write(self.path / CHECKPOINT) as part:
                 torch.save(self._checkpoint | {"recipe": to_dict(program.recipe)}, part)
             return
         self.save(self.minutes)
@@ -133,7 +133,7 @@ class RunFolder:
             raise self._another_run()
         if not (self.path / _EARLIER / CHECKPOINT).is_file():
             for file in (*self.path.glob("*.safetensors"), self.path / CHECKPOINT):
-                with whole(self.path / _EARLIER / file.name) as part:
+                with atomic_write(self.path / _EARLIER / file.name) as part:
                     shutil.copyfile(file, part)
         _log.info("%s was begun by an earlier release, and continues with the current network", self.path)
         return {"seconds": checkpoint["state"]["clock"]["spent"]}

@@ -8,7 +8,7 @@ from scenivid.pixels import Bitmap
 
 
 @dataclass(frozen=True, eq=False)
-class Pair:
+class AlignedPair:
     """A frame and its painting: RGB, [H, W, 3] both, place by place the same."""
 
     before: Bitmap

@@ -10,28 +10,28 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageOps
 
-from scenivid.errors import DataError, listed
-from scenivid.keyframes.align import FITS, Fit, brought_together, fit, shapes_agree
-from scenivid.keyframes.frame import at_size, time_in
+from scenivid.errors import DataError, join_names
+from scenivid.keyframes.align import MIN_CORRELATION, Alignment, align, aspect_ratios_match, crop_to_overlap
+from scenivid.keyframes.frame import resize_image, time_in_name
 from scenivid.pixels import Bitmap
-from scenivid.stages.finish.planes import painting_size
-from scenivid.styles.card import PAINTED_AT
-from scenivid.training.data.images import Entry, decode
-from scenivid.training.learn.pair import Pair
+from scenivid.stages.finish.planes import size_for_inference
+from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
+from scenivid.training.data.images import ImageEntry, decode
+from scenivid.training.learn.pair import AlignedPair
 from scenivid.video.formats import STILL_SUFFIXES
 
-SMALLEST = 64
+_MIN_SIDE = 64
 """Shorter side, in pixels, of pictures from which something can be learnt."""
-_KINDS = (*STILL_SUFFIXES, ".avif")
-"""Suffixes of pictures; others are left out, such as backup copies (`frame.png~`)."""
+_IMAGE_SUFFIXES = (*STILL_SUFFIXES, ".avif")
+"""Suffixes of pictures; others are left out, such as backup copies (`frame.encode_png~`)."""
 _OPAQUE = 240
 """Alpha from which an image counts as opaque: soft brushes leave values just below 255."""
-_NAMED = 3
+_MAX_LISTED = 3
 """Files listed in a message."""
 _log = logging.getLogger(__name__)
 
 
-def gather_pairs(before: Path, after: Path) -> tuple[list[Pair], list[str]]:
+def gather_pairs(before: Path, after: Path) -> tuple[list[AlignedPair], list[str]]:
     """The pictures of two folders that belong together by name, or two pictures.
 
     Returns:
@@ -40,15 +40,15 @@ def gather_pairs(before: Path, after: Path) -> tuple[list[Pair], list[str]]:
     Raises:
         DataError: no pair is found, a picture can't be read, or a painting doesn't show its frame.
     """
-    frames, paintings = pictures_in(before), pictures_in(after)
-    notes, pairs = list[str](), list[Pair]()
+    frames, paintings = list_images(before), list_images(after)
+    notes, pairs = list[str](), list[AlignedPair]()
     for painting in paintings:
-        frame = frames[0] if len(frames) == len(paintings) == 1 else _of_name(painting, frames)
+        frame = frames[0] if len(frames) == len(paintings) == 1 else _matching_frame(painting, frames)
         if frame is None:
             notes.append(f"{painting} is left out: {before} has no image with the same name")
             continue
-        seen, painted = at_painting_size(read_picture(frame)), read_picture(painting)
-        pair, area = joined(seen, painted, str(painting), str(frame))
+        seen, painted = at_painting_size(read_rgb(frame)), read_rgb(painting)
+        pair, area = align_pair(seen, painted, str(painting), str(frame))
         pairs.append(pair)
         if area is not None:
             notes.append(f"{painting} was aligned with {frame}")
@@ -57,10 +57,10 @@ def gather_pairs(before: Path, after: Path) -> tuple[list[Pair], list[str]]:
     return pairs, notes
 
 
-def joined(
-    seen: Bitmap, painted: Bitmap, painting: str, frame: str, found: Fit | None = None
-) -> tuple[Pair, tuple[slice, slice] | None]:
-    """A frame and its painting as an aligned pair; and the rows and columns that `brought_together` returned.
+def align_pair(
+    seen: Bitmap, painted: Bitmap, painting: str, frame: str, found: Alignment | None = None
+) -> tuple[AlignedPair, tuple[slice, slice] | None]:
+    """A frame and its painting as an aligned pair; and the rows and columns that `crop_to_overlap` returned.
 
     Args:
         painting, frame: their names in messages.
@@ -69,22 +69,22 @@ def joined(
     Raises:
         DataError: it is of another shape, or shows something else.
     """
-    if not shapes_agree(seen, painted):
+    if not aspect_ratios_match(seen, painted):
         raise DataError(
             f"{painting} ({_size(painted)}) has another aspect ratio than {frame} ({_size(seen)}): "
             "paint over the whole frame"
         )
-    found = found or fit(seen, painted)
-    if found.likeness < FITS:
+    found = found or align(seen, painted)
+    if found.correlation < MIN_CORRELATION:
         raise DataError(f"{painting} doesn't match {frame}: paint over the frame and keep its outlines")
-    before, after, area = brought_together(seen, painted, found)
-    pair = Pair(before, after)
-    if min(pair.before.shape[:2]) < SMALLEST:
-        raise DataError(f"{painting} is too small: its shorter side must be at least {SMALLEST} pixels")
+    before, after, area = crop_to_overlap(seen, painted, found)
+    pair = AlignedPair(before, after)
+    if min(pair.before.shape[:2]) < _MIN_SIDE:
+        raise DataError(f"{painting} is too small: its shorter side must be at least {_MIN_SIDE} pixels")
     return pair, area
 
 
-def pictures_in(path: Path) -> list[Path]:
+def list_images(path: Path) -> list[Path]:
     """A picture, or those directly in a folder, sorted by name.
 
     Raises:
@@ -96,22 +96,22 @@ def pictures_in(path: Path) -> list[Path]:
         raise DataError(f"{path}: no such image or folder")
     files = [one for one in sorted(path.rglob("*")) if one.is_file() and not one.name.startswith(".")]
     files = [one for one in files if one.parent == path] or files
-    found = [one for one in files if one.suffix.lower() in _KINDS]
+    found = [one for one in files if one.suffix.lower() in _IMAGE_SUFFIXES]
     if not found:
         raise DataError(f"{path} contains no images: add PNG, JPEG or WebP files")
     if others := [one.name for one in files if one not in found]:
-        _log.warning("%s: skipped files that aren't images: %s", path, listed(others, _NAMED))
+        _log.warning("%s: skipped files that aren't images: %s", path, join_names(others, _MAX_LISTED))
     return found
 
 
-def read_picture(path: Path) -> Bitmap:
+def read_rgb(path: Path) -> Bitmap:
     """RGB, [H, W, 3].
 
     Raises:
         DataError: it can't be decoded.
     """
     try:
-        return np.array(decode(Entry(path, path.name)))
+        return np.array(decode(ImageEntry(path, path.name)))
     except DataError as exc:
         raise DataError(f"{path} can't be read as an image: save it as PNG or JPEG") from exc
 
@@ -122,7 +122,7 @@ def read_keyframe(path: Path) -> Bitmap:
     Raises:
         DataError: it can't be decoded.
     """
-    over_white = read_picture(path)
+    over_white = read_rgb(path)
     with Image.open(path) as image:
         if not image.has_transparency_data:
             return over_white
@@ -135,14 +135,14 @@ def read_keyframe(path: Path) -> Bitmap:
 def at_painting_size(picture: Bitmap) -> Bitmap:
     """A picture at the size at which styles paint."""
     height, width = picture.shape[:2]
-    return at_size(picture, painting_size(height, width, PAINTED_AT))
+    return resize_image(picture, size_for_inference(height, width, DEFAULT_INFERENCE_SIZE))
 
 
-def _of_name(painting: Path, frames: Sequence[Path]) -> Path | None:
+def _matching_frame(painting: Path, frames: Sequence[Path]) -> Path | None:
     """The frame whose name a painting has; tools add to names, before or after."""
     same = [frame for frame in frames if frame.stem.lower() == painting.stem.lower()]
-    if not same and (time := time_in(painting.name)) is not None:
-        same = [frame for frame in frames if time_in(frame.name) == time]
+    if not same and (time := time_in_name(painting.name)) is not None:
+        same = [frame for frame in frames if time_in_name(frame.name) == time]
     if not same:
         words = re.compile(r"[\W_]+")
         own = f" {words.sub(' ', painting.stem.lower())} "

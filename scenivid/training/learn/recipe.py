@@ -7,16 +7,16 @@ from dataclasses import replace
 from pathlib import Path
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.styles.card import PAINTED_AT
+from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.places import find_here
+from scenivid.styles.paths import find_local
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.data.images import scan
 from scenivid.training.recipe import RunSettings
-from scenivid.training.style.distillation import stylized
-from scenivid.training.style.examples import ink_of, mean_texture, read_examples, reduced
+from scenivid.training.style.distillation import stylize_with_grade
+from scenivid.training.style.examples import estimate_ink, mean_texture, read_downscaled, read_examples
 from scenivid.training.style.filters import Array
-from scenivid.training.style.recipe import ANCHOR, Recipe, Weights
+from scenivid.training.style.recipe import ANCHOR, Recipe, StyleLossWeights
 
 _log = logging.getLogger(__name__)
 PHOTOS, EXAMPLES, PAIRS = "training-data/photos", "training-data/examples", "training-data/pairs"
@@ -24,7 +24,7 @@ PHOTOS, EXAMPLES, PAIRS = "training-data/photos", "training-data/examples", "tra
 _STARTS = "aozora", "cel", "gouache"
 _SIDE = 288
 """Side of the squares on which the built-in styles are compared with the examples, in pixels."""
-_PAIRS = 64
+_MIN_PAIRS = 64
 """Least number of squares that are cut from the photographs."""
 _PAIR_INK = 0.8
 """Where there are targets, the network learns how strong each line is, and needs room for dark ones."""
@@ -33,17 +33,19 @@ _BASE = Recipe(
     size=224,
     heads=8,
     batch=3,
-    weights=Weights(adversarial=0.0),
+    weights=StyleLossWeights(adversarial=0.0),
     learning_rate=1e-3,
     warmup=10,
     decay=0.01,  # the clock ends a run, so the moving average takes the place of a schedule
     ema=0.98,
 )
-_FROM_EXAMPLES = Weights(pixel=0.6, gradient=0.2, sharpness=0.0, line=0.2, detail=0.2, adversarial=0.0)
+_FROM_EXAMPLES = StyleLossWeights(
+    pixel=0.6, gradient=0.2, sharpness=0.0, line=0.2, detail=0.2, adversarial=0.0
+)
 """The targets are the start's own output, so they only hold the content in place."""
 
 
-def for_examples(folder: Path, start: str | None, outlines: bool) -> Recipe:
+def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
     """The recipe for the unpaired examples and the photographs in a run's folder.
 
     Args:
@@ -54,27 +56,31 @@ def for_examples(folder: Path, start: str | None, outlines: bool) -> Recipe:
     """
     entries = scan(folder / PHOTOS)
     recipe = replace(
-        _BASE, photos=folder / PHOTOS, examples=folder / EXAMPLES, views=-(-_PAIRS // len(entries))
+        _BASE, photos=folder / PHOTOS, examples=folder / EXAMPLES, views=-(-_MIN_PAIRS // len(entries))
     )
-    networks = {name: found for name in ([start] if start else _STARTS) if (found := _pyramid(name))}
+    networks = {name: found for name in ([start] if start else _STARTS) if (found := _load_pyramid(name))}
     if not networks:
-        return replace(recipe, teacher=start, ink=_PAIR_INK * outlines, paint=PAINTED_AT)
+        return replace(recipe, teacher=start, ink=_PAIR_INK * outlines, paint=DEFAULT_INFERENCE_SIZE)
     examples = read_examples(folder / EXAMPLES, recipe.paint)
-    squares = [_middle(reduced(entry, recipe.paint)) for entry in entries[:: -(-len(entries) // 6)]]
-    ink, texture = ink_of(examples) * outlines, mean_texture(examples)
+    squares = [
+        _centre_crop(read_downscaled(entry, recipe.paint)) for entry in entries[:: -(-len(entries) // 6)]
+    ]
+    ink, texture = estimate_ink(examples) * outlines, mean_texture(examples)
 
     def distance(name: str) -> float:
-        results = [stylized(networks[name], one, ink, networks[name].params.look) for one in squares]
+        results = [
+            stylize_with_grade(networks[name], one, ink, networks[name].params.look) for one in squares
+        ]
         return float((mean_texture(results) - texture).abs().sum())
 
     name = start or min(networks, key=distance)
     return replace(recipe, start=name, ink=ink, widths=networks[name].params.widths, weights=_FROM_EXAMPLES)
 
 
-def for_pairs(folder: Path, start: str | None) -> Recipe:
+def pairs_recipe(folder: Path, start: str | None) -> Recipe:
     """The recipe for aligned pairs. A start that isn't a pyramid network is replaced by `ANCHOR`."""
-    network = _pyramid(start) if start else None
-    recipe = replace(_BASE, pairs=folder / PAIRS, start=ANCHOR, ink=_PAIR_INK, paint=PAINTED_AT)
+    network = _load_pyramid(start) if start else None
+    recipe = replace(_BASE, pairs=folder / PAIRS, start=ANCHOR, ink=_PAIR_INK, paint=DEFAULT_INFERENCE_SIZE)
     if network is not None:
         return replace(recipe, start=start, widths=network.params.widths)
     if start is not None:
@@ -82,16 +88,16 @@ def for_pairs(folder: Path, start: str | None) -> Recipe:
     return recipe
 
 
-def _pyramid(style: str) -> Pyramid | None:
+def _load_pyramid(style: str) -> Pyramid | None:
     """The network of a style that is a plain pyramid model."""
     settings = StylizeSettings(style=style)
-    path = find_here(style)
+    path = find_local(style)
     if settings.model != style or settings.look.grade or path is None or path.suffix != ".safetensors":
         return None
     network = load_checkpoint(path)[0]
     return network if isinstance(network, Pyramid) else None
 
 
-def _middle(image: Array) -> Array:
+def _centre_crop(image: Array) -> Array:
     top, left = (max(0, (side - _SIDE) // 2) for side in image.shape[1:])
     return image[:, top : top + _SIDE, left : left + _SIDE]

@@ -17,21 +17,21 @@ from typing import Any, Literal
 
 import torch
 
-from scenivid.errors import ConfigError, listed
-from scenivid.machine.atomic import whole
+from scenivid.errors import ConfigError, join_names
+from scenivid.machine.atomic import atomic_write
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
-from scenivid.styles.offered import check_name, spelled
-from scenivid.styles.places import installed_file, models_dir
+from scenivid.styles.names import canonical_name, check_name
+from scenivid.styles.paths import installed_file, models_dir
 from scenivid.styles.zoo import entries
-from scenivid.training.data.images import Entry
+from scenivid.training.data.images import ImageEntry
+from scenivid.training.learn.data import LearningData, gather_data
 from scenivid.training.learn.folder import RunFolder
-from scenivid.training.learn.gather import Material, gather
-from scenivid.training.learn.measure import measure, measure_flicker, painter
-from scenivid.training.learn.recipe import EXAMPLES, PHOTOS, for_examples
+from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function
+from scenivid.training.learn.recipe import EXAMPLES, PHOTOS, examples_recipe
 from scenivid.training.run.log import save_png
 from scenivid.training.run.loop import Progress
-from scenivid.training.style.examples import MOST
+from scenivid.training.style.examples import MAX_EXAMPLES
 from scenivid.training.style.recipe import ANCHOR, Recipe
 from scenivid.training.style.run import check_style, fit, prepare, write_style
 
@@ -39,10 +39,10 @@ _log = logging.getLogger(__name__)
 
 _GAP = 2
 """White pixels between the rows of a sheet."""
-_FLICKER_COST, _FLICKER_SHARE = 1.0, 0.1
+_FLICKER_COST, _MAX_FLICKER_FRACTION = 1.0, 0.1
 """Time for measuring flicker, relative to measuring images; and its largest share of the whole time."""
 _SHEET_EVERY_S = 60.0
-_MOST_PHOTOS = 64
+_MAX_TRAINING_PHOTOS = 64
 """Photographs that are trained on. The anchor keeps the network general, so more would add little."""
 
 
@@ -78,7 +78,7 @@ class LearnSettings:
 
 
 @dataclass(frozen=True)
-class Learnt:
+class LearnedStyle:
     """A style that was learnt."""
 
     path: Path
@@ -90,13 +90,16 @@ class Learnt:
     """A command that uses it."""
 
 
-Tell = Callable[[float, float], None]
+TimeProgress = Callable[[float, float], None]
 """Called with the seconds spent and the seconds allowed."""
 
 
 def learn_style(
-    pictures: Sequence[Path], settings: LearnSettings, tell: Tell | None = None, began: float | None = None
-) -> Learnt:
+    pictures: Sequence[Path],
+    settings: LearnSettings,
+    tell: TimeProgress | None = None,
+    began: float | None = None,
+) -> LearnedStyle:
     """Learn a look from 1 to 500 pictures; the same call again resumes a stopped run.
 
     OUT/sheet.png shows the progress every minute. However it ends, the latest model is kept under the name.
@@ -113,33 +116,37 @@ def learn_style(
         Cancelled: Ctrl-C or SIGTERM; the latest model is kept.
     """
     began = time.monotonic() if began is None else began
-    start, folder = checked_start(settings), settings.folder
-    material = gather(pictures, settings.photos, folder / "photos")
+    start, folder = check_settings(settings), settings.folder
+    material = gather_data(pictures, settings.photos, folder / "photos")
     for note in material.notes:
         _log.warning("%s", note)
     options = start, settings.ink, settings.skin, settings.seed, settings.photos and settings.photos.name
-    run = RunFolder(folder, (*material.pictures, *material.held_pictures), options, began)
-    run.copy_images(EXAMPLES, [Entry(path, path.name) for path in material.pictures], MOST)
-    run.copy_images(PHOTOS, material.photos, _MOST_PHOTOS)
-    recipe = run.recipe(lambda: for_examples(folder, run.teacher or start, settings.ink == "learn"))
-    names = [path.name for path in material.pictures]
+    run = RunFolder(folder, (*material.examples, *material.held_out_examples), options, began)
+    run.copy_images(EXAMPLES, [ImageEntry(path, path.name) for path in material.examples], MAX_EXAMPLES)
+    run.copy_images(PHOTOS, material.photos, _MAX_TRAINING_PHOTOS)
+    recipe = run.recipe(lambda: examples_recipe(folder, run.teacher or start, settings.ink == "learn"))
+    names = [path.name for path in material.examples]
     recipe = replace(
         recipe,
-        description=f"Learnt from {len(names)} picture{'s' if len(names) > 1 else ''}: {listed(names, 12)}",
+        description=f"Learnt from {len(names)} picture{'s' if len(names) > 1 else ''}: {join_names(names, 12)}",
         data=(
-            f"pictures: {listed(names, 12)}; licence: {settings.licence or 'not given'}",
-            f"content: {material.told}",
+            f"pictures: {join_names(names, 12)}; licence: {settings.licence or 'not given'}",
+            f"content: {material.content_origin}",
         ),
     )
     eye, measuring = load_efficientnet(), time.monotonic()
-    figures, rows = measure(material, {"start": painter(recipe.teacher or recipe.start or ANCHOR)}, eye)
+    figures, rows = measure_styles(
+        material, {"start": style_function(recipe.teacher or recipe.start or ANCHOR)}, eye
+    )
     measure_s = time.monotonic() - measuring
-    clip = material.clip if _FLICKER_COST * measure_s < _FLICKER_SHARE * 60 * settings.minutes else None
+    clip = (
+        material.clip if _FLICKER_COST * measure_s < _MAX_FLICKER_FRACTION * 60 * settings.minutes else None
+    )
 
     def evaluate(style: Path) -> None:
-        latest, new = measure(material, {"learnt": painter(str(style))}, eye, photographs=False)
+        latest, new = measure_styles(material, {"learnt": style_function(str(style))}, eye, photographs=False)
         figures.update(latest)
-        with whole(folder / "sheet.png") as part:  # photographs, start, learnt style, examples
+        with atomic_write(folder / "sheet.png") as part:  # photographs, start, learnt style, examples
             save_png(torch.cat([rows[:, : 2 * (rows.shape[1] + _GAP) // 3], new], 1), part)
 
     limits = "Learnt in minutes: the palette, tone, flatness and lines of the images, not their brushwork."
@@ -147,17 +154,17 @@ def learn_style(
     card = {"limits": limits, "notes": "; ".join(material.notes)}
     style = train_style(run, recipe, settings, reserve_s, tell, card, evaluate)
     evaluate(style)
-    return finished(style, settings, _figures(figures, material, clip, style), material.notes)
+    return finish_style(style, settings, _collect_metrics(figures, material, clip, style), material.notes)
 
 
-def checked_start(settings: LearnSettings) -> str | None:
+def check_settings(settings: LearnSettings) -> str | None:
     """The style to build on, after checking it and the new name.
 
     Raises:
         ConfigError: the name is taken or invalid, or there is no such style.
     """
     check_free(settings.name)
-    start = spelled(settings.start) if settings.start else None
+    start = canonical_name(settings.start) if settings.start else None
     if start is not None:
         check_style(start)
     return start
@@ -168,7 +175,7 @@ def train_style(
     recipe: Recipe,
     settings: LearnSettings,
     reserve_s: float,
-    tell: Tell | None,
+    tell: TimeProgress | None,
     card: Mapping[str, str],
     show: Callable[[Path], object],
 ) -> Path:
@@ -215,14 +222,16 @@ def train_style(
     return style
 
 
-def finished(style: Path, settings: LearnSettings, figures: dict[str, Any], notes: Sequence[str]) -> Learnt:
+def finish_style(
+    style: Path, settings: LearnSettings, figures: dict[str, Any], notes: Sequence[str]
+) -> LearnedStyle:
     """Write the figures into the model card and beside it, and install the style."""
     network, card = load_checkpoint(style)
     save_checkpoint(style, network, replace(card, figures=figures), torch.float16)
     install(style, settings.name)
     (style.parent / "figures.json").write_text(json.dumps(figures, indent=1), encoding="utf-8")
     usage = f"scenivid stylize in.mp4 out.mp4 --style {settings.name}"
-    return Learnt(style, style.parent / "sheet.png", figures, tuple(notes), usage)
+    return LearnedStyle(style, style.parent / "sheet.png", figures, tuple(notes), usage)
 
 
 def check_free(name: str) -> str:
@@ -249,12 +258,12 @@ def install(style: Path, name: str) -> None:
     present = installed_file(f"{name}.safetensors")
     if present.is_file() and not read_card(present).recipe.startswith("scenivid styles learn"):
         raise ConfigError(f"{present} was not created by `styles learn`: choose another --name")
-    with whole(models_dir() / present.name) as part:
+    with atomic_write(models_dir() / present.name) as part:
         shutil.copyfile(style, part)
 
 
-def _figures(
-    measured: Mapping[str, Mapping[str, float]], material: Material, clip: Path | None, style: Path
+def _collect_metrics(
+    measured: Mapping[str, Mapping[str, float]], material: LearningData, clip: Path | None, style: Path
 ) -> dict[str, Any]:
     figures: dict[str, Any] = {
         f"{key}_{name}": round(value, 4) for name, values in measured.items() for key, value in values.items()
@@ -263,8 +272,8 @@ def _figures(
     if flicker is not None:
         figures["e_warp_over_source"] = round(flicker, 3)
     figures["held_out"] = (
-        f"{len(material.held_pictures)} pictures, {len(material.held_photos)} photographs"
+        f"{len(material.held_out_examples)} pictures, {len(material.held_out_photos)} photographs"
         if material.held_out
-        else f"{len(material.held_photos)} photographs; pictures are those learnt from"
+        else f"{len(material.held_out_photos)} photographs; pictures are those learnt from"
     )
     return figures

@@ -12,17 +12,19 @@ from scenivid.styles.checkpoint import (
     load_strictly,
 )
 from scenivid.styles.legacy.lite.network import Lite
-from scenivid.styles.places import lite_network
-from scenivid.styles.terms import non_commercial, terms
+from scenivid.styles.licensing import licence_fields, non_commercial
+from scenivid.styles.paths import resolve_lite_path
 from scenivid.training.lite.recipe import Recipe
-from scenivid.training.painter.looks import look_named
+from scenivid.training.painter.styles import painter_style
 
 
-def card(recipe: Recipe, step: int, **more: Any) -> ModelCard:
+def model_card(recipe: Recipe, step: int, **more: Any) -> ModelCard:
     """The card of a network trained for `step` steps; `more` fills other fields or replaces them."""
     own: dict[str, Any] = {
         "name": recipe.name or recipe.style,
-        **terms(recipe.licence, recipe.commercial_use, non_commercial((), (recipe.teacher, recipe.start))),
+        **licence_fields(
+            recipe.licence, recipe.commercial_use, non_commercial((), (recipe.teacher, recipe.start))
+        ),
         "data": recipe.data or (f"photographs of {recipe.photos.name}, licences not given",),
     }
     taught = f"style {recipe.style}" if recipe.teacher is None else f"taught by {recipe.teacher.name}"
@@ -30,22 +32,22 @@ def card(recipe: Recipe, step: int, **more: Any) -> ModelCard:
         architecture="lite",
         params=asdict(recipe.network),
         paint=recipe.paint,
-        ink=look_named(recipe.style).ink if recipe.network.line else None,
+        ink=painter_style(recipe.style).ink if recipe.network.line else None,
         recipe=f"scenivid train lite, {taught}, {step} steps of "
         f"{recipe.batch + recipe.moved} crops of {recipe.crop} × {recipe.crop}, seed {recipe.run.seed}",
         **(own | more),
     )
 
 
-def begin_from(net: Lite, path: Path) -> None:
+def load_start_weights(net: Lite, path: Path) -> None:
     """Weights of a lite style; `net`'s dial stays as it is if the style has none, and the other way round.
 
     A map of tones that the style hasn't got begins anew.
     """
     own = net.state_dict().items()
     kept = {name: value for name, value in own if name.startswith(("dial_", "tone."))}
-    path = lite_network(path)
+    path = resolve_lite_path(path)
     held = load_checkpoint(path)[0]
     if isinstance(held, Lite) and not net.params.dial:
-        held = held.at(1.0)
+        held = held.with_strength(1.0)
     load_strictly(net, kept | held.state_dict(), str(path))

@@ -11,79 +11,81 @@ import torch
 from torch import Tensor
 from torch.func import functional_call
 
-from scenivid.imaging.ink import inked
+from scenivid.imaging.ink import apply_ink
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite
-from scenivid.training.data.samples import EndlessSet, Stream
-from scenivid.training.lite.files import begin_from
-from scenivid.training.lite.judges import Judges, PaintingContrast
+from scenivid.training.data.datasets import BatchStream, InfiniteDataset
+from scenivid.training.lite.files import load_start_weights
+from scenivid.training.lite.losses import ContrastiveLosses, FeatureLosses
 from scenivid.training.lite.recipe import Recipe
-from scenivid.training.losses.adversarial import curriculum
-from scenivid.training.losses.lite import inner, lines, reconstruction
-from scenivid.training.losses.temporal import SyntheticMotion, draw_motion, steadiness, synthesise
-from scenivid.training.painter.batches import Crops, Levels
-from scenivid.training.painter.looks import look_named
-from scenivid.training.painter.pairs import Pairs
+from scenivid.training.losses.adversarial import gamma_schedule
+from scenivid.training.losses.lite import crop_margin, line_losses, reconstruction_losses
+from scenivid.training.losses.temporal import SyntheticMotion, apply_motion, sample_motion, temporal_loss
+from scenivid.training.painter.batches import PairCrops, PairsByStrength
+from scenivid.training.painter.pairs import PaintedPairs
+from scenivid.training.painter.styles import painter_style
+from scenivid.training.run.acceleration import MixedPrecision, compile_if
+from scenivid.training.run.distributed import World
 from scenivid.training.run.log import grid
 from scenivid.training.run.program import Stateful, set_learning_rate, update_ema, warmup_then_cosine
-from scenivid.training.run.speed import Mixed, compiled
-from scenivid.training.run.world import World
 from scenivid.training.translator.translation import FeatureGenerator
 
-_REFRESH = 50
+_REFRESH_STEPS = 50
 """Steps between two checks for newly painted pairs."""
 
 
-class PairSource(Protocol):
+class PaintedPairSource(Protocol):
     """A source of painted pairs, such as a `PairStore`."""
 
-    def pairs(self) -> Pairs:
+    def pairs(self) -> PaintedPairs:
         """The pairs that are painted so far."""
 
 
 class LiteProgram:
     """The network, its average, and the discriminator if there is one, as the training loop wants them."""
 
-    def __init__(self, recipe: Recipe, stores: Sequence[PairSource], world: World | None = None) -> None:
+    def __init__(
+        self, recipe: Recipe, stores: Sequence[PaintedPairSource], world: World | None = None
+    ) -> None:
         """`stores` are the pairs of full strength and of `recipe.strengths`, in their order."""
         self.recipe, self.world = recipe, world or World(resolve_device("auto"))
         self.stores = dict(zip((1.0, *recipe.strengths), stores, strict=True))
-        self.levels = self._painted_pairs()
+        self.pairs_by_strength = self._painted_pairs()
         self.device = self.world.device
-        self.mixed = Mixed(self.device, recipe.precision)
+        self.mixed = MixedPrecision(self.device, recipe.precision)
         torch.manual_seed(recipe.run.seed)
         self.net = Lite(recipe.network)
         if recipe.start is not None:
-            begin_from(self.net, recipe.start)
+            load_start_weights(self.net, recipe.start)
         self.net.to(self.device).to(memory_format=torch.channels_last).train()
         self.ema = copy.deepcopy(self.net).requires_grad_(False)
         self.generator = FeatureGenerator(self.net)
-        compiled(self.generator, recipe.compile)
+        compile_if(self.generator, recipe.compile)
         self.optimizer = torch.optim.Adam(
             self.net.parameters(), lr=recipe.learning_rate, betas=(0.9, 0.99), fused=True
         )
-        self.judges: Judges | None = None
+        self.feature_losses: FeatureLosses | None = None
         if recipe.weights.perceptual or recipe.weights.adversarial:
-            self.judges = Judges(recipe, self.mixed, self.world)
+            self.feature_losses = FeatureLosses(recipe, self.mixed, self.world)
         self.stream = self._open_stream()
-        self.contrast: PaintingContrast | None = None
+        self.contrast: ContrastiveLosses | None = None
         if recipe.weights.hdce or recipe.weights.style_nce:
             wanted = [name for name in ("hdce", "style_nce") if getattr(recipe.weights, name)]
-            self.contrast = PaintingContrast(self.net, wanted, recipe.contrast, self.device)
+            self.contrast = ContrastiveLosses(self.net, wanted, recipe.contrast, self.device)
 
     def state(self) -> Mapping[str, Stateful]:
         """Weights, average and optimisers."""
         parts: dict[str, Stateful] = {"net": self.net, "ema": self.ema, "optimizer": self.optimizer}
         parts |= self.mixed.state()
-        for judging in (self.judges, self.contrast):
+        for judging in (self.feature_losses, self.contrast):
             parts |= judging.state() if judging is not None else {}
         return parts
 
     def batch(self, index: int) -> tuple[Tensor, Tensor, Tensor | None]:
         """Crops of step `index` on the device: photographs [N, 3, C, C], the painter's versions of them
         [N, 3 or 4, C, C], and for a discriminator real paintings [N, 3, C, C]."""
-        if self.recipe.begin_with is not None and index % _REFRESH == 0:
+        if self.recipe.begin_with is not None and index % _REFRESH_STEPS == 0:
             self._look_for_more()
         drawn = self.stream.batch(index)
         crops = drawn["crop"]
@@ -99,14 +101,14 @@ class LiteProgram:
         set_learning_rate(self.optimizer, rate)
         source, target, real = self.batch(index)
         seen, motion = self._moved(source, index)
-        strength = self.levels.strength(index)
+        strength = self.pairs_by_strength.strength(index)
         with self.mixed.cast():
             output, features = self._paint(seen, strength)
         losses = self._compared(output[: recipe.batch], target)
         if motion is not None:
-            losses["temporal"] = steadiness(output[recipe.batch :], output[: recipe.moved], motion)
-        if self.judges is not None:
-            losses |= self.judges.losses(
+            losses["temporal"] = temporal_loss(output[recipe.batch :], output[: recipe.moved], motion)
+        if self.feature_losses is not None:
+            losses |= self.feature_losses.losses(
                 output[: recipe.batch], target, real if strength == 1 else None, index
             )
         contrasted = self.contrast if strength == 1 else None
@@ -123,49 +125,49 @@ class LiteProgram:
             self.mixed.step(contrasted.optimizer, recipe.clip, self.world.average_gradients)
         self.mixed.update()
         update_ema(self.ema, self.net, min(recipe.ema, (1 + index) / (10 + index)))
-        metrics = self.world.joint({name: value.detach() for name, value in losses.items()})
+        metrics = self.world.mean_metrics({name: value.detach() for name, value in losses.items()})
         return metrics | {"learning_rate": rate}
 
     def samples(self) -> Tensor | None:
         """Rows of photograph, painting, result, inked."""
-        pairs, size = self.levels.pairs[1.0], self.recipe.crop
+        pairs, size = self.pairs_by_strength.pairs[1.0], self.recipe.crop
         few = torch.stack([pairs[number] for number in range(min(6, len(pairs)))])[..., :size, :size]
         source, target = to_float(few[:, :3]), to_float(few[:, 3 : 3 + self.net.channels])
         self.ema.eval()
         with torch.no_grad():
             output = self.ema(source.to(self.device))
-        ink = look_named(self.recipe.style).ink
-        return grid([source, inked(target, ink), inked(output, ink)])
+        ink = painter_style(self.recipe.style).ink
+        return grid([source, apply_ink(target, ink), apply_ink(output, ink)])
 
-    def _painted_pairs(self) -> Levels:
+    def _painted_pairs(self) -> PairsByStrength:
         pairs = {strength: store.pairs() for strength, store in self.stores.items()}
-        return Levels(pairs, self.recipe.dial_every)
+        return PairsByStrength(pairs, self.recipe.dial_every)
 
-    def _open_stream(self) -> Stream:
+    def _open_stream(self) -> BatchStream:
         recipe, world = self.recipe, self.world
         joint = recipe.batch * world.size
-        sets: dict[str, EndlessSet] = {
-            "crop": Crops(self.levels, recipe.degrade, recipe.crop, joint, recipe.run.seed)
+        sets: dict[str, InfiniteDataset] = {
+            "crop": PairCrops(self.pairs_by_strength, recipe.degrade, recipe.crop, joint, recipe.run.seed)
         }
-        if self.judges is not None and self.judges.paintings is not None:
-            sets["painting"] = self.judges.paintings
-        return Stream(sets, recipe.batch, recipe.workers, rank=world.rank, world=world.size)
+        if self.feature_losses is not None and self.feature_losses.paintings is not None:
+            sets["painting"] = self.feature_losses.paintings
+        return BatchStream(sets, recipe.batch, recipe.workers, rank=world.rank, world_size=world.size)
 
     def _look_for_more(self) -> None:
         """Take in what has been painted meanwhile; workers, which have a copy of the list, begin anew."""
         levels = self._painted_pairs()
-        if levels.counts() != self.levels.counts():
+        if levels.counts() != self.pairs_by_strength.counts():
             self.close()
-            self.levels, self.stream = levels, self._open_stream()
+            self.pairs_by_strength, self.stream = levels, self._open_stream()
 
     def close(self) -> None:
         """End the workers."""
         self.stream.__exit__()
 
     def _compared(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
-        output, target = inner(output).contiguous(), inner(target)
-        losses = reconstruction(output[:, :3], target[:, :3], self.recipe.vivid)
-        return losses | (lines(output[:, 3:], target[:, 3:]) if self.net.params.line else {})
+        output, target = crop_margin(output).contiguous(), crop_margin(target)
+        losses = reconstruction_losses(output[:, :3], target[:, :3], self.recipe.vivid)
+        return losses | (line_losses(output[:, 3:], target[:, 3:]) if self.net.params.line else {})
 
     def _moved(self, source: Tensor, index: int) -> tuple[Tensor, SyntheticMotion | None]:
         """The crops, followed by moved ones, and how these were moved."""
@@ -174,8 +176,8 @@ class LiteProgram:
             return source, None
         shape = (recipe.moved, *source.shape[1:])
         first = self.world.rank * recipe.moved
-        motion = draw_motion(shape, recipe.motion, (recipe.run.seed, 33, index), first, self.device)
-        moved = synthesise(source[: recipe.moved], motion)
+        motion = sample_motion(shape, recipe.motion, (recipe.run.seed, 33, index), first, self.device)
+        moved = apply_motion(source[: recipe.moved], motion)
         return torch.cat([source, moved]).contiguous(memory_format=torch.channels_last), motion
 
     def _paint(self, source: Tensor, strength: float) -> tuple[Tensor, list[Tensor]]:
@@ -188,18 +190,20 @@ class LiteProgram:
         return output, features
 
     def _contrasted(
-        self, contrast: PaintingContrast, seen: list[Tensor], output: Tensor, target: Tensor, index: int
+        self, contrast: ContrastiveLosses, seen: list[Tensor], output: Tensor, target: Tensor, index: int
     ) -> dict[str, Tensor]:
-        recipe, ink = self.recipe, look_named(self.recipe.style).ink
+        recipe, ink = self.recipe, painter_style(self.recipe.style).ink
         with self.mixed.cast():
-            _, made = self.generator(inked(output, ink), translate=False)
+            _, made = self.generator(apply_ink(output, ink), translate=False)
             with torch.no_grad():
-                _, wanted = self.generator(inked(target, ink), translate=False)
+                _, wanted = self.generator(apply_ink(target, ink), translate=False)
         return contrast.losses(
             seen=[layer[: recipe.batch] for layer in seen],
             made=made,
             wanted=wanted,
             key=(recipe.run.seed, 34, index),
             first=self.world.rank * recipe.batch,
-            gamma=curriculum(index, recipe.run.steps, recipe.contrast.gamma_start, recipe.contrast.gamma_end),
+            gamma=gamma_schedule(
+                index, recipe.run.steps, recipe.contrast.gamma_start, recipe.contrast.gamma_end
+            ),
         )

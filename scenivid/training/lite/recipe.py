@@ -7,17 +7,17 @@ from pathlib import Path
 from typing import Literal
 
 from scenivid.errors import ConfigError
-from scenivid.styles.legacy.lite.network import GENTLEST, Lite, LiteParams
+from scenivid.styles.legacy.lite.network import MIN_MODEL_STRENGTH, Lite, LiteParams
 from scenivid.training.losses.contrastive import ContrastSettings
 from scenivid.training.losses.temporal import MotionSettings
-from scenivid.training.painter.batches import Degrade
+from scenivid.training.painter.batches import Degradation
 from scenivid.training.painter.views import PairSettings
-from scenivid.training.recipe import RunSettings, harmless
-from scenivid.training.run.speed import Precision
+from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.run.acceleration import Precision
 
 
 @dataclass(frozen=True)
-class Weights:
+class LiteLossWeights:
     """Weight of each loss; 0 switches it off and saves its cost."""
 
     pixel: float = 1.0
@@ -59,7 +59,7 @@ class Recipe:
     """Folder of paintings for the adversarial loss; read only if it counts."""
     painting_zoom: tuple[float, ...] = (1.0, 2.2)
     """A crop's side is a painting's shorter side divided by a zoom drawn from this range."""
-    cache: Path | None = harmless(None)
+    cache: Path | None = changeable(None)
     """Folder where painted pairs are kept; none = OUT/pairs."""
     start: Path | None = None
     """A lite checkpoint to start from; none = from scratch."""
@@ -72,10 +72,10 @@ class Recipe:
     """One step in so many trains one of these strengths, in turn."""
     begin_with: int | None = None
     """Begin with this many painted pairs, and take in more as another process paints them (see
-    train/paint_pairs.py); none = paint all of them first. Only then is a run the same each time."""
+    train/generate_pairs.py); none = paint all of them first. Only then is a run the same each time."""
     pairs: PairSettings = PairSettings()
-    degrade: Degrade = Degrade()
-    weights: Weights = Weights()
+    degrade: Degradation = Degradation()
+    weights: LiteLossWeights = LiteLossWeights()
     vivid: float = 0.0
     """How much more the light and colour of saturated places count: 1 + vivid·(max − min of the target)."""
     crop: int = 224
@@ -100,18 +100,18 @@ class Recipe:
     ema: float = 0.998
     """Decay of the averaged network that is kept."""
     precision: Precision = "bf16"
-    compile: bool = harmless(False)
+    compile: bool = changeable(False)
     """Let torch.compile make a program of the network: slow to begin, then faster, on a GPU above all."""
-    workers: int = harmless(0)
+    workers: int = changeable(0)
     """Processes that cut and degrade crops."""
 
-    name: str = harmless("")
+    name: str = changeable("")
     """Name of the style file that is written; empty = name of the look."""
-    licence: str = harmless("")
+    licence: str = changeable("")
     """Licence of the style; empty = unknown, and the card says so."""
-    commercial_use: bool = harmless(False)
+    commercial_use: bool = changeable(False)
     """Whether the licences of all pictures allow it."""
-    data: tuple[str, ...] = harmless(())
+    data: tuple[str, ...] = changeable(())
     """Sources of the photographs with their licences, for the model card."""
 
     def __post_init__(self) -> None:
@@ -122,8 +122,8 @@ class Recipe:
                 "strengths must be given if, and only if, the network has a strength input (network.dial = "
                 "true)"
             )
-        if not all(GENTLEST <= strength < 1 for strength in self.strengths):
-            raise ConfigError(f"strengths must be at least {GENTLEST} and below 1")
+        if not all(MIN_MODEL_STRENGTH <= strength < 1 for strength in self.strengths):
+            raise ConfigError(f"strengths must be at least {MIN_MODEL_STRENGTH} and below 1")
         if self.teacher is not None and self.strengths:
             raise ConfigError("a teacher works only at full strength: leave strengths empty")
         if len(self.painting_zoom) != 2:

@@ -24,52 +24,52 @@ from scenivid.machine.devices import resolve_device
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite
-from scenivid.styles.places import lite_network
+from scenivid.styles.paths import resolve_lite_path
 from scenivid.training.data.images import scan
-from scenivid.training.lite.files import card
+from scenivid.training.lite.files import model_card
 from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import Recipe
-from scenivid.training.losses.lite import inner
-from scenivid.training.painter.looks import look_named
+from scenivid.training.losses.lite import crop_margin
 from scenivid.training.painter.pairs import PairStore, paint_all
-from scenivid.training.painter.teacher import Teacher
+from scenivid.training.painter.styles import painter_style
+from scenivid.training.painter.teacher import StyleTeacher
+from scenivid.training.run.acceleration import MixedPrecision
+from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress, train
-from scenivid.training.run.memory import estimate, leave_a_step, peak_bytes
-from scenivid.training.run.missing import NOTHING, Coming, look_for
-from scenivid.training.run.speed import Mixed
-from scenivid.training.run.world import open_world
+from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
+from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
 
 _log = logging.getLogger(__name__)
 
 
-def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
+def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """Name what is missing; say how much there is to paint, sizes, steps and memory.
 
     Raises:
         ConfigError: no such look.
         DataError: a folder without usable images.
     """
-    look_named(recipe.style)
-    photos = look_for("photos", partial(scan, recipe.photos, 64), recipe.photos)
+    painter_style(recipe.style)
+    photos = open_if_present("photos", partial(scan, recipe.photos, 64), recipe.photos)
     if photos is not None:
         views = sum(recipe.pairs.views_of(entry.name) for entry in photos)
         _log.info("%d photographs, %d views to paint", len(photos), views)
     if recipe.teacher is not None:
         files = [recipe.teacher] if recipe.teacher.suffix else []
-        look_for("teacher", partial(Teacher, recipe.teacher), *files, coming=coming)
+        open_if_present("teacher", partial(StyleTeacher, recipe.teacher), *files, pending=coming)
     if recipe.start is not None:
-        start = lite_network(recipe.start)
-        look_for("start", partial(load_checkpoint, start), start)
+        start = resolve_lite_path(recipe.start)
+        open_if_present("start", partial(load_checkpoint, start), start)
     if recipe.weights.adversarial:
-        look_for("paintings", partial(scan, recipe.paintings), recipe.paintings)
+        open_if_present("paintings", partial(scan, recipe.paintings), recipe.paintings)
     with torch.device("meta"):
         net = Lite(recipe.network)
-    peak = peak_bytes(lambda: _rehearse(recipe), resolve_device("auto"))
-    _log.info("%s", estimate({"lite": net}, peak))
+    peak = peak_bytes(lambda: _dummy_step(recipe), resolve_device("auto"))
+    _log.info("%s", format_estimate({"lite": net}, peak))
     _log.info("%d steps of %d crops of %d px", recipe.run.steps, recipe.batch + recipe.moved, recipe.crop)
 
 
-def _rehearse(recipe: Recipe) -> None:
+def _dummy_step(recipe: Recipe) -> None:
     """A step with all that is kept in memory, for `memory.peak_bytes`."""
     net = Lite(recipe.network).train()
     kept = copy.deepcopy(net)
@@ -80,11 +80,11 @@ def _rehearse(recipe: Recipe) -> None:
     target = torch.empty(recipe.batch, net.channels, recipe.crop, recipe.crop)
     encoded = bool(recipe.weights.hdce or recipe.weights.style_nce)
     judged = recipe.batch if recipe.weights.adversarial else recipe.perceptual_crops
-    leave_a_step(optimizer)
-    with Mixed(torch.device("cpu"), recipe.precision).cast():
+    allocate_optimizer_state(optimizer)
+    with MixedPrecision(torch.device("cpu"), recipe.precision).cast():
         output: Tensor = net(source)
-        error = inner(output[: recipe.batch]) - inner(target)
-        seen = eye.forward_features(inner(output[:judged, :3])) if eye is not None else []
+        error = crop_margin(output[: recipe.batch]) - crop_margin(target)
+        seen = eye.forward_features(crop_margin(output[:judged, :3])) if eye is not None else []
         seen += net.encode(output[: recipe.batch, :3]) if encoded else []
     terms = [error.abs().mean(), error.diff(dim=-1).abs().mean(), error.diff(dim=-2).abs().mean()]
     terms += [maps.float().abs().mean() for maps in seen]
@@ -102,7 +102,7 @@ def open_stores(recipe: Recipe, out: Path) -> list[PairStore]:
         ConfigError: no such look.
     """
     cache = recipe.cache or out / "pairs"
-    teacher = None if recipe.teacher is None else Teacher(recipe.teacher)
+    teacher = None if recipe.teacher is None else StyleTeacher(recipe.teacher)
     photos, seed, device = recipe.photos, recipe.run.seed, resolve_device("auto")
     # The same eighth of the views for every lower strength: beside each other they show the dial.
     return [
@@ -148,5 +148,5 @@ def run(
     finally:
         program.close()
     if world.rank == 0:
-        save_checkpoint(weights, program.ema, card(recipe, outcome.step), torch.float16)
+        save_checkpoint(weights, program.ema, model_card(recipe, outcome.step), torch.float16)
     return weights

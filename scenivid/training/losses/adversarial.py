@@ -19,7 +19,7 @@ def discriminator_loss(fake: Tensor, real: Tensor) -> Tensor:
     return 0.5 * (lsgan(fake, real=False) + lsgan(real, real=True))
 
 
-def judge(critic: nn.Module, x: Tensor) -> Tensor:
+def score_frozen(critic: nn.Module, x: Tensor) -> Tensor:
     """Scores of `critic` that give gradients to x and none to the critic's weights."""
     held = {name: value.detach() for name, value in critic.named_parameters()}
     scores: Tensor = functional_call(critic, held, (x,))
@@ -43,7 +43,7 @@ def pair_weight(epoch: int, epochs: int, official: bool = False) -> float:
     return math.cos(math.pi * (epoch - 1) / (2 * epochs))
 
 
-def curriculum(step: int, steps: int, start: float = 50.0, end: float = 10.0) -> float:
+def gamma_schedule(step: int, steps: int, start: float = 50.0, end: float = 10.0) -> float:
     """γ of the hard-negative weights, falling linearly: the lower, the more the hard negatives weigh."""
     return start + (end - start) * min(1.0, step / max(steps - 1, 1))
 
@@ -54,7 +54,7 @@ def masked_mean(values: Tensor, mask: Tensor) -> Tensor:
     return (values * weight).sum() / weight.sum().clamp_min(torch.finfo(torch.float32).eps)
 
 
-def outside(images: Tensor) -> Tensor:
+def out_of_range_loss(images: Tensor) -> Tensor:
     """Mean distance of pixels from [0, 1], to keep a generator with unbounded output in range."""
     images = images.float()
     return (images - images.clamp(0, 1)).abs().mean()

@@ -19,7 +19,7 @@ from scenivid.errors import ConfigError
 from scenivid.styles.translator.network import initialise
 from scenivid.training.run.random_state import generator
 
-_OUT = -10.0
+_MASKED_COSINE = -10.0
 """Takes the place of a cosine that must not count, in a softmax."""
 
 
@@ -71,7 +71,7 @@ def gather(features: Tensor, places: Tensor) -> Tensor:
     return picked.transpose(1, 2)
 
 
-def draw_places(features: Sequence[Tensor], count: int, key: Sequence[int], first: int) -> list[Tensor]:
+def draw_positions(features: Sequence[Tensor], count: int, key: Sequence[int], first: int) -> list[Tensor]:
     """Random positions in each layer, without repeats, the same whatever the batch and the processes.
 
     Drawn on the features' device: other positions on a GPU than on the CPU.
@@ -113,7 +113,7 @@ def hard_weights(k: Tensor, gamma: float) -> Tensor:
     w = softmax over each row of (k·kᵀ with diagonal −10) / γ, divided by the row's maximum.
     """
     k = k.detach()
-    weights = (_without_diagonal(k @ k.transpose(1, 2)) / gamma).softmax(2)
+    weights = (_mask_diagonal(k @ k.transpose(1, 2)) / gamma).softmax(2)
     return weights / weights.amax(2, keepdim=True)
 
 
@@ -124,7 +124,7 @@ def hdce(q: Tensor, k: Tensor, gamma: float, temperature: float = 0.07) -> Tenso
     """
     k = k.detach()
     positive = (q * k).sum(2, keepdim=True)
-    negative = _without_diagonal(hard_weights(k, gamma) * (q @ k.transpose(1, 2)))
+    negative = _mask_diagonal(hard_weights(k, gamma) * (q @ k.transpose(1, 2)))
     return ((negative - positive) / temperature).logsumexp(2).mean()
 
 
@@ -140,11 +140,11 @@ def src(q: Tensor, k: Tensor) -> Tensor:
     return 0.5 * divergence.sum((1, 2)).mean()
 
 
-def over_layers(losses: Sequence[Tensor]) -> Tensor:
+def mean_over_layers(losses: Sequence[Tensor]) -> Tensor:
     """The mean over the layers."""
     return torch.stack(list(losses)).mean()
 
 
-def _without_diagonal(matrix: Tensor) -> Tensor:
+def _mask_diagonal(matrix: Tensor) -> Tensor:
     places = torch.eye(matrix.shape[1], dtype=torch.bool, device=matrix.device)
-    return matrix.masked_fill(places, _OUT)
+    return matrix.masked_fill(places, _MASKED_COSINE)

@@ -11,7 +11,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.training.losses.painting_critic import PaintingCritic
+from scenivid.training.losses.projected_discriminator import ProjectedDiscriminator
 
 WIDTH = 64
 """Channels of each head."""
@@ -34,7 +34,7 @@ class FeatureCritic(nn.Module):
         self._look = eye.forward_features  # a method, not a module: checkpoints needn't hold the eye
         self.side = side
         with torch.no_grad():
-            self.heads = PaintingCritic(self._maps(examples), WIDTH)
+            self.heads = ProjectedDiscriminator(self._maps(examples), WIDTH)
 
     @classmethod
     def unlearnt(cls, size: int, side: int) -> FeatureCritic:
@@ -48,10 +48,10 @@ class FeatureCritic(nn.Module):
             made, true = self._maps(fake), self._maps(real)
         return self.heads.loss(made, true)
 
-    def blame(self, fake: Tensor) -> Tensor:
+    def generator_loss(self, fake: Tensor) -> Tensor:
         """The generator's loss: how surely images are recognised as fake. Gradients reach the images
         alone."""
-        return self.heads.blame(self._maps(fake))
+        return self.heads.generator_loss(self._maps(fake))
 
     def _maps(self, images: Tensor) -> list[Tensor]:
         images = images.float()

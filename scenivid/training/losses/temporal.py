@@ -54,7 +54,7 @@ class SyntheticMotion:
     """[N, 3, H, W], in [0, 1] units."""
 
 
-def draw_motion(
+def sample_motion(
     shape: Sequence[int],
     settings: MotionSettings,
     key: Sequence[int],
@@ -66,18 +66,18 @@ def draw_motion(
     Planes are drawn on `device`, so nothing of size is copied.
     """
     count, _, height, width = shape
-    parts = [_draw_one(height, width, settings, (*key, first + i), device) for i in range(count)]
+    parts = [_sample_flow_and_noise(height, width, settings, (*key, first + i), device) for i in range(count)]
     flow = torch.stack([flow for flow, _ in parts])
     return SyntheticMotion(flow, visibility(flow), torch.stack([noise for _, noise in parts]))
 
 
-def synthesise(x: Tensor, motion: SyntheticMotion) -> Tensor:
+def apply_motion(x: Tensor, motion: SyntheticMotion) -> Tensor:
     """The moved and noisy image, [N, 3, H, W] in [0, 1]; bicubic, which blurs least."""
     moved = warp(x, motion.flow.to(x.device), "bicubic") + motion.noise.to(x.device)
     return moved.clamp(0, 1)
 
 
-def steadiness(styled_moved: Tensor, styled: Tensor, motion: SyntheticMotion) -> Tensor:
+def temporal_loss(styled_moved: Tensor, styled: Tensor, motion: SyntheticMotion) -> Tensor:
     """Mean absolute difference of G(moved) and the moved G(x) where `visible`; [0, 1] units."""
     expected = warp(styled.float(), motion.flow.to(styled.device), "bicubic")
     return masked_mean((styled_moved.float() - expected).abs(), motion.visible.to(styled.device))
@@ -94,7 +94,7 @@ def visibility(flow: Tensor) -> Tensor:
     return inside(flow) * ((area > 0.5) & (area < 2)).to(flow.dtype)
 
 
-def _draw_one(
+def _sample_flow_and_noise(
     height: int, width: int, settings: MotionSettings, key: Sequence[int], device: torch.device | str
 ) -> tuple[Tensor, Tensor]:
     side = min(height, width)

@@ -11,12 +11,12 @@ import torch
 from torch import Tensor
 
 from scenivid.pixels import to_float
-from scenivid.training.painter.pairs import Pairs
+from scenivid.training.painter.pairs import PaintedPairs
 from scenivid.training.run.random_state import generator
 
 
 @dataclass(frozen=True)
-class Degrade:
+class Degradation:
     """Defects of cameras and codecs that are added to the input, but not to the target."""
 
     blur: float = 0.3
@@ -33,10 +33,10 @@ class Degrade:
 
 
 @dataclass(frozen=True, eq=False)
-class Levels:
+class PairsByStrength:
     """Painted pairs by strength, and which of them a step trains."""
 
-    pairs: Mapping[float, Pairs]
+    pairs: Mapping[float, PaintedPairs]
     """Pairs by strength: 1.0 and others."""
     every: int
     """One step in so many trains one of the others, in turn."""
@@ -55,11 +55,11 @@ class Levels:
 
 
 @dataclass(frozen=True, eq=False)
-class Crops:
+class PairCrops:
     """An endless row of crops, for `data.Stream`: crop i is a function of (seed, i)."""
 
-    levels: Levels
-    degrade: Degrade
+    pairs_by_strength: PairsByStrength
+    degrade: Degradation
     side: int
     """Side of a crop, in pixels; at most that of a pair."""
     batch: int
@@ -68,17 +68,17 @@ class Crops:
 
     def __getitem__(self, index: int) -> dict[str, Tensor]:
         """The source, degraded, float [3, C, C] in [0, 1], and its painting, uint8 [4, C, C]."""
-        pairs = self.levels.pairs[self.levels.strength(index // self.batch)]
+        pairs = self.pairs_by_strength.pairs[self.pairs_by_strength.strength(index // self.batch)]
         random = generator(self.seed, 32, index)
         number, top, left, flip = torch.rand(4, generator=random, dtype=torch.float64).tolist()
         spare = pairs.size - self.side + 1
         y, x = int(top * spare), int(left * spare)
         pair = pairs[int(number * len(pairs))][:, y : y + self.side, x : x + self.side]
         pair = pair.flip(-1) if flip < 0.5 else pair
-        return {"source": degraded(pair[:3], self.degrade, random), "target": pair[3:].contiguous()}
+        return {"source": apply_degradation(pair[:3], self.degrade, random), "target": pair[3:].contiguous()}
 
 
-def degraded(pixels: Tensor, degrade: Degrade, random: torch.Generator) -> Tensor:
+def apply_degradation(pixels: Tensor, degrade: Degradation, random: torch.Generator) -> Tensor:
     """uint8 [3, C, C] → float [3, C, C] in [0, 1]: out of focus, then noisy, then compressed."""
     blur, sigma, kind, quality, level, grain = torch.rand(6, generator=random).tolist()
     image = np.ascontiguousarray(pixels.permute(1, 2, 0).numpy())

@@ -33,7 +33,7 @@ def gaussian(image: Tensor, sigma: float) -> Tensor:
     return F.conv2d(rows, kernel.view(1, 1, -1, 1).expand(channels, 1, -1, 1), groups=channels)
 
 
-def slope(image: Tensor) -> Tensor:
+def gradient_magnitude(image: Tensor) -> Tensor:
     """Length of the gradient over all channels, per pixel, [N, 1, H, W]."""
     padded = F.pad(image, (1, 1, 1, 1), mode="replicate")
     dx = (padded[..., 1:-1, 2:] - padded[..., 1:-1, :-2]) / 2
@@ -46,10 +46,10 @@ def step_height(image: Tensor, sigma: float) -> Tensor:
 
     Texture and lines finer than `sigma` fade from it, so that two sigmas tell steps from stripes.
     """
-    return slope(gaussian(image, sigma)) * (sigma * math.sqrt(2 * math.pi))
+    return gradient_magnitude(gaussian(image, sigma)) * (sigma * math.sqrt(2 * math.pi))
 
 
-def melt(image: Tensor, guide: Tensor, tolerance: float, reach: int, stride: int = 1) -> Tensor:
+def bilateral(image: Tensor, guide: Tensor, tolerance: float, reach: int, stride: int = 1) -> Tensor:
     """A bilateral filter, along rows and then along columns: neighbours of like colour melt together.
 
     Args:
@@ -77,7 +77,7 @@ def melt(image: Tensor, guide: Tensor, tolerance: float, reach: int, stride: int
     return image
 
 
-def dab(image: Tensor, radius: float, hardness: float = 3.0) -> Tensor:
+def kuwahara(image: Tensor, radius: float, hardness: float = 3.0) -> Tensor:
     """A Kuwahara filter with eight round brushes around each pixel: the calmest ones win.
 
     Each brush is a Gaussian set off from the pixel (cf. Papari et al. 2007), so one blur serves all eight:
@@ -114,7 +114,7 @@ def dark_lines(image: Tensor, across: float, along: float) -> Tensor:
     Returns:
         [N, C, H, W]: about 1 at the dark side of a step of height 1, less than 0 beside lines.
     """
-    bank = _bars(across, along).to(image)
+    bank = _line_kernels(across, along).to(image)
     reach = bank.shape[-1] // 2
     n, channels, height, width = image.shape
     padded = F.pad(image, (reach,) * 4, mode="replicate")
@@ -122,7 +122,7 @@ def dark_lines(image: Tensor, across: float, along: float) -> Tensor:
     return F.conv2d(flat, bank[:, None]).amax(1).view(n, channels, height, width)
 
 
-def _bars(across: float, along: float) -> Tensor:
+def _line_kernels(across: float, along: float) -> Tensor:
     """[8, K, K]: wide minus narrow Gaussian across, Gaussian along; each sums to 0."""
     wide = 1.7 * across
     reach = math.ceil(max(2.4 * wide, 2.0 * along))

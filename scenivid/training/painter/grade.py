@@ -8,11 +8,11 @@ from torch import Tensor
 
 from scenivid.imaging.oklab import to_gamut
 from scenivid.training.painter.filters import gaussian, rise
-from scenivid.training.painter.hues import chroma, hue, near
-from scenivid.training.painter.looks import Look
+from scenivid.training.painter.hues import chroma, hue, hue_weight
+from scenivid.training.painter.styles import PainterStyle
 
 
-def grade(lab: Tensor, look: Look, k: float) -> Tensor:
+def grade(lab: Tensor, look: PainterStyle, k: float) -> Tensor:
     """Light, then colour. Oklab → sRGB in [0, 1], [N, 3, H, W].
 
     Args:
@@ -20,10 +20,10 @@ def grade(lab: Tensor, look: Look, k: float) -> Tensor:
     """
     c, h = chroma(lab), hue(lab)
     rich = rise(c, 0.012, 0.05)  # greys stay grey
-    green, azure = near(h, 122, 28) * rich, near(h, 250, 34) * rich
-    skin = near(h, 58, 26) * rich * (1 - rise(c, 0.10, 0.15))
+    green, azure = hue_weight(h, 122, 28) * rich, hue_weight(h, 250, 34) * rich
+    skin = hue_weight(h, 58, 26) * rich * (1 - rise(c, 0.10, 0.15))
     # A vivid colour made lighter would turn pale: it keeps more of its own lightness.
-    light = torch.lerp(_light(lab[:, :1], azure, look, k), lab[:, :1], 0.7 * rise(c, 0.1, 0.2))
+    light = torch.lerp(_adjust_lightness(lab[:, :1], azure, look, k), lab[:, :1], 0.7 * rise(c, 0.1, 0.2))
     gain = 1 + (look.chroma - 1) * rich + look.hues * (0.22 * green + 0.4 * azure)
     gain = gain + look.vivid * rich * (1 - rise(c, 0.05, 0.13))
     # Near black there is hardly a colour to raise: what is raised there glows like a lamp.
@@ -34,7 +34,7 @@ def grade(lab: Tensor, look: Look, k: float) -> Tensor:
     richer = richer + 0.6 * skin * (c - richer)
     turn = (
         6 * green
-        + 10 * near(h, 106, 13) * rich
+        + 10 * hue_weight(h, 106, 13) * rich
         - 0.25 * (h - 52) * skin
         - 8 * azure * rise(h.remainder(360), 250, 285)
     )
@@ -54,9 +54,9 @@ def grade(lab: Tensor, look: Look, k: float) -> Tensor:
     return rgb
 
 
-def _light(light: Tensor, azure: Tensor, look: Look, k: float) -> Tensor:
+def _adjust_lightness(light: Tensor, azure: Tensor, look: PainterStyle, k: float) -> Tensor:
     """Open the shadows of the large scale and keep the drawing on it."""
-    base = _regions(light, k)
+    base = _base_lightness(light, k)
     lit = base + look.lift * 2 * base * (1 - base) ** 3
     lit = lit + look.air * 2 * base**2 * (1 - base) * (1 - azure)
     detail = (light - base) * look.contrast
@@ -65,7 +65,7 @@ def _light(light: Tensor, azure: Tensor, look: Look, k: float) -> Tensor:
     return lit + room * torch.tanh(detail / room)
 
 
-def _regions(light: Tensor, k: float) -> Tensor:
+def _base_lightness(light: Tensor, k: float) -> Tensor:
     """The light of regions, without halos: a guided filter (He et al. 2010) at a quarter of the size."""
     height, width = light.shape[-2:]
     padded = F.pad(light, (0, -width % 4, 0, -height % 4), mode="replicate")

@@ -16,7 +16,7 @@ def hue(lab: Tensor) -> Tensor:
     return torch.rad2deg(torch.atan2(lab[:, 2:], lab[:, 1:2]))
 
 
-def near(degrees: Tensor, centre: float, width: float, power: int = 2) -> Tensor:
+def hue_weight(degrees: Tensor, centre: float, width: float, power: int = 2) -> Tensor:
     """1 at `centre`, 1/e at `width` degrees from it; a higher (even) power makes a flatter top."""
     away = torch.remainder(degrees - centre + 180, 360) - 180
     return torch.exp(-((away / width) ** power))

@@ -17,13 +17,13 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.machine.atomic import whole
+from scenivid.machine.atomic import atomic_write
 from scenivid.pixels import to_float, to_pixels
-from scenivid.training.data.images import Entry, decode, scan
-from scenivid.training.painter.looks import look_named
+from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.painter.painter import paint
-from scenivid.training.painter.teacher import Teacher
-from scenivid.training.painter.views import BORDER, PairSettings, view
+from scenivid.training.painter.styles import painter_style
+from scenivid.training.painter.teacher import StyleTeacher
+from scenivid.training.painter.views import BORDER, PairSettings, sample_view
 from scenivid.training.run.random_state import generator
 
 _log = logging.getLogger(__name__)
@@ -32,7 +32,7 @@ CHUNK = 8
 
 
 @dataclass(frozen=True, eq=False)
-class Pairs:
+class PaintedPairs:
     """Photographs and paintings of one size, aligned pixel by pixel."""
 
     chunks: tuple[Tensor, ...]
@@ -68,7 +68,7 @@ class PairStore:
         cache: Path,
         strength: float = 1.0,
         every: int = 1,
-        teacher: Teacher | None = None,
+        teacher: StyleTeacher | None = None,
         device: torch.device | str = "cpu",
     ) -> None:
         """Open the folder that belongs to these settings, or begin it.
@@ -83,8 +83,8 @@ class PairStore:
             DataError: no usable photographs.
             ConfigError: no such style.
         """
-        self.entries = scan(photos, smallest=64)
-        self.look, self.settings, self.seed, self.strength = look_named(style), settings, seed, strength
+        self.entries = scan(photos, min_side=64)
+        self.look, self.settings, self.seed, self.strength = painter_style(style), settings, seed, strength
         names = [entry.name for entry in self.entries]
         self.teacher, self.device = teacher, device
         painter = repr(self.look) if teacher is None else teacher.key
@@ -114,18 +114,18 @@ class PairStore:
         else:
             painting = self.teacher.paint(seen)
         chunk = torch.cat([sources, *(to_pixels(part).cpu() for part in (painting.flat, painting.line))], 1)
-        with whole(path) as part, part.open("wb") as file:
+        with atomic_write(path) as part, part.open("wb") as file:
             np.save(file, chunk[..., BORDER:-BORDER, BORDER:-BORDER].contiguous().numpy())
         _log.info("painted %d of %d views", CHUNK * number + len(jobs), len(self.jobs))
 
-    def pairs(self) -> Pairs:
+    def pairs(self) -> PaintedPairs:
         """What is painted, in order, up to the first gap."""
         for number in range(len(self._held), self.count):
             path = self._path(number)
             if not path.exists():
                 break
             self._held[path] = torch.from_numpy(np.load(path, mmap_mode="c"))
-        return Pairs(tuple(self._held.values()))
+        return PaintedPairs(tuple(self._held.values()))
 
     def _path(self, number: int) -> Path:
         return self.folder / f"{number:05d}.npy"
@@ -146,6 +146,6 @@ def paint_all(stores: Sequence[PairStore], share: float = 1.0, part: tuple[int, 
 
 
 def _views(
-    entries: Sequence[Entry], jobs: Sequence[tuple[int, int]], settings: PairSettings, seed: int
+    entries: Sequence[ImageEntry], jobs: Sequence[tuple[int, int]], settings: PairSettings, seed: int
 ) -> Tensor:
-    return torch.stack([view(np.asarray(decode(entries[n])), settings, seed, n, v) for n, v in jobs])
+    return torch.stack([sample_view(np.asarray(decode(entries[n])), settings, seed, n, v) for n, v in jobs])

@@ -6,11 +6,11 @@ import torch
 from torch import Tensor
 
 from scenivid.training.painter.filters import gaussian, rise
-from scenivid.training.painter.hues import chroma, hue, near
-from scenivid.training.painter.scene import Scene, spread
+from scenivid.training.painter.hues import chroma, hue, hue_weight
+from scenivid.training.painter.scene import SceneMaps, grow_region
 
 
-def paint_sky(flat: Tensor, scene: Scene, amount: float) -> tuple[Tensor, Tensor]:
+def paint_sky(flat: Tensor, scene: SceneMaps, amount: float) -> tuple[Tensor, Tensor]:
     """Args:
         flat: Oklab, [N, 3, H, W].
         amount: 0 leaves it, 1 repaints.
@@ -18,7 +18,7 @@ def paint_sky(flat: Tensor, scene: Scene, amount: float) -> tuple[Tensor, Tensor
     Returns:
         The same with the sky repainted, and where only few lines may stay, [N, 1, H, W].
     """
-    k, sky, calm = scene.k, scene.sky, scene.calm
+    k, sky, calm = scene.k, scene.sky, scene.denoised
     near_sky = gaussian(calm, 1.5 * k)
     light, colour = near_sky[:, :1], chroma(near_sky)
     busy = gaussian(scene.fine, 4.0 * k)
@@ -40,19 +40,19 @@ def paint_sky(flat: Tensor, scene: Scene, amount: float) -> tuple[Tensor, Tensor
     base = torch.where(cloud < 0.5, smooth + 0.35 * (flat - smooth), flat)
     target = base + crisp * (0.3 * flat + 0.7 * tone - base)
     flat = flat + amount * 0.85 * pale * rise(cloud, 0.06, 0.2) * (target - flat)
-    flat = torch.lerp(flat, _overcast(flat, scene, near_sky, busy, zone), amount)
-    warm = near(hue(near_sky), 60, 45) * rise(colour, 0.03, 0.06) * rise(light, 0.55, 0.75)
+    flat = torch.lerp(flat, _paint_overcast(flat, scene, near_sky, busy, zone), amount)
+    warm = hue_weight(hue(near_sky), 60, 45) * rise(colour, 0.03, 0.06) * rise(light, 0.55, 0.75)
     warm = 0.6 * warm * (1 - rise(busy, 0.06, 0.14)) * (1 - scene.skin)
     soft = torch.maximum(zone * rise(light - mean[:, :1], -0.3, -0.14), gaussian(warm, 4.0 * k))
     return flat, soft
 
 
-def _overcast(flat: Tensor, scene: Scene, near_sky: Tensor, busy: Tensor, zone: Tensor) -> Tensor:
+def _paint_overcast(flat: Tensor, scene: SceneMaps, near_sky: Tensor, busy: Tensor, zone: Tensor) -> Tensor:
     """Grey, bright and calm: large tones are drawn apart, the bright ones warm, the dark ones lavender."""
     k = scene.k
     light = near_sky[:, :1]
-    grey = rise(scene.calm[:, :1], 0.66, 0.82) * (1 - rise(chroma(scene.calm), 0.03, 0.06))
-    grey = spread(grey, 1 - rise(busy, 0.025, 0.06), k) * (1 - zone)
+    grey = rise(scene.denoised[:, :1], 0.66, 0.82) * (1 - rise(chroma(scene.denoised), 0.03, 0.06))
+    grey = grow_region(grey, 1 - rise(busy, 0.025, 0.06), k) * (1 - zone)
     around = gaussian(torch.cat([grey, grey * light], 1), 16.0 * k)
     swell = gaussian(light, 2.5 * k) - around[:, 1:] / (around[:, :1] + 1e-3)
     tone = torch.tanh(swell / 0.03)

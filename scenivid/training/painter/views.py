@@ -58,7 +58,9 @@ class PairSettings:
         return self.rare_views if self.rare and name.startswith(self.rare) else self.views
 
 
-def view(photo: NDArray[np.uint8], settings: PairSettings, seed: int, number: int, index: int) -> Tensor:
+def sample_view(
+    photo: NDArray[np.uint8], settings: PairSettings, seed: int, number: int, index: int
+) -> Tensor:
     """View `index` of photograph `number`, a function of (seed, number, index), with `BORDER` around it.
 
     Args:
@@ -78,12 +80,12 @@ def view(photo: NDArray[np.uint8], settings: PairSettings, seed: int, number: in
     crop = torch.from_numpy(np.ascontiguousarray(photo[top : top + region, left : left + region]))
     image = to_float(crop.permute(2, 0, 1)[None])
     image = F.interpolate(image, size=(size, size), mode="bicubic", antialias=True).clamp(0, 1)
-    image = _light(image, draws[3:], settings)
+    image = _jitter_colours(image, draws[3:], settings)
     pixels = to_pixels(image)[0]
-    return _letter(pixels, draws[10:]) if draws[9] < settings.lettering else pixels
+    return _draw_text(pixels, draws[10:]) if draws[9] < settings.lettering else pixels
 
 
-def _light(image: Tensor, draws: Sequence[float], settings: PairSettings) -> Tensor:
+def _jitter_colours(image: Tensor, draws: Sequence[float], settings: PairSettings) -> Tensor:
     """Other exposures and colours than the photographs happen to have."""
     if draws[0] < 0.5:
         image = image ** math.exp(settings.gamma * (2 * draws[1] - 1))
@@ -96,14 +98,14 @@ def _light(image: Tensor, draws: Sequence[float], settings: PairSettings) -> Ten
         low, high = settings.saturation
         image = grey + (low + (high - low) * draws[3]) * (image - grey)
     if draws[15] < 0.25:
-        image = _turned(image, settings.turn * (2 * draws[16] - 1))
+        image = _rotate_hues(image, settings.turn * (2 * draws[16] - 1))
     if draws[4] < 0.3:
         warmth = 0.16 * (draws[5] - 0.5)
         image = image * torch.tensor([1 + warmth, 1.0, 1 - warmth])[:, None, None]
     return image.clamp(0, 1)
 
 
-def _turned(image: Tensor, degrees: float) -> Tensor:
+def _rotate_hues(image: Tensor, degrees: float) -> Tensor:
     """Colours turned around the grey axis."""
     cosine, sine = math.cos(math.radians(degrees)), math.sin(math.radians(degrees)) / math.sqrt(3)
     third = (1 - cosine) / 3
@@ -112,7 +114,7 @@ def _turned(image: Tensor, degrees: float) -> Tensor:
     return torch.einsum("rc,nchw->nrhw", matrix, image)
 
 
-def _letter(pixels: Tensor, draws: Sequence[float]) -> Tensor:
+def _draw_text(pixels: Tensor, draws: Sequence[float]) -> Tensor:
     """A few lines of text, light or dark, 8 to 40 pixels high."""
     size = pixels.shape[-1]
     canvas = np.ascontiguousarray(pixels.permute(1, 2, 0).numpy())

@@ -22,12 +22,12 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError, DataError, DependencyError
-from scenivid.machine.devices import multiplies_bfloat16
+from scenivid.machine.devices import has_native_bf16
 from scenivid.pixels import to_float, to_pixels
-from scenivid.training.data.samples import ImageSet
+from scenivid.training.data.datasets import ImageSet
 from scenivid.training.run.random_state import generator
-from scenivid.weights.network import mirrored, offline
-from scenivid.weights.published import reachable
+from scenivid.weights.connection import mirror_url, offline
+from scenivid.weights.download import reachable
 
 _HUB = "https://huggingface.co"
 _REVISIONS = {
@@ -37,7 +37,7 @@ _REVISIONS = {
 """Commits of the models that are taken if nobody names others."""
 _NON_COMMERCIAL = re.compile(r"^license(_name)?:.*(\bnc\b|non-?commercial)", re.IGNORECASE | re.MULTILINE)
 """In the head of a model's card: cc-by-nc-4.0, or "other" with the name flux-1-dev-non-commercial-license."""
-_BLANK = 0.01
+_BLANK_STD = 0.01
 """Standard deviation below which a picture is blank: a model's content filter returns such ones."""
 
 
@@ -115,7 +115,7 @@ class DiffusionPairs:
             seed,
         )
         self.models = tuple(models)
-        self._known = _parameters(pipeline)
+        self._known = _accepted_arguments(pipeline)
 
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         """Pairs `first` …: see `PairSource`; one whose picture is blank has a blank anime side."""
@@ -125,7 +125,7 @@ class DiffusionPairs:
             pictures = torch.cat([self._paint(real[i : i + 1], seeds[i : i + 1]) for i in range(count)])
         else:
             pictures = self._paint(real, seeds)
-        return _reduced(real, self.size), _reduced(pictures, self.size)
+        return _resize(real, self.size), _resize(pictures, self.size)
 
     def _paint(self, real: Tensor, seeds: list[torch.Generator]) -> Tensor:
         settings, count = self.settings, len(real)
@@ -142,7 +142,7 @@ class DiffusionPairs:
             "output_type": "pt",
         }
         if settings.kind == "controlnet":
-            words["control_image"] = edges(real) if settings.control == "edges" else real
+            words["control_image"] = canny_edges(real) if settings.control == "edges" else real
         if settings.kind == "edit":
             words |= {
                 name: value[0] for name, value in words.items() if name in ("prompt", "negative_prompt")
@@ -155,12 +155,12 @@ class DiffusionPairs:
         return pictures.clamp(0, 1)
 
 
-def blank(picture: Tensor) -> bool:
+def is_blank(picture: Tensor) -> bool:
     """Whether a picture, [3, H, W], shows nothing."""
-    return float(picture.std()) < _BLANK
+    return float(picture.std()) < _BLANK_STD
 
 
-def edges(images: Tensor) -> Tensor:
+def canny_edges(images: Tensor) -> Tensor:
     """Canny's edges in white on black, as ControlNets are trained on; [N, 3, H, W] in [0, 1]."""
     found = []
     for image in to_pixels(images):
@@ -177,8 +177,8 @@ def check_diffusers(settings: DiffusionSettings) -> None:
         CheckpointError: a model is neither in a folder nor in the cache, and Hugging Face can't be reached.
     """
     missing = missing_models(settings)
-    if missing and (offline() or not reachable(mirrored(f"{_HUB}/"))):
-        raise CheckpointError(_advice(missing))
+    if missing and (offline() or not reachable(mirror_url(f"{_HUB}/"))):
+        raise CheckpointError(_unavailable_message(missing))
 
 
 def missing_models(settings: DiffusionSettings) -> list[str]:
@@ -188,29 +188,29 @@ def missing_models(settings: DiffusionSettings) -> list[str]:
         DependencyError: diffusers or transformers isn't installed.
         CheckpointError: a folder that isn't there, or holds no model.
     """
-    _library()
-    return [model for model in _models(settings) if _cached(model) is None]
+    _import_diffusers()
+    return [model for model in _models(settings) if _cached_file(model) is None]
 
 
 def models_of(settings: DiffusionSettings) -> tuple[str, ...]:
     """Which models are here for these settings, "NAME@COMMIT" or a folder."""
     found = []
     for model in _models(settings):
-        file = _cached(model)
-        name = _named(model)[0]
+        file = _cached_file(model)
+        name = _split_revision(model)[0]
         found.append(name if file is None or Path(name).is_dir() else f"{name}@{file.parent.name}")
     return tuple(found)
 
 
-def without_commercial_use(models: Sequence[str]) -> tuple[str, ...]:
+def non_commercial_models(models: Sequence[str]) -> tuple[str, ...]:
     """Those of `models_of` whose cards name a licence that forbids it; of a model without a card, nothing is
     known."""
-    return tuple(model for model in models if _NON_COMMERCIAL.search(_card_head(model)))
+    return tuple(model for model in models if _NON_COMMERCIAL.search(_card_metadata(model)))
 
 
-def kept_to(settings: DiffusionSettings, models: Sequence[str]) -> DiffusionSettings:
+def pin_revisions(settings: DiffusionSettings, models: Sequence[str]) -> DiffusionSettings:
     """The settings with the model revisions that a run began with, as `models_of` returned them."""
-    begun = {_named(model)[0]: model for model in models}
+    begun = {_split_revision(model)[0]: model for model in models}
     model, controlnet = settings.model, settings.controlnet
     return replace(settings, model=begun.get(model, model), controlnet=begun.get(controlnet, controlnet))
 
@@ -222,10 +222,10 @@ def open_pipeline(settings: DiffusionSettings, device: torch.device) -> Any:
         DependencyError, CheckpointError: as `check_diffusers`, or the model isn't one of the kind.
     """
     check_diffusers(settings)
-    library = _library()
+    library = _import_diffusers()
     dtype = _dtype(settings.precision, device)
     how: dict[str, Any] = {"torch_dtype": dtype, "use_safetensors": True}
-    (name, revision), guide = _named(settings.model), _named(settings.controlnet)
+    (name, revision), guide = _split_revision(settings.model), _split_revision(settings.controlnet)
     try:
         if settings.kind == "controlnet":
             how["controlnet"] = library.ControlNetModel.from_pretrained(guide[0], revision=guide[1], **how)
@@ -233,7 +233,7 @@ def open_pipeline(settings: DiffusionSettings, device: torch.device) -> Any:
         pipeline = loader.from_pretrained(name, revision=revision, **how)
     except (OSError, ValueError, KeyError) as exc:
         reason = (str(exc).strip().splitlines() or [type(exc).__name__])[0]
-        raise CheckpointError(f"{_advice(_models(settings))} ({reason})") from exc
+        raise CheckpointError(f"{_unavailable_message(_models(settings))} ({reason})") from exc
     if settings.offload and device.type == "cuda":
         pipeline.enable_model_cpu_offload(device=device)
     else:
@@ -246,7 +246,7 @@ def _models(settings: DiffusionSettings) -> list[str]:
     return [settings.model, *([settings.controlnet] if settings.kind == "controlnet" else [])]
 
 
-def _named(model: str) -> tuple[str, str | None]:
+def _split_revision(model: str) -> tuple[str, str | None]:
     """Name, or folder, and revision."""
     if Path(model).is_dir():
         return model, None
@@ -254,9 +254,9 @@ def _named(model: str) -> tuple[str, str | None]:
     return name, revision or _REVISIONS.get(name)
 
 
-def _cached(model: str) -> Path | None:
+def _cached_file(model: str) -> Path | None:
     """A file of a model in a folder, or in Hugging Face's cache, whose folders are named by commits."""
-    name, revision = _named(model)
+    name, revision = _split_revision(model)
     folder, files = Path(name), ("model_index.json", "config.json")
     if folder.is_dir():
         for file in files:
@@ -272,9 +272,9 @@ def _cached(model: str) -> Path | None:
     return None
 
 
-def _card_head(model: str) -> str:
+def _card_metadata(model: str) -> str:
     """The settings at the top of a model's card, README.md; empty where it can't be had."""
-    name, revision = _named(model)
+    name, revision = _split_revision(model)
     try:
         if Path(name).is_dir():
             card = Path(name) / "README.md"
@@ -286,7 +286,7 @@ def _card_head(model: str) -> str:
         return ""
 
 
-def _library() -> Any:
+def _import_diffusers() -> Any:
     try:
         import diffusers
         import transformers  # noqa: F401  (its text encoders)
@@ -295,13 +295,13 @@ def _library() -> Any:
     return diffusers
 
 
-def _advice(models: list[str]) -> str:
+def _unavailable_message(models: list[str]) -> str:
     named = " and ".join(models)
     where = "give its folder as diffusion.model or diffusion.controlnet"
     return f"{named} is not available: download it elsewhere ({_HUB}) and {where}"
 
 
-def _parameters(pipeline: Any) -> frozenset[str] | None:
+def _accepted_arguments(pipeline: Any) -> frozenset[str] | None:
     """Names that the pipeline's call knows; None if it takes any."""
     known: Mapping[str, inspect.Parameter] = inspect.signature(pipeline.__call__).parameters
     if any(one.kind is inspect.Parameter.VAR_KEYWORD for one in known.values()):
@@ -314,11 +314,11 @@ def _dtype(precision: str, device: torch.device) -> torch.dtype:
         if device.type != "cuda":
             return torch.float32
         # `torch.cuda.is_bf16_supported` also says so of cards that only emulate it.
-        return torch.bfloat16 if multiplies_bfloat16(device) else torch.float16
+        return torch.bfloat16 if has_native_bf16(device) else torch.float16
     return {"fp16": torch.float16, "bf16": torch.bfloat16, "fp32": torch.float32}[precision]
 
 
-def _reduced(images: Tensor, size: int) -> Tensor:
+def _resize(images: Tensor, size: int) -> Tensor:
     if images.shape[-2:] == (size, size):
         return images
     small: Tensor = F.interpolate(images, (size, size), mode="bicubic", antialias=True)

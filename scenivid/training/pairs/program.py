@@ -12,27 +12,27 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import DataError
-from scenivid.machine.atomic import whole
+from scenivid.machine.atomic import atomic_write
 from scenivid.pixels import to_pixels
-from scenivid.training.data.samples import PAIRS_VERSION
-from scenivid.training.pairs.diffusion import blank
-from scenivid.training.pairs.memory import RememberedPairs
+from scenivid.training.data.datasets import PAIRS_VERSION
+from scenivid.training.pairs.diffusion import is_blank
+from scenivid.training.pairs.memory import CachedPairs
 from scenivid.training.pairs.recipe import Recipe
-from scenivid.training.pairs.segmenters import Segmenter
+from scenivid.training.pairs.segmenters import PairSegmenter
 from scenivid.training.pairs.selection import Calibration, passes, score_pairs
-from scenivid.training.pairs.sources import PairSource
+from scenivid.training.pairs.sources import PairProvider
+from scenivid.training.run.distributed import World
 from scenivid.training.run.log import grid, save_png
 from scenivid.training.run.program import Stateful
 from scenivid.training.run.random_state import generator
-from scenivid.training.run.world import World
 
 _log = logging.getLogger(__name__)
-_SHEET = 32
+_SHEET_PAIRS = 32
 """Pairs on a contact sheet."""
 _MANIFEST, _PART = "manifest.jsonl", ".manifest-{}.jsonl"
 
 
-class _Count:
+class _ProcessCount:
     """How many processes divide the candidates: what is done of them isn't divided again."""
 
     def __init__(self, size: int) -> None:
@@ -58,8 +58,8 @@ class PairsProgram:
     def __init__(
         self,
         recipe: Recipe,
-        source: PairSource,
-        segmenter: Segmenter | None,
+        source: PairProvider,
+        segmenter: PairSegmenter | None,
         calibration: Calibration | None,
         out: Path,
         candidates: int,
@@ -76,14 +76,14 @@ class PairsProgram:
 
     def state(self) -> Mapping[str, Stateful]:
         """Nothing to save: a pair is a function of its number."""
-        return {"processes": _Count(self.world.size)}
+        return {"processes": _ProcessCount(self.world.size)}
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:
         """Make one batch of candidates."""
         first = (index * self.world.size + self.world.rank) * self.recipe.batch
         count = min(self.recipe.batch, self.candidates - first)
         if count <= 0:  # the last step leaves nothing to some
-            return self.world.joint(
+            return self.world.mean_metrics(
                 {"kept": 0.0} | ({"agreement": 0.0} if self.segmenter is not None else {})
             )
         real, anime = (side.cpu() for side in self.source.pairs(first, count))
@@ -95,7 +95,7 @@ class PairsProgram:
                 lot = float(torch.rand((), generator=generator(self.recipe.run.seed, 8, number)))
                 row["kept"] = passes(score, self.calibration, self.recipe.selection, lot)
         for i, row in enumerate(rows):
-            row["kept"] = bool(row["kept"]) and not blank(anime[i])
+            row["kept"] = bool(row["kept"]) and not is_blank(anime[i])
             if row["kept"] or self.recipe.save_dropped:
                 save_png(real[i], self.out / str(row["source"]))
                 save_png(anime[i], self.out / str(row["target"]))
@@ -103,7 +103,7 @@ class PairsProgram:
         logged: dict[str, Tensor | float] = {"kept": sum(bool(row["kept"]) for row in rows) / count}
         if self.segmenter is not None:
             logged["agreement"] = sum(float(str(row["agreement"])) for row in rows) / count
-        return self.world.joint(logged)
+        return self.world.mean_metrics(logged)
 
     def samples(self) -> Tensor | None:
         """The contact sheets come at the end."""
@@ -121,7 +121,7 @@ class PairsProgram:
         _log.info("%d of %d pairs kept", len(kept), len(rows))
         dropped = [row for row in rows if not row["kept"]]
         for name, chosen in (("kept", kept), ("dropped", dropped)):
-            made = (self.out / f"{name}.jpg").exists() and isinstance(self.source, RememberedPairs)
+            made = (self.out / f"{name}.jpg").exists() and isinstance(self.source, CachedPairs)
             if chosen and not made:
                 self._sheet([int(str(row["index"])) for row in chosen], self.out / f"{name}.jpg")
         if rows and not kept:
@@ -141,7 +141,7 @@ class PairsProgram:
         if not self._cut and path.exists():
             lines = path.read_text(encoding="utf-8").splitlines(keepends=True)
             done = [line for line in lines if line.endswith("\n") and json.loads(line)["index"] < first]
-            with whole(path) as part:
+            with atomic_write(path) as part:
                 part.write_text("".join(done), encoding="utf-8")
         self._cut = True
         with path.open("a", encoding="utf-8") as file:
@@ -156,12 +156,12 @@ class PairsProgram:
         parts = [self._lines(rank) for rank in range(self.world.size)]
         lines = [line for part in parts if part.exists() for line in part.read_text("utf-8").splitlines()]
         lines.sort(key=lambda line: int(json.loads(line)["index"]))
-        with whole(self.out / _MANIFEST) as part:
+        with atomic_write(self.out / _MANIFEST) as part:
             part.write_text("".join(line + "\n" for line in lines), encoding="utf-8")
 
     def _sheet(self, numbers: list[int], path: Path) -> None:
         """Pairs side by side, four a row, evenly taken from `numbers`, made again from their numbers."""
-        count = min(_SHEET, len(numbers))
+        count = min(_SHEET_PAIRS, len(numbers))
         picked = [numbers[i * len(numbers) // count] for i in range(count)]
         images: list[Tensor] = []
         for number in picked:

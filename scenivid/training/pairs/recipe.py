@@ -10,19 +10,19 @@ import torch
 
 from scenivid.errors import ConfigError
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import ImageSet
 from scenivid.training.data.images import scan
-from scenivid.training.data.samples import ImageSet
 from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, models_of, open_pipeline
 from scenivid.training.pairs.segmenters import SegmenterName
 from scenivid.training.pairs.selection import SelectionSettings
 from scenivid.training.pairs.sources import (
     FolderPairs,
-    PairSource,
+    PairProvider,
     SourceName,
     open_painter_pairs,
     open_stylegan_pairs,
 )
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.training.recipe import RunSettings, changeable
 
 
 @dataclass(frozen=True)
@@ -70,7 +70,7 @@ class Recipe:
     """"none" keeps every pair."""
     segmenter_weights: Path | None = None
     selection: SelectionSettings = SelectionSettings()
-    save_dropped: bool = harmless(False)
+    save_dropped: bool = changeable(False)
     """Whether to write the images of dropped pairs as well; the manifest marks them."""
 
     def __post_init__(self) -> None:
@@ -78,7 +78,7 @@ class Recipe:
             raise ConfigError("pairs: candidates and batch must be at least 1")
 
 
-def open_source(recipe: Recipe, device: torch.device) -> PairSource:
+def open_source(recipe: Recipe, device: torch.device) -> PairProvider:
     """The source that the recipe names."""
     photo, seed = recipe.photo, recipe.run.seed
     if recipe.pairs == "stylegan":
@@ -98,7 +98,7 @@ def open_source(recipe: Recipe, device: torch.device) -> PairSource:
     return FolderPairs(recipe.folder, photo.size)
 
 
-def needed_paths(recipe: Recipe) -> tuple[Path, ...]:
+def input_paths(recipe: Recipe) -> tuple[Path, ...]:
     """What `open_source` reads."""
     if recipe.pairs == "stylegan":
         return recipe.stylegan.source, recipe.stylegan.target

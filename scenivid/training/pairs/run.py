@@ -21,39 +21,39 @@ from pathlib import Path
 import torch
 
 from scenivid.machine.devices import resolve_device
-from scenivid.styles.places import find_here
-from scenivid.styles.terms import PAIRS_KEY, non_commercial
+from scenivid.styles.licensing import PAIRS_KEY, non_commercial
+from scenivid.styles.paths import find_local
 from scenivid.training.data.images import scan
 from scenivid.training.pairs.diffusion import (
     check_diffusers,
-    kept_to,
     missing_models,
-    without_commercial_use,
+    non_commercial_models,
+    pin_revisions,
 )
-from scenivid.training.pairs.memory import RememberedPairs
+from scenivid.training.pairs.memory import CachedPairs
 from scenivid.training.pairs.program import PairsProgram, models_in
-from scenivid.training.pairs.recipe import Recipe, needed_paths, open_source
-from scenivid.training.pairs.segmenters import Segmenter, open_segmenter
+from scenivid.training.pairs.recipe import Recipe, input_paths, open_source
+from scenivid.training.pairs.segmenters import PairSegmenter, open_segmenter
 from scenivid.training.pairs.segmenters import weights_of as segmenter_weights
 from scenivid.training.pairs.selection import Calibration, calibrate
-from scenivid.training.pairs.sources import FolderPairs, PairSource
+from scenivid.training.pairs.sources import FolderPairs, PairProvider
 from scenivid.training.recipe import RunSettings
+from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.loop import Progress, train
-from scenivid.training.run.missing import (
-    NOTHING,
-    Coming,
-    Needed,
-    ask_for,
-    look_for,
-    name_missing,
-    naming_packages,
+from scenivid.training.run.prerequisites import (
+    NO_PENDING_OUTPUTS,
+    PendingOutputs,
+    RequiredWeights,
+    fetch_weights,
+    open_if_present,
+    report_missing_packages,
+    report_missing_weights,
 )
-from scenivid.training.run.world import World, open_world
 
 _log = logging.getLogger(__name__)
 
 __all__ = ["Recipe", "run"]
-MADE = ".made"
+CACHE_FOLDER = ".made"
 """Folder, below the run's, of costly pairs that aren't judged yet."""
 
 
@@ -74,7 +74,7 @@ def run(
     world = open_world() if not dry_run else World(resolve_device("auto"))
     device = world.device
 
-    def segment() -> Segmenter | None:
+    def segment() -> PairSegmenter | None:
         if recipe.segmenter == "none":
             return None
         return open_segmenter(recipe.segmenter, device, recipe.segmenter_weights)
@@ -82,21 +82,21 @@ def run(
     if dry_run:
         plan(recipe)
         return out
-    ask_for(weights_of(recipe))
+    fetch_weights(weights_of(recipe))
     held = recipe
     if recipe.pairs == "diffusers":
-        held = replace(recipe, diffusion=kept_to(recipe.diffusion, models_in(out)))
+        held = replace(recipe, diffusion=pin_revisions(recipe.diffusion, models_in(out)))
         check_diffusers(held.diffusion)
     source, segmenter = open_source(held, device), segment()
     models = getattr(source, "models", ())
-    style = find_here(recipe.photo.style) if recipe.pairs == "redraw" else None
-    forbidden = non_commercial((one for one, _ in weights_of(recipe)), (*needed_paths(recipe), style))
-    forbidden += without_commercial_use(models)
+    style = find_local(recipe.photo.style) if recipe.pairs == "redraw" else None
+    forbidden = non_commercial((one for one, _ in weights_of(recipe)), (*input_paths(recipe), style))
+    forbidden += non_commercial_models(models)
     if forbidden:
         _log.warning("no commercial use of these pairs: made with %s", ", ".join(forbidden))
     facts = {"models": models, PAIRS_KEY: forbidden}
     if recipe.pairs == "diffusers":
-        source = RememberedPairs(source, out / MADE)
+        source = CachedPairs(source, out / CACHE_FOLDER)
     candidates = min(recipe.candidates, len(source)) if isinstance(source, FolderPairs) else recipe.candidates
     _log.info("%d candidates from %s, segmenter %s", candidates, source.name, recipe.segmenter)
     out.mkdir(parents=True, exist_ok=True)
@@ -113,38 +113,38 @@ def run(
     world.wait()
     if world.rank == 0:
         program.finish()
-        if isinstance(source, RememberedPairs) and outcome.finished:
+        if isinstance(source, CachedPairs) and outcome.finished:
             source.forget()
     world.wait()
     return out
 
 
-def weights_of(recipe: Recipe) -> list[Needed]:
+def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     """Published weights that the selection needs."""
     return segmenter_weights(recipe.segmenter, recipe.segmenter_weights)
 
 
-def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
+def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """What there is and what is missing; a diffusion model is never loaded for it."""
     if recipe.pairs == "diffusers":
-        images = look_for("photographs", partial(scan, recipe.photo.photos), recipe.photo.photos)
+        images = open_if_present("photographs", partial(scan, recipe.photo.photos), recipe.photo.photos)
         if images is not None:
             _log.info("%d photographs in %s", len(images), recipe.photo.photos)
-        with naming_packages():
+        with report_missing_packages():
             for model in missing_models(recipe.diffusion):
                 _log.warning("missing: %s would be downloaded from Hugging Face", model)
     else:
         opened = partial(open_source, recipe, resolve_device("auto"))
-        found = look_for("source of pairs", opened, *needed_paths(recipe), coming=coming)
+        found = open_if_present("source of pairs", opened, *input_paths(recipe), pending=coming)
         if found is not None:
             found.pairs(0, 1)
-    with naming_packages():
-        name_missing(weights_of(recipe))
+    with report_missing_packages():
+        report_missing_weights(weights_of(recipe))
     _log.info("%d candidates of %s, segmenter %s", recipe.candidates, recipe.pairs, recipe.segmenter)
 
 
 def open_calibration(
-    recipe: Recipe, path: Path, source: PairSource, segmenter: Segmenter, candidates: int
+    recipe: Recipe, path: Path, source: PairProvider, segmenter: PairSegmenter, candidates: int
 ) -> Calibration:
     """The calibration that `path` holds, or a new one on the first pairs, written there."""
     if path.exists():

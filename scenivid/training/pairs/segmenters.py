@@ -17,10 +17,10 @@ from scenivid.errors import CheckpointError, ConfigError, DependencyError
 from scenivid.imaging.tensors import resize_area
 from scenivid.perception.dino import DinoEncoder, load_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
-from scenivid.training.run.missing import Needed
+from scenivid.training.run.prerequisites import RequiredWeights
 from scenivid.training.run.random_state import generator
 from scenivid.weights.catalogue import DEEPLAB, DINO, MASK2FORMER
-from scenivid.weights.published import fetch_published, load_published
+from scenivid.weights.download import fetch_published, load_published
 from scenivid.weights.torch_file import check_safe, read_state
 
 SegmenterName = Literal["clusters", "dino", "mask2former", "deeplab"]
@@ -30,7 +30,7 @@ _IMAGENET_MEAN = (0.485, 0.456, 0.406)
 _IMAGENET_STD = (0.229, 0.224, 0.225)
 
 
-class Segmenter(Protocol):
+class PairSegmenter(Protocol):
     """Gives every place of an image a label that means the same in its partner."""
 
     name: str
@@ -80,7 +80,7 @@ class ClusterSegmenter:
         height, width = maps[0].shape[-2:]
         deep = [F.interpolate(m, size=(height, width), mode="bilinear", align_corners=False) for m in maps]
         colour = resize_area(resized, size=(height, width))
-        groups = [_standardised(m) / m.shape[1] ** 0.5 for m in [*deep, colour]]
+        groups = [_standardise(m) / m.shape[1] ** 0.5 for m in [*deep, colour]]
         y, x = torch.meshgrid(
             torch.linspace(-1.7, 1.7, height), torch.linspace(-1.7, 1.7, width), indexing="ij"
         )  # standard deviation 1
@@ -133,7 +133,7 @@ class DeepLabSegmenter:
 
 def open_segmenter(
     name: SegmenterName, device: torch.device | str = "cpu", weights: Path | None = None
-) -> Segmenter:
+) -> PairSegmenter:
     """Load a segmenter by name.
 
     Args:
@@ -155,14 +155,14 @@ def open_segmenter(
     raise ConfigError(f"unknown segmenter {name!r}; choose clusters, dino, mask2former or deeplab")
 
 
-def weights_of(name: SegmenterName | Literal["none"], own: Path | None = None) -> list[Needed]:
+def weights_of(name: SegmenterName | Literal["none"], own: Path | None = None) -> list[RequiredWeights]:
     """Weights of others that a segmenter needs.
 
     Raises:
         DependencyError: the package that runs them is missing.
     """
     if name == "mask2former":
-        _transformers()
+        _import_transformers()
     published = {"dino": DINO, "mask2former": MASK2FORMER, "deeplab": DEEPLAB}.get(name)
     return [] if published is None else [(published, own)]
 
@@ -188,12 +188,12 @@ def k_means(points: Tensor, clusters: int, rounds: int = 12, seed: int = 0) -> T
     return labels
 
 
-def _standardised(maps: Tensor) -> Tensor:
+def _standardise(maps: Tensor) -> Tensor:
     mean = maps.mean(dim=(2, 3), keepdim=True)
     return (maps - mean) / (maps.std(dim=(2, 3), keepdim=True) + 1e-4)
 
 
-def _transformers() -> Any:
+def _import_transformers() -> Any:
     try:
         import transformers
     except ImportError as exc:
@@ -202,7 +202,7 @@ def _transformers() -> Any:
 
 
 def _load_mask2former(device: torch.device | str, weights: Path | None) -> Mask2FormerSegmenter:
-    library = _transformers()
+    library = _import_transformers()
     try:
         place = str(weights or fetch_published(MASK2FORMER))
     except CheckpointError as exc:

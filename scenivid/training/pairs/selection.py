@@ -13,9 +13,9 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.training.pairs.segmenters import Segmenter
+from scenivid.training.pairs.segmenters import PairSegmenter
 
-_SMALLEST_SHARE = 0.02
+_MIN_AREA = 0.02
 """Share of an image from which a label counts: smaller areas are mostly noise of the segmentation."""
 
 
@@ -40,7 +40,7 @@ class SelectionSettings:
 
 
 @dataclass(frozen=True)
-class Score:
+class PairScore:
     """How well the two images of a pair agree."""
 
     agreement: float
@@ -67,7 +67,7 @@ class Calibration:
     """Share of the pairs exactly at the threshold that passes, see `best_share`."""
 
 
-def score_labels(first: Tensor, second: Tensor) -> Score:
+def score_labels(first: Tensor, second: Tensor) -> PairScore:
     """Agreement of two label maps.
 
     Mean IoU over the labels that cover at least 2 % of either image: one that is large in one image and
@@ -81,20 +81,20 @@ def score_labels(first: Tensor, second: Tensor) -> Score:
     b = torch.bincount(second.flatten(), minlength=count).double()
     both = torch.bincount(first[first == second].flatten(), minlength=count).double()
     area = float(first.numel())
-    seen = torch.maximum(a, b) >= _SMALLEST_SHARE * area
+    seen = torch.maximum(a, b) >= _MIN_AREA * area
     iou = both[seen] / (a + b - both)[seen]
-    shared = torch.minimum(a, b) >= _SMALLEST_SHARE * area
-    return Score(float(iou.mean()), int(shared.sum()))
+    shared = torch.minimum(a, b) >= _MIN_AREA * area
+    return PairScore(float(iou.mean()), int(shared.sum()))
 
 
-def score_pairs(segmenter: Segmenter, real: Tensor, anime: Tensor) -> list[Score]:
+def score_pairs(segmenter: PairSegmenter, real: Tensor, anime: Tensor) -> list[PairScore]:
     """Score each pair of [N, 3, H, W] float in [0, 1]."""
     first, second = segmenter.label_pairs(real, anime)
     return [score_labels(a.cpu(), b.cpu()) for a, b in zip(first, second, strict=True)]
 
 
 def calibrate(
-    segmenter: Segmenter, real: Tensor, anime: Tensor, settings: SelectionSettings, chunk: int = 16
+    segmenter: PairSegmenter, real: Tensor, anime: Tensor, settings: SelectionSettings, chunk: int = 16
 ) -> Calibration:
     """Set the threshold from matched pairs and from the same images with partners shifted by half the set.
 
@@ -124,7 +124,7 @@ def calibration_of(matched: Tensor, mismatched: Tensor, settings: SelectionSetti
     """The threshold from agreements [N] of matched and [M] of mismatched pairs."""
     threshold, tied_kept = float(mismatched.quantile(1 - settings.false_accept)), 1.0
     if settings.best_share < 1:
-        lowest, lot = _best(matched, settings.best_share)
+        lowest, lot = _top_fraction_cutoff(matched, settings.best_share)
         if lowest >= threshold:
             threshold, tied_kept = lowest, lot
     above = (matched[:, None] > mismatched[None]).double().mean()
@@ -134,14 +134,14 @@ def calibration_of(matched: Tensor, mismatched: Tensor, settings: SelectionSetti
         matched_mean=float(matched.mean()),
         mismatched_mean=float(mismatched.mean()),
         separation=float(above + equal / 2),
-        matched_kept=_kept(matched, threshold, tied_kept),
-        mismatched_kept=_kept(mismatched, threshold, tied_kept),
+        matched_kept=_kept_fraction(matched, threshold, tied_kept),
+        mismatched_kept=_kept_fraction(mismatched, threshold, tied_kept),
         pairs=len(matched),
         tied_kept=tied_kept,
     )
 
 
-def _best(agreements: Tensor, share: float) -> tuple[float, float]:
+def _top_fraction_cutoff(agreements: Tensor, share: float) -> tuple[float, float]:
     """The lowest agreement among the best `share`, and the share of the pairs with it that belong there."""
     values, counts = torch.unique(agreements, return_counts=True)
     reach = counts.flip(0).cumsum(0).flip(0) / len(agreements)
@@ -150,12 +150,12 @@ def _best(agreements: Tensor, share: float) -> tuple[float, float]:
     return float(values[last]), (share - above) / (float(reach[last]) - above)
 
 
-def _kept(agreements: Tensor, threshold: float, tied_kept: float) -> float:
+def _kept_fraction(agreements: Tensor, threshold: float, tied_kept: float) -> float:
     above, tied = agreements > threshold, agreements == threshold
     return float(above.double().mean() + tied_kept * tied.double().mean())
 
 
-def passes(score: Score, calibration: Calibration, settings: SelectionSettings, lot: float = 0.0) -> bool:
+def passes(score: PairScore, calibration: Calibration, settings: SelectionSettings, lot: float = 0.0) -> bool:
     """Whether a pair is kept; the random number `lot` in [0, 1) decides for those exactly at the
     threshold."""
     reaches = score.agreement > calibration.threshold or (

@@ -12,20 +12,20 @@ from torch import Tensor
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.pixels import to_float
-from scenivid.styles.stylizer import composed
+from scenivid.styles.stylizer import stylize_images
 from scenivid.styles.zoo import load_style
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs
 from scenivid.training.data.images import scan
-from scenivid.training.data.samples import ImageSet, PairSet, find_pairs
-from scenivid.training.painter.looks import look_named
 from scenivid.training.painter.painter import paint_composed
+from scenivid.training.painter.styles import painter_style
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.network import Generator, load_generator, mean_style, swap_layers, truncate
 
 SourceName = Literal["stylegan", "painter", "redraw", "diffusers", "folder"]
 
 
-class PairSource(Protocol):
+class PairProvider(Protocol):
     """An endless row of pairs; pair i is a function of i alone, so that a run can be resumed."""
 
     name: str
@@ -84,7 +84,7 @@ class StyleGanPairs:
         return z, noise, noise if self.share_noise else self.source.make_noise(1, rng)
 
 
-class PainterPairs:
+class StylizedPairs:
     """Crops of photographs and what a painter makes of them: the procedural one, or a style."""
 
     def __init__(
@@ -146,15 +146,15 @@ def open_painter_pairs(
     augment: Augment,
     seed: int,
     device: torch.device,
-) -> PainterPairs:
+) -> StylizedPairs:
     """Raises ConfigError for a look that the painter doesn't know, or no such style."""
     images = ImageSet(scan(photos), augment, seed)
     paint = (
-        partial(paint_composed, look=look_named(style))
+        partial(paint_composed, look=painter_style(style))
         if name == "painter"
-        else partial(composed, load_style(style, device))
+        else partial(stylize_images, load_style(style, device))
     )
-    return PainterPairs(name, images, paint, device)
+    return StylizedPairs(name, images, paint, device)
 
 
 def _crops(photos: ImageSet, first: int, count: int) -> Tensor:

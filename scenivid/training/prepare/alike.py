@@ -8,15 +8,15 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.training.prepare.picture import Image, luma, resized
+from scenivid.training.prepare.crops import Image, luma, resize_area
 
-_COLOUR = 14.0
+_MAX_COLOUR_DIFFERENCE = 14.0
 """Mean difference of the 16 colours of two pictures, in levels of 255, up to which they are
 near-duplicates."""
 
 
 @dataclass(frozen=True)
-class Print:
+class PerceptualHash:
     """Fingerprint of a picture."""
 
     layout: int
@@ -29,21 +29,21 @@ class Print:
         return f"{self.layout:016x}{self.colours.hex()}"
 
     @classmethod
-    def of_text(cls, text: str) -> Print:
+    def parse(cls, text: str) -> PerceptualHash:
         """The inverse of `text`."""
         return cls(int(text[:16], 16), bytes.fromhex(text[16:]))
 
 
-def print_of(image: Image) -> Print:
+def perceptual_hash(image: Image) -> PerceptualHash:
     """The fingerprint of a picture, RGB [H, W, 3]."""
     small = cv2.resize(luma(image), (32, 32), interpolation=cv2.INTER_AREA).astype(np.float32)
     low = cv2.dct(small)[:8, :8].ravel()
     bits = low > np.median(low[1:])
     layout = int.from_bytes(np.packbits(bits).tobytes(), "big")
-    return Print(layout, resized(image, (4, 4)).tobytes())
+    return PerceptualHash(layout, resize_area(image, (4, 4)).tobytes())
 
 
-class Seen:
+class DuplicateIndex:
     """The prints of everything kept so far, each under a name."""
 
     def __init__(self) -> None:
@@ -51,7 +51,7 @@ class Seen:
         self._layouts = np.empty(256, np.uint64)
         self._colours = np.empty((256, 48), np.uint8)
 
-    def add(self, found: Print, name: str) -> None:
+    def add(self, found: PerceptualHash, name: str) -> None:
         """Remember a picture."""
         count = len(self._names)
         if count == len(self._layouts):
@@ -61,7 +61,7 @@ class Seen:
         self._colours[count] = np.frombuffer(found.colours, np.uint8)
         self._names.append(name)
 
-    def like(self, found: Print, bits: int) -> str | None:
+    def find_duplicate(self, found: PerceptualHash, bits: int) -> str | None:
         """The name of the nearest picture whose layout differs in at most `bits` of 64, or None."""
         count = len(self._names)
         apart = _popcount(self._layouts[:count] ^ np.uint64(found.layout))
@@ -70,7 +70,7 @@ class Seen:
             return None
         own = np.frombuffer(found.colours, np.uint8).astype(np.int16)
         colour = np.abs(self._colours[near].astype(np.int16) - own).mean(axis=1)
-        near = near[colour <= _COLOUR]
+        near = near[colour <= _MAX_COLOUR_DIFFERENCE]
         return self._names[int(near[np.argmin(apart[near])])] if len(near) else None
 
 

@@ -7,42 +7,42 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.training.prepare.picture import Box, Image, luma
+from scenivid.training.prepare.crops import CropBox, Image, luma
 
 _BLACK = 24
 """Level, of 255, up to which a pixel counts as black: codecs don't keep it at 0."""
-_STRAY = 0.02
+_MAX_LIT_IN_BAR = 0.02
 """Share of a bar's pixels that may be brighter than that."""
-_LIT = 0.15
+_MIN_LIT_IN_IMAGE = 0.15
 """Share of brighter pixels from which a line belongs to the picture."""
-_THIN, _THICK = 0.012, 0.3
+_MIN_BAR, _MAX_BAR = 0.012, 0.3
 """Least and largest bar, as shares of the side."""
 
-Shares = NDArray[np.float64]
+Fractions = NDArray[np.float64]
 
 
 @dataclass(frozen=True, eq=False)
-class Darkness:
+class LineProfile:
     """Which lines of a shot were black throughout."""
 
-    rows: Shares
+    rows: Fractions
     """The largest share of pixels of each row, over the frames so far, that weren't black; [h]."""
-    columns: Shares
+    columns: Fractions
     """The same for each column, [w]."""
 
-    def with_frame(self, grey: Image) -> Darkness:
+    def with_frame(self, grey: Image) -> LineProfile:
         """This, after one more frame of the same size."""
-        one = darkness(grey)
-        return Darkness(np.maximum(self.rows, one.rows), np.maximum(self.columns, one.columns))
+        one = line_profile(grey)
+        return LineProfile(np.maximum(self.rows, one.rows), np.maximum(self.columns, one.columns))
 
 
-def darkness(grey: Image) -> Darkness:
+def line_profile(grey: Image) -> LineProfile:
     """The darkness of one frame, [h, w]."""
     lit = grey > _BLACK
-    return Darkness(lit.mean(axis=1), lit.mean(axis=0))
+    return LineProfile(lit.mean(axis=1), lit.mean(axis=0))
 
 
-def inside(image: Image, dark: Darkness, before: Box | None = None) -> Box:
+def find_content_box(image: Image, dark: LineProfile, before: CropBox | None = None) -> CropBox:
     """The part of a frame between its bars; all of it where there are none.
 
     Bars come in pairs of one width, and end sharply; those of the shot before are believed as long as they
@@ -54,16 +54,16 @@ def inside(image: Image, dark: Darkness, before: Box | None = None) -> Box:
         before: what this function gave for the shot before, of the same film.
     """
     height, width = image.shape[:2]
-    rows, columns = _pair(dark.rows), _pair(dark.columns)
-    if before is not None and _still(before, image, dark, rows, columns):
+    rows, columns = _bar_width(dark.rows), _bar_width(dark.columns)
+    if before is not None and _previous_box_fits(before, image, dark, rows, columns):
         return before
     grey = luma(image)
-    top, bottom = _ends(grey, rows / len(dark.rows), 1)
-    left, right = _ends(grey, columns / len(dark.columns), 0)
-    return Box(left, top, width - left - right, height - top - bottom)
+    top, bottom = _refine_bars(grey, rows / len(dark.rows), 1)
+    left, right = _refine_bars(grey, columns / len(dark.columns), 0)
+    return CropBox(left, top, width - left - right, height - top - bottom)
 
 
-def _still(before: Box, image: Image, dark: Darkness, rows: int, columns: int) -> bool:
+def _previous_box_fits(before: CropBox, image: Image, dark: LineProfile, rows: int, columns: int) -> bool:
     """Whether earlier bars fit this shot as well, and no wider ones are seen."""
     height, width = image.shape[:2]
     right, bottom = width - before.left - before.width, height - before.top - before.height
@@ -75,24 +75,24 @@ def _still(before: Box, image: Image, dark: Darkness, rows: int, columns: int) -
     if rows > top + 1 or columns > left + 1:
         return False
     edges = (dark.rows[:top], dark.rows[high - foot :], dark.columns[:left], dark.columns[wide - end :])
-    return all(bool((edge <= _STRAY).all()) for edge in edges)
+    return all(bool((edge <= _MAX_LIT_IN_BAR).all()) for edge in edges)
 
 
-def _pair(shares: Shares) -> int:
+def _bar_width(shares: Fractions) -> int:
     """Width of the two bars at the ends, in lines of the reduced frame; 0 for none."""
     count = len(shares)
-    lit = np.flatnonzero(shares > _STRAY)
+    lit = np.flatnonzero(shares > _MAX_LIT_IN_BAR)
     if not len(lit):
         return 0
     first, last = int(lit[0]), count - 1 - int(lit[-1])
     narrow, broad = min(first, last), max(first, last)
-    if broad - narrow > max(2, 0.12 * broad) or not _THIN * count <= narrow or broad > _THICK * count:
+    if broad - narrow > max(2, 0.12 * broad) or not _MIN_BAR * count <= narrow or broad > _MAX_BAR * count:
         return 0
     sharp = min(shares[first : first + 4].max(), shares[count - last - 4 : count - last].max())
-    return narrow if sharp >= _LIT else 0
+    return narrow if sharp >= _MIN_LIT_IN_IMAGE else 0
 
 
-def _ends(grey: Image, share: float, axis: int) -> tuple[int, int]:
+def _refine_bars(grey: Image, share: float, axis: int) -> tuple[int, int]:
     """Width in full pixels of both bars, the smeared line beside them included."""
     if share == 0:
         return 0, 0
@@ -102,6 +102,6 @@ def _ends(grey: Image, share: float, axis: int) -> tuple[int, int]:
     reach = max(3, count // 100)
     found = []
     for line in (lit, lit[::-1]):
-        edge = next((i for i in range(max(0, near - reach), near + reach) if line[i] > _STRAY), near)
+        edge = next((i for i in range(max(0, near - reach), near + reach) if line[i] > _MAX_LIT_IN_BAR), near)
         found.append(min(edge + 2, count // 2 - 1))
     return found[0], found[1]

@@ -9,17 +9,17 @@ from typing import Any
 import cv2
 
 from scenivid.errors import CheckpointError
-from scenivid.training.prepare.picture import Image
+from scenivid.training.prepare.crops import Image
 from scenivid.weights.catalogue import YUNET
-from scenivid.weights.published import load_published
+from scenivid.weights.download import load_published
 
-Faces = Callable[[Image], float]
+FaceCoverage = Callable[[Image], float]
 """RGB [h, w, 3] to the share of its area that faces take, 0..1."""
-_SURE = 0.7
+_MIN_FACE_SCORE = 0.7
 """Score from which a detection counts as a face: lower finds more faces, and more that are none."""
 
 
-def open_faces(weights: Path | None = None) -> Faces:
+def load_face_detector(weights: Path | None = None) -> FaceCoverage:
     """YuNet (Wu et al. 2023), trained on photographs: of drawn faces it finds some.
 
     Args:
@@ -44,6 +44,6 @@ def open_faces(weights: Path | None = None) -> Faces:
 
 def _load(path: Path) -> cv2.FaceDetectorYN:
     try:
-        return cv2.FaceDetectorYN.create(str(path), "", (320, 320), _SURE)
+        return cv2.FaceDetectorYN.create(str(path), "", (320, 320), _MIN_FACE_SCORE)
     except cv2.error as exc:
         raise CheckpointError(f"{path} is not YuNet's ONNX file") from exc

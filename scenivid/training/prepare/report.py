@@ -11,18 +11,18 @@ from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import DependencyError, counted
-from scenivid.machine.atomic import whole
-from scenivid.training.prepare.judge import REASONS
-from scenivid.training.prepare.store import Row, Store
+from scenivid.errors import DependencyError, count_noun
+from scenivid.machine.atomic import atomic_write
+from scenivid.training.prepare.filtering import REASONS
+from scenivid.training.prepare.store import DatasetStore, ImageRecord
 
-DATA, PAGE = "report.json", "report.html"
-_SHOWN = 96
+JSON_REPORT, HTML_REPORT = "report.json", "report.html"
+_MAX_THUMBNAILS = 96
 """Thumbnails of the kept pictures, and for each reason of dropped ones; evenly chosen if there are more."""
 
 
 @dataclass(frozen=True)
-class Counts:
+class DatasetCounts:
     """The sums of a data set."""
 
     pictures: int
@@ -42,10 +42,10 @@ class Counts:
     def lines(self) -> list[str]:
         """The counts as lines of text."""
         said = [
-            f"{counted(self.films, 'video')} ({counted(self.frames, 'frame')}) and "
-            f"{counted(self.photographs, 'photograph')}: "
+            f"{count_noun(self.films, 'video')} ({count_noun(self.frames, 'frame')}) and "
+            f"{count_noun(self.photographs, 'photograph')}: "
             f"{self.kept + sum(self.dropped.values())} shots and photographs, {self.kept} kept, "
-            f"{counted(self.pictures, 'image')}"
+            f"{count_noun(self.pictures, 'image')}"
         ]
         width = max((len(reason) for reason in self.dropped), default=0)
         said += [
@@ -55,11 +55,11 @@ class Counts:
         return said
 
 
-def count(store: Store, finished: bool) -> Counts:
+def count(store: DatasetStore, finished: bool) -> DatasetCounts:
     """Count everything in the journal."""
     dropped = Counter(row.reason for row in store.rows if row.reason is not None)
     ends = store.ends.values()
-    return Counts(
+    return DatasetCounts(
         sum(len(row.images) for row in store.rows),
         sum(row.reason is None for row in store.rows),
         dict(dropped.most_common()),
@@ -70,7 +70,7 @@ def count(store: Store, finished: bool) -> Counts:
     )
 
 
-def write_report(store: Store, finished: bool, settings: dict[str, Any]) -> Counts:
+def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) -> DatasetCounts:
     """Write report.json and report.html into the folder.
 
     Args:
@@ -81,17 +81,19 @@ def write_report(store: Store, finished: bool, settings: dict[str, Any]) -> Coun
         OutputError: the folder can't be written.
     """
     counts = count(store, finished)
-    films = [_film(store, end.source, end.frames, end.notes) for end in store.ends.values() if end.film]
+    films = [
+        _video_summary(store, end.source, end.frames, end.notes) for end in store.ends.values() if end.film
+    ]
     data = {**asdict(counts), "sources": films, "settings": settings}
-    with whole(store.out / DATA) as part:
+    with atomic_write(store.out / JSON_REPORT) as part:
         part.write_text(json.dumps(data, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
     page = _render(store, counts, films, settings)
-    with whole(store.out / PAGE) as part:
+    with atomic_write(store.out / HTML_REPORT) as part:
         part.write_text(page, encoding="utf-8")
     return counts
 
 
-def _film(store: Store, name: str, frames: int, notes: Sequence[str]) -> dict[str, Any]:
+def _video_summary(store: DatasetStore, name: str, frames: int, notes: Sequence[str]) -> dict[str, Any]:
     rows = store.rows_of(name)
     return {
         "name": name,
@@ -104,7 +106,9 @@ def _film(store: Store, name: str, frames: int, notes: Sequence[str]) -> dict[st
     }
 
 
-def _render(store: Store, counts: Counts, films: list[dict[str, Any]], settings: dict[str, Any]) -> str:
+def _render(
+    store: DatasetStore, counts: DatasetCounts, films: list[dict[str, Any]], settings: dict[str, Any]
+) -> str:
     try:
         import jinja2
     except ImportError as exc:
@@ -129,14 +133,14 @@ def _render(store: Store, counts: Counts, films: list[dict[str, Any]], settings:
                 "about": about,
                 "number": len(rows),
                 "share": len(rows) / most,
-                "shown": [_shown(store.out, row) for row in _evenly(rows)],
+                "shown": [_thumbnail_item(store.out, row) for row in _sample_evenly(rows)],
             }
             for reason, about, rows in groups
         ],
     )
 
 
-def _shown(out: Path, row: Row) -> dict[str, str]:
+def _thumbnail_item(out: Path, row: ImageRecord) -> dict[str, str]:
     where = row.source if row.frame is None else f"{row.source}, {row.seconds:.2f} s (frame {row.frame})"
     path = out / ".thumbs" / row.thumb
     picture = ""
@@ -145,6 +149,6 @@ def _shown(out: Path, row: Row) -> dict[str, str]:
     return {"where": where, "picture": picture, "detail": row.detail}
 
 
-def _evenly(rows: Sequence[Row]) -> list[Row]:
-    number = min(len(rows), _SHOWN)
+def _sample_evenly(rows: Sequence[ImageRecord]) -> list[ImageRecord]:
+    number = min(len(rows), _MAX_THUMBNAILS)
     return [rows[i * len(rows) // number] for i in range(number)]

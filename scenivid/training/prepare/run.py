@@ -19,15 +19,15 @@ from typing import Literal
 
 from scenivid.errors import Cancelled, ConfigError, DataError, InputError, OutputError
 from scenivid.machine import locks
-from scenivid.training.prepare.judge import Rules
-from scenivid.training.prepare.maker import Maker
-from scenivid.training.prepare.report import PAGE, write_report
-from scenivid.training.prepare.sources import Source, find_sources, read_list
-from scenivid.training.prepare.store import JOURNAL, Form, Store
-from scenivid.training.recipe import harmless
-from scenivid.training.run.loop import Progress, stop_requests
-from scenivid.training.run.missing import Needed, ask_for, name_missing
-from scenivid.training.run.record import differences, to_dict
+from scenivid.training.prepare.builder import DatasetBuilder
+from scenivid.training.prepare.filtering import Rules
+from scenivid.training.prepare.report import HTML_REPORT, write_report
+from scenivid.training.prepare.sources import DatasetSource, find_sources, read_frame_list
+from scenivid.training.prepare.store import JOURNAL, DatasetStore, ImageFormat
+from scenivid.training.recipe import changeable
+from scenivid.training.run.loop import Progress, capture_stop_signals
+from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, report_missing_weights
+from scenivid.training.run.saved_recipe import differences, to_dict
 from scenivid.video.open import probe
 from scenivid.weights.catalogue import YUNET
 
@@ -36,7 +36,7 @@ BEGUN = JOURNAL
 """File that marks a folder as holding a run."""
 UNIT = "frames"
 """Unit of its progress; a photograph counts as one frame."""
-_SETTINGS = ".recipe.json"
+_SETTINGS_FILE = ".recipe.json"
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class Recipe:
     """Settings of one data set."""
 
     program: Literal["data"] = "data"
-    inputs: tuple[Path, ...] = harmless(())
+    inputs: tuple[Path, ...] = changeable(())
     """Films, clips, photographs, and folders of them (also tar files of photographs)."""
     frames: Path | None = None
     """A list {"film": [frame numbers]}: exactly these frames are taken, and nothing but bars is judged."""
@@ -54,7 +54,7 @@ class Recipe:
     """Side of a square (the shorter side of a whole frame), in pixels; nothing is enlarged."""
     every_s: float = 0.0
     """A shot longer than this many seconds gives several frames; 0 = one a shot."""
-    format: Form = "png"
+    format: ImageFormat = "png"
     shard: int = 0
     """Pictures in a WebDataset shard (.tar); 0 = plain files."""
     rules: Rules = Rules()
@@ -87,36 +87,36 @@ def run(
         Cancelled: Ctrl-C or SIGTERM; the same command goes on.
     """
     if dry_run:
-        name_missing(weights_of(recipe))
-        _plan(recipe, out, Store(out, recipe.format, recipe.shard))
+        report_missing_weights(weights_of(recipe))
+        _plan(recipe, out, DatasetStore(out, recipe.format, recipe.shard))
         return out
-    ask_for(weights_of(recipe))
-    with _alone(out), stop_requests() as asked:
-        store = Store(out, recipe.format, recipe.shard)
+    fetch_weights(weights_of(recipe))
+    with _lock_folder(out), capture_stop_signals() as asked:
+        store = DatasetStore(out, recipe.format, recipe.shard)
         work = _plan(recipe, out, store)
-        _same_settings(recipe, out)
-        finished = _make(recipe, store, work, _Budget(asked, minutes), progress)
+        _check_settings(recipe, out)
+        finished = _process_sources(recipe, store, work, _Budget(asked, minutes), progress)
         store.pack(last=True)
         counts = write_report(store, finished, to_dict(recipe))
     for line in counts.lines():
         _log.info("%s", line)
     if asked:
-        raise Cancelled(f"stopped: run the same command to resume; see {out / PAGE}", 128 + asked[0])
+        raise Cancelled(f"stopped: run the same command to resume; see {out / HTML_REPORT}", 128 + asked[0])
     if finished and not counts.kept:
-        raise DataError(f"nothing was kept; {out / PAGE} shows why: loosen the rules (--set rules.…)")
+        raise DataError(f"nothing was kept; {out / HTML_REPORT} shows why: loosen the rules (--set rules.…)")
     return out
 
 
-def weights_of(recipe: Recipe) -> list[Needed]:
+def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     """Weights of others that the rules need."""
     return [(YUNET, recipe.faces_weights)] if recipe.rules.faces == "drop" else []
 
 
 @dataclass(frozen=True)
-class _Job:
+class _SourceTask:
     """One source, and what is wanted of it."""
 
-    source: Source
+    source: DatasetSource
     length: int
     """Frames, as its container announces them; 1 for a photograph."""
     numbers: tuple[int, ...] | None
@@ -135,15 +135,17 @@ class _Budget:
         return bool(self._asked) or late
 
 
-def _make(
+def _process_sources(
     recipe: Recipe,
-    store: Store,
-    work: Sequence[_Job],
+    store: DatasetStore,
+    work: Sequence[_SourceTask],
     budget: _Budget,
     progress: Callable[[Progress], None] | None,
 ) -> bool:
     """Take all sources; whether that was finished."""
-    maker = Maker(store, recipe.rules, recipe.crops, recipe.size, recipe.every_s, recipe.faces_weights)
+    maker = DatasetBuilder(
+        store, recipe.rules, recipe.crops, recipe.size, recipe.every_s, recipe.faces_weights
+    )
     total, before = sum(job.length for job in work), 0
 
     def tell(count: int) -> None:
@@ -160,14 +162,16 @@ def _make(
     return True
 
 
-def _plan(recipe: Recipe, out: Path, store: Store) -> list[_Job]:
+def _plan(recipe: Recipe, out: Path, store: DatasetStore) -> list[_SourceTask]:
     """What there is to do; told as well."""
     sources = find_sources(recipe.inputs, {end.key: end.source for end in store.ends.values()}, out)
-    wanted = read_list(recipe.frames) if recipe.frames is not None else None
+    wanted = read_frame_list(recipe.frames) if recipe.frames is not None else None
     if wanted is not None:
-        sources = _listed(sources, wanted)
+        sources = _select_listed(sources, wanted)
     jobs = [
-        _Job(source, _length(source), None if wanted is None else wanted[Path(source.entry.name).stem])
+        _SourceTask(
+            source, _frame_count(source), None if wanted is None else wanted[Path(source.entry.name).stem]
+        )
         for source in sources
     ]
     films = [job.length for job in jobs if job.source.film]
@@ -183,7 +187,9 @@ def _plan(recipe: Recipe, out: Path, store: Store) -> list[_Job]:
     return jobs
 
 
-def _listed(sources: Sequence[Source], wanted: dict[str, tuple[int, ...]]) -> list[Source]:
+def _select_listed(
+    sources: Sequence[DatasetSource], wanted: dict[str, tuple[int, ...]]
+) -> list[DatasetSource]:
     """The films of the list; what isn't there is named."""
     films = {Path(source.entry.name).stem: source for source in sources if source.film}
     missing = sorted(wanted.keys() - films.keys())
@@ -195,7 +201,7 @@ def _listed(sources: Sequence[Source], wanted: dict[str, tuple[int, ...]]) -> li
     return found
 
 
-def _length(source: Source) -> int:
+def _frame_count(source: DatasetSource) -> int:
     """Frames, as the container announces them; 1 for a photograph."""
     if not source.film:
         return 1
@@ -208,9 +214,9 @@ def _length(source: Source) -> int:
     return round((info.duration or Fraction(0)) * info.rate_hz) or 1
 
 
-def _same_settings(recipe: Recipe, out: Path) -> None:
+def _check_settings(recipe: Recipe, out: Path) -> None:
     """Refuse a folder that was made otherwise; more inputs are welcome."""
-    path = out / _SETTINGS
+    path = out / _SETTINGS_FILE
     if path.exists():
         changed = differences(recipe, json.loads(path.read_text(encoding="utf-8")))
         if changed:
@@ -223,7 +229,7 @@ def _same_settings(recipe: Recipe, out: Path) -> None:
 
 
 @contextmanager
-def _alone(out: Path) -> Iterator[None]:
+def _lock_folder(out: Path) -> Iterator[None]:
     """Nobody else writes the same folder."""
     with locks.hold(out / ".lock") as mine:
         if not mine:

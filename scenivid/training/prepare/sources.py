@@ -8,20 +8,20 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.training.data.images import Entry, entries
+from scenivid.training.data.images import ImageEntry, list_files
 from scenivid.video.formats import VIDEO_SUFFIXES
-from scenivid.video.reading.pictures.images import SUFFIXES
+from scenivid.video.reading.images.stills import SUFFIXES
 
 _PHOTO_SUFFIXES = frozenset((*SUFFIXES, ".jp2", ".avif"))
 
 
 @dataclass(frozen=True)
-class Source:
+class DatasetSource:
     """One film or one photograph."""
 
     name: str
     """Unique name, with which the names of its pictures begin; with forward slashes."""
-    entry: Entry
+    entry: ImageEntry
     """Where it lies; a photograph may lie in a tar file."""
     film: bool
 
@@ -44,7 +44,7 @@ class Source:
 
 def find_sources(
     inputs: Sequence[Path], known: Mapping[str, str] | None = None, apart: Path | None = None
-) -> list[Source]:
+) -> list[DatasetSource]:
     """Everything below `inputs` that its name says is a film or a photograph, in order.
 
     Args:
@@ -56,26 +56,26 @@ def find_sources(
         DataError: an input that isn't there, or nothing at all.
     """
     known = known or {}
-    taken, found = set(known.values()), list[Source]()
+    taken, found = set(known.values()), list[DatasetSource]()
     have = set[str]()
     for place in inputs:
-        for entry in _below(place, apart):
+        for entry in _media_entries(place, apart):
             suffix = Path(entry.name).suffix.lower()
             film = suffix not in _PHOTO_SUFFIXES
-            source = Source("", entry, film)
+            source = DatasetSource("", entry, film)
             if source.key in have:
                 continue
             have.add(source.key)
-            name = known.get(source.key) or _free(entry.name, taken)
+            name = known.get(source.key) or _unique_name(entry.name, taken)
             taken.add(name)
-            found.append(Source(name, entry, film))
+            found.append(DatasetSource(name, entry, film))
     if not found:
         places = ", ".join(map(str, inputs)) or "no inputs"
         raise DataError(f"no videos or photographs in {places}: give files, or folders of them")
     return found
 
 
-def read_list(path: Path) -> dict[str, tuple[int, ...]]:
+def read_frame_list(path: Path) -> dict[str, tuple[int, ...]]:
     """A list of frames, {"name of a film, without its suffix": [frame numbers from 0]}, in ascending order.
 
     This is the layout of Scenimefy's published list.
@@ -99,24 +99,24 @@ def read_list(path: Path) -> dict[str, tuple[int, ...]]:
     return {name: tuple(sorted(set(numbers))) for name, numbers in held.items()}
 
 
-def _below(place: Path, apart: Path | None) -> Iterator[Entry]:
+def _media_entries(place: Path, apart: Path | None) -> Iterator[ImageEntry]:
     if place.is_file():
         if place.suffix == ".tar":
-            yield from (entry for entry in entries(place.parent) if entry.path == place)
+            yield from (entry for entry in list_files(place.parent) if entry.path == place)
         else:
-            yield Entry(place, place.name)
+            yield ImageEntry(place, place.name)
         return
     if not place.is_dir():
         raise DataError(f"{place} doesn't exist: give videos, photographs or folders of them")
     out = apart.resolve() if apart is not None else None
-    for entry in entries(place):
+    for entry in list_files(place):
         if out is not None and out in entry.path.resolve().parents:
             continue
         if Path(entry.name).suffix.lower() in VIDEO_SUFFIXES | _PHOTO_SUFFIXES:
             yield entry
 
 
-def _free(name: str, taken: Iterable[str]) -> str:
+def _unique_name(name: str, taken: Iterable[str]) -> str:
     """The name without its suffix, or something like it that isn't taken."""
     path = Path(name)
     stem = path.stem.replace(".", "_")  # WebDataset's keys end at the first dot

@@ -5,13 +5,13 @@ from __future__ import annotations
 import numpy as np
 from PIL import Image as Pil
 
-from scenivid.training.prepare.picture import Box, Image
+from scenivid.training.prepare.crops import CropBox, Image
 
-_APART = 0.1
+_MIN_OFFSET = 0.1
 """Least distance of two squares, as a share of their side: closer ones would nearly be the same picture."""
 
 
-def squares(image: Image, box: Box, count: int, size: int, aspect: float = 1.0) -> list[Image]:
+def crop_squares(image: Image, box: CropBox, count: int, size: int, aspect: float = 1.0) -> list[Image]:
     """`count` squares: the ends and between them, as many as differ; or the whole, for `count` = 0.
 
     The paper's three squares of a frame are its left, its middle and its right.
@@ -36,7 +36,7 @@ def squares(image: Image, box: Box, count: int, size: int, aspect: float = 1.0) 
     else:
         shape = (max(1, round(side * scale)),) * 2
         free = max(width, height) - side
-        number = min(count, 1 + int(free / side / _APART))
+        number = min(count, 1 + int(free / side / _MIN_OFFSET))
         starts = [free / 2] if number == 1 else [free * i / (number - 1) for i in range(number)]
         wide = width >= height
         bounds = [(at, 0.0, at + side, side) if wide else (0.0, at, side, at + side) for at in starts]

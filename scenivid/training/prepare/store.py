@@ -21,24 +21,24 @@ from typing import Any, Literal
 import cv2
 
 from scenivid.errors import DataError
-from scenivid.machine.atomic import whole
-from scenivid.training.prepare.picture import Image, reduced, resized
+from scenivid.machine.atomic import atomic_write
+from scenivid.training.prepare.crops import Image, analysis_copy, resize_area
 
 JOURNAL = "frames.jsonl"
 VERSION = 1
 """Version of each line in the journal; one without it has version 1."""
-_THUMB = 200
+_THUMBNAIL_SIDE = 200
 """Longer side of the report's thumbnails, in pixels."""
-Form = Literal["png", "jpg", "webp"]
-_HOW = {"png": [], "jpg": [cv2.IMWRITE_JPEG_QUALITY, 95], "webp": [cv2.IMWRITE_WEBP_QUALITY, 95]}
+ImageFormat = Literal["png", "jpg", "webp"]
+_ENCODER_FLAGS = {"png": [], "jpg": [cv2.IMWRITE_JPEG_QUALITY, 95], "webp": [cv2.IMWRITE_WEBP_QUALITY, 95]}
 
 
 @dataclass(frozen=True)
-class Row:
+class ImageRecord:
     """The journal's entry for one shot or photograph."""
 
     source: str
-    """Name of the source (`sources.Source.name`)."""
+    """Name of the source (`sources.SourceFile.name`)."""
     frame: int | None
     """Number of the frame that was judged, from 0; None for a photograph."""
     seconds: float = 0.0
@@ -50,7 +50,7 @@ class Row:
     images: tuple[str, ...] = ()
     """Names of its pictures, without their suffix."""
     print: str = ""
-    """Fingerprint (`alike.Print`) of a picture that was kept."""
+    """Fingerprint (`alike.PerceptualHash`) of a picture that was kept."""
     box: tuple[int, ...] = ()
     """Left, top, width and height of what is inside the bars."""
     thumb: str = ""
@@ -59,7 +59,7 @@ class Row:
 
 
 @dataclass(frozen=True)
-class End:
+class SourceRecord:
     """The journal's entry for a finished source."""
 
     source: str
@@ -70,10 +70,10 @@ class End:
     notes: tuple[str, ...] = field(default=())
 
 
-class Store:
+class DatasetStore:
     """The folder of a data set, new or resumed."""
 
-    def __init__(self, out: Path, form: Form, shard: int) -> None:
+    def __init__(self, out: Path, form: ImageFormat, shard: int) -> None:
         """
         Args:
             form: of the pictures.
@@ -84,8 +84,8 @@ class Store:
         """
         self.out, self.form, self.shard = out, form, shard
         self._pictures = out / ("images" if not shard else ".unpacked")
-        self.rows: list[Row] = []
-        self.ends: dict[str, End] = {}
+        self.rows: list[ImageRecord] = []
+        self.ends: dict[str, SourceRecord] = {}
         self._path = out / JOURNAL
         self._whole: int | None = None
         """Bytes of the journal that can be read, where a kill has left half a line."""
@@ -93,30 +93,30 @@ class Store:
         if self._path.exists():
             self._read()
 
-    def add(self, row: Row, pictures: Sequence[Image], thumb: Image) -> Row:
+    def add(self, row: ImageRecord, pictures: Sequence[Image], thumb: Image) -> ImageRecord:
         """Write the pictures of a row under its names, then the row; returns it with its thumbnail."""
         for name, picture in zip(row.images, pictures, strict=True):
-            with whole(self._pictures / f"{name}.{self.form}") as part:
-                part.write_bytes(_encoded(picture, self.form))
+            with atomic_write(self._pictures / f"{name}.{self.form}") as part:
+                part.write_bytes(_encode(picture, self.form))
         small = f"{len(self.rows):06d}.jpg"
         place = self.out / ".thumbs" / small
         place.parent.mkdir(parents=True, exist_ok=True)
-        place.write_bytes(_encoded(_thumbnail(thumb), "jpg", 80))
-        row = Row(**{**vars(row), "thumb": small})
+        place.write_bytes(_encode(_thumbnail(thumb), "jpg", 80))
+        row = ImageRecord(**{**vars(row), "thumb": small})
         self.miss(row)
         return row
 
-    def miss(self, row: Row) -> None:
+    def miss(self, row: ImageRecord) -> None:
         """A row of something that can't be seen."""
         self._write({"row": asdict(row)})
         self._keep(row)
 
-    def end(self, end: End) -> None:
+    def end(self, end: SourceRecord) -> None:
         """A source is finished."""
         self._write({"end": asdict(end)})
         self.ends[end.key] = end
 
-    def rows_of(self, source: str) -> list[Row]:
+    def rows_of(self, source: str) -> list[ImageRecord]:
         """The entries of a source so far."""
         return [row for row in self.rows if row.source == source]
 
@@ -134,8 +134,8 @@ class Store:
             path = self.out / "images" / f"{number:06d}.tar"
             files = [self._pictures / f"{name}.{self.form}" for name in part]
             if all(file.exists() for file in files):
-                with whole(path) as tar:
-                    _pack(tar, list(zip(part, files, strict=True)), facts)
+                with atomic_write(path) as tar:
+                    _write_shard(tar, list(zip(part, files, strict=True)), facts)
             elif not path.exists():
                 raise DataError(f"images of {path} are missing: delete {self.out} and start again")
             if full:  # one that isn't may grow in a later run: its pictures stay
@@ -143,7 +143,7 @@ class Store:
                     file.unlink(missing_ok=True)
                 self._packed = number + 1
 
-    def _keep(self, row: Row) -> None:
+    def _keep(self, row: ImageRecord) -> None:
         self.rows.append(row)
         self._count += len(row.images)
 
@@ -166,17 +166,17 @@ class Store:
                 if held.get("version", 1) > VERSION:
                     raise DataError(f"{self._path} was written by a newer scenivid: update scenivid")
                 if "end" in held:
-                    end = End(**_tuples(held["end"]))
+                    end = SourceRecord(**_lists_to_tuples(held["end"]))
                     self.ends[end.key] = end
                 else:
-                    self._keep(Row(**_tuples(held["row"])))
+                    self._keep(ImageRecord(**_lists_to_tuples(held["row"])))
             except (ValueError, TypeError, KeyError) as exc:
                 raise DataError(
                     f"{self._path} line {number} is damaged: choose another --out, or delete the folder"
                 ) from exc
 
 
-def _pack(path: Path, files: Sequence[tuple[str, Path]], facts: dict[str, Row]) -> None:
+def _write_shard(path: Path, files: Sequence[tuple[str, Path]], facts: dict[str, ImageRecord]) -> None:
     with tarfile.open(path, "w", format=tarfile.USTAR_FORMAT if _short(files) else tarfile.PAX_FORMAT) as tar:
         for name, file in files:
             row = facts[name]
@@ -194,17 +194,17 @@ def _short(files: Sequence[tuple[str, Path]]) -> bool:
     return all(len(name.encode()) < 90 and name.isascii() for name, _ in files)
 
 
-def _encoded(image: Image, form: Form, quality: int | None = None) -> bytes:
-    how = [cv2.IMWRITE_JPEG_QUALITY, quality] if quality is not None else _HOW[form]
+def _encode(image: Image, form: ImageFormat, quality: int | None = None) -> bytes:
+    how = [cv2.IMWRITE_JPEG_QUALITY, quality] if quality is not None else _ENCODER_FLAGS[form]
     return bytes(cv2.imencode(f".{form}", cv2.cvtColor(image, cv2.COLOR_RGB2BGR), how)[1].tobytes())
 
 
 def _thumbnail(image: Image) -> Image:
-    small = reduced(image)
-    scale = min(1.0, _THUMB / max(small.shape[:2]))
+    small = analysis_copy(image)
+    scale = min(1.0, _THUMBNAIL_SIDE / max(small.shape[:2]))
     size = (max(1, round(small.shape[1] * scale)), max(1, round(small.shape[0] * scale)))
-    return resized(small, size)
+    return resize_area(small, size)
 
 
-def _tuples(held: dict[str, Any]) -> dict[str, Any]:
+def _lists_to_tuples(held: dict[str, Any]) -> dict[str, Any]:
     return {name: tuple(value) if isinstance(value, list) else value for name, value in held.items()}

@@ -9,11 +9,11 @@ from typing import Any
 import torch
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.atomic import whole
+from scenivid.machine.atomic import atomic_write
+from scenivid.training.run.distributed import World
 from scenivid.training.run.program import Program
 from scenivid.training.run.random_state import rng_state, seed_all, set_rng_state
-from scenivid.training.run.record import differences, to_dict
-from scenivid.training.run.world import World
+from scenivid.training.run.saved_recipe import differences, to_dict
 from scenivid.weights.torch_file import read_torch
 
 _log = logging.getLogger(__name__)
@@ -31,7 +31,7 @@ def save_checkpoint(program: Program, recipe: Any, step: int, path: Path) -> Non
         "state": {name: part.state_dict() for name, part in program.state().items()},
         "rng": rng_state(),
     }
-    with whole(path) as part:
+    with atomic_write(path) as part:
         torch.save(held, part)
 
 

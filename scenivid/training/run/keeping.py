@@ -1,7 +1,7 @@
 """Decides which checkpoints are kept: the newest, and for runs that can collapse also the last sound one.
 
 A collapse may take some logged intervals to show. So a checkpoint counts as sound once the run has been
-healthy for `_CALM` intervals after it; until then the one before it is kept.
+healthy for `_CONFIRM_INTERVALS` intervals after it; until then the one before it is kept.
 """
 
 from __future__ import annotations
@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-_CALM = 2
+_CONFIRM_INTERVALS = 2
 """Healthy logged intervals after which a checkpoint counts as sound. What a step logs was computed before it
 changed the weights, so one isn't enough."""
 
 
-class Keeper:
+class CheckpointRotation:
     """Checkpoints of one run in this process.
 
     Args:
@@ -30,12 +30,12 @@ class Keeper:
         )
         if self.before.exists() and not path.exists():  # killed between two renamings
             self.before.replace(path)
-        self._calm = _CALM  # what an earlier process has left has been gone on from
+        self._calm = _CONFIRM_INTERVALS  # what an earlier process has left has been gone on from
 
     @property
     def due(self) -> bool:
         """Whether the newest has proved sound, so that another may take its place."""
-        return not self.cautious or self._calm >= _CALM
+        return not self.cautious or self._calm >= _CONFIRM_INTERVALS
 
     def healthy(self) -> None:
         """Record that a logged interval was healthy."""

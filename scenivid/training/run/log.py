@@ -26,7 +26,7 @@ class RunLog:
 
     def __init__(self, out: Path, step: int, tensorboard: bool = True) -> None:
         self.path, self.sheets = out / "log.jsonl", out / "samples"
-        _cut(self.path, step)
+        _truncate_log(self.path, step)
         self._file = self.path.open("a", encoding="utf-8")
         self._board = _open_tensorboard(out / "tensorboard", step) if tensorboard else None
 
@@ -91,7 +91,7 @@ def save_png(image: Tensor, path: Path) -> None:
     path.write_bytes(cv2.imencode(".png", bgr)[1].tobytes())
 
 
-def _cut(path: Path, step: int) -> None:
+def _truncate_log(path: Path, step: int) -> None:
     if not path.exists():
         return
     kept = [line for line in read_log(path) if line["step"] <= step]

@@ -49,21 +49,21 @@ from torch import Tensor
 
 from scenivid.errors import Cancelled, DivergedError
 from scenivid.training.recipe import RunSettings
+from scenivid.training.run.acceleration import enable_cudnn_benchmark
 from scenivid.training.run.checkpoint import CHECKPOINT, resume, save_checkpoint
-from scenivid.training.run.keeping import Keeper
+from scenivid.training.run.distributed import World
+from scenivid.training.run.keeping import CheckpointRotation
 from scenivid.training.run.log import RunLog
 from scenivid.training.run.program import Program
 from scenivid.training.run.random_state import rng_state, seed_all, set_rng_state
-from scenivid.training.run.record import to_toml
-from scenivid.training.run.speed import tune
-from scenivid.training.run.watchdog import Sign, Watchdog
-from scenivid.training.run.world import World
+from scenivid.training.run.saved_recipe import to_toml
+from scenivid.training.run.watchdog import CollapseCriterion, Watchdog
 
 _log = logging.getLogger(__name__)
 
 
 @contextmanager
-def stop_requests() -> Iterator[list[int]]:
+def capture_stop_signals() -> Iterator[list[int]]:
     """Collects SIGINT and SIGTERM; after the first, a second acts as it did before."""
     asked: list[int] = []
     if threading.current_thread() is not threading.main_thread():
@@ -115,7 +115,7 @@ def train(
     minutes: float | None = None,
     progress: Callable[[Progress], None] | None = None,
     world: World | None = None,
-    signs: Sequence[Sign] = (),
+    signs: Sequence[CollapseCriterion] = (),
     export: Callable[[int], None] | None = None,
 ) -> Outcome:
     """Run `program` up to `run.steps`, or until `minutes` are over; resume what `out` holds.
@@ -137,15 +137,15 @@ def train(
     began = time.monotonic()
     seed_all(run.seed + 7919 * world.rank)
     out.mkdir(parents=True, exist_ok=True)
-    tune(world.device)
-    keeper = Keeper(out / CHECKPOINT, cautious=bool(signs) and world.rank == 0)
+    enable_cudnn_benchmark(world.device)
+    keeper = CheckpointRotation(out / CHECKPOINT, cautious=bool(signs) and world.rank == 0)
     first = resume(program, recipe, out, world)
     writes = world.rank == 0
     if writes:
         (out / "recipe.toml").write_text(to_toml(recipe), encoding="utf-8")
     means, sums, counts = {}, {}, Counter()  # type: dict[str, float], dict[str, Tensor | float], Counter[str]
     saved, watchdog, healthy = began, Watchdog(signs), True
-    with stop_requests() as asked, _run_log(out, first, run, writes) as log:
+    with capture_stop_signals() as asked, _run_log(out, first, run, writes) as log:
         for index in range(first, run.steps):
             for name, value in program.step(index).items():
                 value = value.detach().float() if isinstance(value, Tensor) else value

@@ -22,66 +22,66 @@ from torch.utils._pytree import tree_leaves
 
 _DEVICE = torch.ops.prim.device.default
 _VALUE = torch.ops.aten._local_scalar_dense.default
-_MANY = 16
+_ONEDNN_MIN_BATCH = 16
 """Batch size from which torch leaves 1×1 convolutions to oneDNN even in one thread."""
 
 
-def _forward(args: tuple[Any, ...], output: Tensor) -> int:
+def _forward_peak(args: tuple[Any, ...], output: Tensor) -> int:
     image, weights, _, stride, _, _, transposed = args[:7]
-    if _by_torch_itself(image, weights, stride):
+    if _bypasses_onednn(image, weights, stride):
         return _bytes(output)
-    if _lie_last(image, weights):
-        copies = _unless_last(image) + _unless_last(weights) + _bytes(weights)
+    if _any_channels_last(image, weights):
+        copies = _channels_last_copy_bytes(image) + _channels_last_copy_bytes(weights) + _bytes(weights)
         return _bytes(output) + max(copies, _bytes(output) if transposed else 0)
-    back = _given_back(output, 3 if transposed else 2)
+    back = _reorder_bytes(output, 3 if transposed else 2)
     return max(_bytes(image) + _bytes(weights) + _bytes(output), back)
 
 
-def _backward(args: tuple[Any, ...], output: tuple[Tensor | None, ...]) -> int:
+def _backward_peak(args: tuple[Any, ...], output: tuple[Tensor | None, ...]) -> int:
     above, image, weights, _, stride = args[:5]
     to_image, to_weights = output[:2]
     given = _bytes(to_image) + _bytes(to_weights)
-    if _by_torch_itself(image, weights, stride):
+    if _bypasses_onednn(image, weights, stride):
         return given
     learnt = to_weights is not None
-    if _lie_last(image, weights):
-        copies = _unless_last(above) + _unless_last(weights) + _bytes(weights)
-        return given + copies + (_unless_last(image) + _bytes(to_weights) if learnt else 0)
-    first = max(_bytes(above) + _bytes(weights) + _bytes(to_image), _given_back(to_image))
-    sums = 2 * _bytes(to_weights) if _short(weights) else _bytes(to_weights)  # they are in float32
+    if _any_channels_last(image, weights):
+        copies = _channels_last_copy_bytes(above) + _channels_last_copy_bytes(weights) + _bytes(weights)
+        return given + copies + (_channels_last_copy_bytes(image) + _bytes(to_weights) if learnt else 0)
+    first = max(_bytes(above) + _bytes(weights) + _bytes(to_image), _reorder_bytes(to_image))
+    sums = 2 * _bytes(to_weights) if _is_16_bit(weights) else _bytes(to_weights)  # they are in float32
     second = given + _bytes(above) + _bytes(image) + sums if learnt else 0
     return max(first, second)
 
 
-WHILE_IT_RUNS: Mapping[object, Callable[[Any, Any], int]] = {
-    torch.ops.aten.convolution.default: _forward,
-    torch.ops.aten.convolution_backward.default: _backward,
+CONVOLUTION_PEAKS: Mapping[object, Callable[[Any, Any], int]] = {
+    torch.ops.aten.convolution.default: _forward_peak,
+    torch.ops.aten.convolution_backward.default: _backward_peak,
 }
 """Functions of (the operation's arguments, its output) to bytes at its peak, the output included."""
 
 
-def _given_back(result: Tensor | None, copies: int = 2) -> int:
+def _reorder_bytes(result: Tensor | None, copies: int = 2) -> int:
     """A result in oneDNN's order, and beside it in torch's: twice where torch casts numbers of 16 bits."""
-    return 0 if result is None else _bytes(result) * (3 if _short(result) else copies)
+    return 0 if result is None else _bytes(result) * (3 if _is_16_bit(result) else copies)
 
 
-def _by_torch_itself(image: Tensor, weights: Tensor, stride: list[int]) -> bool:
+def _bypasses_onednn(image: Tensor, weights: Tensor, stride: list[int]) -> bool:
     """Whether torch multiplies matrices in place: 1×1, few images, one thread, float32."""
-    alone = torch.get_num_threads() == 1 and len(image) < _MANY and not _short(image)
+    alone = torch.get_num_threads() == 1 and len(image) < _ONEDNN_MIN_BATCH and not _is_16_bit(image)
     return alone and weights.shape[2:].numel() == 1 and max(stride) == 1
 
 
-def _lie_last(image: Tensor, weights: Tensor) -> bool:
-    return not _unless_last(image) or not _unless_last(weights)
+def _any_channels_last(image: Tensor, weights: Tensor) -> bool:
+    return not _channels_last_copy_bytes(image) or not _channels_last_copy_bytes(weights)
 
 
-def _unless_last(tensor: Tensor) -> int:
+def _channels_last_copy_bytes(tensor: Tensor) -> int:
     """Bytes of a copy with channels last; a tensor that lies in both orders is taken for channels first."""
     last = tensor.ndim == 4 and tensor.is_contiguous(memory_format=torch.channels_last)
     return 0 if last and not tensor.is_contiguous() else _bytes(tensor)
 
 
-def _short(tensor: Tensor) -> bool:
+def _is_16_bit(tensor: Tensor) -> bool:
     return tensor.element_size() == 2
 
 
@@ -107,7 +107,7 @@ def peak_bytes(run: Callable[[], object], device: torch.device) -> int:
     return peak
 
 
-def leave_a_step(*optimizers: torch.optim.Optimizer) -> None:
+def allocate_optimizer_state(*optimizers: torch.optim.Optimizer) -> None:
     """Have what a first step leaves behind, gradients and moments, so that one step tells the peak."""
     for optimizer in optimizers:
         for group in optimizer.param_groups:
@@ -116,7 +116,7 @@ def leave_a_step(*optimizers: torch.optim.Optimizer) -> None:
         optimizer.step()
 
 
-def estimate(parts: Mapping[str, nn.Module], peak: int) -> str:
+def format_estimate(parts: Mapping[str, nn.Module], peak: int) -> str:
     """Parameter counts, and the memory that a step needs at its peak."""
     counts = {name: sum(p.numel() for p in part.parameters()) for name, part in parts.items()}
     lines = [f"{name}: {count:,} parameters" for name, count in counts.items()]
@@ -132,7 +132,7 @@ class _FakeMode(FakeTensorMode):  # type: ignore[no-untyped-call]
         return self
 
 
-class _Makes(Enum):
+class _ResultKind(Enum):
     """What an operation returns."""
 
     NOTHING = auto()
@@ -145,24 +145,24 @@ class _Makes(Enum):
 
 
 @functools.cache
-def _makes(function: Any) -> _Makes:
+def _result_kind(function: Any) -> _ResultKind:
     returned, tags = function._schema.returns, function.tags
     if torch.Tag.inplace_view in tags or function._schema.name == "aten::_unsafe_view":
-        return _Makes.OTHER
+        return _ResultKind.OTHER
     written = [value.name for value in function._schema.arguments if value.is_write]
     if len(returned) == 1 and written in (["self"], ["out"]):
-        return _Makes.NOTHING
+        return _ResultKind.NOTHING
     if function.is_view and [str(value.type) for value in returned] == ["Tensor"]:
-        return _Makes.VIEW
+        return _ResultKind.VIEW
     by_value = torch.Tag.data_dependent_output in tags or torch.Tag.dynamic_output_shape in tags
-    return _Makes.OTHER if by_value or any(value.alias_info for value in returned) else _Makes.NEW
+    return _ResultKind.OTHER if by_value or any(value.alias_info for value in returned) else _ResultKind.NEW
 
 
-def _sizes(value: Any) -> Any:
+def _shape_key(value: Any) -> Any:
     """All that the sizes of a result depend on."""
     if isinstance(value, Tensor):
         return value.shape, value.stride(), value.dtype
-    return tuple(map(_sizes, value)) if isinstance(value, list | tuple) else (type(value), value)
+    return tuple(map(_shape_key, value)) if isinstance(value, list | tuple) else (type(value), value)
 
 
 class _LiveBytes(TorchDispatchMode):
@@ -178,7 +178,7 @@ class _LiveBytes(TorchDispatchMode):
         self._fake = fake
         self._storages: dict[int, int] = {}
         self._results: dict[Any, list[Any]] = {}
-        self._inside = WHILE_IT_RUNS if by_onednn else {}
+        self._inside = CONVOLUTION_PEAKS if by_onednn else {}
 
     def __torch_dispatch__(
         self, function: Any, types: Any, args: Any = (), kwargs: dict[str, Any] | None = None
@@ -187,15 +187,17 @@ class _LiveBytes(TorchDispatchMode):
             return args[0].fake_device
         if function is _VALUE and args[0].constant is None:  # timm asks for rates of its depth, which are 0
             return 0.0
-        kwargs, makes = kwargs or {}, _makes(function)
+        kwargs, makes = kwargs or {}, _result_kind(function)
         given: Any = kwargs["out"] if "out" in kwargs else args[0] if args else None
-        if makes in (_Makes.NOTHING, _Makes.VIEW) and getattr(given, "constant", self) is None:
-            if makes is _Makes.NOTHING:
+        if makes in (_ResultKind.NOTHING, _ResultKind.VIEW) and getattr(given, "constant", self) is None:
+            if makes is _ResultKind.NOTHING:
                 return given
             with in_kernel_invocation_manager(self._fake):
                 seen = function(*args, **kwargs)
             return FakeTensor(self._fake, seen, given.fake_device)
-        output = self._known(function, args, kwargs) if makes is _Makes.NEW else function(*args, **kwargs)
+        output = (
+            self._known(function, args, kwargs) if makes is _ResultKind.NEW else function(*args, **kwargs)
+        )
         if function in self._inside:
             self.peak = max(self.peak, self._now + self._inside[function](args, output))
         for leaf in tree_leaves(output):
@@ -205,13 +207,13 @@ class _LiveBytes(TorchDispatchMode):
 
     def _known(self, function: Any, args: Any, kwargs: dict[str, Any]) -> Any:
         """Run an operation, or make tensors of the sizes that it gave before."""
-        key = function, _sizes(args), _sizes(tuple(kwargs.items()))
+        key = function, _shape_key(args), _shape_key(tuple(kwargs.items()))
         if key not in self._results:
             output = function(*args, **kwargs)
             leaves = output if isinstance(output, tuple) else [output]
             if all(leaf is None or getattr(leaf, "constant", self) is None for leaf in leaves):
                 self._results[key] = [
-                    leaf if leaf is None else (*_sizes(leaf), leaf.fake_device) for leaf in leaves
+                    leaf if leaf is None else (*_shape_key(leaf), leaf.fake_device) for leaf in leaves
                 ]
             return output
         made = [leaf if leaf is None else self._tensor(*leaf) for leaf in self._results[key]]

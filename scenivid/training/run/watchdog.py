@@ -15,7 +15,7 @@ from scenivid.errors import DivergedError
 
 
 @dataclass(frozen=True)
-class Sign:
+class CollapseCriterion:
     """One figure that a healthy run keeps on the good side of a limit."""
 
     name: str
@@ -38,7 +38,7 @@ class Watchdog:
     A sign counts once it has been good, or from step `grace` on: networks that begin at random look dead.
     """
 
-    signs: Sequence[Sign]
+    signs: Sequence[CollapseCriterion]
     grace: int = 1000
     """Steps after which a sign that was never good counts."""
     patience: int = 2
@@ -75,14 +75,14 @@ class Watchdog:
         return not bad
 
 
-def translator_signs(places: int) -> tuple[Sign, ...]:
+def translator_criteria(places: int) -> tuple[CollapseCriterion, ...]:
     """Signs for programs that translate images and log temporal, hdce and contrast.
 
     Args:
         places: patches that HDCE tells apart; features that are all alike give ln(places).
     """
     return (
-        Sign("temporal", 0.5, True, "the output jumps when the input moves a little"),
-        Sign("hdce", 0.95 * math.log(places), True, "patches of the output can't be told apart"),
-        Sign("contrast", 0.01, False, "the output is one flat colour"),
+        CollapseCriterion("temporal", 0.5, True, "the output jumps when the input moves a little"),
+        CollapseCriterion("hdce", 0.95 * math.log(places), True, "patches of the output can't be told apart"),
+        CollapseCriterion("contrast", 0.01, False, "the output is one flat colour"),
     )

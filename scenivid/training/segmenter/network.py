@@ -21,8 +21,8 @@ _INT8_FROM = 20_000
 """Pointwise encoder weights with this many values are stored as int8; that keeps the file below 4 MB."""
 
 
-class Network(nn.Module):
-    """The weights, and `segmenter_network.Operations` on torch tensors.
+class SegmenterNetwork(nn.Module):
+    """The weights, and `segmenter_network.SegmenterOperations` on torch tensors.
 
     Args:
         backbone: the encoder's initial weights.

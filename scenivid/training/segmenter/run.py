@@ -17,15 +17,15 @@ from scenivid.errors import ConfigError
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter_network import STRIDE
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.training.data.samples import Stream
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.training.data.datasets import BatchStream
+from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.run.acceleration import compile_if
+from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.program import Stateful, constant_then_linear
-from scenivid.training.run.speed import compiled
-from scenivid.training.run.world import World, open_world
-from scenivid.training.segmenter.network import Network, log_probabilities
-from scenivid.training.segmenter.samples import UNKNOWN, Augmentation, Samples, Source
+from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
+from scenivid.training.segmenter.samples import UNKNOWN, Augmentation, LabelledFolder, SegmentationSamples
 
 _log = logging.getLogger(__name__)
 _FROZEN = ("stem", "block0", "block1")
@@ -46,7 +46,7 @@ class Recipe:
     """The label numbers after the classes. A pixel with such a label may be any of the classes listed."""
     weights: tuple[float, ...] = ()
     """Weight of each class's pixels in the loss; none = equal."""
-    sources: tuple[Source, ...] = (Source(),)
+    sources: tuple[LabelledFolder, ...] = (LabelledFolder(),)
     augment: Augmentation = Augmentation()
     sizes: tuple[tuple[int, ...], ...] = ((224, 224),)
     """Heights and widths of the samples, multiples of 32, taken in turns."""
@@ -58,9 +58,9 @@ class Recipe:
     encoder_rate: float = 4e-3
     """Relative to the RMS of each layer's weights, which varies because batch normalisation is folded in."""
     warmup: int = 60
-    compile: bool = harmless(False)
+    compile: bool = changeable(False)
     """Whether to use torch.compile."""
-    workers: int = harmless(0)
+    workers: int = changeable(0)
 
     def __post_init__(self) -> None:
         named = [*self.augment.darken, *self.augment.recolour]
@@ -128,10 +128,12 @@ class SegmenterProgram:
         self.recipe, self.world = recipe, world
         labels = [*((name,) for name in recipe.classes), *recipe.unions]
         sizes = [(height, width) for height, width in recipe.sizes]
-        self.data = Samples(
+        self.data = SegmentationSamples(
             recipe.sources, recipe.augment, recipe.classes, len(labels), sizes, recipe.batch, recipe.run.seed
         )
-        self._stream = Stream({"sample": self.data}, recipe.batch, recipe.workers, world.rank, world.size)
+        self._stream = BatchStream(
+            {"sample": self.data}, recipe.batch, recipe.workers, world.rank, world.size
+        )
         allowed = torch.ones(UNKNOWN + 1, len(recipe.classes))
         for number, names in enumerate(labels):
             allowed[number] = torch.tensor([name in names for name in recipe.classes])
@@ -139,7 +141,7 @@ class SegmenterProgram:
         self._weights = torch.tensor(recipe.weights or [1.0] * len(recipe.classes), device=world.device)
 
         torch.manual_seed(recipe.run.seed)
-        self.net = Network(load_efficientnet(), len(recipe.classes), recipe.widths).to(world.device)
+        self.net = SegmenterNetwork(load_efficientnet(), len(recipe.classes), recipe.widths).to(world.device)
         decoder = [*self.net.decoder.parameters(), *self.net.norms.parameters()]
         groups = [{"params": decoder, "peak": recipe.learning_rate, "weight_decay": 0.02}]
         for name, layer in self.net.encoder.items():
@@ -152,7 +154,7 @@ class SegmenterProgram:
         self.optimizer = SOAP(
             groups, betas=(0.9, 0.99), weight_decay=0, precondition_frequency=40, max_precondition_dim=128
         )
-        compiled(self.net, recipe.compile)
+        compile_if(self.net, recipe.compile)
 
     def state(self) -> Mapping[str, Stateful]:
         """Weights and optimiser."""
@@ -179,7 +181,7 @@ class SegmenterProgram:
         self.world.average_gradients(trained)
         torch.nn.utils.clip_grad_norm_(trained, 2.0)
         self.optimizer.step()
-        return self.world.joint({"loss": loss.detach(), "iou": iou.detach()})
+        return self.world.mean_metrics({"loss": loss.detach(), "iou": iou.detach()})
 
     @torch.no_grad()
     def samples(self) -> Tensor | None:

@@ -23,7 +23,7 @@ UNKNOWN = 255
 
 
 @dataclass(frozen=True)
-class Source:
+class LabelledFolder:
     """A folder of labelled images, and how it is sampled. One folder may be listed several times."""
 
     folder: Path = Path("data/segmenter")
@@ -60,7 +60,7 @@ class Augmentation:
     """Classes that sometimes get another colour."""
 
 
-class Samples:
+class SegmentationSamples:
     """Sample i is a function of (seed, i): uint8 RGB [H, W, 3], and its label numbers at stride 2.
 
     Args:
@@ -74,7 +74,7 @@ class Samples:
 
     def __init__(
         self,
-        sources: Sequence[Source],
+        sources: Sequence[LabelledFolder],
         augmentation: Augmentation,
         classes: Sequence[str],
         labels: int,
@@ -105,7 +105,12 @@ class Samples:
         return _degrade(rng, rgb), halved
 
     def _crop(
-        self, rng: Generator, source: Source, size: Size, border: int = cv2.BORDER_REFLECT, spread: float = 0
+        self,
+        rng: Generator,
+        source: LabelledFolder,
+        size: Size,
+        border: int = cv2.BORDER_REFLECT,
+        spread: float = 0,
     ) -> tuple[Pixels, Pixels]:
         """A random view of a random image. `spread` moves it sideways by up to that much of its width."""
         files = self.files[source.folder]
@@ -136,9 +141,9 @@ class Samples:
         )
         return self._repaint(rng, rgb, label), label
 
-    def _composite(self, rng: Generator, source: Source, size: Size) -> tuple[Pixels, Pixels]:
+    def _composite(self, rng: Generator, source: LabelledFolder, size: Size) -> tuple[Pixels, Pixels]:
         assert self._augmentation.backdrops is not None
-        backdrops = Source(self._augmentation.backdrops, zoom=(0.25, 1.0))
+        backdrops = LabelledFolder(self._augmentation.backdrops, zoom=(0.25, 1.0))
         rgb, label = self._crop(rng, backdrops, size)
         if rng.random() < 0.3:  # shallow depth of field, or a plain wall
             rgb = cv.blur(rgb, (int(rng.choice((3, 5, 9, 61))),) * 2)

@@ -14,29 +14,29 @@ from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
 from torch import Tensor
 
-from scenivid.styles.pyramid.shape import MULTIPLE
+from scenivid.styles.pyramid.params import MULTIPLE
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
-from scenivid.training.style.heads import ROOM, oval
+from scenivid.training.style.heads import HEAD_SIDE, oval
 from scenivid.training.style.patterns import tiles
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.teachers import DETAIL, LINE, PHOTO, TARGET
 
-_KINDS = {"photo": 0.76, "head": 0.2, "clutter": 0.04}
+_KIND_WEIGHTS = {"photo": 0.76, "head": 0.2, "clutter": 0.04}
 """Share of the crops that each kind of pair supplies."""
-_WITH_HEADS = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
+_HEAD_PROBABILITY = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
 """Share of those into which heads are pasted: among skin and hair, faces are hardest to find."""
-_FACES = 18, 90
+_FACE_WIDTHS = 18, 90
 """Widths of the pasted faces, in pixels."""
-_JPEG, _NOISE, _BLOTS = (50, 97), 4.0, 5.0
+_JPEG, _NOISE, _BLOTCHES = (50, 97), 4.0, 5.0
 """Range of JPEG quality; largest standard deviations of noise and of chroma blotches, in 8-bit levels."""
-_SMALLER = 0.5, 0.8
+_SOURCE_SCALES = 0.5, 0.8
 """Range of the ratio of a small frame's size to the size that it is enlarged to for inference."""
 _TILES_EVERY, _TILES_MARGIN = 5, 64
 """One step in five is on tiles alone, in a crop that is larger by this many pixels: periodic textures alias
 against the network's coarsest stride, which a small crop hardly shows."""
 
 
-class Batches:
+class StyleBatches:
     """An `EndlessSet` whose items are whole batches, each a function of the seed and its index.
 
     An item has "photo", [N, H, W, 3], and "target", [N, H, W, 5], in [0, 1]. The last crop repeats the first,
@@ -45,8 +45,8 @@ class Batches:
 
     def __init__(self, pairs: Mapping[str, list[Pixels]], recipe: Recipe, processes: int = 1) -> None:
         self._pairs, self._recipe, self._processes = pairs, recipe, processes
-        self._kinds = [kind for kind in (["photo"] if recipe.distils else _KINDS) if kind in pairs]
-        shares = np.array([_KINDS[kind] for kind in self._kinds])
+        self._kinds = [kind for kind in (["photo"] if recipe.distils else _KIND_WEIGHTS) if kind in pairs]
+        shares = np.array([_KIND_WEIGHTS[kind] for kind in self._kinds])
         self._shares = shares / shares.sum()
 
     def __getitem__(self, index: int) -> dict[str, Any]:
@@ -61,13 +61,13 @@ class Batches:
         else:
             crops = [self._crop(random, side + max(down, right))]
             crops += [self._crop(random, side) for _ in range(self._recipe.batch - 1)]
-        photo, target = _stacked(random, [crop[:side, :side] for crop in (*crops, crops[0][down:, right:])])
+        photo, target = _stack(random, [crop[:side, :side] for crop in (*crops, crops[0][down:, right:])])
         return {"photo": photo, "target": target, "shift": torch.tensor([down, right]), "tiles": on_tiles}
 
     def fixed(self, count: int) -> tuple[Tensor, Tensor]:
         """Photographs and targets that are the same at every call."""
         random = np.random.default_rng((self._recipe.run.seed, 2))
-        return _stacked(random, [self._crop(random, self._recipe.crop) for _ in range(count)])
+        return _stack(random, [self._crop(random, self._recipe.crop) for _ in range(count)])
 
     def _any(self, random: np.random.Generator, kind: str) -> Pixels:
         return self._pairs[kind][int(random.integers(len(self._pairs[kind])))]
@@ -85,12 +85,12 @@ class Batches:
         # A teacher's grade doesn't commute with a change of colours, but the anchor follows any.
         if random.random() < 0.3 and (not distils or crop[..., DETAIL].min() > 0):
             _recolour(random, crop)
-        if random.random() < _WITH_HEADS[kind]:
-            width = float(np.exp(random.uniform(*np.log(_FACES))))
+        if random.random() < _HEAD_PROBABILITY[kind]:
+            width = float(np.exp(random.uniform(*np.log(_FACE_WIDTHS))))
             for _ in range(random.integers(1, 4) if width < side / 3 else 1):
                 _paste_head(random, crop, self._any(random, "head"), width, distils)
         elif random.random() < 0.15:
-            _paste_marks(random, crop)
+            _paste_text_or_wires(random, crop)
         if random.random() < 0.05:  # fades, to black and to white
             ground = np.array([random.choice((0, 0, 255))] * LINE + [0, 0], np.float32)
             crop += random.uniform(0.6, 1) * (ground - crop)
@@ -99,8 +99,8 @@ class Batches:
         return crop[:, :: random.choice((-1, 1))]
 
 
-def _stacked(random: np.random.Generator, crops: list[Array]) -> tuple[Tensor, Tensor]:
-    photos = np.stack([_degraded((crop[..., PHOTO] + 0.5).astype(np.uint8), random) for crop in crops])
+def _stack(random: np.random.Generator, crops: list[Array]) -> tuple[Tensor, Tensor]:
+    photos = np.stack([_degrade((crop[..., PHOTO] + 0.5).astype(np.uint8), random) for crop in crops])
     targets = np.stack([crop[..., TARGET.start :] for crop in crops])
     return torch.from_numpy(photos).div_(255).clamp_(0, 1), torch.from_numpy(targets).div_(255)
 
@@ -121,7 +121,7 @@ def _recolour(random: np.random.Generator, crop: Array) -> None:
 
 def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: float, anchored: bool) -> None:
     """Paste a head whose face has that width. The smaller it is, the closer its target is to the photo."""
-    side = round(ROOM * width)
+    side = round(HEAD_SIDE * width)
     parts = head[..., PHOTO], head[..., TARGET], cv2.dilate(head[..., LINE], np.ones((2, 2)))
     shrunk = (cv2.resize(part, (side, side), interpolation=cv2.INTER_AREA) for part in parts)
     small = np.dstack([*shrunk, oval(side, 0.3 + 8 / width, 0.5 + 9 / width)])
@@ -163,7 +163,7 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     crop[:] += cover.clip(0, 1)[..., None] * (np.dstack(placed).clip(0, 255) - crop)
 
 
-def _paste_marks(random: np.random.Generator, crop: Array) -> None:
+def _paste_text_or_wires(random: np.random.Generator, crop: Array) -> None:
     """Paste letters or wires, which have to be preserved."""
     side = 2 * len(crop)
     sheet = Image.new("L", (side, side))
@@ -185,13 +185,13 @@ def _paste_marks(random: np.random.Generator, crop: Array) -> None:
     crop[..., DETAIL] = 255 * near
 
 
-def _degraded(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
+def _degrade(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
     """Add the artefacts of codecs, lenses, sensors and enlargement."""
     size = photo.shape[1::-1]
     image = photo.astype(np.float32)
     if random.random() < 0.6:
         # Blocks of frames that were enlarged are larger; the image itself stays as sharp as its target.
-        times = random.uniform(*_SMALLER) if random.random() < 0.6 else 1.0
+        times = random.uniform(*_SOURCE_SCALES) if random.random() < 0.6 else 1.0
         small = cv2.resize(
             np.ascontiguousarray(photo), None, fx=times, fy=times, interpolation=cv2.INTER_AREA
         )
@@ -206,6 +206,6 @@ def _degraded(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]
     if random.random() < 0.6:
         across = random.integers(3, 14)  # pixels
         rows, columns = size[1] // across + 1, size[0] // across + 1
-        blots = random.normal(0, _BLOTS * random.random(), (rows, columns, 3)).astype(np.float32)
+        blots = random.normal(0, _BLOTCHES * random.random(), (rows, columns, 3)).astype(np.float32)
         image = image + cv2.resize(blots - blots.mean(2, keepdims=True), size, interpolation=cv2.INTER_CUBIC)
     return image

@@ -16,28 +16,28 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.imaging.ink import compose
-from scenivid.styles.colour_table import apply_to_tensor, table_tensor, tabulate
-from scenivid.styles.pyramid.network import Drawing, Pyramid
+from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
+from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
 from scenivid.styles.pyramid.palette import Palette
-from scenivid.styles.pyramid.shape import Look
+from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.training.style import examples
 from scenivid.training.style.filters import Array, Pixels, from_pixels
-from scenivid.training.style.grading import composed, fit_grade, transfer
+from scenivid.training.style.grading import compose_grades, fit_grade, transfer_grade
 from scenivid.training.style.losses import DETAIL_TARGET
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.teachers import PHOTO, TARGET
 
 _FITTED_PIXELS = 400_000
 """Pixels on which a LUT is fitted."""
-_MEASURED = 24
+_MAX_MEASURED_PHOTOS = 24
 """Photographs whose colours and texture are compared with the examples'."""
 
 
 @dataclass(frozen=True, eq=False)
-class Finish:
+class PostProcessing:
     """What follows the network, and what is known of the examples."""
 
-    grade: Look
+    grade: GradeFunction
     shading: float
     patches: float
     texture_change: Tensor | None = None
@@ -47,17 +47,17 @@ class Finish:
 class Distiller(nn.Module):
     """Brings outputs and targets, [N, 5, H, W], into the form in which the losses compare them."""
 
-    def __init__(self, start: Pyramid, finish: Finish, ink: float) -> None:
+    def __init__(self, start: Pyramid, finish: PostProcessing, ink: float) -> None:
         super().__init__()
-        self.anchor = Drawing(replace(start.params, shading=0.0, patches=0.0)).requires_grad_(False)
+        self.anchor = UngradedPyramid(replace(start.params, shading=0.0, patches=0.0)).requires_grad_(False)
         self.anchor.load_state_dict(start.state_dict())
         self.ink = ink
         self.table: Tensor
         self.texture_change: Tensor | None
-        self.register_buffer("table", table_tensor(tabulate(finish.grade)))
+        self.register_buffer("table", lut_to_tensor(bake_lut(finish.grade)))
         self.register_buffer("texture_change", finish.texture_change)
 
-    def finished(self, output: Tensor) -> Tensor:
+    def post_process(self, output: Tensor) -> Tensor:
         """An output whose colours are graded and inked: teachers don't have to supply a line field."""
         colours = compose(apply_to_tensor(self.table, output[:, :3].clamp(0, 1)), output[:, 3:4], self.ink)
         return torch.cat([colours, output[:, 3:]], 1)
@@ -65,7 +65,7 @@ class Distiller(nn.Module):
     @torch.no_grad()
     def target(self, photo: Tensor, taught: Tensor, line: Tensor) -> Tensor:
         """The target of a batch. `line` is the student's own, which is free where the teacher counts."""
-        anchor = self.finished(self.anchor(photo))
+        anchor = self.post_process(self.anchor(photo))
         anchored = torch.maximum(taught[:, 4:], anchor[:, 4:]).clamp(0, 1)
         mixed = torch.lerp(torch.cat([taught[:, :3], line], 1), anchor[:, :4], anchored)
         return torch.cat([mixed, anchor[:, 4:] * (0.999 / DETAIL_TARGET)], 1)
@@ -74,12 +74,14 @@ class Distiller(nn.Module):
         """With examples: the distance from their texture, and the drift of colours that it may cause."""
         if self.texture_change is None:
             return {}
-        error = examples.texture(output) - examples.texture(target) - self.texture_change
+        error = (
+            examples.texture_statistics(output) - examples.texture_statistics(target) - self.texture_change
+        )
         drift = nn.functional.avg_pool2d(output[:, :3] - target[:, :3], 8)
         return {"texture": error.square().sum(), "drift": drift.abs().mean() + drift.diff(dim=1).abs().mean()}
 
 
-def fit_finish(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> Finish:
+def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> PostProcessing:
     """The finish of a recipe that is distilled. With `examples`, the targets are recoloured in place.
 
     Raises:
@@ -87,34 +89,34 @@ def fit_finish(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]
     """
     photos = pairs["photo"]
     if recipe.teacher is None and recipe.pairs is None:
-        finish = Finish(start.params.look, start.params.shading, start.params.patches)
+        finish = PostProcessing(start.params.look, start.params.shading, start.params.patches)
     else:
         stride = max(1, sum(pair.shape[0] * pair.shape[1] for pair in photos) // _FITTED_PIXELS)
         pixels = np.concatenate([pair.reshape(-1, 1, pair.shape[2])[::stride] for pair in photos])
         grade = fit_grade(_planes(pixels, PHOTO), _planes(pixels, TARGET))
-        finish = Finish(grade, recipe.shading, recipe.patch_strength)
+        finish = PostProcessing(grade, recipe.shading, recipe.patch_strength)
     if recipe.examples is None:
         return finish
     wanted = examples.read_examples(recipe.examples, recipe.paint)
-    some = photos[:: -(-len(photos) // _MEASURED)]
-    learn = partial(transfer, examples=wanted, skin=recipe.skin, seed=recipe.run.seed)
+    some = photos[:: -(-len(photos) // _MAX_MEASURED_PHOTOS)]
+    learn = partial(transfer_grade, examples=wanted, skin=recipe.skin, seed=recipe.run.seed)
     if recipe.teacher is None and recipe.pairs is None:
         grade = learn(finish.grade, [_planes(pair[::4, ::4], PHOTO) for pair in some])
-        ours = [stylized(start, _planes(pair, PHOTO), recipe.ink, grade) for pair in some[::2]]
+        ours = [stylize_with_grade(start, _planes(pair, PHOTO), recipe.ink, grade) for pair in some[::2]]
     else:
         recolour = learn(Palette(strength=0.0), [_planes(pair[::4, ::4], TARGET) for pair in some])
         for pair in photos:
             pair[..., TARGET] = (255 * recolour(_planes(pair, TARGET)) + 0.5).transpose(1, 2, 0)
-        grade, ours = composed(finish.grade, recolour), [_planes(pair, TARGET) for pair in some]
+        grade, ours = compose_grades(finish.grade, recolour), [_planes(pair, TARGET) for pair in some]
     change = examples.texture_change(examples.mean_texture(ours), examples.mean_texture(wanted))
     return replace(finish, grade=grade, texture_change=change)
 
 
 @torch.no_grad()
-def stylized(network: Pyramid, photo: Array, ink: float, grade: Look) -> Array:
+def stylize_with_grade(network: Pyramid, photo: Array, ink: float, grade: GradeFunction) -> Array:
     """An image, [3, h, w], cut to the network's multiple, stylized with another grade, and inked."""
     height, width = (side // network.multiple * network.multiple for side in photo.shape[1:])
-    output = Drawing.forward(network, torch.from_numpy(photo[None, :, :height, :width]))
+    output = UngradedPyramid.forward(network, torch.from_numpy(photo[None, :, :height, :width]))
     colours = torch.from_numpy(grade(output[0, :3].clamp(0, 1).numpy()))
     return np.asarray(compose(colours[None], output[:, 3:4], ink)[0].numpy(), np.float32)
 

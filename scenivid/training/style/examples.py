@@ -15,11 +15,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.training.data.images import Entry, decode, scan
+from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.style.filters import Array, from_pixels
 from scenivid.training.style.losses import gradients
 
-MOST = 48
+MAX_EXAMPLES = 48
 """Example images that are used; more of them hardly change the statistics."""
 _FLAT = 0.02
 """Gradient at half the size, above the grain, below which a surface counts as flat: five 8-bit levels."""
@@ -27,22 +27,22 @@ _CELL, _CONTRAST = 16, 0.06
 """Side of a cell in pixels, and the standard deviation of brightness from which it counts fully."""
 _OUTLINED = 0.06
 """`line_amount` of images with strong outlines."""
-_CHANGE = (0.4, 0.85), (1.2, 1.1)
-"""Least and largest factors on `texture`. The network can flatten much, but can only amplify the texture that
+_CHANGE_LIMITS = (0.4, 0.85), (1.2, 1.1)
+"""Least and largest factors on `texture_statistics`. The network can flatten much, but can only amplify the texture that
 is there, noise included; and soft examples are more often enlarged than meant to be blurred."""
 
 
 def read_examples(folder: Path, paint: int) -> list[Array]:
-    """Up to `MOST` images of a folder, [3, h, w].
+    """Up to `MAX_EXAMPLES` images of a folder, [3, h, w].
 
     Raises:
         DataError: there are none, or one can't be decoded.
     """
     entries = scan(folder)
-    return [reduced(entry, paint) for entry in entries[:: -(-len(entries) // MOST)]]
+    return [read_downscaled(entry, paint) for entry in entries[:: -(-len(entries) // MAX_EXAMPLES)]]
 
 
-def reduced(entry: Entry, short: int) -> Array:
+def read_downscaled(entry: ImageEntry, short: int) -> Array:
     """An image whose shorter side is at most `short`, [3, h, w] in [0, 1]."""
     image = decode(entry)
     longer = round(short * max(image.size) / min(image.size))
@@ -50,7 +50,7 @@ def reduced(entry: Entry, short: int) -> Array:
     return from_pixels(np.asarray(image).transpose(2, 0, 1))
 
 
-def texture(images: Tensor) -> Tensor:
+def texture_statistics(images: Tensor) -> Tensor:
     """Two logarithms, [2], over the cells with contrast: the share that isn't flat, and the crispness."""
     light = images[:, :3].mean(1, keepdim=True)
     variance = F.avg_pool2d(light.square(), _CELL) - F.avg_pool2d(light, _CELL).square()
@@ -75,18 +75,20 @@ def line_amount(images: Tensor) -> Tensor:
 
 
 def mean_texture(images: Sequence[Array]) -> Tensor:
-    """`texture` of images of any sizes, [3, h, w] each, after removing their grain."""
+    """`texture_statistics` of images of any sizes, [3, h, w] each, after removing their grain."""
     smooth = (cv2.bilateralFilter(np.ascontiguousarray(one.transpose(1, 2, 0)), 7, 0.12, 3) for one in images)
-    return torch.stack([texture(torch.from_numpy(one).permute(2, 0, 1)[None]) for one in smooth]).mean(0)
+    return torch.stack(
+        [texture_statistics(torch.from_numpy(one).permute(2, 0, 1)[None]) for one in smooth]
+    ).mean(0)
 
 
-def ink_of(images: Sequence[Array]) -> float:
+def estimate_ink(images: Sequence[Array]) -> float:
     """The darkness of lines, 0..1, that suits these examples."""
     amount = np.mean([float(line_amount(torch.from_numpy(image)[None])) for image in images])
     return round(0.9 * float(np.sqrt(np.clip(amount / _OUTLINED, 0, 1))), 2)
 
 
 def texture_change(ours: Tensor, examples: Tensor) -> Tensor:
-    """What has to be added to a `texture` to get that of the examples, as far as the network should go."""
-    least, most = torch.tensor(_CHANGE).log()
+    """What has to be added to a `texture_statistics` to get that of the examples, as far as the network should go."""
+    least, most = torch.tensor(_CHANGE_LIMITS).log()
     return (examples - ours).clamp(least, most)

@@ -12,11 +12,11 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from scenivid.imaging.oklab import rgb_to_oklab, rise, to_gamut
-from scenivid.perception.transport import transport_between
-from scenivid.styles.colour_table import tabulate, trilinear
+from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
+from scenivid.perception.transport import fit_transport_lut
+from scenivid.styles.colour_lut import bake_lut, trilinear
 from scenivid.styles.pyramid.lut import Lut
-from scenivid.styles.pyramid.shape import Look
+from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.training.style.filters import Array
 
 _SIDE = 17
@@ -25,14 +25,14 @@ _RADII = 4.0, 2.0, 1.0, 0.7, 0.7
 """Smoothing of each pass of the fit, in nodes. The wide ones extend it to colours that the data lacks."""
 _SMOOTH = 1.1
 """Smoothing of a transfer, in nodes: a steep LUT turns compression noise into flickering blotches."""
-_TONE, _LEAST_SLOPE = 0.55, 0.6
+_TONE_STRENGTH, _MIN_SLOPE = 0.55, 0.6
 """Share of the way to the examples' lightness, and the least slope of the tone curve. Much of their lightness
 is subject rather than style: night scenes shouldn't turn all footage black."""
 _SKIN_HUES, _SKIN_CHROMA = (22.0, 75.0), (0.022, 0.13)
 """Skin of every tone in Oklab: degrees of hue, and chroma."""
 _SKIN_FALLOFF = 0.045
 """Distance from those colours, in Oklab, at which their protection ends."""
-_SKIN_LIGHT, _SKIN_TURN, _SKIN_GAIN = 0.025, 1.5, (0.85, 1.25)
+_SKIN_LIGHT, _SKIN_ROTATION, _SKIN_GAIN = 0.025, 1.5, (0.85, 1.25)
 """How much skin may change: in lightness, in degrees of hue, and as a factor of chroma."""
 _MONOCHROME = 0.006, 0.012
 """Distance of the examples' colours from one hue, in Oklab, below which they count as monochrome or sepia."""
@@ -50,12 +50,14 @@ def fit_grade(source: Array, target: Array) -> Lut:
     for radius in _RADII:  # normalised convolution of what is still wrong
         error = (target - trilinear(cube, source))[:, 0]
         sums = np.stack([np.bincount(cells, one, _SIDE**3) for one in (*error, basis[3])], -1)
-        smooth = _smoothed(sums.reshape(_SIDE, _SIDE, _SIDE, 4), radius)
+        smooth = _blur_cube(sums.reshape(_SIDE, _SIDE, _SIDE, 4), radius)
         cube += smooth[..., :3] / (smooth[..., 3:] + 2e-6 * len(cells))
     return Lut.of(cube)
 
 
-def transfer(base: Look, content: Sequence[Array], examples: Sequence[Array], skin: float, seed: int) -> Lut:
+def transfer_grade(
+    base: GradeFunction, content: Sequence[Array], examples: Sequence[Array], skin: float, seed: int
+) -> Lut:
     """The grade `base`, followed by a change to the tone and palette of the examples.
 
     Args:
@@ -65,30 +67,30 @@ def transfer(base: Look, content: Sequence[Array], examples: Sequence[Array], sk
     generic = [_generic_colours(np.random.default_rng((seed, n))) for n in range(len(content))]
     ours = [base(image) for image in (*content, *generic)]
     source, target = ([torch.from_numpy(one)[None] for one in side] for side in (ours, examples))
-    mapping = transport_between(source, target, seed)
+    mapping = fit_transport_lut(source, target, seed)
     nodes = _nodes()
     before, graded = rgb_to_oklab(nodes), base(nodes)
     after = rgb_to_oklab(trilinear(mapping.cubes[1].permute(1, 2, 3, 0).numpy(), graded))
-    wanted = _pixels(examples)
-    after[0] = _tone_curve(_pixels(ours)[0], wanted[0], rgb_to_oklab(graded)[0])
-    after = _as_image(_smoothed(_as_cube(after - before), _SMOOTH)) + before
-    coloured = float(rise(np.array(_colour_spread(wanted)), *_MONOCHROME))
+    wanted = _sample_oklab(examples)
+    after[0] = _tone_curve(_sample_oklab(ours)[0], wanted[0], rgb_to_oklab(graded)[0])
+    after = _as_image(_blur_cube(_as_cube(after - before), _SMOOTH)) + before
+    coloured = float(smooth_step(np.array(_colour_spread(wanted)), *_MONOCHROME))
     if coloured < 1:  # smoothing the change leaves some of the original colour, which monochrome can't have
         after[1:] += (1 - coloured) * (_tint(wanted, after[0]) - after[1:])
-    allowed = _skin_limited(before, after)
+    allowed = _limit_skin_change(before, after)
     protection = skin * _skin_likeness(before)
     after[0] += protection * (allowed[0] - after[0])
     after[1:] += coloured * protection * (allowed[1:] - after[1:])
     return Lut.of(_as_cube(to_gamut(after.astype(np.float32))))
 
 
-def composed(first: Look, second: Look) -> Lut:
+def compose_grades(first: GradeFunction, second: GradeFunction) -> Lut:
     """One LUT for two grades, one after the other."""
-    return Lut.of(tabulate(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
+    return Lut.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
 
 
 def _nodes() -> Array:
-    return _as_image(tabulate(lambda rgb: rgb)[::2, ::2, ::2])
+    return _as_image(bake_lut(lambda rgb: rgb)[::2, ::2, ::2])
 
 
 def _as_image(cube: Array) -> Array:
@@ -99,7 +101,7 @@ def _as_cube(image: Array) -> Array:
     return image.transpose(1, 2, 0).reshape(_SIDE, _SIDE, _SIDE, 3)
 
 
-def _smoothed(cube: NDArray[Any], sigma: float) -> Array:
+def _blur_cube(cube: NDArray[Any], sigma: float) -> Array:
     """A Gaussian blur along the three axes of a cube, renormalised at its faces."""
     kernel = np.exp(-0.5 * (np.subtract.outer(np.arange(_SIDE), np.arange(_SIDE)) / sigma) ** 2)
     kernel /= kernel.sum(1, keepdims=True)
@@ -108,7 +110,7 @@ def _smoothed(cube: NDArray[Any], sigma: float) -> Array:
     return cube.astype(np.float32)
 
 
-def _pixels(images: Sequence[Array]) -> Array:
+def _sample_oklab(images: Sequence[Array]) -> Array:
     """Oklab of equally many pixels from each image, [3, n]."""
     flat = [image.reshape(3, -1) for image in images]
     chosen = [one[:, np.linspace(0, one.shape[1] - 1, 2003).astype(int)] for one in flat]
@@ -129,9 +131,9 @@ def _tone_curve(ours: Array, theirs: Array, light: Array) -> Array:
     """Partial histogram matching, as a monotonic curve that flattens no tones."""
     ranks, steps = np.linspace(0.002, 0.998, 33), np.linspace(0, 1, 17)
     known, wanted = np.quantile(ours, ranks), np.quantile(theirs, ranks)
-    curve = steps + _TONE * np.interp(steps, known, wanted - known)
+    curve = steps + _TONE_STRENGTH * np.interp(steps, known, wanted - known)
     black, white = np.clip(curve[0], 0, 0.25), np.clip(curve[-1], 0.85, 1)
-    rising = np.concatenate([[0], np.diff(curve).clip(_LEAST_SLOPE * steps[1]).cumsum()])
+    rising = np.concatenate([[0], np.diff(curve).clip(_MIN_SLOPE * steps[1]).cumsum()])
     return np.asarray(np.interp(light, steps, black + (white - black) * rising / rising[-1]), np.float32)
 
 
@@ -154,14 +156,16 @@ def _skin_likeness(lab: Array) -> Array:
     middle, reach = np.radians(np.mean(_SKIN_HUES)), np.radians(np.ptp(_SKIN_HUES)) / 2
     direction = np.exp(1j * (middle + np.angle(colour * np.exp(-1j * middle)).clip(-reach, reach)))
     nearest = direction * (colour / direction).real.clip(*_SKIN_CHROMA)
-    near = 1 - rise(np.abs(colour - nearest), 0, _SKIN_FALLOFF)
-    return np.asarray(near * rise(lab[0], 0.08, 0.2) * (1 - rise(lab[0], 0.92, 1.0)), np.float32)
+    near = 1 - smooth_step(np.abs(colour - nearest), 0, _SKIN_FALLOFF)
+    return np.asarray(
+        near * smooth_step(lab[0], 0.08, 0.2) * (1 - smooth_step(lab[0], 0.92, 1.0)), np.float32
+    )
 
 
-def _skin_limited(before: Array, after: Array) -> Array:
+def _limit_skin_change(before: Array, after: Array) -> Array:
     """`after`, but no farther from `before` than skin may go."""
     old, new = (lab[1] + 1j * lab[2] + 1e-6 for lab in (before, after))
-    turn = np.angle(new / old).clip(-np.radians(_SKIN_TURN), np.radians(_SKIN_TURN))
+    turn = np.angle(new / old).clip(-np.radians(_SKIN_ROTATION), np.radians(_SKIN_ROTATION))
     colour = old * np.abs(new / old).clip(*_SKIN_GAIN) * np.exp(1j * turn)
     light = before[0] + (after[0] - before[0]).clip(-_SKIN_LIGHT, _SKIN_LIGHT)
     return np.stack([light, colour.real, colour.imag]).astype(np.float32)

@@ -11,12 +11,12 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.imaging.oklab import rise
-from scenivid.training.data.images import Entry, decode
+from scenivid.imaging.oklab import smooth_step
+from scenivid.training.data.images import ImageEntry, decode
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
-from scenivid.training.style.teachers import TARGET, Teacher, labelled
+from scenivid.training.style.teachers import TARGET, Teacher, make_pair
 
-ROOM = 2.0
+HEAD_SIDE = 2.0
 """Side of a head's square, in widths of its face."""
 _SKIN = 0.92, 0.68, 0.54
 """RGB of light skin."""
@@ -29,12 +29,12 @@ def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
 
 
 def portrait(
-    teacher: Teacher, side: int, entry: Entry, face: tuple[int, int, int], random: np.random.Generator
+    teacher: Teacher, side: int, entry: ImageEntry, face: tuple[int, int, int], random: np.random.Generator
 ) -> Pixels:
     """The head of one of `known_faces`."""
     x, y, width = face
-    square = cv2.getRectSubPix(np.asarray(decode(entry)), (round(ROOM * width),) * 2, (x, y))
-    return _varied(
+    square = cv2.getRectSubPix(np.asarray(decode(entry)), (round(HEAD_SIDE * width),) * 2, (x, y))
+    return _augment_head(
         teacher, random, cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC) / np.float32(255)
     )
 
@@ -42,17 +42,17 @@ def portrait(
 def synthetic_head(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
     """A rough head of ellipses."""
     wall = cv2.resize(random.uniform(0.1, 0.9, (3, 3, 3)).astype(np.float32), (side, side))
-    drawn, share = _head(random, side, side / ROOM)
-    return _varied(teacher, random, blur(wall + share * (drawn - wall), random.uniform(0.8, 1.8)))
+    drawn, share = _draw_head(random, side, side / HEAD_SIDE)
+    return _augment_head(teacher, random, blur(wall + share * (drawn - wall), random.uniform(0.8, 1.8)))
 
 
 def oval(side: int, inner: float, outer: float) -> Array:
     """1 within `inner` widths of a face from the middle of its square, 0 beyond `outer`; a little taller."""
-    axis = (np.arange(side, dtype=np.float32) + 0.5) * (ROOM / side) - ROOM / 2
-    return np.asarray(1 - rise(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
+    axis = (np.arange(side, dtype=np.float32) + 0.5) * (HEAD_SIDE / side) - HEAD_SIDE / 2
+    return np.asarray(1 - smooth_step(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
 
 
-def _varied(teacher: Teacher, random: np.random.Generator, rgb: Array) -> Pixels:
+def _augment_head(teacher: Teacher, random: np.random.Generator, rgb: Array) -> Pixels:
     """The pair of a head after a random warp and changes of lighting and skin tone."""
     side = len(rgb)
 
@@ -63,21 +63,23 @@ def _varied(teacher: Teacher, random: np.random.Generator, rgb: Array) -> Pixels
     rgb = warp(rgb, field(5, 2, 0.02 * side), cv2.INTER_CUBIC).clip(0, 1) ** random.uniform(0.7, 1.5)
     rgb = (rgb * random.uniform(0.55, 1.05) * np.exp(field(4, 1, 0.18) + field(1, 3, 0.05))).clip(0, 1)
     light = np.log(luma(rgb) + 0.05)
-    strong = rise(blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70), 0.05, 0.11)
-    pair = labelled(teacher, np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
-    pair[..., TARGET] = _darker_features(pair[..., TARGET].astype(np.float32))
+    strong = smooth_step(
+        blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70), 0.05, 0.11
+    )
+    pair = make_pair(teacher, np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
+    pair[..., TARGET] = _darken_features(pair[..., TARGET].astype(np.float32))
     return pair
 
 
-def _darker_features(painted: Array) -> Array:
+def _darken_features(painted: Array) -> Array:
     """Darker eyes, brows and lips: the grades lift the shade, and would leave them pale."""
     side, light = len(painted), luma(painted) + 8
     skin = cv2.morphologyEx(light, cv2.MORPH_CLOSE, np.ones((side // 28 * 2 + 1,) * 2))
-    darker = 0.6 * rise(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55)
+    darker = 0.6 * smooth_step(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55)
     return np.asarray(painted * (1 - darker)[..., None], np.float32)
 
 
-def _head(random: np.random.Generator, room: int, width: float) -> tuple[Array, Array]:
+def _draw_head(random: np.random.Generator, room: int, width: float) -> tuple[Array, Array]:
     """Colours, [room, room, 3], and where they cover what is behind, [room, room, 1]."""
     image, share = np.zeros((room, room, 3), np.float32), np.zeros((room, room, 1), np.float32)
     angle, aside = random.uniform(-25, 25), random.uniform(-0.12, 0.12)

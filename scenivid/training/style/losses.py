@@ -14,7 +14,7 @@ TILE_WEIGHTS = {"pixel": 0.5, "gradient": 0.5, "chroma": 0.5, "line": 0.6, "deta
 """Factors on the recipe's weights in steps on tiles and bricks, which should be stable rather than crisp."""
 DETAIL_TARGET = 0.9
 """Share of the frame itself that the output should have where the detail mask is 1."""
-_DETAIL = 3.0
+_DETAIL_WEIGHT = 3.0
 """Extra weight of faces, letters and wires."""
 _CELL, _MARGIN = 12, 8
 """Pixels: the side of a cell, and the border of a crop in which a shifted crop sees other content."""
@@ -28,7 +28,7 @@ class Reconstruction(nn.Module):
     def forward(self, output: Tensor, target: Tensor, tiles: bool) -> dict[str, Tensor]:
         colours, line, share = torch.split(output, [3, 1, 1], 1)
         painted, inked, detail = torch.split(target.contiguous(), [3, 1, 1], 1)
-        weight = 1 + _DETAIL * detail
+        weight = 1 + _DETAIL_WEIGHT * detail
         ours, theirs = gradients(colours), gradients(painted)
         chroma = F.avg_pool2d(colours - painted, 2).diff(dim=1)  # colour grades amplify chroma noise
         losses = {
@@ -44,11 +44,11 @@ class Reconstruction(nn.Module):
             "sharpness": F.l1_loss(_edge_statistics(ours), _edge_statistics(theirs)),
             # A line is drawn or left out, where cross-entropy alone would make it faint.
             "dice": 1 - 2 * torch.minimum(line, inked).mean() / (line.mean() + inked.mean() + 0.005),
-            "stray": (line * (1 - _near(inked))).mean(),
+            "stray": (line * (1 - _near_lines(inked))).mean(),
         }
 
 
-class Discriminator(nn.Module):
+class EdgeDiscriminator(nn.Module):
     """A least-squares PatchGAN (Mao et al. 2017) on luma gradients and lines: it judges shapes only."""
 
     def __init__(self) -> None:
@@ -81,7 +81,7 @@ def gradients(rgb: Tensor) -> Tensor:
     return torch.stack([light.diff(dim=2)[:, 1:], light.diff(dim=1)[..., 1:]], 1)
 
 
-def _near(inked: Tensor) -> Tensor:
+def _near_lines(inked: Tensor) -> Tensor:
     """1 within about ten pixels of a line."""
     cells = F.max_pool2d(F.max_pool2d(inked, 4, ceil_mode=True), 5, 1, 2)
     return F.interpolate((3 * cells).clamp(max=1), inked.shape[-2:])

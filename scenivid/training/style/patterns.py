@@ -11,11 +11,11 @@ import cv2
 import numpy as np
 
 from scenivid.training.style.filters import Array, Pixels, blur
-from scenivid.training.style.teachers import LINE, Teacher, labelled
+from scenivid.training.style.teachers import LINE, Teacher, make_pair
 
-_LENGTHS = 5, 40
+_TILE_LENGTHS = 5, 40
 """Of a piece, in pixels."""
-_FLAT, _DRAWN = 2, 15
+_NO_CONTRAST, _FULL_CONTRAST = 2, 15
 """Lengths between which the share of a piece's contrast that is kept rises from 0 to 1."""
 
 
@@ -24,9 +24,11 @@ def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
 
     No teacher paints it, so each step can have a new one.
     """
-    length = float(np.exp(random.uniform(*np.log(_LENGTHS))))
-    photo = cv2.resize(_surface(random, 2 * length, 2 * side), (side, side), interpolation=cv2.INTER_AREA)
-    kept = float(np.clip((length - _FLAT) / (_DRAWN - _FLAT), 0, 1))
+    length = float(np.exp(random.uniform(*np.log(_TILE_LENGTHS))))
+    photo = cv2.resize(
+        _tiled_surface(random, 2 * length, 2 * side), (side, side), interpolation=cv2.INTER_AREA
+    )
+    kept = float(np.clip((length - _NO_CONTRAST) / (_FULL_CONTRAST - _NO_CONTRAST), 0, 1))
     tone = blur(photo, length / 2)
     return np.asarray(photo, np.float32), tone + kept * (photo - tone)
 
@@ -42,12 +44,12 @@ def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
         place, axes = random.integers(2 * side, size=2).tolist(), (round(size), round(narrow * size))
         cv2.ellipse(image, place, axes, angle, 0, 360, tone.tolist(), -1)
     seen = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
-    pair = labelled(teacher, np.asarray(255 * seen.clip(0, 1) + 0.5, np.uint8))
+    pair = make_pair(teacher, np.asarray(255 * seen.clip(0, 1) + 0.5, np.uint8))
     pair[..., LINE] = 0
     return pair
 
 
-def _surface(random: np.random.Generator, length: float, side: int) -> Array:
+def _tiled_surface(random: np.random.Generator, length: float, side: int) -> Array:
     """Rows of pieces with a tone each and joints between them, turned, tilted and sheared."""
     height = length * random.uniform(0.3, 1.3)
     angle, tilt = random.uniform(-0.6, 0.6), random.uniform(-0.3, 0.3)

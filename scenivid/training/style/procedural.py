@@ -9,7 +9,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.imaging.oklab import rise
+from scenivid.imaging.oklab import smooth_step
 from scenivid.training.style.filters import (
     Array,
     blur,
@@ -21,14 +21,14 @@ from scenivid.training.style.filters import (
     shock,
     warp,
 )
-from scenivid.training.style.realesrgan import redrawn
+from scenivid.training.style.realesrgan import redraw
 from scenivid.training.style.recipe import Brush
 
 _GAMMA = 0.75
 """Images are brightened for filtering, so that shapes in shadow count as much as others."""
 _CLARITY_LIMIT = 0.06
 """Contrast beyond which none is added: strong edges would get halos."""
-_ACCENT = 0.018, 0.05
+_LOST_CONTRAST = 0.018, 0.05
 """Range of lost contrast, above that of the surroundings, over which a small detail is restored."""
 _OUTLINE = 0.004, 0.014
 """Slope of the photograph across a border, per pixel, at which a line begins, and at which it is full."""
@@ -45,7 +45,7 @@ def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
         features: 1 at eyes and mouths, which aren't flattened, [H, W].
     """
     rgb = rgb**_GAMMA
-    clear = _clarified(rgb, brush.clarity)
+    clear = _add_local_contrast(rgb, brush.clarity)
     patches = kuwahara(clear, brush.radius)
     for _ in range(brush.merges):
         patches = np.asarray(
@@ -53,14 +53,14 @@ def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
         )
     patches = kuwahara(shock(patches, 0.42 * brush.radius, 0.3 * brush.radius), brush.radius)
     fine = blur_along(clear, orientation(clear, 1.5).tangent, 1)
-    share = _accents(fine, patches)
+    share = _lost_details(fine, patches)
     if features is not None:
         share = np.maximum(share, features)
-    drawn = redrawn(patches + share[..., None] * (fine - patches))
-    flat = _tempered(drawn, rgb)
+    drawn = redraw(patches + share[..., None] * (fine - patches))
+    flat = _limit_contrast(drawn, rgb)
     if brush.merges:
-        flat = _of_one_colour(domain_transform(flat, flat, 24, 0.05))
-    line = _pruned(outlines(drawn, rgb), drawn, features)
+        flat = _flatten_chroma(domain_transform(flat, flat, 24, 0.05))
+    line = _prune_strokes(outlines(drawn, rgb), drawn, features)
     return np.dstack([flat ** (1 / _GAMMA), line, np.zeros_like(line)])
 
 
@@ -78,22 +78,24 @@ def outlines(drawn: Array, photo: Array) -> Array:
     step = across(soft)
     slope, sharp = (np.sqrt(luma(one * one)) for one in (step, across(blur(photo, 0.8) - blur(photo, 3))))
     beside = (warp(slope, 1.8 * normal) + warp(slope, -1.8 * normal)) / 2
-    ridge = rise((slope - beside) / (slope + 0.003), 0.08, 0.5)
+    ridge = smooth_step((slope - beside) / (slope + 0.003), 0.08, 0.5)
     tangle = blur(slope * (1 - orientation(drawn, 6).coherence), 9)
     evidence = np.minimum(0.7 * slope, cv2.dilate(sharp, np.ones((3, 3)))) * forms.coherence - 0.9 * tangle
-    line = ridge * rise(blur_along(evidence, forms.tangent, 7), *_OUTLINE)
+    line = ridge * smooth_step(blur_along(evidence, forms.tangent, 7), *_OUTLINE)
     line = warp(line, 0.7 * np.tanh(80 * luma(step))[..., None] * normal)
-    sky = rise(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7) * rise(
+    sky = smooth_step(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7) * smooth_step(
         soft[..., 2] - soft[..., 0], -0.05, 0
     )
     green = soft[..., 1] - np.maximum(0.97 * soft[..., 0], soft[..., 2])
-    leaves = rise(cv2.erode(green, np.ones((7, 7))), 0, 0.03)  # on both sides of the border, as the sky
+    leaves = smooth_step(
+        cv2.erode(green, np.ones((7, 7))), 0, 0.03
+    )  # on both sides of the border, as the sky
     return np.asarray(
-        rise(blur_along(line * (1 - sky) * (1 - leaves), forms.tangent, 2), 0.05, 0.85), np.float32
+        smooth_step(blur_along(line * (1 - sky) * (1 - leaves), forms.tangent, 2), 0.05, 0.85), np.float32
     )
 
 
-def _pruned(line: Array, drawn: Array, features: Array | None) -> Array:
+def _prune_strokes(line: Array, drawn: Array, features: Array | None) -> Array:
     """A line field without short strokes, and with only the longest where those crowd.
 
     Strokes on the colours of skin count as longer, for fingers and ears; eyes and mouths keep all of theirs.
@@ -103,16 +105,16 @@ def _pruned(line: Array, drawn: Array, features: Array | None) -> Array:
     length[0] = 0  # the ground
     length = np.asarray(cv2.dilate(length[np.asarray(strokes, np.intp)], np.ones((3, 3))), np.float32)
     red, green, blue = cv2.split(blur(drawn, 4))
-    skin = rise(red - green, 0.04, 0.09) * rise(green - blue, -0.02, 0.01)
-    kept = rise(length * (1 + skin), *_LENGTH)
-    crowded = rise(blur(line * (1 - kept), 16), *_CROWDED)
-    kept *= 1 - crowded * (1 - rise(length, 1.5 * _LENGTH[1], 3 * _LENGTH[1]))
+    skin = smooth_step(red - green, 0.04, 0.09) * smooth_step(green - blue, -0.02, 0.01)
+    kept = smooth_step(length * (1 + skin), *_LENGTH)
+    crowded = smooth_step(blur(line * (1 - kept), 16), *_CROWDED)
+    kept *= 1 - crowded * (1 - smooth_step(length, 1.5 * _LENGTH[1], 3 * _LENGTH[1]))
     if features is not None:
-        kept = np.maximum(kept, rise(blur(features, 3), 0, 0.3))
+        kept = np.maximum(kept, smooth_step(blur(features, 3), 0, 0.3))
     return np.asarray(line * kept, np.float32)
 
 
-def _of_one_colour(flat: Array) -> Array:
+def _flatten_chroma(flat: Array) -> Array:
     """Each surface in one hue and saturation, whatever lights fall on it; its brightness stays."""
     light = luma(flat)[..., None] + 0.1
     colour = (flat + 0.1) / light
@@ -120,30 +122,30 @@ def _of_one_colour(flat: Array) -> Array:
     return np.asarray((even * light - 0.1).clip(0, 1), np.float32)
 
 
-def _clarified(rgb: Array, amount: float) -> Array:
+def _add_local_contrast(rgb: Array, amount: float) -> Array:
     """More contrast between light and shade of each surface; none in its grain, or near black and white."""
     guide = blur(rgb, 1.2)
     light = luma(guide)
     forms = luma(domain_transform(rgb, guide, 3, 0.2) - domain_transform(rgb, guide, 22, 0.25))
-    added = amount * _CLARITY_LIMIT * np.tanh(forms / _CLARITY_LIMIT) * rise(light, 0.03, 0.2)
-    added = np.where(added > 0, added * (1 - rise(light, 0.65, 1)), added)
+    added = amount * _CLARITY_LIMIT * np.tanh(forms / _CLARITY_LIMIT) * smooth_step(light, 0.03, 0.2)
+    added = np.where(added > 0, added * (1 - smooth_step(light, 0.65, 1)), added)
     colour = 0.5 + 0.5 * (rgb + 0.02) / (luma(rgb) + 0.02)[..., None]
     return np.asarray((rgb + added[..., None] * colour).clip(0, 1), np.float32)
 
 
-def _tempered(drawn: Array, photo: Array) -> Array:
+def _limit_contrast(drawn: Array, photo: Array) -> Array:
     """Where contrast is strong anyway, a drawing has a little less than its photograph: more would burn
     skin out beside dark hair, and flicker most."""
     light, around = blur(luma(photo), 1.5), blur(luma(photo), 9)
-    strong = rise(np.sqrt(blur(np.square(light - around), 9)), 0.02, 0.07)[..., None]
+    strong = smooth_step(np.sqrt(blur(np.square(light - around), 9)), 0.02, 0.07)[..., None]
     added = domain_transform(drawn - photo + 0.12 * (light - around)[..., None], drawn, 10, 0.3)
     return np.asarray((drawn - strong * added).clip(0, 1), np.float32)
 
 
-def _accents(fine: Array, patches: Array) -> Array:
+def _lost_details(fine: Array, patches: Array) -> Array:
     """A mask of isolated details that flattening removed, such as eyes and wires, but not gravel."""
     lost = np.abs(luma(fine - patches))
-    alone = rise(blur(lost, 1.3) - 1.25 * blur(lost, 9), *_ACCENT)
+    alone = smooth_step(blur(lost, 1.3) - 1.25 * blur(lost, 9), *_LOST_CONTRAST)
     forms = orientation(fine, 3)
     wire = np.abs(blur_along(luma(fine - patches) * forms.coherence, forms.tangent, 6)) - 1.25 * blur(lost, 9)
-    return blur(cv2.dilate(np.maximum(alone, rise(wire, *_ACCENT)), np.ones((5, 5))), 1.2)
+    return blur(cv2.dilate(np.maximum(alone, smooth_step(wire, *_LOST_CONTRAST)), np.ones((5, 5))), 1.2)

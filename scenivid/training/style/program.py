@@ -13,15 +13,15 @@ from torch import Tensor
 from scenivid.errors import DependencyError
 from scenivid.imaging.ink import compose
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams
-from scenivid.training.data.samples import Stream
+from scenivid.training.data.datasets import BatchStream
+from scenivid.training.run.acceleration import adam, compile_if, move_to_device
+from scenivid.training.run.distributed import World
 from scenivid.training.run.log import grid
 from scenivid.training.run.program import Stateful, constant_then_linear, set_learning_rate, update_ema
-from scenivid.training.run.speed import adam, compiled, laid_out
-from scenivid.training.run.world import World
-from scenivid.training.style.batches import Batches
-from scenivid.training.style.distillation import Distiller, Finish, fit_finish
+from scenivid.training.style.batches import StyleBatches
+from scenivid.training.style.distillation import Distiller, PostProcessing, fit_post_processing
 from scenivid.training.style.filters import Pixels
-from scenivid.training.style.losses import TILE_WEIGHTS, Discriminator, Reconstruction, shift_loss
+from scenivid.training.style.losses import TILE_WEIGHTS, EdgeDiscriminator, Reconstruction, shift_loss
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.student import Student
 
@@ -40,15 +40,15 @@ class StyleProgram:
         self, recipe: Recipe, pairs: Mapping[str, list[Pixels]], world: World, start: Pyramid | None = None
     ) -> None:
         self.recipe, self.world = recipe, world
-        self.finish = Finish(recipe.grade, recipe.shading, recipe.patch_strength)
+        self.post_processing = PostProcessing(recipe.grade, recipe.shading, recipe.patch_strength)
         self.distiller: Distiller | None = None
         self.weights = asdict(recipe.weights)
         if recipe.distils:
             assert start is not None
-            self.finish = fit_finish(recipe, start, pairs)
-            self.distiller = Distiller(start, self.finish, recipe.ink).to(world.device)
+            self.post_processing = fit_post_processing(recipe, start, pairs)
+            self.distiller = Distiller(start, self.post_processing, recipe.ink).to(world.device)
             self.weights |= {"dice": 0.0, "stray": 0.0}  # there is no line field to compare with
-        self.batches = batches = Batches(pairs, recipe, world.size)
+        self.batches = batches = StyleBatches(pairs, recipe, world.size)
         torch.manual_seed(recipe.run.seed)
         self.net = Student(PyramidParams(widths=recipe.widths))
         if start is not None:
@@ -56,11 +56,11 @@ class StyleProgram:
         self.net.to(world.device)
         self.ema = copy.deepcopy(self.net).requires_grad_(False)
         self.optimizer = soap(self.net)
-        self.discriminator = laid_out(Discriminator(), world.device)
+        self.discriminator = move_to_device(EdgeDiscriminator(), world.device)
         self.d_optimizer = adam(self.discriminator.parameters(), 1e-3, (0.5, 0.99), world.device)
         self.reconstruction = Reconstruction()
-        compiled(self.reconstruction, recipe.compile)
-        self.stream = Stream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
+        compile_if(self.reconstruction, recipe.compile)
+        self.stream = BatchStream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
 
     def state(self) -> Mapping[str, Stateful]:
         """Networks and optimisers."""
@@ -93,7 +93,9 @@ class StyleProgram:
         torch.nn.utils.clip_grad_norm_(parameters, _CLIP)
         self.optimizer.step()
         update_ema(self.ema.matrices, self.net.matrices, min(recipe.ema, (1 + index) / (10 + index)))
-        return {} if tiles else self.world.joint({name: loss.detach() for name, loss in losses.items()})
+        return (
+            {} if tiles else self.world.mean_metrics({name: loss.detach() for name, loss in losses.items()})
+        )
 
     @torch.no_grad()
     def samples(self) -> Tensor:
@@ -107,7 +109,7 @@ class StyleProgram:
         output = net(photo)
         if self.distiller is None:
             return output, target
-        return self.distiller.finished(output), self.distiller.target(photo, target, output[:, 3:4])
+        return self.distiller.post_process(output), self.distiller.target(photo, target, output[:, 3:4])
 
     def _on_device(self, images: Tensor) -> Tensor:
         return images.to(self.world.device, non_blocking=True).permute(0, 3, 1, 2)

@@ -28,7 +28,7 @@ Layer = tuple[Tensor, Tensor | None]
 
 
 @torch.inference_mode()
-def redrawn(rgb: Array) -> Array:
+def redraw(rgb: Array) -> Array:
     """A picture, [H, W, 3] in [0, 1], drawn again from a half of its size.
 
     Raises:

@@ -8,12 +8,12 @@ from typing import Literal
 
 from scenivid.errors import ConfigError
 from scenivid.styles.pyramid.palette import Palette
-from scenivid.styles.pyramid.shape import MULTIPLE, PyramidParams
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.styles.pyramid.params import MULTIPLE, PyramidParams
+from scenivid.training.recipe import RunSettings, changeable
 
 ANCHOR = "aozora"
 """The style that distillation starts from, unless a recipe names another."""
-SMALLEST_CROP = 3 * MULTIPLE
+MIN_CROP = 3 * MULTIPLE
 """Pixels. The shift loss needs an overlap that is left after a shift of up to `MULTIPLE` and its margins."""
 
 
@@ -54,7 +54,7 @@ class Emphasis:
 
 
 @dataclass(frozen=True)
-class Weights:
+class StyleLossWeights:
     """Weight of each loss; see `losses`."""
 
     pixel: float = 1.0
@@ -104,12 +104,12 @@ class Recipe:
     """Synthetic heads, and variations of each photographed one."""
     clutter: int = 32
     """Synthetic images of leaves and pebbles."""
-    cache: Path | None = harmless(None)
+    cache: Path | None = changeable(None)
     """Folder in which the training pairs are kept; none = OUT/pairs."""
     crop: int = 112
     batch: int = 4
     """Crops per step and process, besides a shifted copy of the first."""
-    weights: Weights = Weights()
+    weights: StyleLossWeights = StyleLossWeights()
     adversarial_from: int = 0
     """First step of the adversarial loss."""
     learning_rate: float = 2e-3
@@ -117,35 +117,35 @@ class Recipe:
     decay: float = 0.3
     """The last share of the steps, in which the learning rate falls linearly to 0."""
     ema: float = 0.997
-    compile: bool = harmless(False)
+    compile: bool = changeable(False)
     """Use torch.compile: slow to start, then faster. On a CPU it needs a C++ compiler."""
-    workers: int = harmless(0)
+    workers: int = changeable(0)
     """Processes that cut and augment crops."""
 
-    paint: int = harmless(720)
+    paint: int = changeable(720)
     """Inference size: the shorter side, in pixels."""
-    emphasis: Emphasis = harmless(Emphasis())
-    grade: Palette = harmless(Palette())
+    emphasis: Emphasis = changeable(Emphasis())
+    grade: Palette = changeable(Palette())
     """With the procedural teacher; otherwise the grade is learned."""
-    ink: float = harmless(0.5)
+    ink: float = changeable(0.5)
     """Default darkness of the lines, 0..1."""
-    shading: float = harmless(0.0)
-    patch_strength: float = harmless(0.0)
+    shading: float = changeable(0.0)
+    patch_strength: float = changeable(0.0)
     """See `PyramidParams.shading` and `PyramidParams.patches`."""
-    name: str = harmless("style")
+    name: str = changeable("style")
     """Name of the style and of its file."""
-    description: str = harmless("")
-    licence: str = harmless("")
+    description: str = changeable("")
+    licence: str = changeable("")
     """Licence of the style; empty = unknown, and the model card says so."""
-    commercial_use: bool = harmless(False)
+    commercial_use: bool = changeable(False)
     """Whether the licences of all images allow it."""
-    data: tuple[str, ...] = harmless(())
+    data: tuple[str, ...] = changeable(())
     """Sources of the images with their licences, for the model card."""
 
     def __post_init__(self) -> None:
         PyramidParams(shading=self.shading, patches=self.patch_strength, widths=self.widths)
-        if self.crop % MULTIPLE or not SMALLEST_CROP <= self.crop <= self.size:
-            raise ConfigError(f"crop must be a multiple of {MULTIPLE} between {SMALLEST_CROP} and size")
+        if self.crop % MULTIPLE or not MIN_CROP <= self.crop <= self.size:
+            raise ConfigError(f"crop must be a multiple of {MULTIPLE} between {MIN_CROP} and size")
         if self.size % 2 or self.size > 2048:
             raise ConfigError("size must be even and at most 2048")
         if self.heads < 1 or self.clutter < 0:

@@ -16,26 +16,26 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.machine.devices import resolve_device
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.places import find_here
-from scenivid.styles.pyramid.network import Drawing, Pyramid, PyramidParams
-from scenivid.styles.terms import non_commercial, terms
+from scenivid.styles.licensing import licence_fields, non_commercial
+from scenivid.styles.paths import find_local
+from scenivid.styles.pyramid.network import Pyramid, PyramidParams, UngradedPyramid
 from scenivid.styles.zoo import card_of, find
+from scenivid.training.data.datasets import find_pairs
 from scenivid.training.data.images import scan
-from scenivid.training.data.samples import find_pairs
+from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress, train
-from scenivid.training.run.memory import estimate, peak_bytes
-from scenivid.training.run.missing import NOTHING, Coming, look_for
-from scenivid.training.run.world import open_world
+from scenivid.training.run.memory import format_estimate, peak_bytes
+from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
 from scenivid.training.style.losses import Reconstruction
 from scenivid.training.style.program import StyleProgram
 from scenivid.training.style.recipe import ANCHOR, Recipe
-from scenivid.training.style.samples import generate, jobs_of
+from scenivid.training.style.samples import generate_pairs, plan_pairs
 from scenivid.training.style.teachers import open_teacher
-from scenivid.weights.wheel import REDRAW, intact
+from scenivid.weights.wheel import REDRAW, is_intact
 
 __all__ = ["Recipe", "check_style", "fit", "plan", "prepare", "run", "write_style"]
 _log = logging.getLogger(__name__)
-_GENERATING = 0.4
+_MAX_GENERATION_FRACTION = 0.4
 """Largest share of a time limit that is spent on generating pairs."""
 _INTERFACE = (
     "Input: sRGB in [0, 1], [N, 3, H, W], with H and W multiples of 16. "
@@ -45,7 +45,7 @@ _CALIBRATION_CROPS = 60
 """Crops on which the int8 calibration ranges are measured."""
 
 
-def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
+def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """Report what is missing, and the sizes, steps and memory of a run.
 
     Raises:
@@ -53,26 +53,29 @@ def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
         DataError: a folder has no usable images.
     """
     if recipe.pairs is not None:
-        look_for("pairs", partial(find_pairs, recipe.pairs), recipe.pairs, coming=coming)
-    elif photos := look_for("photos", partial(scan, recipe.photos), recipe.photos):
+        open_if_present("pairs", partial(find_pairs, recipe.pairs), recipe.pairs, pending=coming)
+    elif photos := open_if_present("photos", partial(scan, recipe.photos), recipe.photos):
         _log.info("%d photographs, of which at most %d are used", len(photos), recipe.images)
     if recipe.teacher is not None:
         files = [Path(recipe.teacher)] if Path(recipe.teacher).suffix else []
-        look_for("teacher", partial(check_style, recipe.teacher), *files, coming=coming)
-    elif not recipe.distils and not intact(REDRAW):
+        open_if_present("teacher", partial(check_style, recipe.teacher), *files, pending=coming)
+    elif not recipe.distils and not is_intact(REDRAW):
         _log.warning("missing: weights of the procedural teacher (%s); a run downloads them", REDRAW.package)
     if recipe.examples is not None:
-        look_for("examples", partial(scan, recipe.examples), recipe.examples)
+        open_if_present("examples", partial(scan, recipe.examples), recipe.examples)
     if recipe.portraits is not None:
-        look_for("portraits", partial(scan, recipe.portraits), recipe.portraits)
-    _start(recipe)
+        open_if_present("portraits", partial(scan, recipe.portraits), recipe.portraits)
+    _load_start(recipe)
     params = PyramidParams(widths=recipe.widths)
 
     def rehearse() -> None:
-        output = Drawing(params)(torch.empty(recipe.batch + 1, 3, recipe.crop, recipe.crop))
+        output = UngradedPyramid(params)(torch.empty(recipe.batch + 1, 3, recipe.crop, recipe.crop))
         torch.autograd.backward(list(Reconstruction()(output, torch.empty_like(output), False).values()))
 
-    _log.info("%s", estimate({"pyramid": Drawing(params)}, peak_bytes(rehearse, resolve_device("auto"))))
+    _log.info(
+        "%s",
+        format_estimate({"pyramid": UngradedPyramid(params)}, peak_bytes(rehearse, resolve_device("auto"))),
+    )
     _log.info("%d steps of %d crops of %d px", recipe.run.steps, recipe.batch + 1, recipe.crop)
 
 
@@ -108,10 +111,12 @@ def prepare(recipe: Recipe, out: Path, until: float = math.inf) -> StyleProgram:
         until: `time.monotonic()` at which training has to end.
     """
     world, now = open_world(), time.monotonic()
-    start = _start(recipe)
-    jobs, key = jobs_of(recipe, open_teacher(recipe))
+    start = _load_start(recipe)
+    jobs, key = plan_pairs(recipe, open_teacher(recipe))
     cache = (recipe.cache or out / "pairs") / key
-    pairs = generate(jobs, cache, recipe.run.seed, world, now + _GENERATING * (until - now))
+    pairs = generate_pairs(
+        jobs, cache, recipe.run.seed, world, now + _MAX_GENERATION_FRACTION * (until - now)
+    )
     return StyleProgram(recipe, pairs, world, start)
 
 
@@ -152,7 +157,7 @@ def check_style(style: str) -> None:
         card_of(model)
 
 
-def _start(recipe: Recipe) -> Pyramid | None:
+def _load_start(recipe: Recipe) -> Pyramid | None:
     name = recipe.start or (ANCHOR if recipe.distils else None)
     if name is None:
         return None
@@ -173,15 +178,19 @@ def write_style(
     notes: str = "",
 ) -> None:
     """Write the averaged weights with their finish and a model card."""
-    recipe, finish, photos = program.recipe, program.finish, program.batches.fixed(_CALIBRATION_CROPS)[0]
+    recipe, finish, photos = (
+        program.recipe,
+        program.post_processing,
+        program.batches.fixed(_CALIBRATION_CROPS)[0],
+    )
     spans = program.ema.calibration_ranges(photos.to(program.world.device).permute(0, 3, 1, 2))
     params = PyramidParams(finish.grade, 0.0, finish.shading, finish.patches, recipe.widths, spans)
     network = Pyramid(params)
-    network.load_state_dict(program.ema.exported(recipe.emphasis))
+    network.load_state_dict(program.ema.export_weights(recipe.emphasis))
     start = recipe.start or (ANCHOR if recipe.distils else None)
     origin = f"fine-tuned from {Path(start).stem}" if start else "from scratch"
     origin += f", taught by {Path(recipe.teacher).name}" if recipe.teacher else ""
-    models = [find_here(StylizeSettings(style=name).model) for name in (start, recipe.teacher) if name]
+    models = [find_local(StylizeSettings(style=name).model) for name in (start, recipe.teacher) if name]
     forbidden = non_commercial((), [*models, recipe.pairs])
     count = sum(weight.numel() for weight in network.parameters())
     card = ModelCard(
@@ -189,7 +198,7 @@ def write_style(
         "pyramid",
         asdict(params),
         recipe.description,
-        **terms(recipe.licence, recipe.commercial_use, forbidden),
+        **licence_fields(recipe.licence, recipe.commercial_use, forbidden),
         data=recipe.data or (f"images of {(recipe.pairs or recipe.photos).name}, licences not given",),
         paint=recipe.paint,
         ink=recipe.ink,

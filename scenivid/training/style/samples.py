@@ -14,27 +14,27 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.machine.atomic import whole
-from scenivid.training.data.images import Entry, decode, scan
-from scenivid.training.data.samples import find_pairs
-from scenivid.training.run.world import World
+from scenivid.machine.atomic import atomic_write
+from scenivid.training.data.datasets import find_pairs
+from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.run.distributed import World
 from scenivid.training.style.filters import Pixels
 from scenivid.training.style.heads import known_faces, portrait, synthetic_head
 from scenivid.training.style.patterns import clutter
 from scenivid.training.style.recipe import Recipe
-from scenivid.training.style.teachers import NO_TEACHER, Teacher, labelled
+from scenivid.training.style.teachers import NO_TEACHER, Teacher, make_pair
 
 _log = logging.getLogger(__name__)
 
-Job = Callable[[np.random.Generator], Pixels]
-"""Makes one pair; see `teachers.labelled`."""
+PairJob = Callable[[np.random.Generator], Pixels]
+"""Makes one pair; see `teachers.make_pair`."""
 _SHORT_SIDES = 320 / 720, 760 / 720
 """Range of the shorter side to which photographs are resized, relative to the inference size."""
 _REPORT_S = 30.0
 """Seconds between two progress messages."""
 
 
-def jobs_of(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[Job]], str]:
+def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob]], str]:
     """The jobs by kind, and a digest of everything that their results depend on.
 
     Raises:
@@ -43,28 +43,30 @@ def jobs_of(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[Job]], str
     if recipe.pairs is None:
         entries = scan(recipe.photos)
         entries = entries[:: -(-len(entries) // recipe.images)]
-        photos: list[Job] = [partial(_photograph, teacher, entry, recipe) for entry in entries]
+        photos: list[PairJob] = [partial(_photo_pair, teacher, entry, recipe) for entry in entries]
         photos *= recipe.views
     else:
         found = find_pairs(recipe.pairs)
         found = found[:: -(-len(found) // recipe.images)]
         entries = tuple(entry for pair in found for entry in pair)
-        photos = [partial(_given, *pair, recipe.paint) for pair in found]
+        photos = [partial(_load_pair, *pair, recipe.paint) for pair in found]
     if recipe.distils:  # heads are only pasted in, and the anchor supplies their targets
         teacher = replace(NO_TEACHER, key=teacher.key)
     portraits = scan(recipe.portraits) if recipe.portraits else ()
-    heads: list[Job] = [partial(synthetic_head, teacher, 192)] * recipe.heads
-    heads += _portraits(teacher, entries, "photos", np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2)
-    heads += _portraits(teacher, portraits, "portraits", [208])
-    cluttered: list[Job] = [] if recipe.distils else [partial(clutter, teacher, 160)] * recipe.clutter
+    heads: list[PairJob] = [partial(synthetic_head, teacher, 192)] * recipe.heads
+    heads += _portrait_jobs(
+        teacher, entries, "photos", np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2
+    )
+    heads += _portrait_jobs(teacher, portraits, "portraits", [208])
+    cluttered: list[PairJob] = [] if recipe.distils else [partial(clutter, teacher, 160)] * recipe.clutter
     files = [(entry.name, entry.size or entry.path.stat().st_size) for entry in (*entries, *portraits)]
     key = teacher.key, files, recipe.size, recipe.paint, recipe.heads, recipe.run.seed
     jobs = {"head": heads, "clutter": cluttered, "photo": photos}
     return jobs, hashlib.sha256(repr(key).encode()).hexdigest()[:12]
 
 
-def generate(
-    jobs: Mapping[str, list[Job]], folder: Path, seed: int, world: World, until: float = float("inf")
+def generate_pairs(
+    jobs: Mapping[str, list[PairJob]], folder: Path, seed: int, world: World, until: float = float("inf")
 ) -> dict[str, list[Pixels]]:
     """All pairs by kind. Those that are missing from `folder`, or damaged, are generated and written there.
 
@@ -85,7 +87,7 @@ def generate(
             _log.info("generating training pair %d of %d", index + 1, len(paths))
             reported = now
         pair = jobs[kind][number](np.random.default_rng((seed, number)))
-        with whole(path) as part, part.open("wb") as file:
+        with atomic_write(path) as part, part.open("wb") as file:
             np.savez(file, pair=pair)
     world.wait()
     pairs: dict[str, list[Pixels]] = {}
@@ -109,18 +111,20 @@ def _is_intact(path: Path) -> bool:
     return False
 
 
-def _portraits(teacher: Teacher, entries: Iterable[Entry], folder: str, sides: Iterable[int]) -> list[Job]:
+def _portrait_jobs(
+    teacher: Teacher, entries: Iterable[ImageEntry], folder: str, sides: Iterable[int]
+) -> list[PairJob]:
     """A job of each size for each image whose face position is known."""
     faces = known_faces(folder)
     known = [(entry, faces[entry.path.name]) for entry in entries if entry.path.name in faces]
     return [partial(portrait, teacher, int(side), entry, face) for entry, face in known for side in sides]
 
 
-def _photograph(teacher: Teacher, entry: Entry, recipe: Recipe, random: np.random.Generator) -> Pixels:
-    return labelled(teacher, _busy_square(np.asarray(decode(entry)), recipe.size, recipe.paint, random))
+def _photo_pair(teacher: Teacher, entry: ImageEntry, recipe: Recipe, random: np.random.Generator) -> Pixels:
+    return make_pair(teacher, _detailed_square(np.asarray(decode(entry)), recipe.size, recipe.paint, random))
 
 
-def _given(source: Entry, target: Entry, paint: int, _: np.random.Generator) -> Pixels:
+def _load_pair(source: ImageEntry, target: ImageEntry, paint: int, _: np.random.Generator) -> Pixels:
     """A pair from the user, whole, at no more than the inference size."""
     before = decode(source)
     scale = min(1, paint / min(before.size))
@@ -129,7 +133,7 @@ def _given(source: Entry, target: Entry, paint: int, _: np.random.Generator) -> 
     return np.pad(both, ((0, 0), (0, 0), (0, 2)))
 
 
-def _busy_square(photo: Pixels, side: int, paint: int, random: np.random.Generator) -> Pixels:
+def _detailed_square(photo: Pixels, side: int, paint: int, random: np.random.Generator) -> Pixels:
     """One of a few random squares at a random scale, preferring those with detail."""
     short = min(photo.shape[:2])
     scale = max(min(paint * random.uniform(*_SHORT_SIDES), 2 * short), side + 2) / short

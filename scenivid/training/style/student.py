@@ -12,8 +12,8 @@ import torch
 from torch import Tensor, nn
 from torch.func import functional_call
 
-from scenivid.styles.int8 import Spans
-from scenivid.styles.pyramid.network import Drawing, PyramidParams
+from scenivid.styles.int8 import CalibrationRanges
+from scenivid.styles.pyramid.network import PyramidParams, UngradedPyramid
 from scenivid.training.style.recipe import Emphasis
 
 _MIXING = (1.0, 0.05, 0.05, 0.05)
@@ -21,27 +21,27 @@ _HEADS = {
     "head1": (_MIXING, (0.7, 0, 0, 0)),
     "head0": ((*_MIXING, 2.5, 2.5, 5, 3, 4, 3), (0.3, 0, 0, 0, 0, 0, 0, -3, -2, 0)),
 }
-"""Scale and initial value of each output channel of a head, in the order in which `Drawing` reads them."""
+"""Scale and initial value of each output channel of a head, in the order in which `UngradedPyramid` reads them."""
 _STEM_GAIN = 14.0
 """Neighbouring pixels differ by a small part of their range."""
-_FIRST_GAIN = {"stem": 1.0, "down": 1.0, "head": 0.08}
+_INITIAL_GAIN = {"stem": 1.0, "down": 1.0, "head": 0.08}
 """Of random kernels; 0.5 for the others."""
 _COLOUR_KERNELS = 4
 """Kernels of a stem that begin by seeing colours; the others see differences of brightness."""
 
 
 class Student(nn.Module):
-    """See `Drawing`; `matrices` are what is learnt."""
+    """See `UngradedPyramid`; `matrices` are what is learnt."""
 
     def __init__(self, params: PyramidParams) -> None:
         super().__init__()
-        self.drawing = Drawing(params).requires_grad_(False)
+        self.drawing = UngradedPyramid(params).requires_grad_(False)
         self.matrices = nn.ParameterDict()
         for name, scales in _HEADS.items():
             self.register_buffer(name, torch.tensor(scales), persistent=False)
         for name, shape in params.layers().items():
             kernel = torch.randn(shape).flatten(2)
-            kernel *= _FIRST_GAIN.get(name[:-1], 0.5) / kernel[0].numel() ** 0.5
+            kernel *= _INITIAL_GAIN.get(name[:-1], 0.5) / kernel[0].numel() ** 0.5
             if name.startswith("stem"):
                 edges = (1.5 * kernel.mean(1, keepdim=True) + 0.3 * kernel)[_COLOUR_KERNELS:]
                 kernel = torch.cat([0.15 * kernel[:_COLOUR_KERNELS], edges - edges.mean(2, keepdim=True)])
@@ -64,7 +64,7 @@ class Student(nn.Module):
         return found
 
     @torch.no_grad()
-    def exported(self, emphasis: Emphasis) -> dict[str, Tensor]:
+    def export_weights(self, emphasis: Emphasis) -> dict[str, Tensor]:
         """`weights` as a style file stores them, on the CPU."""
         found = {name: weight.cpu() for name, weight in self.weights().items()}
         gains, added = _emphasis(emphasis)
@@ -74,7 +74,7 @@ class Student(nn.Module):
 
     @torch.no_grad()
     def load_exported(self, weights: Mapping[str, Tensor], emphasis: Emphasis) -> None:
-        """Take the weights of a style: the inverse of `exported`."""
+        """Take the weights of a style: the inverse of `export_weights`."""
         for name, matrix in self.matrices.items():
             kernel, bias = (weights[f"convolutions.{name}.{kind}"].float() for kind in ("weight", "bias"))
             kernel = kernel.flatten(1)
@@ -89,7 +89,7 @@ class Student(nn.Module):
             matrix.copy_(torch.cat([kernel, bias[:, None]], 1))
 
     @torch.no_grad()
-    def calibration_ranges(self, photos: Tensor) -> Spans:
+    def calibration_ranges(self, photos: Tensor) -> CalibrationRanges:
         """The range of each residual convolution's input on these images; see `PyramidParams.spans`."""
         ranges = {self.drawing.convolutions[name]: (0.0, 0.0) for name in self.drawing.params.blocks()}
 

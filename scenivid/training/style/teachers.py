@@ -11,7 +11,7 @@ import numpy as np
 import torch
 
 from scenivid.machine.devices import resolve_device
-from scenivid.styles.stylizer import composed
+from scenivid.styles.stylizer import stylize_images
 from scenivid.styles.zoo import load_style
 from scenivid.training.style import procedural
 from scenivid.training.style.filters import Array, Pixels, from_pixels
@@ -52,7 +52,7 @@ def open_teacher(recipe: Recipe) -> Teacher:
     style = load_style(recipe.teacher, device, smoothing=0.0)
 
     def paint(rgb: Array, _: Array | None = None) -> Array:
-        result = composed(style, torch.from_numpy(rgb).permute(2, 0, 1)[None].to(device))
+        result = stylize_images(style, torch.from_numpy(rgb).permute(2, 0, 1)[None].to(device))
         return np.pad(result[0].permute(1, 2, 0).float().cpu().numpy(), ((0, 0), (0, 0), (0, 2)))
 
     # A style file has many parts that can change, so the teacher is identified by what it does.
@@ -60,7 +60,7 @@ def open_teacher(recipe: Recipe) -> Teacher:
     return Teacher(paint, hashlib.sha256(np.rint(255 * probe).astype(np.uint8).tobytes()).hexdigest())
 
 
-def labelled(teacher: Teacher, photo: Pixels, features: Array | None = None) -> Pixels:
+def make_pair(teacher: Teacher, photo: Pixels, features: Array | None = None) -> Pixels:
     """A training pair, [H, W, 8]: a photograph and its target."""
     target = teacher.paint(from_pixels(photo), features)
     return np.dstack([photo, (target * 255 + 0.5).clip(0, 255).astype(np.uint8)])

@@ -15,7 +15,7 @@ from torch import Tensor, nn
 
 from scenivid.training.stylegan.resample import warp_affine
 
-_REACH = 1 / 8
+_SHIFT = 1 / 8
 """Largest whole-pixel shift and standard deviation of a fractional one, as shares of the side."""
 _SCALE = 0.2
 """Standard deviation of log₂ of the sizes; of the brightness."""
@@ -68,14 +68,14 @@ def augment(images: Tensor, probability: Tensor, rng: torch.Generator) -> Tensor
         probability: p, a scalar on the images' device.
         rng: generator of that device; every draw comes from it.
     """
-    draws = _Draws(len(images), probability.float(), rng, images.device)
+    draws = _Sampler(len(images), probability.float(), rng, images.device)
     with torch.autocast(images.device.type, enabled=False):
         moved = warp_affine(images.float(), _geometry(draws, images.shape[-1]))
         colour = _colour(draws)
         return torch.einsum("nij,njhw->nihw", colour[:, :3, :3], moved) + colour[:, :3, 3, None, None]
 
 
-class _Draws:
+class _Sampler:
     """Random numbers, one an image."""
 
     def __init__(self, count: int, p: Tensor, rng: torch.Generator, device: torch.device) -> None:
@@ -92,30 +92,30 @@ class _Draws:
         return torch.where(self.uniform() < (self.p if p is None else p), value, neutral)
 
 
-def _geometry(draws: _Draws, side: int) -> Tensor:
+def _geometry(draws: _Sampler, side: int) -> Tensor:
     """[N, 2, 3]: from pixels of the output to pixels of the input, both measured from the middle."""
     matrix = torch.eye(3, device=draws.device).expand(draws.count, 3, 3)
     flip = draws.chosen((draws.uniform() * 2).floor(), 0)
-    matrix = matrix @ _scaled(1 - 2 * flip, torch.ones_like(flip))
+    matrix = matrix @ _scaling(1 - 2 * flip, torch.ones_like(flip))
     quarters = draws.chosen((draws.uniform() * 4).floor(), 0)
-    matrix = matrix @ _turned(quarters * math.pi / 2)
-    whole = [draws.uniform(-_REACH, _REACH) for _ in range(2)]
+    matrix = matrix @ _rotation(quarters * math.pi / 2)
+    whole = [draws.uniform(-_SHIFT, _SHIFT) for _ in range(2)]
     kept = draws.chosen(torch.ones_like(flip), 0)
-    matrix = matrix @ _shifted(*((share * kept * side).round() for share in whole))
+    matrix = matrix @ _translation(*((share * kept * side).round() for share in whole))
     size = draws.chosen(torch.exp2(draws.normal(_SCALE)), 1)
-    matrix = matrix @ _scaled(size, size)
+    matrix = matrix @ _scaling(size, size)
     once = 1 - (1 - draws.p).sqrt()  # two turns, so that one of them happens with probability p
-    matrix = matrix @ _turned(draws.chosen(draws.uniform(-math.pi, math.pi), 0, once))
+    matrix = matrix @ _rotation(draws.chosen(draws.uniform(-math.pi, math.pi), 0, once))
     stretch = draws.chosen(torch.exp2(draws.normal(_SCALE)), 1)
-    matrix = matrix @ _scaled(stretch, 1 / stretch)
-    matrix = matrix @ _turned(draws.chosen(draws.uniform(-math.pi, math.pi), 0, once))
-    part = [draws.normal(_REACH) for _ in range(2)]
+    matrix = matrix @ _scaling(stretch, 1 / stretch)
+    matrix = matrix @ _rotation(draws.chosen(draws.uniform(-math.pi, math.pi), 0, once))
+    part = [draws.normal(_SHIFT) for _ in range(2)]
     kept = draws.chosen(torch.ones_like(flip), 0)
-    matrix = matrix @ _shifted(*(share * kept * side for share in part))
+    matrix = matrix @ _translation(*(share * kept * side for share in part))
     return matrix[:, :2]
 
 
-def _colour(draws: _Draws) -> Tensor:
+def _colour(draws: _Sampler) -> Tensor:
     """[N, 4, 4] on homogeneous RGB: brightness, contrast, luma flip, hue, saturation."""
     count, device = draws.count, draws.device
     one = torch.eye(4, device=device)
@@ -127,12 +127,12 @@ def _colour(draws: _Draws) -> Tensor:
     matrix = torch.diag_embed(torch.stack([contrast] * 3 + [torch.ones_like(contrast)], 1)) @ matrix
     flip = draws.chosen((draws.uniform() * 2).floor(), 0)
     matrix = (one - 2 * luma * flip[:, None, None]) @ matrix
-    matrix = _hue(draws.chosen(draws.uniform(-math.pi, math.pi), 0)) @ matrix
+    matrix = _hue_rotation(draws.chosen(draws.uniform(-math.pi, math.pi), 0)) @ matrix
     saturation = draws.chosen(torch.exp2(draws.normal(1.0)), 1)[:, None, None]
     return (luma + (one - luma) * saturation) @ matrix
 
 
-def _hue(angle: Tensor) -> Tensor:
+def _hue_rotation(angle: Tensor) -> Tensor:
     """[N, 4, 4]: turn about the grey axis (Rodrigues); the homogeneous coordinate stays."""
     axis = torch.ones(3, device=angle.device) / math.sqrt(3)
     cross = torch.linalg.cross(torch.eye(3, device=angle.device), axis.expand(3, 3)).T
@@ -143,23 +143,23 @@ def _hue(angle: Tensor) -> Tensor:
     return matrix
 
 
-def _rows(*entries: Tensor) -> Tensor:
+def _affine(*entries: Tensor) -> Tensor:
     """The upper two rows of [N, 3, 3] from six [N]."""
     last = torch.eye(3, device=entries[0].device)[2].expand(len(entries[0]), 1, 3)
     return torch.cat([torch.stack(entries, 1).view(-1, 2, 3), last], 1)
 
 
-def _scaled(x: Tensor, y: Tensor) -> Tensor:
+def _scaling(x: Tensor, y: Tensor) -> Tensor:
     """Enlarges the picture by x and y, so that the output looks up nearer points."""
     zero = torch.zeros_like(x)
-    return _rows(1 / x, zero, zero, zero, 1 / y, zero)
+    return _affine(1 / x, zero, zero, zero, 1 / y, zero)
 
 
-def _turned(angle: Tensor) -> Tensor:
+def _rotation(angle: Tensor) -> Tensor:
     cos, sin, zero = angle.cos(), angle.sin(), torch.zeros_like(angle)
-    return _rows(cos, sin, zero, -sin, cos, zero)
+    return _affine(cos, sin, zero, -sin, cos, zero)
 
 
-def _shifted(x: Tensor, y: Tensor) -> Tensor:
+def _translation(x: Tensor, y: Tensor) -> Tensor:
     one, zero = torch.ones_like(x), torch.zeros_like(x)
-    return _rows(one, zero, -x, zero, one, -y)
+    return _affine(one, zero, -x, zero, one, -y)

@@ -15,8 +15,8 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.perception.perceptual import Distance, open_distance, unlearnt_distance
-from scenivid.perception.semantic import EncoderName, SemanticEncoder, open_encoder, unlearnt_encoder
+from scenivid.perception.perceptual import Distance, open_distance, untrained_distance
+from scenivid.perception.semantic import EncoderName, SemanticEncoder, open_encoder, untrained_encoder
 from scenivid.pixels import from_signed
 from scenivid.training.losses.semantic import (
     directional_loss,
@@ -99,12 +99,12 @@ def open_judges(settings: Constraints, device: torch.device) -> Judges:
 
 def unlearnt_judges(settings: Constraints) -> Judges:
     """The same networks with random weights on the CPU, to measure memory."""
-    encoder = unlearnt_encoder(settings.encoder)
-    return Judges(encoder, unlearnt_distance("lpips") if settings.wants_lpips else encoder.distance)
+    encoder = untrained_encoder(settings.encoder)
+    return Judges(encoder, untrained_distance("lpips") if settings.wants_lpips else encoder.distance)
 
 
 @dataclass(frozen=True, eq=False)
-class Held:
+class ConstraintLosses:
     """A generator that is held to its source."""
 
     source: Generator

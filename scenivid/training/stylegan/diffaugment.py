@@ -13,7 +13,7 @@ from torch import Tensor
 
 _SHIFT = 1 / 8
 """Largest shift, as a share of the side; the paper's value."""
-_CUT = 1 / 2
+_CUTOUT = 1 / 2
 """Side of the square that is cut out, as a share of the image's; the paper's value."""
 
 
@@ -35,7 +35,7 @@ def _uniform(like: Tensor, rng: torch.Generator) -> Tensor:
     return torch.rand(len(like), 1, 1, 1, generator=rng, device=like.device).to(like.dtype)
 
 
-def _whole(low: int, high: int, like: Tensor, rng: torch.Generator) -> Tensor:
+def _randint(low: int, high: int, like: Tensor, rng: torch.Generator) -> Tensor:
     """[N, 1] integers from `low` to `high`."""
     return torch.randint(low, high + 1, (len(like), 1), generator=rng, device=like.device)
 
@@ -54,8 +54,8 @@ def _translate(images: Tensor, chosen: Tensor, rng: torch.Generator) -> Tensor:
     """Shift by up to an eighth of the side; what comes in is 0."""
     height, width = images.shape[-2:]
     tall, wide = max(1, round(height * _SHIFT)), max(1, round(width * _SHIFT))
-    down = _whole(-tall, tall, images, rng) * chosen[:, None]
-    right = _whole(-wide, wide, images, rng) * chosen[:, None]
+    down = _randint(-tall, tall, images, rng) * chosen[:, None]
+    right = _randint(-wide, wide, images, rng) * chosen[:, None]
     rows = torch.arange(height, device=images.device) - down + tall  # [N, H]
     columns = torch.arange(width, device=images.device) - right + wide
     padded = F.pad(images, (wide, wide, tall, tall)).permute(0, 2, 3, 1)
@@ -66,8 +66,8 @@ def _translate(images: Tensor, chosen: Tensor, rng: torch.Generator) -> Tensor:
 def _cut_out(images: Tensor, chosen: Tensor, rng: torch.Generator) -> Tensor:
     """Set a square of half the side, centred anywhere, to 0."""
     height, width = images.shape[-2:]
-    tall, wide = round(height * _CUT), round(width * _CUT)
-    top, left = _whole(0, height, images, rng) - tall // 2, _whole(0, width, images, rng) - wide // 2
+    tall, wide = round(height * _CUTOUT), round(width * _CUTOUT)
+    top, left = _randint(0, height, images, rng) - tall // 2, _randint(0, width, images, rng) - wide // 2
     rows, columns = (torch.arange(size, device=images.device)[None] for size in (height, width))
     across = (columns >= left) & (columns < left + wide)
     hole = ((rows >= top) & (rows < top + tall))[:, :, None] & across[:, None]

@@ -42,7 +42,7 @@ def _conv(inputs: int, outputs: int, size: int) -> nn.Sequential:
     return nn.Sequential(EqualConv2d(inputs, outputs, size, padding=size // 2), BiasedLeakyReLU(outputs))
 
 
-class ResidualBlock(nn.Module):
+class DiscriminatorBlock(nn.Module):
     """Half the size: (conv3, blur + conv3 stride 2) added to (blur stride 2 + conv1), divided by √2."""
 
     def __init__(self, inputs: int, outputs: int) -> None:
@@ -67,7 +67,7 @@ class Discriminator(nn.Module):
         sides = params.resolutions[::-1]
         layers: list[nn.Module] = [_conv(3, params.channels(params.size), 1)]
         layers += [
-            ResidualBlock(params.channels(a), params.channels(b)) for a, b in itertools.pairwise(sides)
+            DiscriminatorBlock(params.channels(a), params.channels(b)) for a, b in itertools.pairwise(sides)
         ]
         self.convs = nn.Sequential(*layers)
         width = params.channels(4)

@@ -16,10 +16,10 @@ from torch import Tensor, nn
 from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed
 from scenivid.training.losses.feature_critic import FeatureCritic
+from scenivid.training.run.acceleration import MixedPrecision, adam
+from scenivid.training.run.distributed import World
 from scenivid.training.run.program import Stateful, update_ema
 from scenivid.training.run.random_state import generator
-from scenivid.training.run.speed import Mixed, adam
-from scenivid.training.run.world import World
 from scenivid.training.stylegan.ada import AdaptiveProbability, augment
 from scenivid.training.stylegan.diffaugment import diff_augment
 from scenivid.training.stylegan.discriminator import Discriminator
@@ -35,7 +35,7 @@ from scenivid.training.stylegan.network import Generator
 from scenivid.training.stylegan.settings import GanSettings
 
 Net = TypeVar("Net", bound=nn.Module)
-Extra = Callable[[Tensor, Tensor, Sequence[Tensor]], Mapping[str, Tensor]]
+ExtraLosses = Callable[[Tensor, Tensor, Sequence[Tensor]], Mapping[str, Tensor]]
 """(images [N, 3, H, W] in [-1, 1], w [N, latents, D], noise) to weighted losses by name."""
 
 
@@ -62,12 +62,12 @@ class Gan:
     ) -> None:  # fmt: skip
         self.settings, self.seed, self.world, self.device = settings, seed, world, world.device
         device = world.device
-        self.g, self.d = _moved(g, device).train(), _moved(d, device).train()
-        self.ema = _moved(Generator(g.params), device).eval().requires_grad_(False)
+        self.g, self.d = _to_device(g, device).train(), _to_device(d, device).train()
+        self.ema = _to_device(Generator(g.params), device).eval().requires_grad_(False)
         self.ema.load_state_dict(g.state_dict())
-        self.path_mean = _moved(PathMean(), device)
-        self.ada = _moved(AdaptiveProbability(1.0 if settings.augment == "diffaugment" else 0.0), device)
-        self.mixed = Mixed(device, settings.precision)
+        self.path_mean = _to_device(PathMean(), device)
+        self.ada = _to_device(AdaptiveProbability(1.0 if settings.augment == "diffaugment" else 0.0), device)
+        self.mixed = MixedPrecision(device, settings.precision)
         freeze(self.g, self.d, settings)
         self.g_weights = [p for p in self.g.parameters() if p.requires_grad]
         self.d_weights = [p for p in self.d.parameters() if p.requires_grad]
@@ -125,7 +125,7 @@ class Gan:
             logged["r1"] = penalty.detach()
         return logged
 
-    def generator_step(self, index: int, extra: Extra | None = None) -> dict[str, Tensor]:
+    def generator_step(self, index: int, extra: ExtraLosses | None = None) -> dict[str, Tensor]:
         """One step of G, with `extra` losses on the same images; path length every `path_every` steps."""
         rng, settings = self._random(3, index), self.settings
         with _frozen(self.d_weights):
@@ -137,7 +137,7 @@ class Gan:
             if self.critic is not None:
                 with self.mixed.cast():
                     seen = from_signed(self._augment(fake, rng))
-                    parts["features"] = settings.features * self.critic.blame(seen)
+                    parts["features"] = settings.features * self.critic.generator_loss(seen)
             total = adversarial
             for part in parts.values():
                 total = total + part
@@ -148,7 +148,7 @@ class Gan:
         update_ema(self.ema, self.g, settings.ema)
         return logged
 
-    def joint(self, logged: Mapping[str, Tensor]) -> dict[str, Tensor]:
+    def mean_metrics(self, logged: Mapping[str, Tensor]) -> dict[str, Tensor]:
         """The means of logged values over all processes, in one exchange."""
         values = [value.to(self.device, torch.float32) for value in logged.values()]
         return dict(zip(logged, self.world.mean(torch.stack(values)), strict=True))
@@ -158,7 +158,7 @@ class Gan:
         optimizer.zero_grad(set_to_none=True)
         if scaled:
             self.mixed.scale(loss).backward()  # type: ignore[no-untyped-call]
-            self.mixed.step(optimizer, joined=self.world.average_gradients)
+            self.mixed.step(optimizer, sync_gradients=self.world.average_gradients)
             self.mixed.update()
         else:
             loss.backward()  # type: ignore[no-untyped-call]
@@ -203,7 +203,7 @@ class Gan:
         return (augment if self.settings.augment == "ada" else diff_augment)(images, self.ada.value, rng)
 
 
-def _moved(net: Net, device: torch.device) -> Net:
+def _to_device(net: Net, device: torch.device) -> Net:
     """On the device; what is there already isn't touched, as tensors without data can't be moved."""
     there = all(tensor.device == device for tensor in net.state_dict().values())
     return net if there else net.to(device)

@@ -10,9 +10,9 @@ import torch
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.training.losses.feature_critic import FeatureCritic
-from scenivid.training.run.memory import estimate, leave_a_step, peak_bytes
-from scenivid.training.run.world import World
-from scenivid.training.stylegan.constraints import Constraints, Held, unlearnt_judges
+from scenivid.training.run.distributed import World
+from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
+from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints, unlearnt_judges
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import Gan
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
@@ -35,11 +35,11 @@ def describe(
     """
     with torch.device("meta"):
         parts = {"generator": Generator(params), "discriminator": Discriminator(params)}
-    peak = peak_bytes(lambda: rehearse(params, gan, realism, constraints), resolve_device("auto"))
-    return f"{estimate(parts, peak)}\n{steps:,} steps of {gan.batch} images per process at {params.size} px"
+    peak = peak_bytes(lambda: simulate_step(params, gan, realism, constraints), resolve_device("auto"))
+    return f"{format_estimate(parts, peak)}\n{steps:,} steps of {gan.batch} images per process at {params.size} px"
 
 
-def rehearse(
+def simulate_step(
     params: StyleGAN2Params,
     settings: GanSettings,
     realism: RealismSettings,
@@ -57,13 +57,13 @@ def rehearse(
         judges = unlearnt_judges(constraints)
         towards = judges.encoder.global_embedding(real[:1])[0]
         directed = constraints.semantic * constraints.directional > 0
-        held = Held(source, judges, constraints, towards if directed else None)
+        held = ConstraintLosses(source, judges, constraints, towards if directed else None)
         extra = partial(held.losses, rng=torch.Generator(cpu))
     watchers = 1 if constraints is None else 2  # realism's, and the pairs' segmenter
     watching = [
         EfficientNetLite0().requires_grad_(False).eval() for _ in range(watchers if realism.every else 0)
     ]
-    leave_a_step(*filter(None, (gan.g_optimizer, gan.d_optimizer, gan.critic_optimizer)))
+    allocate_optimizer_state(*filter(None, (gan.g_optimizer, gan.d_optimizer, gan.critic_optimizer)))
     if watching:
         embed(sample(gan.ema, 0, 0, min(CHUNK, realism.images)), watching[0], realism.side)
     gan.discriminator_step(real, 0)

@@ -12,7 +12,7 @@ from torch import Tensor
 from scenivid.errors import ConfigError
 from scenivid.perception.distances import frechet_distance
 from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.training.recipe import harmless
+from scenivid.training.recipe import changeable
 
 CHUNK = 32
 """Images embedded at a time, which bounds memory."""
@@ -22,7 +22,7 @@ CHUNK = 32
 class RealismSettings:
     """When and on how many images FD-EffNet is taken."""
 
-    every: int = harmless(1000)
+    every: int = changeable(1000)
     """Steps between two measurements; 0 = never. The first is at step 0."""
     images: int = 512
     """Images on each side. The distance depends on this number: compare equal ones only."""
@@ -44,7 +44,7 @@ def embed(images: Tensor, network: EfficientNetLite0, side: int) -> Tensor:
     return torch.cat(parts)
 
 
-class Realism:
+class FrechetMonitor:
     """FD-EffNet against one fixed set of real images.
 
     Args:

@@ -19,7 +19,7 @@ _SYM6 = (
     -0.021060292512300564, 0.04472490177066578, 0.0017677118642428036, -0.007800708325034148,
 )  # fmt: skip
 """Symlet of 12 taps: squares add up to 1, taps to √2."""
-_BEFORE = 5
+_CENTRE_TAP = 5
 """Taps before the largest, which is taken for the middle."""
 _MARGIN = 6
 """Fine pixels that the reduction needs beyond each border; a multiple of 2."""
@@ -33,7 +33,7 @@ def warp_affine(images: Tensor, matrix: Tensor) -> Tensor:
         matrix: [N, 2, 3], from an output pixel (x, y, 1) to the input's, both from the middle of the image.
     """
     height, width = images.shape[-2:]
-    fine = _enlarged(images)
+    fine = _upsample(images)
     # The filter's weight lies on tap 5, so the fine pixel 2i shows what pixel i does.
     ys, xs = (
         (torch.arange(2 * size + 2 * _MARGIN, device=images.device) - _MARGIN + 1) / 2 - size / 2
@@ -43,11 +43,11 @@ def warp_affine(images: Tensor, matrix: Tensor) -> Tensor:
     points = torch.stack([columns, rows, torch.ones_like(rows)], -1).view(-1, 3)
     x, y = (points @ matrix.transpose(1, 2) - 0.25).unbind(2)
     grid = torch.stack([x / (width / 2), y / (height / 2)], 2).view(len(images), *rows.shape, 2)
-    fetched: Tensor = _Fetch.apply(fine, grid)
-    return _reduced(fetched)
+    fetched: Tensor = _GridSample.apply(fine, grid)
+    return _downsample(fetched)
 
 
-def _enlarged(images: Tensor) -> Tensor:
+def _upsample(images: Tensor) -> Tensor:
     """[N, C, H, W] to [N, C, 2H, 2W], mirrored at the borders."""
     for dim in (2, 3):
         size = images.shape[dim]
@@ -58,16 +58,16 @@ def _enlarged(images: Tensor) -> Tensor:
         weight = _filter(images, dim, 2**0.5)
         stride = (2, 1) if dim == 2 else (1, 2)
         spread = F.conv_transpose2d(padded, weight, stride=stride, groups=images.shape[1])
-        images = spread.narrow(dim, 6 + _BEFORE, 2 * size)
+        images = spread.narrow(dim, 6 + _CENTRE_TAP, 2 * size)
     return images
 
 
-def _reduced(fine: Tensor) -> Tensor:
+def _downsample(fine: Tensor) -> Tensor:
     """[N, C, 2H + 12, 2W + 12] to [N, C, H, W]."""
     for dim in (2, 3):
         weight = _filter(fine, dim, 2**-0.5)
         size = fine.shape[dim] - 2 * _MARGIN
-        kept = fine.narrow(dim, _MARGIN - _BEFORE, size + 10)
+        kept = fine.narrow(dim, _MARGIN - _CENTRE_TAP, size + 10)
         stride = (2, 1) if dim == 2 else (1, 2)
         fine = F.conv2d(kept, weight, stride=stride, groups=fine.shape[1])
     return fine
@@ -80,8 +80,8 @@ def _filter(like: Tensor, dim: int, gain: float) -> Tensor:
     return taps.view(shape).repeat(like.shape[1], 1, 1, 1)
 
 
-class _Fetch(torch.autograd.Function):
-    """grid_sample for a grid that needs no gradient: linear in the image, so its derivative is `_Spread`."""
+class _GridSample(torch.autograd.Function):
+    """grid_sample for a grid that needs no gradient: linear in the image, so its derivative is `_GridSampleAdjoint`."""
 
     @staticmethod
     def forward(ctx: Any, image: Tensor, grid: Tensor) -> Tensor:
@@ -92,12 +92,12 @@ class _Fetch(torch.autograd.Function):
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor, None]:
         (grid,) = ctx.saved_tensors
-        spread: Tensor = _Spread.apply(gradients[0], grid, ctx.size)
+        spread: Tensor = _GridSampleAdjoint.apply(gradients[0], grid, ctx.size)
         return spread, None
 
 
-class _Spread(torch.autograd.Function):
-    """The transpose of `_Fetch`, whose own derivative is `_Fetch` again: torch has no second one."""
+class _GridSampleAdjoint(torch.autograd.Function):
+    """The transpose of `_GridSample`, whose own derivative is `_GridSample` again: torch has no second one."""
 
     @staticmethod
     def forward(ctx: Any, gradient: Tensor, grid: Tensor, size: torch.Size) -> Tensor:
@@ -112,5 +112,5 @@ class _Spread(torch.autograd.Function):
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor, None, None]:
         (grid,) = ctx.saved_tensors
-        fetched: Tensor = _Fetch.apply(gradients[0], grid)
+        fetched: Tensor = _GridSample.apply(gradients[0], grid)
         return fetched, None, None

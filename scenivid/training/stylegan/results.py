@@ -10,16 +10,16 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import Cancelled
-from scenivid.machine.atomic import whole
+from scenivid.machine.atomic import atomic_write
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.program import Program
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.gan import Gan
 from scenivid.training.stylegan.network import Generator, mean_style
 
-NETWORKS = "stylegan2.pt"
+NETWORKS_FILE = "stylegan2.pt"
 """File in a run's folder that holds the networks in the published layout."""
-_AT_ONCE = 8
+_CHUNK = 8
 """Samples generated at a time, so that a preview needs no more memory than a training step."""
 
 
@@ -32,7 +32,7 @@ def train_and_save(
     progress: Callable[[Progress], None] | None,
 ) -> Path:
     """`loop.train`, then write `out`/stylegan2.pt, also when time is up or the user stops it."""
-    path = out / NETWORKS
+    path = out / NETWORKS_FILE
     try:
         train(program, recipe, out, recipe.run, minutes=minutes, progress=progress, world=gan.world)
     except Cancelled:
@@ -51,7 +51,7 @@ def save_networks(gan: Gan, path: Path) -> None:
         name: {key: value.cpu() for key, value in net.state_dict().items()} for name, net in content.items()
     }
     states["latent_avg"] = mean_style(gan.ema, rng=generator(gan.seed, 4))[0].cpu()
-    with whole(path) as part:
+    with atomic_write(path) as part:
         torch.save(states, part)
 
 
@@ -70,5 +70,5 @@ def sample(g: Generator, seed: int, first: int, count: int, psi: float = 1.0) ->
         mean = mean_style(g, rng=generator(seed, 6))
         w = mean + psi * (w - mean)
     noise = g.fixed_noise()
-    parts: list[Tensor] = [g(some, noise) for some in torch.split(w, _AT_ONCE)]
+    parts: list[Tensor] = [g(some, noise) for some in torch.split(w, _CHUNK)]
     return (torch.cat(parts) / 2 + 0.5).clamp(0, 1)

@@ -15,16 +15,16 @@ from torch import Tensor
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float, to_signed
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import BatchStream, ImageSet
 from scenivid.training.data.images import scan
-from scenivid.training.data.memory import MemorySet
-from scenivid.training.data.samples import ImageSet, Stream
+from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
-from scenivid.training.recipe import RunSettings, harmless
+from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress
-from scenivid.training.run.missing import NOTHING, Coming, look_for
+from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
 from scenivid.training.run.program import Stateful
-from scenivid.training.run.world import World, open_world
 from scenivid.training.stylegan.constraints import Constraints
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import Gan
@@ -36,8 +36,8 @@ from scenivid.training.stylegan.network import (
     read_checkpoint,
 )
 from scenivid.training.stylegan.plan import describe
-from scenivid.training.stylegan.realism import CHUNK, Realism, RealismSettings
-from scenivid.training.stylegan.results import NETWORKS, sample, train_and_save
+from scenivid.training.stylegan.realism import CHUNK, FrechetMonitor, RealismSettings
+from scenivid.training.stylegan.results import NETWORKS_FILE, sample, train_and_save
 from scenivid.training.stylegan.settings import GanSettings
 
 _log = logging.getLogger(__name__)
@@ -63,7 +63,7 @@ class Recipe:
     """A checkpoint of the published layout (g, d) to start from; none = from scratch."""
     in_memory: bool = False
     """Hold all images, reduced, in memory: fast for small sets and sizes."""
-    workers: int = harmless(2)
+    workers: int = changeable(2)
 
     def augment(self) -> Augment:
         """The crops these settings ask for."""
@@ -87,7 +87,7 @@ def run(
     """
     if dry_run:
         plan(recipe)
-        return out / NETWORKS
+        return out / NETWORKS_FILE
     images = open_images(recipe.images, recipe.augment(), recipe.run.seed, recipe.in_memory)
     _log.info("%d images in %s", len(images), recipe.images)
     torch.manual_seed(recipe.run.seed)
@@ -103,7 +103,7 @@ class StyleGanProgram:
         recipe: Recipe,
         g: Generator,
         d: Discriminator,
-        images: ImageSet | MemorySet,
+        images: ImageSet | InMemoryImageSet,
         world: World,
     ) -> None:
         self.recipe, self.images, self.device = recipe, images, world.device
@@ -125,7 +125,7 @@ class StyleGanProgram:
             )
         real = to_signed(to_float(self.stream.batch(index)["image"].to(self.device, non_blocking=True)))
         losses = self.gan.discriminator_step(real, index) | self.gan.generator_step(index)
-        return logged | self.gan.joint(losses)
+        return logged | self.gan.mean_metrics(losses)
 
     def samples(self) -> Tensor:
         """A row of real images, then rows of the average generator's, untruncated."""
@@ -134,18 +134,20 @@ class StyleGanProgram:
         return grid([real, *torch.split(fake, 8)])
 
 
-def open_images(folder: Path, augment: Augment, seed: int, in_memory: bool) -> ImageSet | MemorySet:
+def open_images(folder: Path, augment: Augment, seed: int, in_memory: bool) -> ImageSet | InMemoryImageSet:
     """The crops of a folder, decoded as they are needed or held in memory."""
     entries = scan(folder)
-    return (MemorySet if in_memory else ImageSet)(entries, augment, seed)
+    return (InMemoryImageSet if in_memory else ImageSet)(entries, augment, seed)
 
 
-def open_stream(images: ImageSet | MemorySet, batch: int, workers: int, world: World) -> Stream:
+def open_stream(images: ImageSet | InMemoryImageSet, batch: int, workers: int, world: World) -> BatchStream:
     """Batches {"image": uint8 [batch, 3, size, size]}, different ones for each process."""
-    return Stream({"image": images}, batch, workers, rank=world.rank, world=world.size)
+    return BatchStream({"image": images}, batch, workers, rank=world.rank, world_size=world.size)
 
 
-def open_critic(images: ImageSet | MemorySet, settings: GanSettings, world: World) -> FeatureCritic | None:
+def open_critic(
+    images: ImageSet | InMemoryImageSet, settings: GanSettings, world: World
+) -> FeatureCritic | None:
     """The second discriminator, scaled by crops that training doesn't draw."""
     if not settings.features:
         return None
@@ -154,27 +156,29 @@ def open_critic(images: ImageSet | MemorySet, settings: GanSettings, world: Worl
     return critic.to(world.device)
 
 
-def open_realism(images: ImageSet | MemorySet, settings: RealismSettings, world: World) -> Realism | None:
+def open_realism(
+    images: ImageSet | InMemoryImageSet, settings: RealismSettings, world: World
+) -> FrechetMonitor | None:
     """FD-EffNet against crops of `images` that training doesn't draw; None where another process takes it."""
     if not settings.every or world.rank:
         return None
     numbers = torch.split(torch.arange(_FAR, _FAR + settings.images), CHUNK)
     real = (torch.stack([to_float(images[int(i)]) for i in some]).to(world.device) for some in numbers)
-    return Realism(real, load_efficientnet(world.device), settings)
+    return FrechetMonitor(real, load_efficientnet(world.device), settings)
 
 
-def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
+def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """What a dry run tells."""
     plan_gan(recipe, recipe.augment(), recipe.network)
     if recipe.start is not None:
-        look_for("start", partial(_networks, recipe), recipe.start, coming=coming)
+        open_if_present("start", partial(_networks, recipe), recipe.start, pending=coming)
 
 
 def plan_gan(
     recipe: Any, augment: Augment, params: StyleGAN2Params, constraints: Constraints | None = None
 ) -> None:
     """What a dry run of a recipe with `images`, `gan`, `realism` and `run` tells."""
-    images = look_for(
+    images = open_if_present(
         "images", lambda: open_images(recipe.images, augment, recipe.run.seed, False), recipe.images
     )
     if images is not None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from scenivid.errors import ConfigError
-from scenivid.training.run.speed import Precision
+from scenivid.training.run.acceleration import Precision
 
 
 @dataclass(frozen=True)

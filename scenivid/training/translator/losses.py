@@ -10,21 +10,29 @@ from torch import Tensor, nn
 
 from scenivid.perception.perceptual import Distance
 from scenivid.pixels import to_signed
-from scenivid.training.losses.adversarial import discriminator_loss, judge, lsgan, outside
+from scenivid.training.losses.adversarial import discriminator_loss, lsgan, out_of_range_loss, score_frozen
 from scenivid.training.losses.contrastive import (
     ContrastSettings,
-    draw_places,
+    draw_positions,
     hdce,
-    over_layers,
+    mean_over_layers,
     patch_nce,
     src,
 )
 from scenivid.training.losses.feature_critic import FeatureCritic
-from scenivid.training.losses.temporal import steadiness
-from scenivid.training.translator.translation import Batch, Moment, Networks, Translations, Weights
+from scenivid.training.losses.temporal import temporal_loss
+from scenivid.training.translator.translation import (
+    ScheduleValues,
+    Translations,
+    TranslatorBatch,
+    TranslatorNetworks,
+    TranslatorWeights,
+)
 
 
-def discriminator_losses(nets: Networks, batch: Batch, made: Translations) -> dict[str, Tensor]:
+def discriminator_losses(
+    nets: TranslatorNetworks, batch: TranslatorBatch, made: Translations
+) -> dict[str, Tensor]:
     """½ (fake + real) of D and the critic on unpaired images, of D_p on cat(photo, painting)."""
     losses = {}
     if nets.d is not None:
@@ -39,12 +47,12 @@ def discriminator_losses(nets: Networks, batch: Batch, made: Translations) -> di
 
 
 def generator_losses(
-    nets: Networks,
-    batch: Batch,
+    nets: TranslatorNetworks,
+    batch: TranslatorBatch,
     made: Translations,
-    weights: Weights,
+    weights: TranslatorWeights,
     contrast: ContrastSettings,
-    moment: Moment,
+    moment: ScheduleValues,
     perceptual: Distance | None = None,
     critics: Callable[[nn.Module], nn.Module] = lambda module: module,
 ) -> dict[str, Tensor]:
@@ -55,31 +63,31 @@ def generator_losses(
     """
     losses: dict[str, Tensor] = {}
     if nets.d is not None:
-        losses["gan"] = lsgan(judge(critics(nets.d), to_signed(made.photo)), real=True)
+        losses["gan"] = lsgan(score_frozen(critics(nets.d), to_signed(made.photo)), real=True)
     if nets.d_pair is not None and batch.pair is not None and made.pair is not None:
         both = to_signed(torch.cat([batch.pair[0], made.pair], 1))
-        losses["pair_gan"] = lsgan(judge(critics(nets.d_pair), both), real=True)
+        losses["pair_gan"] = lsgan(score_frozen(critics(nets.d_pair), both), real=True)
     if nets.critic is not None:
         critic = critics(nets.critic)
         assert isinstance(critic, FeatureCritic)
-        losses["features"] = critic.blame(made.photo)
+        losses["features"] = critic.generator_loss(made.photo)
     losses |= _contrast_losses(nets, batch, made, weights, contrast, moment)
     if batch.pair is not None and made.pair is not None:
-        losses |= exact_losses(made.pair, batch.pair[1], weights)
+        losses |= pair_pixel_losses(made.pair, batch.pair[1], weights)
     if made.painting is not None and weights.identity:
         losses["identity"] = F.l1_loss(made.painting.float(), batch.painting)
     if perceptual is not None and weights.perceptual:
         losses["perceptual"] = perceptual(made.photo.float(), batch.photo)
     if batch.motion is not None and made.moved is not None:
-        losses["temporal"] = steadiness(made.moved, made.photo, batch.motion)
+        losses["temporal"] = temporal_loss(made.moved, made.photo, batch.motion)
     if weights.range:
-        losses["range"] = outside(made.photo)
+        losses["range"] = out_of_range_loss(made.photo)
     factors = term_weights(weights, moment)
     losses["g"] = torch.stack([factors[name] * value for name, value in losses.items()]).sum()
     return losses
 
 
-def exact_losses(made: Tensor, target: Tensor, weights: Weights) -> dict[str, Tensor]:
+def pair_pixel_losses(made: Tensor, target: Tensor, weights: TranslatorWeights) -> dict[str, Tensor]:
     """How far the translation of a paired photo is from its painting, in colours and in slopes."""
     losses, error = {}, made.float() - target
     if weights.pair_l1:
@@ -89,7 +97,7 @@ def exact_losses(made: Tensor, target: Tensor, weights: Weights) -> dict[str, Te
     return losses
 
 
-def term_weights(weights: Weights, moment: Moment) -> dict[str, float]:
+def term_weights(weights: TranslatorWeights, moment: ScheduleValues) -> dict[str, float]:
     """Current weight of each term of `generator_losses` in G's loss."""
     half = 0.5 if weights.hdce_identity else 1.0
     style = weights.style_nce**2 if moment.double_style_nce else weights.style_nce
@@ -111,12 +119,12 @@ def term_weights(weights: Weights, moment: Moment) -> dict[str, float]:
 
 
 def _contrast_losses(
-    nets: Networks,
-    batch: Batch,
+    nets: TranslatorNetworks,
+    batch: TranslatorBatch,
     made: Translations,
-    weights: Weights,
+    weights: TranslatorWeights,
     contrast: ContrastSettings,
-    moment: Moment,
+    moment: ScheduleValues,
 ) -> dict[str, Tensor]:
     """HDCE, SRC and StylePatchNCE, with one encoder pass over all translations.
 
@@ -159,13 +167,18 @@ def _over_layers(
     loss: Callable[[Tensor, Tensor], Tensor], queries: list[Tensor], keys: list[Tensor]
 ) -> Tensor:
     with torch.autocast(queries[0].device.type, enabled=False):
-        return over_layers([loss(q, k) for q, k in zip(queries, keys, strict=True)])
+        return mean_over_layers([loss(q, k) for q, k in zip(queries, keys, strict=True)])
 
 
 def _project(
-    heads: nn.Module, queries: tuple[Tensor, ...], keys: list[Tensor], places: int, batch: Batch, branch: int
+    heads: nn.Module,
+    queries: tuple[Tensor, ...],
+    keys: list[Tensor],
+    places: int,
+    batch: TranslatorBatch,
+    branch: int,
 ) -> tuple[list[Tensor], list[Tensor]]:
-    drawn = draw_places(queries, places, (*batch.key, branch), batch.first)
+    drawn = draw_positions(queries, places, (*batch.key, branch), batch.first)
     with torch.no_grad():
         projected_keys = heads(keys, drawn)
     return heads(queries, drawn), projected_keys

@@ -19,60 +19,60 @@ from scenivid.perception.perceptual import open_distance
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.translator.network import Translator
-from scenivid.training.data.samples import EndlessSet, Stream
+from scenivid.training.data.datasets import BatchStream, InfiniteDataset
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
-from scenivid.training.losses.temporal import draw_motion
+from scenivid.training.losses.temporal import sample_motion
+from scenivid.training.run.acceleration import MixedPrecision, adam, compile_if, move_to_device
+from scenivid.training.run.distributed import World, open_accelerator
 from scenivid.training.run.log import grid
 from scenivid.training.run.program import Stateful, constant_then_linear, set_learning_rate, update_ema
 from scenivid.training.run.random_state import seed_all
-from scenivid.training.run.speed import Mixed, adam, compiled, laid_out
-from scenivid.training.run.world import World, open_accelerator
 from scenivid.training.translator.losses import (
     discriminator_losses,
-    exact_losses,
     generator_losses,
+    pair_pixel_losses,
     term_weights,
 )
-from scenivid.training.translator.recipe import Images, Recipe, build, moment_of
+from scenivid.training.translator.recipe import Recipe, TrainingSet, build_networks, schedule_at
 from scenivid.training.translator.translation import (
-    Batch,
     FeatureGenerator,
-    Moment,
-    Networks,
+    ScheduleValues,
     Translations,
+    TranslatorBatch,
+    TranslatorNetworks,
     translate,
     with_motion,
 )
 
 _PREVIEWS = 4
 """Photographs, and pairs, on a sample sheet."""
-_CRITICS = ("d", "d_pair", "critic")
+_DISCRIMINATORS = ("d", "d_pair", "critic")
 _FAR = 10**9  # item numbers that no training reaches
 
 
 class TranslatorProgram:
     """The networks and optimisers, as the training loop wants them; close it to end the workers."""
 
-    def __init__(self, recipe: Recipe, sets: Mapping[str, Images]) -> None:
+    def __init__(self, recipe: Recipe, sets: Mapping[str, TrainingSet]) -> None:
         self.recipe, self.sets = recipe, sets
         seed_all(recipe.run.seed)
         self.accelerator = open_accelerator(recipe.device)
         self.device: torch.device = self.accelerator.device
-        self.mixed = Mixed(self.device, recipe.precision)
+        self.mixed = MixedPrecision(self.device, recipe.precision)
         rank, world = self.accelerator.process_index, self.accelerator.num_processes
         self.world = World(self.device, rank, world)
-        endless: Mapping[str, EndlessSet] = dict(sets)
-        self.stream = Stream(
-            endless, recipe.batch * recipe.accumulate, recipe.workers, rank=rank, world=world
+        endless: Mapping[str, InfiniteDataset] = dict(sets)
+        self.stream = BatchStream(
+            endless, recipe.batch * recipe.accumulate, recipe.workers, rank=rank, world_size=world
         )
-        self.parts = build(recipe, supervised="pair" in sets)
+        self.parts = build_networks(recipe, supervised="pair" in sets)
         if recipe.weights.features:
             paintings = [to_float(_image(sets["painting"][_FAR + i])) for i in range(EXAMPLES)]
             eye = load_efficientnet(self.device)
             shown = torch.stack(paintings).to(self.device)
             self.parts["critic"] = FeatureCritic(eye, shown, recipe.features_side)
         for module in self.parts.values():
-            laid_out(module, self.device)
+            move_to_device(module, self.device)
         self.net: Translator | Lite = self.parts["g"].net
         self.kept = copy.deepcopy(self.net).requires_grad_(False).eval() if recipe.ema else self.net
         betas = (recipe.betas[0], recipe.betas[1])
@@ -80,9 +80,9 @@ class TranslatorProgram:
             name: adam(module.parameters(), recipe.learning_rate, betas, self.device)
             for name, module in self.parts.items()
         }
-        compiled(self.parts["g"], recipe.compile)  # nearly all of the work
+        compile_if(self.parts["g"], recipe.compile)  # nearly all of the work
         wrapped = {name: self.accelerator.prepare_model(module) for name, module in self.parts.items()}
-        self.networks = Networks(
+        self.networks = TranslatorNetworks(
             wrapped["g"],
             wrapped.get("d"),
             wrapped.get("d_pair"),
@@ -112,7 +112,7 @@ class TranslatorProgram:
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:
         """D and D_p first, then G and the heads; every process returns the means over all of them."""
-        moment = moment_of(self.recipe, index)
+        moment = schedule_at(self.recipe, index)
         rate = self.recipe.learning_rate * constant_then_linear(
             index, self.recipe.run.steps, self.recipe.constant
         )
@@ -129,20 +129,20 @@ class TranslatorProgram:
             update_ema(self.kept, self.net, self.recipe.ema)
         return {**self._mean(sums), "rate_g": rate, "gamma": moment.gamma, "pair_weight": moment.pair_weight}
 
-    def _whole_objective(self, pieces: list[Batch], moment: Moment) -> dict[str, Tensor]:
+    def _whole_objective(self, pieces: list[TranslatorBatch], moment: ScheduleValues) -> dict[str, Tensor]:
         last = len(pieces) - 1
         sums: dict[str, Tensor] = {}
         shared: Translations | None = None
         for number, batch in enumerate(pieces):
             with torch.set_grad_enabled(not last), self.mixed.cast():
                 shared = translate(self.networks.g, batch, self.recipe.weights)
-            with self._gathering(number == last, *_CRITICS), self.mixed.cast():
+            with self._gathering(number == last, *_DISCRIMINATORS), self.mixed.cast():
                 losses = discriminator_losses(self.networks, batch, shared)
                 if losses:
                     total = torch.stack(list(losses.values())).sum() / len(pieces)
                     self.mixed.scale(total).backward()  # type: ignore[no-untyped-call]
-            _add(sums, losses, len(pieces))
-        self._optimize(*_CRITICS)
+            _accumulate(sums, losses, len(pieces))
+        self._optimize(*_DISCRIMINATORS)
         for number, batch in enumerate(pieces):
             with self._gathering(number == last, "g", "heads", "heads_pair"), self.mixed.cast():
                 made = translate(self.networks.g, batch, self.recipe.weights) if last else shared
@@ -158,11 +158,11 @@ class TranslatorProgram:
                     critics=self.accelerator.unwrap_model,
                 )
                 self.mixed.scale(losses["g"] / len(pieces)).backward()  # type: ignore[no-untyped-call]
-            _add(sums, losses | {"contrast": _contrast(made.photo)}, len(pieces))
+            _accumulate(sums, losses | {"contrast": _contrast(made.photo)}, len(pieces))
         self._optimize("g", "heads", "heads_pair")
         return sums
 
-    def _pairs_alone(self, pieces: list[Batch], moment: Moment) -> dict[str, Tensor]:
+    def _pairs_alone(self, pieces: list[TranslatorBatch], moment: ScheduleValues) -> dict[str, Tensor]:
         """A step of G towards exact pairs, without discriminators or contrast."""
         factors, sums = term_weights(self.recipe.weights, moment), dict[str, Tensor]()
         for number, batch in enumerate(pieces):
@@ -170,10 +170,10 @@ class TranslatorProgram:
             source, target = batch.pair
             with self._gathering(number == len(pieces) - 1, "g"), self.mixed.cast():
                 made, _ = self.networks.g(source)
-                losses = exact_losses(made, target, self.recipe.weights)
+                losses = pair_pixel_losses(made, target, self.recipe.weights)
                 total = torch.stack([factors[name] * value for name, value in losses.items()]).sum()
                 self.mixed.scale(total / len(pieces)).backward()  # type: ignore[no-untyped-call]
-            _add(sums, losses, len(pieces))
+            _accumulate(sums, losses, len(pieces))
         self._optimize("g")
         return sums
 
@@ -194,16 +194,16 @@ class TranslatorProgram:
         outputs = [generator(image[None].to(self.device))[0] for image in images]
         return torch.cat([output for output in outputs if output is not None]).cpu()
 
-    def _batches(self, index: int) -> Iterator[Batch]:
+    def _batches(self, index: int) -> Iterator[TranslatorBatch]:
         recipe = self.recipe
         whole = self.stream.batch(index)
         count = recipe.batch * recipe.accumulate
-        images = {name: _to(value, self.device) for name, value in whole.items()}
+        images = {name: _to_device(value, self.device) for name, value in whole.items()}
         for begin in range(0, count, recipe.batch):
             rows = slice(begin, begin + recipe.batch)
             first = self.world.rank * count + begin
             pair = images.get("pair")
-            batch = Batch(
+            batch = TranslatorBatch(
                 photo=images["photo"][rows],
                 painting=images["painting"][rows],
                 pair=(pair["source"][rows], pair["target"][rows]) if pair is not None else None,
@@ -214,7 +214,7 @@ class TranslatorProgram:
             )
             motion = None
             if recipe.weights.temporal:
-                motion = draw_motion(batch.photo.shape, recipe.motion, (*batch.key, 9), first, self.device)
+                motion = sample_motion(batch.photo.shape, recipe.motion, (*batch.key, 9), first, self.device)
             yield with_motion(batch, motion)
 
     @contextmanager
@@ -246,14 +246,14 @@ def _contrast(images: Tensor) -> Tensor:
     return images.detach().float().std(dim=(2, 3)).mean()
 
 
-def _add(sums: dict[str, Tensor], losses: Mapping[str, Tensor], parts: int) -> None:
+def _accumulate(sums: dict[str, Tensor], losses: Mapping[str, Tensor], parts: int) -> None:
     for name, value in losses.items():
         sums[name] = sums.get(name, torch.zeros((), device=value.device)) + value.detach().float() / parts
 
 
-def _to(value: Any, device: torch.device) -> Any:
+def _to_device(value: Any, device: torch.device) -> Any:
     if isinstance(value, dict):
-        return {name: _to(inner, device) for name, inner in value.items()}
+        return {name: _to_device(inner, device) for name, inner in value.items()}
     return to_float(value.to(device, non_blocking=True))
 
 

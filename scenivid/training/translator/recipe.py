@@ -17,15 +17,15 @@ from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs
 from scenivid.training.data.images import scan
-from scenivid.training.data.memory import MemorySet
-from scenivid.training.data.samples import ImageSet, PairSet, find_pairs
-from scenivid.training.losses.adversarial import curriculum, epoch_of, pair_weight
+from scenivid.training.data.in_memory import InMemoryImageSet
+from scenivid.training.losses.adversarial import epoch_of, gamma_schedule, pair_weight
 from scenivid.training.losses.contrastive import ContrastSettings, ProjectionHeads
 from scenivid.training.losses.temporal import MotionSettings
-from scenivid.training.recipe import RunSettings, harmless
-from scenivid.training.run.speed import Precision
-from scenivid.training.translator.translation import FeatureGenerator, Moment, Weights
+from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.run.acceleration import Precision
+from scenivid.training.translator.translation import FeatureGenerator, ScheduleValues, TranslatorWeights
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class Recipe:
     """A style file whose generator to start from."""
     discriminator_width: int = 64
     discriminator_layers: int = 3
-    weights: Weights = field(default_factory=Weights)
+    weights: TranslatorWeights = field(default_factory=TranslatorWeights)
     contrast: ContrastSettings = field(default_factory=ContrastSettings)
     motion: MotionSettings = field(default_factory=MotionSettings)
     """Synthetic motion of the temporal loss."""
@@ -78,21 +78,21 @@ class Recipe:
     accumulate: int = 1
     """Passes a step."""
     precision: Precision = "fp32"
-    compile: bool = harmless(False)
+    compile: bool = changeable(False)
     """Let torch.compile make a program of G: slow to begin, then faster, on a GPU above all."""
     ema: float = 0.999
     """Decay of the averaged generator that is kept; 0 keeps the last one itself."""
     official_compat: bool = False
     """Repeat two defects of the official code: λ_pair never fades, λ of StylePatchNCE counts twice."""
-    device: Literal["auto", "cpu"] = harmless("auto")
-    workers: int = harmless(2)
-    name: str = harmless("style")
+    device: Literal["auto", "cpu"] = changeable("auto")
+    workers: int = changeable(2)
+    name: str = changeable("style")
     """Name of the style file that is written."""
-    licence: str = harmless("")
+    licence: str = changeable("")
     """Licence of the style; empty = unknown, and the card says so."""
-    commercial_use: bool = harmless(False)
+    commercial_use: bool = changeable(False)
     """Whether the licences of all pictures allow it."""
-    data: tuple[str, ...] = harmless(())
+    data: tuple[str, ...] = changeable(())
     """Sources of the training data with their licences, for the model card."""
 
     def __post_init__(self) -> None:
@@ -124,10 +124,10 @@ class Recipe:
         return (self.pairs,) if isinstance(self.pairs, Path) else self.pairs
 
 
-Images = ImageSet | MemorySet | PairSet
+TrainingSet = ImageSet | InMemoryImageSet | PairSet
 
 
-def open_sets(recipe: Recipe) -> dict[str, Images]:
+def open_sets(recipe: Recipe) -> dict[str, TrainingSet]:
     """The data of a recipe: "photo", "painting" and, with supervision, "pair".
 
     Raises:
@@ -136,20 +136,20 @@ def open_sets(recipe: Recipe) -> dict[str, Images]:
     return {name: opened() for name, opened in set_openers(recipe).items()}
 
 
-def set_openers(recipe: Recipe) -> dict[str, Callable[[], Images]]:
+def set_openers(recipe: Recipe) -> dict[str, Callable[[], TrainingSet]]:
     """How to open each of `open_sets`; each raises a DataError of its own."""
     if recipe.pairs_first and not recipe.pairs:
         raise ConfigError("pairs_first: there are no pairs; name their folder in `pairs`")
-    seed, kind = recipe.run.seed, MemorySet if recipe.in_memory else ImageSet
+    seed, kind = recipe.run.seed, InMemoryImageSet if recipe.in_memory else ImageSet
 
-    def images(folder: Path, salt: int) -> Images:
+    def images(folder: Path, salt: int) -> TrainingSet:
         return kind(scan(folder, max(8, recipe.augment.size // 2)), recipe.augment, seed, salt=salt)
 
-    def pairs() -> Images:
+    def pairs() -> TrainingSet:
         found = [pair for folder in recipe.pair_folders for pair in find_pairs(folder)]
         return PairSet(found, recipe.pair_augment or recipe.augment, seed, salt=3)
 
-    openers: dict[str, Callable[[], Images]] = {
+    openers: dict[str, Callable[[], TrainingSet]] = {
         "photo": partial(images, recipe.photos, 1),
         "painting": partial(images, recipe.paintings, 2),
     }
@@ -158,7 +158,7 @@ def set_openers(recipe: Recipe) -> dict[str, Callable[[], Images]]:
     return openers
 
 
-def build(recipe: Recipe, supervised: bool) -> dict[str, Any]:
+def build_networks(recipe: Recipe, supervised: bool) -> dict[str, Any]:
     """New networks by role: g (a FeatureGenerator), d, d_pair, heads, heads_pair; unused ones are left out.
 
     Raises:
@@ -180,7 +180,7 @@ def build(recipe: Recipe, supervised: bool) -> dict[str, Any]:
     if recipe.start is not None:
         held, start = load_checkpoint(recipe.start)
         if isinstance(held, Lite):
-            held = held.at(1.0)
+            held = held.with_strength(1.0)
         if start.architecture != recipe.generator or held.params != net.params:
             raise CheckpointError(
                 f"{recipe.start} is a {start.architecture} with {held.params}; "
@@ -190,12 +190,12 @@ def build(recipe: Recipe, supervised: bool) -> dict[str, Any]:
     return parts
 
 
-def moment_of(recipe: Recipe, index: int) -> Moment:
+def schedule_at(recipe: Recipe, index: int) -> ScheduleValues:
     """The schedules at step `index`."""
     steps, contrast = recipe.run.steps, recipe.contrast
     epoch = epoch_of(index, steps, recipe.epochs)
-    return Moment(
-        gamma=curriculum(index, steps, contrast.gamma_start, contrast.gamma_end),
+    return ScheduleValues(
+        gamma=gamma_schedule(index, steps, contrast.gamma_start, contrast.gamma_end),
         pair_weight=pair_weight(epoch, recipe.epochs, recipe.official_compat),
         double_style_nce=recipe.official_compat,
     )

@@ -15,20 +15,34 @@ from pathlib import Path
 import torch
 
 from scenivid.machine.devices import resolve_device
-from scenivid.perception.perceptual import unlearnt_distance
+from scenivid.perception.perceptual import untrained_distance
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.terms import non_commercial, terms
+from scenivid.styles.licensing import licence_fields, non_commercial
 from scenivid.training.losses.feature_critic import FeatureCritic
 from scenivid.training.losses.temporal import SyntheticMotion
+from scenivid.training.run.acceleration import MixedPrecision
 from scenivid.training.run.loop import Progress, train
-from scenivid.training.run.memory import estimate, leave_a_step, peak_bytes
-from scenivid.training.run.missing import NOTHING, Coming, Needed, ask_for, look_for, name_missing
-from scenivid.training.run.speed import Mixed
-from scenivid.training.run.watchdog import translator_signs
+from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
+from scenivid.training.run.prerequisites import (
+    NO_PENDING_OUTPUTS,
+    PendingOutputs,
+    RequiredWeights,
+    fetch_weights,
+    open_if_present,
+    report_missing_weights,
+)
+from scenivid.training.run.watchdog import translator_criteria
 from scenivid.training.translator.losses import discriminator_losses, generator_losses
 from scenivid.training.translator.program import TranslatorProgram
-from scenivid.training.translator.recipe import Images, Recipe, build, moment_of, open_sets, set_openers
-from scenivid.training.translator.translation import Batch, Networks, translate
+from scenivid.training.translator.recipe import (
+    Recipe,
+    TrainingSet,
+    build_networks,
+    open_sets,
+    schedule_at,
+    set_openers,
+)
+from scenivid.training.translator.translation import TranslatorBatch, TranslatorNetworks, translate
 from scenivid.weights.catalogue import VGG16, VGG19
 
 _log = logging.getLogger(__name__)
@@ -37,32 +51,36 @@ _log = logging.getLogger(__name__)
 def describe(recipe: Recipe) -> str:
     """Sizes, parameters, steps and the memory that a step needs; builds nothing of size."""
     with torch.device("meta"):
-        parts = build(replace(recipe, start=None), supervised=bool(recipe.pairs))
+        parts = build_networks(replace(recipe, start=None), supervised=bool(recipe.pairs))
     joint = recipe.batch * recipe.accumulate
-    return estimate(parts, peak_bytes(lambda: rehearse(recipe), resolve_device(recipe.device))) + (
+    return format_estimate(
+        parts, peak_bytes(lambda: simulate_step(recipe), resolve_device(recipe.device))
+    ) + (
         f"\n{recipe.run.steps:,} steps of {joint} images per process at {recipe.augment.size} px, "
         f"{recipe.run.steps * joint:,} images in total; supervised: {'yes' if recipe.pairs else 'no'}"
     )
 
 
-def rehearse(recipe: Recipe) -> None:
+def simulate_step(recipe: Recipe) -> None:
     """A step with all that is kept in memory, for `memory.peak_bytes`."""
-    parts = build(replace(recipe, start=None), supervised=bool(recipe.pairs))
+    parts = build_networks(replace(recipe, start=None), supervised=bool(recipe.pairs))
     if recipe.weights.features:
         parts["critic"] = FeatureCritic.unlearnt(recipe.augment.size, recipe.features_side)
     images = [torch.empty(recipe.batch, 3, recipe.augment.size, recipe.augment.size) for _ in range(6)]
-    networks = Networks(parts["g"], *map(parts.get, ("d", "d_pair", "heads", "heads_pair", "critic")))
+    networks = TranslatorNetworks(
+        parts["g"], *map(parts.get, ("d", "d_pair", "heads", "heads_pair", "critic"))
+    )
     kept = copy.deepcopy(parts["g"]) if recipe.ema else None
     optimizers = [torch.optim.Adam(part.parameters(), recipe.learning_rate) for part in parts.values()]
     motion = (
         SyntheticMotion(images[0][:, :2], images[0][:, :1], images[0]) if recipe.weights.temporal else None
     )
     pair = (images[1], images[2]) if recipe.pairs else None
-    batch = Batch(images[3], images[4], pair, motion, images[5] if motion else None, (0,), 0)
-    weights, moment = recipe.weights, moment_of(recipe, 0)
-    perceptual = unlearnt_distance(recipe.perceptual) if weights.perceptual else None
-    cast = Mixed(torch.device("cpu"), recipe.precision).cast()
-    leave_a_step(*optimizers)
+    batch = TranslatorBatch(images[3], images[4], pair, motion, images[5] if motion else None, (0,), 0)
+    weights, moment = recipe.weights, schedule_at(recipe, 0)
+    perceptual = untrained_distance(recipe.perceptual) if weights.perceptual else None
+    cast = MixedPrecision(torch.device("cpu"), recipe.precision).cast()
+    allocate_optimizer_state(*optimizers)
     for optimizer in optimizers:
         optimizer.zero_grad(set_to_none=True)
     with cast:
@@ -78,7 +96,7 @@ def rehearse(recipe: Recipe) -> None:
     del kept
 
 
-STYLE = "style.safetensors"
+STYLE_FILE = "style.safetensors"
 
 
 def run(
@@ -97,11 +115,11 @@ def run(
         ConfigError: see `loop.train`.
         DependencyError: accelerate isn't installed.
     """
-    style = out / STYLE
+    style = out / STYLE_FILE
     if dry_run:
         plan(recipe)
         return style
-    ask_for(weights_of(recipe))
+    fetch_weights(weights_of(recipe))
     sets = open_sets(recipe)
     with TranslatorProgram(recipe, sets) as program:
         train(
@@ -112,27 +130,27 @@ def run(
             minutes=minutes,
             progress=progress,
             world=program.world,
-            signs=translator_signs(recipe.contrast.places),
-            export=lambda step: save_checkpoint(style, program.kept, card(recipe, step, sources(sets))),
+            signs=translator_criteria(recipe.contrast.places),
+            export=lambda step: save_checkpoint(style, program.kept, model_card(recipe, step, sources(sets))),
         )
     return style
 
 
-def plan(recipe: Recipe, coming: Coming = NOTHING) -> None:
+def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """What a dry run tells."""
     folders = {"photo": (recipe.photos,), "painting": (recipe.paintings,), "pair": recipe.pair_folders}
     for name, opened in set_openers(replace(recipe, in_memory=False)).items():
-        items = look_for(f"{name}s", opened, *folders[name], coming=coming)
+        items = open_if_present(f"{name}s", opened, *folders[name], pending=coming)
         if items is not None:
             items[0]
             _log.info("%s: %d", name, len(items))
     if recipe.start is not None:
-        look_for("start", partial(load_checkpoint, recipe.start), recipe.start, coming=coming)
-    name_missing(weights_of(recipe))
+        open_if_present("start", partial(load_checkpoint, recipe.start), recipe.start, pending=coming)
+    report_missing_weights(weights_of(recipe))
     _log.info("%s", describe(recipe))
 
 
-def weights_of(recipe: Recipe) -> list[Needed]:
+def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     """Published weights that the perceptual loss needs."""
     published = {"vgg19": VGG19, "lpips": VGG16}.get(recipe.perceptual)
     if published is None or not recipe.weights.perceptual:
@@ -140,7 +158,7 @@ def weights_of(recipe: Recipe) -> list[Needed]:
     return [(published, recipe.perceptual_weights)]
 
 
-def card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> ModelCard:
+def model_card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> ModelCard:
     """What the style file says about itself.
 
     Args:
@@ -153,13 +171,13 @@ def card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> ModelCard
         architecture=recipe.generator,
         params=asdict(params),
         description="Photographs to painted scenes, trained semi-supervised as in Scenimefy (ICCV 2023).",
-        **terms(recipe.licence, recipe.commercial_use, forbidden),
+        **licence_fields(recipe.licence, recipe.commercial_use, forbidden),
         data=recipe.data or sources,
         recipe=f"scenivid train translator, {steps} of {recipe.run.steps} steps, "
         f"{recipe.augment.size} px, seed {recipe.run.seed}",
     )
 
 
-def sources(sets: Mapping[str, Images]) -> tuple[str, ...]:
+def sources(sets: Mapping[str, TrainingSet]) -> tuple[str, ...]:
     """Which folders a run learnt from, with counts, for a card whose recipe doesn't name its data."""
     return tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())

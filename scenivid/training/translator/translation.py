@@ -16,11 +16,11 @@ from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed, to_signed
 from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.translator.network import Translator
-from scenivid.training.losses.temporal import SyntheticMotion, synthesise
+from scenivid.training.losses.temporal import SyntheticMotion, apply_motion
 
 
 @dataclass(frozen=True)
-class Weights:
+class TranslatorWeights:
     """λ of every term; 0 leaves it out. The defaults are the paper's (published command)."""
 
     gan: float = 1.0
@@ -80,7 +80,7 @@ class FeatureGenerator(nn.Module):
 
 
 @dataclass(frozen=True, eq=False)
-class Networks:
+class TranslatorNetworks:
     """The trained networks; None for those whose loss has weight 0."""
 
     g: nn.Module
@@ -94,7 +94,7 @@ class Networks:
 
 
 @dataclass(frozen=True, eq=False)
-class Batch:
+class TranslatorBatch:
     """One step's images, [N, 3, H, W] float in [0, 1], and what was drawn for them."""
 
     photo: Tensor
@@ -123,7 +123,7 @@ class Translations:
 
 
 @dataclass(frozen=True)
-class Moment:
+class ScheduleValues:
     """Values of the schedules at one step."""
 
     gamma: float
@@ -134,14 +134,14 @@ class Moment:
     """Multiply λ of StylePatchNCE in twice, as the official code does."""
 
 
-def with_motion(batch: Batch, motion: SyntheticMotion | None) -> Batch:
+def with_motion(batch: TranslatorBatch, motion: SyntheticMotion | None) -> TranslatorBatch:
     """The batch with its photos moved."""
     if motion is None:
         return batch
-    return replace(batch, motion=motion, moved=synthesise(batch.photo, motion))
+    return replace(batch, motion=motion, moved=apply_motion(batch.photo, motion))
 
 
-def translate(g: nn.Module, batch: Batch, weights: Weights) -> Translations:
+def translate(g: nn.Module, batch: TranslatorBatch, weights: TranslatorWeights) -> Translations:
     """One pass of G over all that must be translated."""
     same = weights.identity > 0 or weights.hdce_painting
     source = None if batch.pair is None else batch.pair[0]

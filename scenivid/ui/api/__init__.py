@@ -10,22 +10,22 @@ from fastapi.responses import JSONResponse, Response
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.errors import ConfigError, InputError, OutputError, ScenividError, one_line
-from scenivid.ui.api.answers import json_of, user_of
-from scenivid.ui.api.bodies import DIALS, SOURCE, body
 from scenivid.ui.api.jobs import add_jobs
-from scenivid.ui.api.looks import add_looks
+from scenivid.ui.api.messages import read_json, user_of
 from scenivid.ui.api.painted import add_painted
 from scenivid.ui.api.previews import add_previews
+from scenivid.ui.api.saved_styles import add_saved_styles
+from scenivid.ui.api.schemas import JOB_OPTIONS, SOURCE, json_body
 from scenivid.ui.api.uploads import add_uploads
-from scenivid.ui.mending import mending
-from scenivid.ui.reach import Reach, qr_svg
-from scenivid.ui.studio import Studio, style_cards, wanted
+from scenivid.ui.error_hints import explain_error
+from scenivid.ui.remote import RemoteAccess, qr_svg
+from scenivid.ui.service import UiService, split_request, style_cards
 
 _METHODS = ["GET", "POST", "PUT", "DELETE", "PATCH"]
 _STATUS: list[tuple[type[Exception], int]] = [(ConfigError, 422), (InputError, 404), (OutputError, 507)]
 
 
-def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
+def add_api(app: FastAPI, studio: UiService, reach: RemoteAccess) -> None:
     """Add the routes below /api."""
     router = APIRouter(prefix="/api")
 
@@ -59,11 +59,11 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
 
     @router.post(
         "/command",
-        openapi_extra=body({"source": SOURCE}, DIALS),
+        openapi_extra=json_body({"source": SOURCE}, JOB_OPTIONS),
         summary="Get the command line for a source and options",
     )
     async def command(request: Request) -> dict[str, Any]:
-        own, choices = wanted(await json_of(request), ("source",))
+        own, choices = split_request(await read_json(request), ("source",))
         return await run_in_threadpool(studio.command, user_of(request), own["source"], choices)
 
     @router.get("/disk", summary="Get the disk space used by your files, and the free space")
@@ -72,13 +72,13 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
 
     @router.post(
         "/disk/free",
-        openapi_extra=body(
+        openapi_extra=json_body(
             {}, {"keep": {"type": "array", "items": SOURCE, "description": "names of sources"}}
         ),
         summary="Delete unused uploads, except the sources in `keep`",
     )
     async def free(request: Request) -> dict[str, Any]:
-        keep = (await json_of(request)).get("keep", [])
+        keep = (await read_json(request)).get("keep", [])
         if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
             raise ConfigError("keep must be a list of source names")
         return await run_in_threadpool(studio.free_disk, user_of(request), keep)
@@ -87,7 +87,7 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
     add_jobs(router, studio)
     add_previews(router, studio)
     add_painted(router, studio)
-    add_looks(router, studio)
+    add_saved_styles(router, studio)
 
     @router.api_route("/{rest:path}", methods=_METHODS, include_in_schema=False)
     def nowhere(rest: str) -> None:
@@ -95,10 +95,10 @@ def add_api(app: FastAPI, studio: Studio, reach: Reach) -> None:
 
     app.include_router(router)
     app.add_exception_handler(ScenividError, _error_response)
-    app.add_exception_handler(RequestValidationError, _misunderstood)
+    app.add_exception_handler(RequestValidationError, _validation_response)
 
 
-async def _misunderstood(request: Request, exc: Exception) -> Response:
+async def _validation_response(request: Request, exc: Exception) -> Response:
     assert isinstance(exc, RequestValidationError)
     wrong = ", ".join(f"{error['loc'][-1]}: {error['msg']}" for error in exc.errors())
     return JSONResponse({"error": wrong}, 422)
@@ -106,6 +106,6 @@ async def _misunderstood(request: Request, exc: Exception) -> Response:
 
 async def _error_response(request: Request, exc: Exception) -> Response:
     status = next((status for kind, status in _STATUS if isinstance(exc, kind)), 400)
-    wrong = mending(one_line(exc))
+    wrong = explain_error(one_line(exc))
     offers = {"offers": wrong.offers} if wrong.offers else {}
     return JSONResponse({"error": wrong.text, **offers}, status)

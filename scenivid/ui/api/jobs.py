@@ -10,29 +10,29 @@ from fastapi.responses import FileResponse, Response, StreamingResponse
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.errors import ConfigError, InputError
-from scenivid.ui.api.answers import inline, json_of, user_of
-from scenivid.ui.api.bodies import DIALS, SOURCE, body
-from scenivid.ui.archive import distinct, zipped
+from scenivid.ui.api.messages import inline_file, read_json, user_of
+from scenivid.ui.api.schemas import JOB_OPTIONS, SOURCE, json_body
+from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
-from scenivid.ui.pace import estimate, output_size
+from scenivid.ui.estimate import estimate, output_size
+from scenivid.ui.service import UiService, split_request
 from scenivid.ui.stills import poster
-from scenivid.ui.studio import Studio, wanted
 from scenivid.ui.work import latest_frame
-from scenivid.ui.work.comparison import WAYS
+from scenivid.ui.work.comparison import LAYOUTS
 
 
-def add_jobs(router: APIRouter, studio: Studio) -> None:
+def add_jobs(router: APIRouter, studio: UiService) -> None:
     """Add the routes below /jobs."""
     queue = studio.queue
 
     @router.post(
         "/jobs",
         status_code=201,
-        openapi_extra=body({"source": SOURCE}, DIALS),
+        openapi_extra=json_body({"source": SOURCE}, JOB_OPTIONS),
         summary="Submit a job: a source and options",
     )
     async def submit(request: Request) -> dict[str, Any]:
-        own, choices = wanted(await json_of(request), ("source",))
+        own, choices = split_request(await read_json(request), ("source",))
         user = user_of(request)
 
         def queued() -> dict[str, Any]:
@@ -44,13 +44,13 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
 
     @router.post(
         "/estimate",
-        openapi_extra=body(
-            {"sources": {"type": "array", "items": SOURCE, "description": "names of sources"}}, DIALS
+        openapi_extra=json_body(
+            {"sources": {"type": "array", "items": SOURCE, "description": "names of sources"}}, JOB_OPTIONS
         ),
         summary="Estimate the frames and seconds of jobs for these `sources`, and the first one's size",
     )
     async def estimated(request: Request) -> dict[str, Any]:
-        values = await json_of(request)
+        values = await read_json(request)
         names = values.pop("sources", None)
         if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
             raise ConfigError("sources must be a list of source names")
@@ -103,7 +103,7 @@ def add_jobs(router: APIRouter, studio: Studio) -> None:
     _add_results(router, studio)
 
 
-def _add_results(router: APIRouter, studio: Studio) -> None:
+def _add_results(router: APIRouter, studio: UiService) -> None:
     """What jobs have made: files, figures, and what a browser plays."""
     queue = studio.queue
 
@@ -114,10 +114,10 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
         done = [one for one in wanted if one.state == "done"]
         if not done:
             raise InputError("no job is done yet")
-        names = distinct([one.result for one in done])
+        names = unique_names([one.result for one in done])
         files = [(name, queue.jobs.folder(one) / one.result) for name, one in zip(names, done, strict=True)]
         headers = {"Content-Disposition": 'attachment; filename="scenivid.zip"'}
-        return StreamingResponse(zipped(files), media_type="application/zip", headers=headers)
+        return StreamingResponse(stream_zip(files), media_type="application/zip", headers=headers)
 
     @router.get("/jobs/{number}/result", summary="Download the result")
     def result(number: str, request: Request) -> FileResponse:
@@ -149,20 +149,20 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
     @router.post(
         "/jobs/{number}/comparisons",
         status_code=202,
-        openapi_extra=body({"way": {"type": "string", "enum": list(WAYS)}}),
+        openapi_extra=json_body({"way": {"type": "string", "enum": list(LAYOUTS)}}),
         summary="Create a short before/after video: a wipe, or a vertical one for phones",
     )
     async def compare(number: str, request: Request) -> dict[str, Any]:
-        way, user = (await json_of(request)).get("way"), user_of(request)
-        if way not in WAYS:
-            raise ConfigError(f"way must be one of {', '.join(WAYS)}, got {way!r}")
+        way, user = (await read_json(request)).get("way"), user_of(request)
+        if way not in LAYOUTS:
+            raise ConfigError(f"way must be one of {', '.join(LAYOUTS)}, got {way!r}")
         return (await run_in_threadpool(studio.of_job, user, number, way)).as_json()
 
     @router.get("/jobs/{number}/comparisons/{way}", summary="Download a before/after video (MP4)")
     def comparison(number: str, way: str, request: Request) -> FileResponse:
         job = queue.get(user_of(request), number)
         file = queue.jobs.folder(job) / f"{way}.mp4"
-        if way not in WAYS or not file.is_file():
+        if way not in LAYOUTS or not file.is_file():
             raise InputError(f"job {job.number} has no {way!r} comparison yet: create it with POST")
         return FileResponse(file, filename=f"{Path(job.result).stem}-{way}.mp4")
 
@@ -192,4 +192,4 @@ def _add_results(router: APIRouter, studio: Studio) -> None:
     def view(number: str, which: str, request: Request) -> Response:
         if which not in ("source", "result"):
             raise InputError("views are 'source' and 'result'")
-        return inline(studio.view(user_of(request), number, which))
+        return inline_file(studio.view(user_of(request), number, which))

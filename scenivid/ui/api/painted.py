@@ -10,33 +10,38 @@ from fastapi import APIRouter, Request
 from fastapi.responses import Response
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.keyframes.frame import frame_at, name_for, png
-from scenivid.ui.api.answers import seconds, user_of
-from scenivid.ui.api.bodies import DIALS, FLAG, SECONDS, SOURCE, body
-from scenivid.ui.api.previews import begun
-from scenivid.ui.choices import exact
-from scenivid.ui.studio import Studio
+from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame
+from scenivid.ui.api.messages import parse_time, user_of
+from scenivid.ui.api.previews import _start_task
+from scenivid.ui.api.schemas import FLAG, JOB_OPTIONS, SECONDS, SOURCE, json_body
+from scenivid.ui.choices import exact_time
+from scenivid.ui.service import UiService
 
 
-def add_painted(router: APIRouter, studio: Studio) -> None:
+def add_painted(router: APIRouter, studio: UiService) -> None:
     """Add the routes /frames and /painted."""
 
     @router.get("/frames", summary="Download a frame to paint over (PNG)")
     def frame(source: str, request: Request, at: float = 0.0) -> Response:
         found = studio.sources.find(user_of(request), source)
-        seen = frame_at(found.path, exact(seconds(at)) or Fraction(0), StylizeSettings())
-        name = quote(name_for(found.path, seen.time))
+        seen = read_frame(found.path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings())
+        name = quote(frame_file_name(found.path, seen.time))
         headers = {"Content-Disposition": f"attachment; filename*=UTF-8''{name}"}
-        return Response(png(seen, found.path), media_type="image/png", headers=headers)
+        return Response(encode_png(seen, found.path), media_type="image/png", headers=headers)
 
     @router.post(
         "/painted",
         status_code=202,
-        openapi_extra=body(
-            {"source": SOURCE, "painted": DIALS["painted"]},
-            {"at": SECONDS, "minutes": DIALS["minutes"], "paint": DIALS["paint"], "watched": FLAG},
+        openapi_extra=json_body(
+            {"source": SOURCE, "painted": JOB_OPTIONS["painted"]},
+            {
+                "at": SECONDS,
+                "minutes": JOB_OPTIONS["minutes"],
+                "paint": JOB_OPTIONS["paint"],
+                "watched": FLAG,
+            },
         ),
         summary="Propagate painted keyframes; stills and previews are available once `followed` is true",
     )
     async def follow(request: Request) -> dict[str, Any]:
-        return await begun(request, studio, studio.learning)
+        return await _start_task(request, studio, studio.learning)

@@ -14,14 +14,14 @@ from starlette.requests import ClientDisconnect
 
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.ui import uploads
-from scenivid.ui.api.answers import json_of, user_of
-from scenivid.ui.api.bodies import FLAG, TEXT, body, file_body
+from scenivid.ui.api.messages import read_json, user_of
+from scenivid.ui.api.schemas import FLAG, TEXT, file_body, json_body
 from scenivid.ui.disk import in_use
-from scenivid.ui.place import UPLOAD
-from scenivid.ui.studio import Studio
+from scenivid.ui.service import UiService
+from scenivid.ui.storage import UPLOAD
 
 
-def add_uploads(router: APIRouter, studio: Studio) -> None:
+def add_uploads(router: APIRouter, studio: UiService) -> None:
     """Add the routes below /uploads."""
     place, sources = studio.place, studio.sources
     turns: defaultdict[str, int] = defaultdict(int)
@@ -30,19 +30,19 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
     @router.post(
         "/uploads",
         status_code=201,
-        openapi_extra=body(
+        openapi_extra=json_body(
             {"name": TEXT, "size": {"type": "integer", "minimum": 1, "description": "bytes"}},
             {"painting": FLAG},
         ),
         summary="Start a resumable upload; fails if there is no disk space for it",
     )
     async def announce(request: Request) -> dict[str, Any]:
-        values = await json_of(request)
+        values = await read_json(request)
         name, size = values.get("name"), values.get("size")
         if not isinstance(name, str):
             raise ConfigError("name and size (in bytes) are required")
         if values.get("painting"):
-            uploads.check_painting(name, size)  # type: ignore[arg-type]
+            uploads.check_keyframe(name, size)  # type: ignore[arg-type]
         begun = await run_in_threadpool(uploads.begin, place, user_of(request), name, size)  # type: ignore[arg-type]
         return begun.as_json()
 
@@ -77,7 +77,7 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
                 return Response(status_code=499)
             if upload.received < upload.size:
                 return upload.as_json()
-            return await _finished(studio, user, upload.name, upload.whole())
+            return await _finish_upload(studio, user, upload.name, upload.whole())
 
     @router.delete("/uploads/{number}", status_code=204, summary="Delete an upload that is not in use")
     def forget(number: str, request: Request) -> None:
@@ -102,7 +102,7 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
     async def upload(name: str, request: Request) -> Any:
         user = user_of(request)
         length = int(request.headers.get("content-length") or 0)
-        await run_in_threadpool(uploads.check_room, place, user, length)
+        await run_in_threadpool(uploads.check_disk_space, place, user, length)
         source, part = sources.begin_upload(user, name)
         try:
             await _receive(request, part)
@@ -112,10 +112,10 @@ def add_uploads(router: APIRouter, studio: Studio) -> None:
         except BaseException:
             sources.drop_upload(part)
             raise
-        return await _finished(studio, user, source, part)
+        return await _finish_upload(studio, user, source, part)
 
 
-async def _finished(studio: Studio, user: str, name: str, part: Path) -> Response:
+async def _finish_upload(studio: UiService, user: str, name: str, part: Path) -> Response:
     """What the whole file is; of what is no video and no picture, nothing is kept."""
     try:
         found = await run_in_threadpool(lambda: studio.sources.finish_upload(user, name, part).as_json())

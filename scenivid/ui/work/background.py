@@ -15,17 +15,17 @@ from pathlib import Path
 from typing import Any, Literal
 
 from scenivid.errors import InputError, one_line
-from scenivid.ui.place import new_id
-from scenivid.ui.work.child import Begin, Child
+from scenivid.ui.storage import new_id
+from scenivid.ui.work.child import Child, Spawn
 from scenivid.ui.work.runner import ChildRunner
 
-_REMEMBERED = 100
+_MAX_TASKS = 100
 """Finished tasks that can still be asked for; older ones are dropped with their previews."""
 _WORKERS = {"views": 2, "moving": 2, "learning": 1, "flicker": 1, "wipe": 1, "upright": 1}
 """Tasks of a kind that are done at the same time."""
-_PASSING = ("moving", "learning")
+_TRANSIENT = ("moving", "learning")
 """Kinds that only concern the current view: a new task ends the last one, and each has its own folder."""
-PATIENCE_S = 30.0
+ABANDON_S = 30.0
 """Seconds after which a `watched` task ends if nobody asks for its state."""
 
 
@@ -61,7 +61,7 @@ class BackgroundTask:
 class BackgroundTasks(ChildRunner):
     """Runs tasks. All methods may be called from any thread."""
 
-    def __init__(self, begin: Begin = Child, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, begin: Spawn = Child, clock: Callable[[], float] = time.monotonic) -> None:
         """`begin` starts a child; `clock` gives seconds."""
         threads = [
             threading.Thread(target=self._serve, args=(kind,), name=f"scenivid-{kind}-{index}", daemon=True)
@@ -100,13 +100,13 @@ class BackgroundTasks(ChildRunner):
                 same = (task.user, task.kind, task.key) == (user, kind, key)
                 if same and task.state in ("queued", "running", "done") and not self._stopping(task):
                     return self._keep_alive(task)
-            if kind in _PASSING:
+            if kind in _TRANSIENT:
                 for task in list(self._known.values()):
                     if (task.user, task.kind) == (user, kind) and task.state in ("queued", "running"):
                         self._stop(task)
             state: Literal["done", "queued"] = "done" if made else "queued"
             number = new_id()
-            folder = folder / number if kind in _PASSING else folder
+            folder = folder / number if kind in _TRANSIENT else folder
             task = BackgroundTask(
                 number, user, kind, key, folder, values, state, watched=watched, asked=self._clock()
             )
@@ -148,7 +148,7 @@ class BackgroundTasks(ChildRunner):
         return task.state == "running" and task.id in self._stop_requested
 
     def _abandoned(self, task: BackgroundTask) -> bool:
-        return task.watched and self._clock() - task.asked > PATIENCE_S
+        return task.watched and self._clock() - task.asked > ABANDON_S
 
     def _stop(self, task: BackgroundTask) -> None:
         if task.state == "queued":
@@ -161,9 +161,9 @@ class BackgroundTasks(ChildRunner):
     def _forget(self) -> None:
         """Drop the oldest that have ended, with what a preview made."""
         ended = [task for task in self._known.values() if task.state not in ("queued", "running")]
-        for task in ended[: max(0, len(self._known) - _REMEMBERED)]:
+        for task in ended[: max(0, len(self._known) - _MAX_TASKS)]:
             del self._known[task.id]
-            if task.kind in _PASSING:
+            if task.kind in _TRANSIENT:
                 shutil.rmtree(task.folder, ignore_errors=True)
 
     def _serve(self, kind: str) -> None:
@@ -172,7 +172,7 @@ class BackgroundTasks(ChildRunner):
                 state, error = self._run(task)
             except Exception as exc:  # the next one has its turn
                 state, error = "failed", one_line(exc)
-            if task.kind in _PASSING and state != "done":
+            if task.kind in _TRANSIENT and state != "done":
                 shutil.rmtree(task.folder, ignore_errors=True)
             with self._changed:
                 self._known[task.id] = replace(

@@ -22,9 +22,9 @@ from typing import Any, Protocol
 from scenivid.machine import locks
 from scenivid.machine.signals import cancellable
 
-_PATIENCE_S = 10.0
+_KILL_TIMEOUT_S = 10.0
 """Seconds that a child gets to stop before it is killed."""
-_POLITE = 5
+_NICENESS = 5
 """Niceness of children, so that the page stays quick while they work."""
 _log_lock = threading.Lock()
 
@@ -43,7 +43,7 @@ class Process(Protocol):
         """Tell it to end; `follow` returns soon. What it has finished stays, to go on with."""
 
 
-Begin = Callable[[Sequence[str], Path, Path, Path], Process]
+Spawn = Callable[[Sequence[str], Path, Path, Path], Process]
 """Starts a child: its arguments, the files of its output and its log, and its lock."""
 
 
@@ -93,7 +93,7 @@ class Child:
     def stop(self) -> None:
         """Tell it to end; `follow` returns soon. What it has finished stays, to go on with."""
         self._close_input()
-        timer = threading.Timer(_PATIENCE_S, self._process.kill)
+        timer = threading.Timer(_KILL_TIMEOUT_S, self._process.kill)
         timer.daemon = True
         timer.start()
 
@@ -116,7 +116,7 @@ class Child:
                 self._process.stdin.close()
 
 
-def tell(event: str, **values: Any) -> None:
+def send_event(event: str, **values: Any) -> None:
     """One line for the server."""
     with _log_lock:
         sys.stderr.write(json.dumps({"event": event, **values}) + "\n")
@@ -125,7 +125,7 @@ def tell(event: str, **values: Any) -> None:
 
 def main(arguments: Sequence[str]) -> None:
     """Do what the arguments say: the lock's path, then the command."""
-    threading.Thread(target=_watch, args=(_taken_input(),), daemon=True).start()
+    threading.Thread(target=_terminate_at_eof, args=(_detach_stdin(),), daemon=True).start()
     _lower_priority()
     lock, command, *rest = arguments
     with locks.hold(Path(lock), wait=True):
@@ -137,13 +137,13 @@ def main(arguments: Sequence[str]) -> None:
             with writing_frames(Path(lock).parent):
                 scenivid()
         else:
-            from scenivid.ui.work import background_run
+            from scenivid.ui.work import tasks
 
             with cancellable():
-                background_run.run(command, json.loads(rest[0]), tell)
+                tasks.run(command, json.loads(rest[0]), send_event)
 
 
-def _taken_input() -> int:
+def _detach_stdin() -> int:
     """The standard input by another number; nothing comes in its place.
 
     On Windows, whoever asks for the type of a pipe waits while somebody reads it, and libraries with a
@@ -155,7 +155,7 @@ def _taken_input() -> int:
     return pipe
 
 
-def _watch(pipe: int) -> None:
+def _terminate_at_eof(pipe: int) -> None:
     """Wait until nobody can write to `pipe` any more; then end as after SIGTERM."""
     with contextlib.suppress(OSError):
         while os.read(pipe, 4096):
@@ -172,7 +172,7 @@ def _lower_priority() -> None:
 
         psutil.Process().nice(psutil.BELOW_NORMAL_PRIORITY_CLASS)
     elif hasattr(os, "nice"):
-        os.nice(_POLITE)
+        os.nice(_NICENESS)
 
 
 if __name__ == "__main__":

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.progress import Meter
-from scenivid.ui.choices import exact
+from scenivid.ui.choices import exact_time
 
-WAYS = ("wipe", "upright")
+LAYOUTS = ("wipe", "upright")
 """Options of `scenivid compare` that are offered, and the names of the films."""
-_LONGEST = Fraction(12)
+_MAX_COMPARISON_S = Fraction(12)
 """Seconds of such a film, at most: three times to and fro."""
 
 
@@ -20,7 +20,7 @@ def make_comparison(way: str, values: Mapping[str, Any], meter: Meter) -> None:
     """Write it into the job's folder."""
     from scenivid.video.compare import compare
 
-    start, duration = exact(values["start"]), exact(values["duration"])
+    start, duration = exact_time(values["start"]), exact_time(values["duration"])
     compare(
         Path(values["source"]),
         Path(values["result"]),
@@ -28,7 +28,7 @@ def make_comparison(way: str, values: Mapping[str, Any], meter: Meter) -> None:
         wipe=way == "wipe",
         upright=way == "upright",
         start=start,
-        duration=min(duration or _LONGEST, _LONGEST),
+        duration=min(duration or _MAX_COMPARISON_S, _MAX_COMPARISON_S),
         overwrite=True,
         strip_location=True,
         progress=meter.begin(way),

@@ -13,12 +13,12 @@ from typing import Any, Literal
 from scenivid.errors import ConfigError, InputError, ScenividError
 from scenivid.machine import atomic
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, as_paths, as_text
-from scenivid.ui.mending import mending
-from scenivid.ui.place import Place, bytes_below, clean_name, is_id, nameable, new_id
-from scenivid.ui.sources import Source
+from scenivid.ui.error_hints import explain_error
+from scenivid.ui.sources import SourceFile
+from scenivid.ui.storage import Storage, clean_name, folder_size, is_id, new_id, strip_folders
 from scenivid.ui.work.latest_frame import latest_time
 
-State = Literal["queued", "running", "stopped", "failed", "done"]
+JobState = Literal["queued", "running", "stopped", "failed", "done"]
 RECORD = "job.json"
 REPORT = "report.json"
 """File with the final output of `stylize --json`."""
@@ -35,7 +35,7 @@ _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
-class Job:
+class UiJob:
     """One run of `scenivid stylize`: what, how, and how it stands."""
 
     id: str
@@ -53,13 +53,13 @@ class Job:
     """Name of the result, in the job's folder."""
     created: float
     """Seconds since 1970, as are the next two."""
-    state: State = "queued"
+    state: JobState = "queued"
     started: float | None = None
     finished: float | None = None
     error: str | None = None
     """Why it failed, in one line."""
     progress: Mapping[str, Any] | None = None
-    """The last `scenivid.progress.State`, as JSON."""
+    """The last `scenivid.progress.JobState`, as JSON."""
     pictures: tuple[Path, ...] = ()
     """Painted frames that it follows."""
     files: Files = field(default_factory=dict)
@@ -83,12 +83,12 @@ class Job:
 def new_job(
     user: str,
     number: int,
-    source: Source,
+    source: SourceFile,
     choices: Choices,
     now: float,
     pictures: tuple[Path, ...] = (),
     files: Files = NO_FILES,
-) -> Job:
+) -> UiJob:
     """A job to be done.
 
     Raises:
@@ -97,13 +97,13 @@ def new_job(
     if source.duration is not None and (choices.start or 0) >= source.duration:
         raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
     name = result_name(source, choices)
-    return Job(
+    return UiJob(
         new_id(), user, number, source.name, source.path, source.title, source.still, choices, name, now,
         pictures=pictures, files=dict(files),
     )  # fmt: skip
 
 
-def result_name(source: Source, choices: Choices) -> str:
+def result_name(source: SourceFile, choices: Choices) -> str:
     """The name of what `source` becomes: `clip-cel.mp4`.
 
     Raises:
@@ -113,41 +113,41 @@ def result_name(source: Source, choices: Choices) -> str:
     return f"{stem}-{choices.style}{choices.suffix(source.still)}"
 
 
-class Jobs:
+class JobStore:
     """All jobs on disk. Not for several threads at once: `queue` holds a lock."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: Storage) -> None:
         self._place = place
 
-    def folder(self, job: Job) -> Path:
+    def folder(self, job: UiJob) -> Path:
         """Where a job's files lie."""
         return self._place.jobs(job.user) / job.id
 
-    def save(self, job: Job) -> None:
+    def save(self, job: UiJob) -> None:
         """Write it down, whole or not at all."""
         folder = self.folder(job)
         folder.mkdir(exist_ok=True)
         paths = {"source_path": str(job.source_path), "pictures": [str(path) for path in job.pictures]}
         values = {"version": VERSION, **asdict(job), **paths, "files": as_text(job.files)}
-        with atomic.whole(folder / RECORD) as part:
+        with atomic.atomic_write(folder / RECORD) as part:
             part.write_text(json.dumps(values), encoding="utf-8")
 
-    def remove(self, job: Job) -> None:
+    def remove(self, job: UiJob) -> None:
         """Remove all that is kept of it; its source stays."""
         shutil.rmtree(self.folder(job), ignore_errors=True)
 
-    def mark(self, job: Job, removed: bool) -> None:
+    def mark(self, job: UiJob, removed: bool) -> None:
         """Note on the disk whether it is removed: the next server must know."""
         if removed:
             (self.folder(job) / REMOVED).touch()
         else:
             (self.folder(job) / REMOVED).unlink(missing_ok=True)
 
-    def size(self, job: Job) -> int:
+    def size(self, job: UiJob) -> int:
         """Bytes that it takes."""
-        return bytes_below(self.folder(job))
+        return folder_size(self.folder(job))
 
-    def load(self) -> list[Job]:
+    def load(self) -> list[UiJob]:
         """Every job, oldest first. What can't be read is named in the log and left alone."""
         found = []
         for user in self._place.users():
@@ -164,22 +164,22 @@ class Jobs:
                     _log.warning("job %s is skipped: %s", folder.name, exc)
         return sorted(found, key=lambda job: job.created)
 
-    def report(self, job: Job) -> dict[str, Any] | None:
+    def report(self, job: UiJob) -> dict[str, Any] | None:
         """What the run said at its end; None where it hasn't ended."""
         return _json(self.folder(job) / REPORT)
 
-    def flicker(self, job: Job) -> dict[str, Any] | None:
+    def flicker(self, job: UiJob) -> dict[str, Any] | None:
         """The flicker that was measured, if it was."""
         return _json(self.folder(job) / FLICKER)
 
 
-def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
+def as_json(job: UiJob, jobs: JobStore) -> dict[str, Any]:
     """A job as the API shows it: no path of this machine in it but one that the user named."""
     done = job.state == "done"
     report = jobs.report(job) if done else None
     notes = report.get("notes", ()) if report else ()
     folders = [path.parent for path in job.files.values()]
-    wrong = None if job.error is None else mending(job.error, job.choices.start)
+    wrong = None if job.error is None else explain_error(job.error, job.choices.start)
     return {
         "id": job.id,
         "number": job.number,
@@ -199,7 +199,7 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
         "result": f"/api/jobs/{job.id}/result" if done else None,
         "result_name": job.result,
         "size": (jobs.folder(job) / job.result).stat().st_size if done else None,
-        "notes": [nameable(note, *folders) for note in notes if _NOT_RESUMABLE not in note],
+        "notes": [strip_folders(note, *folders) for note in notes if _NOT_RESUMABLE not in note],
         "frames": report.get("frames") if report else None,
         "seconds": report.get("seconds") if report else None,
         "keyframes": report.get("keyframes") if report else None,
@@ -207,13 +207,13 @@ def as_json(job: Job, jobs: Jobs) -> dict[str, Any]:
     }
 
 
-def moved(job: Job, state: State, **changes: Any) -> Job:
+def transition(job: UiJob, state: JobState, **changes: Any) -> UiJob:
     """The same job in another state.
 
     Raises:
         ConfigError: there is no way from its state to that one.
     """
-    ways: dict[State, tuple[State, ...]] = {
+    ways: dict[JobState, tuple[JobState, ...]] = {
         "queued": ("running", "stopped"),
         "running": ("stopped", "failed", "done", "queued"),
         "stopped": ("queued",),
@@ -230,7 +230,7 @@ def no_job(number: str) -> InputError:
     return InputError(f"no job {number!r}")
 
 
-def _read(path: Path) -> Job:
+def _read(path: Path) -> UiJob:
     values = json.loads(path.read_text(encoding="utf-8"))
     if values.pop("version", 1) > VERSION:
         raise ConfigError("it was written by a newer version of scenivid: upgrade")
@@ -238,7 +238,7 @@ def _read(path: Path) -> Job:
     values["source_path"] = Path(values["source_path"])
     values["pictures"] = tuple(map(Path, values.get("pictures", ())))
     values["files"] = as_paths(values.get("files", {}))
-    return Job(**values)
+    return UiJob(**values)
 
 
 def _json(path: Path) -> dict[str, Any] | None:

@@ -13,8 +13,8 @@ from scenivid.effects.canvas import Canvas
 from scenivid.engine.observer import frame_observer
 from scenivid.imaging import colour
 from scenivid.pixels import Clip, StoredClip
-from scenivid.ui.stills import jpeg, squared
-from scenivid.ui.work.views import smaller, smaller_info
+from scenivid.ui.stills import encode_jpeg, square_pixels
+from scenivid.ui.work.views import proxy_info, resize_clip
 from scenivid.video.info import VideoInfo
 from scenivid.video.tonemap import as_sdr
 
@@ -70,5 +70,7 @@ def _jpeg(frame: Clip | StoredClip, info: VideoInfo) -> bytes:
         planes = Canvas.of(frame)
         rgb = colour.to_rgb(planes.luma, planes.chroma, planes.matrix, clamped=True)
         frame = Clip(np.multiply(rgb, 255, out=rgb).astype(np.uint8)[None], frame.pts)
-    small = smaller_info(info, _SHORT_SIDE)
-    return jpeg(squared(smaller(as_sdr(frame, info), small.width, small.height), info.sample_aspect), 85)
+    small = proxy_info(info, _SHORT_SIDE)
+    return encode_jpeg(
+        square_pixels(resize_clip(as_sdr(frame, info), small.width, small.height), info.sample_aspect), 85
+    )

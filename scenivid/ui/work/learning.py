@@ -12,20 +12,20 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError
-from scenivid.keyframes import film
-from scenivid.machine.atomic import whole
+from scenivid.keyframes import prepare
+from scenivid.machine.atomic import atomic_write
 from scenivid.progress import Meter
-from scenivid.ui.choices import PAINTED, Choices, exact
-from scenivid.ui.place import nameable
-from scenivid.ui.work.learnt import gather, learnt_file, note_down
+from scenivid.ui.choices import PAINTED, Choices, exact_time
+from scenivid.ui.storage import strip_folders
+from scenivid.ui.work.propagation import copy_keyframes, note_down, propagation_file
 
 _SHORT_S = 10.0
 """Seconds up to which a film is followed as a whole; in longer ones, the current view comes first."""
-_SEEN_S = 5.0
+_VIEW_S = 5.0
 """Seconds of that view: as many as a moving preview has."""
 
 
-def learn(values: Mapping[str, Any], meter: Meter) -> None:
+def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     """Find the frames that the pictures show, follow them along the film, and note it for the server.
 
     Raises:
@@ -34,9 +34,9 @@ def learn(values: Mapping[str, Any], meter: Meter) -> None:
     folder, source = Path(values["folder"]), Path(values["source"])
     choices = Choices(**values["choices"])
     places = folder / PAINTED, source.parent
-    gather([Path(path) for path in values["pictures"]], folder / PAINTED)
+    copy_keyframes([Path(path) for path in values["pictures"]], folder / PAINTED)
     whole_film = choices.settings(values["device"])
-    seen = replace(whole_film, start=exact(values["at"]), duration=exact(_SEEN_S))
+    seen = replace(whole_film, start=exact_time(values["at"]), duration=exact_time(_VIEW_S))
 
     @contextmanager
     def shown(title: str, unit: str) -> Iterator[Callable[[int, int | None], None]]:
@@ -46,10 +46,10 @@ def learn(values: Mapping[str, Any], meter: Meter) -> None:
     def follow(part: StylizeSettings) -> None:
         with _record_notes(folder, places):
             try:
-                found = film.painted_settings(source, folder / PAINTED, part, shown=shown)
+                found = prepare.keyframe_settings(source, folder / PAINTED, part, shown=shown)
             except DataError as exc:
-                raise DataError(nameable(str(exc), *places)) from exc
-        with whole(learnt_file(source, choices)) as file:
+                raise DataError(strip_folders(str(exc), *places)) from exc
+        with atomic_write(propagation_file(source, choices)) as file:
             file.write_text(
                 json.dumps({"style": found.style, "carried": str(found.carried)}), encoding="utf-8"
             )
@@ -67,10 +67,10 @@ def _record_notes(folder: Path, places: Sequence[Path]) -> Iterator[None]:
 
     class Listener(logging.Handler):
         def emit(self, record: logging.LogRecord) -> None:
-            lines.append(nameable(record.getMessage(), *places))
+            lines.append(strip_folders(record.getMessage(), *places))
             note_down(lines, folder)
 
-    log, listener = logging.getLogger(film.__name__), Listener()
+    log, listener = logging.getLogger(prepare.__name__), Listener()
     log.setLevel(logging.INFO)
     log.addHandler(listener)
     try:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
-WAYS = ("source", "with", "without")
+VARIANTS = ("source", "with", "without")
 """Versions of a preview: the source, stylized with coherence, and without."""
 
 
-def ready(folder: Path) -> dict[str, int]:
+def count_frames(folder: Path) -> dict[str, int]:
     """How many frames of each way are there."""
     counts = {}
-    for way in WAYS:
+    for way in VARIANTS:
         try:
             counts[way] = sum(path.suffix == ".jpg" for path in (folder / way).iterdir())
         except OSError:

@@ -13,14 +13,14 @@ from typing import Any
 
 from scenivid.errors import ConfigError, ScenividError, one_line
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
-from scenivid.ui.place import nameable
-from scenivid.ui.sources import Source
-from scenivid.ui.work.child import Begin, Child, Process
-from scenivid.ui.work.jobs import LOG, REPORT, Job, Jobs, moved, new_job, no_job
-from scenivid.ui.work.learnt import gather
+from scenivid.ui.sources import SourceFile
+from scenivid.ui.storage import strip_folders
+from scenivid.ui.work.child import Child, Process, Spawn
+from scenivid.ui.work.jobs import LOG, REPORT, JobStore, UiJob, new_job, no_job, transition
+from scenivid.ui.work.propagation import copy_keyframes
 from scenivid.ui.work.runner import ChildRunner
 
-MOST_WAITING = 200
+MAX_QUEUED = 200
 """Jobs that a user may have waiting."""
 UNDO_S = 3600.0
 """Seconds for which a removed job can be restored."""
@@ -35,11 +35,11 @@ class Queue(ChildRunner):
 
     def __init__(
         self,
-        jobs: Jobs,
+        jobs: JobStore,
         at_once: int = 1,
         device: str = "auto",
         clock: Callable[[], float] = time.time,
-        begin: Begin = Child,
+        begin: Spawn = Child,
     ) -> None:
         """Take up what an earlier server has left: what was running is queued again.
 
@@ -58,18 +58,18 @@ class Queue(ChildRunner):
         self.jobs = jobs
         self._device, self._clock = device, clock
         self._known = {job.id: self._recovered(job) for job in jobs.load()}
-        self._removed: dict[str, tuple[Job, float]] = {}
+        self._removed: dict[str, tuple[UiJob, float]] = {}
         self._served: dict[str, float] = {}
         """When each user's last job began."""
 
     def submit(
         self,
         user: str,
-        source: Source,
+        source: SourceFile,
         choices: Choices,
         pictures: tuple[Path, ...] = (),
         files: Files = NO_FILES,
-    ) -> Job:
+    ) -> UiJob:
         """Queue a job.
 
         Args:
@@ -85,14 +85,14 @@ class Queue(ChildRunner):
         """
         with self._changed:
             own = [job for job in self._known.values() if job.user == user]
-            if sum(job.state == "queued" for job in own) >= MOST_WAITING:
-                raise ConfigError(f"{MOST_WAITING} jobs are waiting already: cancel some first")
+            if sum(job.state == "queued" for job in own) >= MAX_QUEUED:
+                raise ConfigError(f"{MAX_QUEUED} jobs are waiting already: cancel some first")
             number = max((job.number for job in [*own, *self.removed(user)]), default=0) + 1
             job = new_job(user, number, source, choices, self._clock(), pictures, files)
             self._keep(job)
             return job
 
-    def get(self, user: str, number: str) -> Job:
+    def get(self, user: str, number: str) -> UiJob:
         """A user's job.
 
         Raises:
@@ -104,13 +104,13 @@ class Queue(ChildRunner):
             raise no_job(number)
         return job
 
-    def all(self, user: str) -> list[Job]:
+    def all(self, user: str) -> list[UiJob]:
         """A user's jobs, newest first."""
         with self._changed:
             own = [job for job in self._known.values() if job.user == user]
         return sorted(own, key=lambda job: -job.number)
 
-    def finished(self) -> list[Job]:
+    def finished(self) -> list[UiJob]:
         """Everybody's jobs that are done."""
         with self._changed:
             return [job for job in self._known.values() if job.state == "done"]
@@ -122,7 +122,7 @@ class Queue(ChildRunner):
             every = [*self._known.values(), *removed]
             return {path for job in every for path in (job.source_path, *job.pictures, *job.files.values())}
 
-    def cancel(self, user: str, number: str) -> Job:
+    def cancel(self, user: str, number: str) -> UiJob:
         """Stop a job; `resume` goes on with it.
 
         Raises:
@@ -136,9 +136,9 @@ class Queue(ChildRunner):
                 if child := self._children.get(job.id):
                     child.stop()
                 return job
-            return self._keep(moved(job, "stopped", finished=self._clock()))
+            return self._keep(transition(job, "stopped", finished=self._clock()))
 
-    def resume(self, user: str, number: str) -> Job:
+    def resume(self, user: str, number: str) -> UiJob:
         """Queue a job again that was stopped or has failed; it goes on where it was.
 
         Raises:
@@ -147,7 +147,7 @@ class Queue(ChildRunner):
         """
         with self._changed:
             job = self.get(user, number)
-            return self._keep(moved(job, "queued", finished=None, error=None))
+            return self._keep(transition(job, "queued", finished=None, error=None))
 
     def remove(self, user: str, number: str, undo: bool = False) -> None:
         """Forget a job and its result; with `undo`, `restore` brings it back for a while.
@@ -167,7 +167,7 @@ class Queue(ChildRunner):
             else:
                 self.jobs.remove(job)
 
-    def restore(self, user: str, number: str) -> Job:
+    def restore(self, user: str, number: str) -> UiJob:
         """Bring back a job that was removed.
 
         Raises:
@@ -181,7 +181,7 @@ class Queue(ChildRunner):
             self.jobs.mark(job, removed=False)
             return self._keep(job)
 
-    def removed(self, user: str) -> list[Job]:
+    def removed(self, user: str) -> list[UiJob]:
         """What `restore` can bring back."""
         with self._changed:
             return [job for job, _ in self._removed.values() if job.user == user]
@@ -200,18 +200,18 @@ class Queue(ChildRunner):
                 self.jobs.remove(job)
         return [job.source_path for job in gone]
 
-    def _recovered(self, job: Job) -> Job:
+    def _recovered(self, job: UiJob) -> UiJob:
         if job.state != "running":
             return job
         if (self.jobs.folder(job) / job.result).exists():  # it appears only when it is complete
-            return self._saved(moved(job, "done", finished=self._clock()))
-        return self._saved(moved(job, "queued"))
+            return self._saved(transition(job, "done", finished=self._clock()))
+        return self._saved(transition(job, "queued"))
 
-    def _saved(self, job: Job) -> Job:
+    def _saved(self, job: UiJob) -> UiJob:
         self.jobs.save(job)
         return job
 
-    def _keep(self, job: Job) -> Job:
+    def _keep(self, job: UiJob) -> UiJob:
         """Write a job down and wake who waits; with the lock held."""
         self._known[job.id] = self._saved(job)
         self._changed.notify_all()
@@ -226,9 +226,9 @@ class Queue(ChildRunner):
                     _log.exception("job %s", job.id)
                 with self._changed, contextlib.suppress(ScenividError, OSError):
                     now = self._known[job.id]
-                    self._keep(moved(now, "failed", error=one_line(exc), finished=self._clock()))
+                    self._keep(transition(now, "failed", error=one_line(exc), finished=self._clock()))
 
-    def _next(self) -> Job | None:
+    def _next(self) -> UiJob | None:
         """Wait for a job and mark it as running; None when all is to end."""
         with self._changed:
             while not self._closing:
@@ -236,13 +236,13 @@ class Queue(ChildRunner):
                 if waiting:
                     turn = min(waiting, key=lambda job: (self._served.get(job.user, 0.0), job.created))
                     self._served[turn.user] = time.monotonic()
-                    return self._keep(moved(turn, "running", started=self._clock(), progress=None))
+                    return self._keep(transition(turn, "running", started=self._clock(), progress=None))
                 self._changed.wait()
             return None
 
-    def _run(self, job: Job) -> None:
+    def _run(self, job: UiJob) -> None:
         folder = self.jobs.folder(job)
-        gather(job.pictures, folder / PAINTED)
+        copy_keyframes(job.pictures, folder / PAINTED)
         with self._changed:
             if self._closing:
                 return
@@ -262,14 +262,14 @@ class Queue(ChildRunner):
             job = self._known[job.id]
             done = status == 0 and (folder / job.result).exists()
             if done:
-                self._keep(moved(job, "done", finished=self._clock()))
+                self._keep(transition(job, "done", finished=self._clock()))
             elif stopped:
-                self._keep(moved(job, "stopped", finished=self._clock()))
+                self._keep(transition(job, "stopped", finished=self._clock()))
             elif not self._closing:
                 said = self._failure_reason(child, status)
                 uploads = [path.parent for path in (job.source_path, *job.files.values())]
-                error = nameable(said, folder / PAINTED, folder, *uploads)
-                self._keep(moved(job, "failed", error=error, finished=self._clock()))
+                error = strip_folders(said, folder / PAINTED, folder, *uploads)
+                self._keep(transition(job, "failed", error=error, finished=self._clock()))
 
     def _failure_reason(self, child: Process, status: int) -> str:
         if status < 0:

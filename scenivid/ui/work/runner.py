@@ -5,13 +5,13 @@ from __future__ import annotations
 import threading
 from collections.abc import Sequence
 
-from scenivid.ui.work.child import Begin, Process
+from scenivid.ui.work.child import Process, Spawn
 
 
 class ChildRunner:
     """Starts and ends the threads, and stops their children."""
 
-    def __init__(self, begin: Begin, threads: Sequence[threading.Thread]) -> None:
+    def __init__(self, begin: Spawn, threads: Sequence[threading.Thread]) -> None:
         """`begin` starts a child."""
         self._begin, self._threads = begin, threads
         self._changed = threading.Condition()

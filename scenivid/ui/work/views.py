@@ -14,10 +14,10 @@ import numpy as np
 
 from scenivid.errors import InputError
 from scenivid.machine import atomic
-from scenivid.pixels import Clip, of_depth
+from scenivid.pixels import Clip, convert_depth
 from scenivid.progress import Meter
-from scenivid.ui.choices import exact
-from scenivid.ui.stills import picture
+from scenivid.ui.choices import exact_time
+from scenivid.ui.stills import image_as_jpeg
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -29,16 +29,16 @@ VIEWS = "views.json"
 FOR_BROWSERS = WriterSettings(
     crf=20, preset="veryfast", overwrite=True, pixel_format="yuv420p", strip_location=True
 )
-_PLAYED = {"h264", "vp8", "vp9"}
+_BROWSER_CODECS = {"h264", "vp8", "vp9"}
 """Codecs that every browser plays. Not AV1: many of Apple's devices can't."""
 _CONTAINERS = ("mov", "mp4", "matroska,webm", "webm")
-_PICTURES = (".png", ".jpg", ".jpeg", ".webp", ".gif")
+_BROWSER_IMAGES = (".png", ".jpg", ".jpeg", ".webp", ".gif")
 
 
-def plays(info: VideoInfo) -> bool:
+def is_playable(info: VideoInfo) -> bool:
     """Whether browsers play a file as it is, and without trouble."""
     return (
-        info.codec in _PLAYED
+        info.codec in _BROWSER_CODECS
         and info.chroma == "420"
         and info.bit_depth == 8
         and info.container.startswith(_CONTAINERS)
@@ -47,7 +47,7 @@ def plays(info: VideoInfo) -> bool:
     )
 
 
-def shrunk(
+def transcode(
     source: Path,
     output: Path,
     short_side: int,
@@ -67,26 +67,26 @@ def shrunk(
     start, duration = part
     with open_video(source, start=start, duration=duration) as reader:
         info = reader.info
-        plain = smaller_info(info, short_side)
+        plain = proxy_info(info, short_side)
         with open_writer(output, plain, FOR_BROWSERS, start=start, duration=duration) as writer:
             done = 0
             for clip in reader.sdr_clips(8):
-                writer.write(smaller(clip, plain.width, plain.height))
+                writer.write(resize_clip(clip, plain.width, plain.height))
                 done += len(clip)
                 if progress is not None:
                     progress(done, reader.frames)
 
 
-def smaller_info(info: VideoInfo, short_side: int) -> VideoInfo:
+def proxy_info(info: VideoInfo, short_side: int) -> VideoInfo:
     """What is written of a source for a browser: 8 bits, even sides, at most so large."""
     scale = min(1.0, short_side / min(info.width, info.height))
     width, height = (max(2, 2 * round(side * scale / 2)) for side in (info.width, info.height))
     return replace(info, width=width, height=height, bit_depth=8, chroma="420", alpha=False, names=())
 
 
-def smaller(clip: Clip, width: int, height: int) -> Clip:
+def resize_clip(clip: Clip, width: int, height: int) -> Clip:
     """A clip at that size, 8 bits."""
-    planes = of_depth(clip.array, np.uint8).reshape(-1, *clip.array.shape[2:])
+    planes = convert_depth(clip.array, np.uint8).reshape(-1, *clip.array.shape[2:])
     small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in planes]
     return Clip(np.stack(small).reshape(-1, 3, height, width), clip.pts, clip.durations)
 
@@ -97,31 +97,31 @@ def make_views(values: Mapping[str, Any], meter: Meter) -> None:
     shown: dict[str, Any] = {}
     for name in ("source", "result"):
         path = Path(values[name])
-        start, duration = _part(name, values)
-        if (found := _original(path, start)) is not None:
+        start, duration = _time_range(name, values)
+        if (found := _original_view(path, start)) is not None:
             shown[name] = found
             continue
         with open_video(path) as reader:
             info = reader.info
         if info.names and path.is_file():
             view = f"{name}.view.jpg"
-            (folder / view).write_bytes(picture(path))
+            (folder / view).write_bytes(image_as_jpeg(path))
         else:
             tell = meter.begin(name)
             view = f"{name}.view.mp4"
-            shrunk(path, folder / view, SHORT_SIDE, (start, duration), tell)
+            transcode(path, folder / view, SHORT_SIDE, (start, duration), tell)
             meter.end()
         shown[name] = {"file": view, "offset": 0.0}
     _write(folder, shown)
 
 
-def given(values: Mapping[str, Any], folder: Path) -> bool:
+def reuse_originals(values: Mapping[str, Any], folder: Path) -> bool:
     """Whether nothing has to be made, as browsers play both files; if so, `VIEWS` is written."""
     if (folder / VIEWS).is_file():
         return True
     shown = {}
     for name in ("source", "result"):
-        found = _original(Path(values[name]), _part(name, values)[0])
+        found = _original_view(Path(values[name]), _time_range(name, values)[0])
         if found is None:
             return False
         shown[name] = found
@@ -129,21 +129,21 @@ def given(values: Mapping[str, Any], folder: Path) -> bool:
     return True
 
 
-def _part(name: str, values: Mapping[str, Any]) -> tuple[Fraction | None, Fraction | None]:
+def _time_range(name: str, values: Mapping[str, Any]) -> tuple[Fraction | None, Fraction | None]:
     """Start and duration of what is shown: of a source, the part that was stylized."""
-    return (exact(values["start"]), exact(values["duration"])) if name == "source" else (None, None)
+    return (exact_time(values["start"]), exact_time(values["duration"])) if name == "source" else (None, None)
 
 
-def _original(path: Path, start: Fraction | None) -> dict[str, Any] | None:
+def _original_view(path: Path, start: Fraction | None) -> dict[str, Any] | None:
     """The view of a file that needs none."""
     try:
         info = probe(path)
     except (InputError, OSError):
         return None  # whoever has to make one says what is wrong
-    shown = path.suffix.lower() in _PICTURES if info.names and path.is_file() else plays(info)
+    shown = path.suffix.lower() in _BROWSER_IMAGES if info.names and path.is_file() else is_playable(info)
     return {"file": None, "offset": float(start or 0)} if shown else None
 
 
 def _write(folder: Path, views: Mapping[str, Any]) -> None:
-    with atomic.whole(folder / VIEWS) as part:
+    with atomic.atomic_write(folder / VIEWS) as part:
         part.write_text(json.dumps(views), encoding="utf-8")

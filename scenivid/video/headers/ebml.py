@@ -8,7 +8,7 @@ _LONGEST_NUMBER, _LONGEST_LENGTH = 4, 8
 """Bytes of an element's ID and of its length, at most (the defaults of RFC 8794)."""
 
 
-def read_head(file: BinaryIO) -> tuple[int, int | None] | None:
+def read_element_header(file: BinaryIO) -> tuple[int, int | None] | None:
     """Number and body length of the element here (None: up to where it ends); None where there is none.
 
     The file then stands at the body.
@@ -22,7 +22,7 @@ def read_head(file: BinaryIO) -> tuple[int, int | None] | None:
     return int.from_bytes(number, "big"), None if size == bits else size
 
 
-def element(number: int, body: bytes | int, width: int | None = None) -> bytes:
+def encode_element(number: int, body: bytes | int, width: int | None = None) -> bytes:
     """An element, whole.
 
     Args:

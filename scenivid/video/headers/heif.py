@@ -17,7 +17,7 @@ _GRIDS = re.compile(rb"infe(?:\x02.{3}(..)|\x03.{3}(....)).{2}grid", re.DOTALL)
 
 
 @dataclass(frozen=True)
-class Grid:
+class HeifGrid:
     """Where the tiles of a picture lie."""
 
     rows: int
@@ -43,7 +43,7 @@ def is_grid(path: Path) -> bool:
     return bool(grids) and (primary is None or int.from_bytes(primary[1] or primary[2], "big") in grids)
 
 
-def read_grid(path: Path) -> Grid | None:
+def read_grid(path: Path) -> HeifGrid | None:
     """How the tiles of a grid lie; None where the file doesn't say so in a way that makes sense."""
     with path.open("rb") as file:
         data = file.read(_LARGEST)
@@ -59,7 +59,7 @@ def read_grid(path: Path) -> Grid | None:
     width, height = (int.from_bytes(layout[at : at + wide], "big") for at in (4, 4 + wide))
     if len(tiles) != rows * columns or not width or not height:
         return None
-    return Grid(rows, columns, width, height, tiles, _turns(boxes.get(b"iprp", b""), primary))
+    return HeifGrid(rows, columns, width, height, tiles, _turns(boxes.get(b"iprp", b""), primary))
 
 
 def heif_profile(path: Path) -> bytes:

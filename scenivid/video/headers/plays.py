@@ -9,7 +9,7 @@ _HEAD = 1 << 16
 _GIF = b"\x21\xff\x0bNETSCAPE2.0\x03\x01"
 
 
-def plays_of(path: Path) -> int:
+def read_play_count(path: Path) -> int:
     """Times that a GIF, an APNG or a moving WebP is shown; 0 for ever, also where it can't be read."""
     try:
         with path.open("rb") as file:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-LARGEST_SIDE = 16383
+MAX_SIDE = 16383
 """Pixels of a side, at most: it is stored in 14 bits."""
 _ICC, _ALPHA, _EXIF, _MOVING = 0x20, 0x10, 0x08, 0x02
 """Flags of the VP8X chunk: what else the file holds."""
@@ -14,7 +14,7 @@ _LONGEST_MS = 2**24 - 1
 """Milliseconds of a frame, at most: its duration is stored in 24 bits."""
 
 
-def header(width: int, height: int, alpha: bool, plays: int = 0) -> bytes:
+def animation_header(width: int, height: int, alpha: bool, plays: int = 0) -> bytes:
     """The header of an animation that plays so often (0: for ever), with the file size left at 0."""
     shown = bytes(4) + min(plays, 2**16 - 1).to_bytes(2, "little")  # after the colour behind it
     return b"RIFF\0\0\0\0WEBP" + _features(_MOVING | alpha * _ALPHA, width, height) + chunk(b"ANIM", shown)
@@ -25,7 +25,7 @@ def size_field(length: int) -> bytes:
     return (length - 8).to_bytes(4, "little")
 
 
-def frame(still: bytes, width: int, height: int, milliseconds: int) -> bytes:
+def animation_frame(still: bytes, width: int, height: int, milliseconds: int) -> bytes:
     """A still WebP file as a frame of a moving one, shown for so long."""
     picture = b"".join(
         chunk(name, body) for name, body in chunks(still) if name in (b"ALPH", b"VP8 ", b"VP8L")
@@ -35,7 +35,7 @@ def frame(still: bytes, width: int, height: int, milliseconds: int) -> bytes:
     return chunk(b"ANMF", place + bytes([_REPLACE]) + picture)
 
 
-def with_tags(still: bytes, profile: bytes, exif: bytes) -> bytes:
+def add_metadata(still: bytes, profile: bytes, exif: bytes) -> bytes:
     """A still WebP file with a colour profile and camera data (empty for none) in it."""
     found = dict(chunks(still))
     if b"VP8X" in found:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from scenivid.errors import InputError
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 
 try:
     import fcntl
@@ -22,7 +22,7 @@ _PATIENCE = 5.0
 
 
 @dataclass(frozen=True)
-class State:
+class FileState:
     """What changes when a file does."""
 
     size: int
@@ -31,7 +31,7 @@ class State:
     """Inode of the file: differs if another file has taken its name."""
 
     @classmethod
-    def of(cls, path: Path) -> State | None:
+    def of(cls, path: Path) -> FileState | None:
         """The state of the file at `path`; None if it is gone."""
         try:
             about = path.stat()
@@ -40,8 +40,12 @@ class State:
         return cls(about.st_size, about.st_mtime_ns, about.st_ino)
 
 
-def say_what_changed(
-    path: Path, before: State | None, frames: int | None, count: Callable[[], int], findings: Findings
+def report_changes(
+    path: Path,
+    before: FileState | None,
+    frames: int | None,
+    count: Callable[[], int],
+    findings: ReadDiagnostics,
 ) -> None:
     """Report to `findings` if a file has changed since it was opened.
 
@@ -54,12 +58,12 @@ def say_what_changed(
     Raises:
         InputError: it has changed, and losses are errors.
     """
-    now = State.of(path)
+    now = FileState.of(path)
     if now == before and frames is not None and _is_written(path):  # in larger pieces than were waited for
         end = time.monotonic() + _PATIENCE
         while now == before and time.monotonic() < end:
             time.sleep(0.05)
-            now = State.of(path)
+            now = FileState.of(path)
     if now is None or before is None or now == before:
         return
     if now.number != before.number or now.size <= before.size:

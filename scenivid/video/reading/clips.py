@@ -13,18 +13,18 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
 
 from scenivid.imaging.colour import MATRICES
-from scenivid.pixels import Clip, Layout, StoredClip, of_depth
+from scenivid.pixels import Clip, Layout, StoredClip, convert_depth
 from scenivid.video.describe import orientation
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.rgb import Plane, RgbConverter, over_black
 
 
-def clips_of(
+def frames_to_clips(
     frames: Iterator[VideoFrame],
     info: VideoInfo,
     batch: int,
-    findings: Findings,
+    findings: ReadDiagnostics,
     size: tuple[int, int] | None = None,
 ) -> Generator[Clip, None, None]:
     """`batch` frames at a time.
@@ -71,7 +71,7 @@ def clips_of(
         yield _clip(pixels[: len(pts)], pts, durations)
 
 
-def storable(info: VideoInfo) -> bool:
+def supports_stored_clips(info: VideoInfo) -> bool:
     """Whether frames can be had as they are stored: 8 bits, 4:2:0, in light that needs no tone mapping.
 
     Motion JPEG can't: its chroma lies between two columns, that of the codecs written on even ones.
@@ -82,10 +82,10 @@ def storable(info: VideoInfo) -> bool:
     return plain and info.width % 2 == info.height % 2 == 0 and info.color.matrix in MATRICES
 
 
-def stored_clips_of(
-    frames: Iterator[VideoFrame], info: VideoInfo, batch: int, findings: Findings
+def frames_to_stored_clips(
+    frames: Iterator[VideoFrame], info: VideoInfo, batch: int, findings: ReadDiagnostics
 ) -> Generator[StoredClip, None, None]:
-    """`clips_of`, but as files store them; `info` is `storable`."""
+    """`frames_to_clips`, but as files store them; `info` is `supports_stored_clips`."""
     layout = Layout(info.color.matrix, info.color.full_range)
     height, width = info.height, info.width
     convert: VideoReformatter | None = None
@@ -138,7 +138,7 @@ class _Place(NamedTuple):
     width: int
 
 
-def _place(plane: Plane, frame: VideoFrame, info: VideoInfo, findings: Findings) -> _Place:
+def _place(plane: Plane, frame: VideoFrame, info: VideoInfo, findings: ReadDiagnostics) -> _Place:
     """As large as it fits in without a change of its proportions, in the middle."""
     (height, width), size = plane.shape, (info.height, info.width)
     if (height, width) == size:
@@ -180,7 +180,7 @@ def _as_many(planes: list[Plane], like: npt.NDArray[Any]) -> list[Plane]:
     """As many planes as `like` [T, C, H, W] has, of its depth."""
     wanted = like.shape[1]
     if planes[0].dtype != like.dtype:
-        planes = [of_depth(plane, np.uint8 if like.dtype == np.uint8 else np.uint16) for plane in planes]
+        planes = [convert_depth(plane, np.uint8 if like.dtype == np.uint8 else np.uint16) for plane in planes]
     if len(planes) > wanted:
         planes = [over_black(plane, planes[3]) for plane in planes[:3]]
     elif len(planes) < wanted:

@@ -7,10 +7,10 @@ from math import floor
 
 from scenivid.errors import InputError
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.settings import ReadSettings
-from scenivid.video.reading.times.presentation import gaps
-from scenivid.video.reading.times.timeline import Timeline, milliseconds
+from scenivid.video.reading.timestamps.presentation import find_gaps
+from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
 _HOLDING = ("mov,", "gif", "apng", "webp", "jpegxl", "matroska,", "nut", "flv")
 """Containers in which a frame may be held for longer: a gap in their times proves nothing alone."""
@@ -19,14 +19,14 @@ _NEARLY = Fraction(1, 5)
 """Share of a frame by which its end may be off, since times are rounded."""
 
 
-def say_what_is_missing(
+def report_damage(
     info: VideoInfo,
     timeline: Timeline,
     window: range,
     start: Fraction | None,
     duration: Fraction | None,
     how: ReadSettings,
-    findings: Findings,
+    findings: ReadDiagnostics,
 ) -> None:
     """Report to `findings` what is damaged or missing in the part that will be read.
 
@@ -73,10 +73,10 @@ def say_what_is_missing(
 
 def _missing(timeline: Timeline, window: range, texts: list[str]) -> int:
     """Frames that have room in gaps of the times, which are added to `texts`."""
-    found = gaps(timeline.pts[window.start : window.stop], timeline.time_base)
+    found = find_gaps(timeline.pts[window.start : window.stop], timeline.time_base)
     lost = sum(gap.frames for gap in found)
     if lost:
-        at = milliseconds(timeline.seconds(window.start + found[0].index - 1))
+        at = format_seconds(timeline.seconds(window.start + found[0].index - 1))
         places = "a gap" if len(found) == 1 else f"{len(found)} gaps"
         frames = "1 frame" if lost == 1 else f"{lost} frames"
         texts.append(f"{places} in the timestamps, the first after {at} s: {frames} missing")
@@ -97,13 +97,13 @@ def _cut_short(info: VideoInfo, timeline: Timeline, end: Fraction, how: ReadSett
     if how.on_error == "stop":
         raise InputError(
             f"{info.path}: incomplete: {text};"
-            f" add --duration {milliseconds(end)} (or --on-error skip) to use what there is"
+            f" add --duration {format_seconds(end)} (or --on-error skip) to use what there is"
         )
     return text
 
 
 def _failing(info: VideoInfo, timeline: Timeline, failed: list[int], how: ReadSettings) -> str:
-    at = milliseconds(timeline.seconds(min(failed[0], len(timeline))))
+    at = format_seconds(timeline.seconds(min(failed[0], len(timeline))))
     packets = "a packet" if len(failed) == 1 else f"{len(failed)} packets"
     text = f"{packets} can't be decoded, the first at {at} s"
     if how.on_error == "stop":

@@ -12,9 +12,9 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
-from scenivid.machine.cores import available
+from scenivid.machine.cores import available_cores
 from scenivid.video.container import decoder_of, is_pipe, packets_of
-from scenivid.video.reading.times.clock import Clock, continuous
+from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous
 
 _MOST_THREADS = 6
 _log = logging.getLogger(__name__)
@@ -22,14 +22,14 @@ _log = logging.getLogger(__name__)
 
 def decoder_threads() -> int:
     """Threads of a decoder. FFmpeg would start up to 16, which hold 20 MB each at 2160p and mostly wait."""
-    return min(max(2, available()), _MOST_THREADS)
+    return min(max(2, available_cores()), _MOST_THREADS)
 
 
 def decode(
     container: InputContainer,
     stream: VideoStream,
     path: Path,
-    clock: Clock | None = None,
+    clock: StreamClock | None = None,
     failed: Callable[[], None] | None = None,
 ) -> Iterator[VideoFrame]:
     """Decode from where the container stands.
@@ -45,7 +45,7 @@ def decode(
     Raises:
         InputError: the data end in an error, and there is nothing to call.
     """
-    packets = continuous(packets_of(container, stream), clock or Clock())
+    packets = make_continuous(packets_of(container, stream), clock or StreamClock())
     decoder = decoder_of(stream)
     began = decoder.codec.intra_only  # then no packet needs one that was cut off
     while True:

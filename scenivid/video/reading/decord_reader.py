@@ -26,22 +26,22 @@ from typing import Any
 import numpy as np
 
 from scenivid.errors import DependencyError, InputError
-from scenivid.machine.atomic import address
+from scenivid.machine.atomic import ffmpeg_url
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading import decord_child
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.reader import VideoReader
-from scenivid.video.reading.times.timeline import Timeline, milliseconds
+from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
 GROUP_BYTES = 256 * 2**20
 """Bytes of decoded pixels that decord may hold at once."""
 
-PATIENCE = 120.0
+TIMEOUT_S = 120.0
 """Seconds after which decord counts as hung."""
 
 
-Instead = Callable[[int, Findings, range], Generator[Clip, None, None]]
+Fallback = Callable[[int, ReadDiagnostics, range], Generator[Clip, None, None]]
 """Makes the clips of some frames without decord."""
 _BLOCK, _APART = 32, 1.0
 """Side of the blocks whose mean colours are compared with PyAV's, and how far they may be apart on average,
@@ -52,8 +52,8 @@ def decord_reader(
     info: VideoInfo,
     timeline: Timeline,
     window: range,
-    known: Findings,
-    instead: Instead,
+    known: ReadDiagnostics,
+    instead: Fallback,
 ) -> VideoReader:
     """Read `info.path`.
 
@@ -73,7 +73,7 @@ def decord_reader(
     if timeline.counted:
         raise InputError(f"{info.path}: its timestamps are only available by decoding; use --decoder pyav")
 
-    def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
+    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
         try:
             with _Decord() as decord:
                 yield from _clips(decord, info, timeline, window, batch)
@@ -84,7 +84,7 @@ def decord_reader(
     return VideoReader(info, "decord (requested)", len(window), produce, known, known.strict)
 
 
-def is_ordinary(info: VideoInfo, timeline: Timeline) -> bool:
+def decord_supports(info: VideoInfo, timeline: Timeline) -> bool:
     """Whether decord can read this video: 8 bits, and nothing that it would lose."""
     return not (
         info.bit_depth > 8 or info.alpha or info.color.hdr or timeline.counted or timeline.open_groups
@@ -92,7 +92,7 @@ def is_ordinary(info: VideoInfo, timeline: Timeline) -> bool:
 
 
 def checked_decord_reader(
-    info: VideoInfo, timeline: Timeline, window: range, known: Findings, instead: Instead, seeks: bool
+    info: VideoInfo, timeline: Timeline, window: range, known: ReadDiagnostics, instead: Fallback, seeks: bool
 ) -> VideoReader:
     """Read `info.path` with decord, and with PyAV from where the two disagree; see `decord_reader`.
 
@@ -100,7 +100,7 @@ def checked_decord_reader(
         seeks: whether the window may begin anywhere.
     """
 
-    def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
+    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
         done = window.start
         with contextlib.suppress(DependencyError, InputError), _Decord() as decord:
             for clip in _clips(decord, info, timeline, window, batch):
@@ -136,14 +136,14 @@ def _blocks(picture: Pixels, side: int) -> Pixels:
 def _clips(
     decord: _Decord, info: VideoInfo, timeline: Timeline, window: range, batch: int
 ) -> Generator[Clip, None, None]:
-    whole = len(timeline) <= most_frames(info)
+    whole = len(timeline) <= max_buffered_frames(info)
     if timeline.open_groups and (window.start or not whole):
         # decord counts frames from a key frame on, and would count the lost ones too
         raise InputError(f"{info.path}: it has open GOPs; use --decoder pyav")
     _open(decord, info, timeline)
     done = window.start
     held: list[Pixels] = []
-    for span in groups(info, timeline, window):
+    for span in split_at_keyframes(info, timeline, window):
         for begin in range(span.start, span.stop, batch):
             held.append(_read(decord, range(begin, min(begin + batch, span.stop)), info, timeline))
             if whole:  # no need to stop decord: it can't hold more than the file
@@ -156,14 +156,14 @@ def _clips(
             done += len(pixels)
 
 
-def most_frames(info: VideoInfo) -> int:
+def max_buffered_frames(info: VideoInfo) -> int:
     """Frames that fit GROUP_BYTES."""
     return max(1, GROUP_BYTES // (3 * info.width * info.height))
 
 
-def groups(info: VideoInfo, timeline: Timeline, window: range) -> list[range]:
+def split_at_keyframes(info: VideoInfo, timeline: Timeline, window: range) -> list[range]:
     """Split `window` at key frames into runs of at most GROUP_BYTES (at least one group long)."""
-    limit = most_frames(info)
+    limit = max_buffered_frames(info)
     keys = set(timeline.keys)
     cuts = [index for index in window if timeline.pts[index] in keys and index > window.start]
     spans: list[range] = []
@@ -207,7 +207,7 @@ class _Decord:
         """
         pipes = self._process
         assert pipes.stdin is not None and pipes.stdout is not None
-        watch = threading.Timer(PATIENCE, self._process.kill)
+        watch = threading.Timer(TIMEOUT_S, self._process.kill)
         watch.start()
         try:
             pipes.stdin.write(json.dumps(command).encode() + b"\n")
@@ -235,7 +235,7 @@ class _Decord:
 
 def _open(decord: _Decord, info: VideoInfo, timeline: Timeline) -> None:
     try:
-        answer, _ = decord.ask({"open": address(info.path), "restore": _restore(info)})
+        answer, _ = decord.ask({"open": ffmpeg_url(info.path), "restore": _restore(info)})
     except InputError as exc:
         raise InputError(f"{info.path}: {exc} its contents; use --decoder pyav") from exc
     times = np.array(answer["times"])
@@ -255,7 +255,7 @@ def _read(decord: _Decord, span: range, info: VideoInfo, timeline: Timeline) -> 
     try:
         _, pixels = decord.ask({"read": [span.start, span.stop]})
     except InputError as exc:
-        at = milliseconds(timeline.seconds(span.start))
+        at = format_seconds(timeline.seconds(span.start))
         raise InputError(
             f"{info.path}: {exc} the {len(span)} frames from {at} s on; use --decoder pyav"
         ) from exc

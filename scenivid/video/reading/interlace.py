@@ -14,14 +14,16 @@ from av.filter import Graph
 from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
 
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 
 _FILTER = ("bwdif", "mode=send_frame:parity=auto:deint=interlaced")
 _ENOUGH = 20
 """Pairs of moving frames that are needed to recognise telecine."""
 
 
-def deinterlaced(frames: Iterator[VideoFrame], findings: Findings, wanted: bool) -> Iterator[VideoFrame]:
+def deinterlace_frames(
+    frames: Iterator[VideoFrame], findings: ReadDiagnostics, wanted: bool
+) -> Iterator[VideoFrame]:
     """Deinterlace the frames that are marked as interlaced; number and times of frames stay the same.
 
     Args:

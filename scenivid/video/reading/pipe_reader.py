@@ -17,10 +17,10 @@ from scenivid.video.container import check_size, open_container, open_pipe, vide
 from scenivid.video.describe import describe
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.decoding import decode, decoder_threads
-from scenivid.video.reading.findings import Findings
-from scenivid.video.reading.interlace import deinterlaced
-from scenivid.video.reading.pictures.images import RATE_HZ
-from scenivid.video.reading.pyav_reader import reader_of, watched
+from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.images.stills import RATE_HZ
+from scenivid.video.reading.interlace import deinterlace_frames
+from scenivid.video.reading.pyav_reader import reader_from_frames, report_concealed
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -73,13 +73,13 @@ def pipe_reader(
     times = _counted if pictures else _timed
     left = [_window(times(itertools.chain(first, frames), info), info, start, duration)]
 
-    def whole(findings: Findings) -> Iterator[VideoFrame]:
+    def whole(findings: ReadDiagnostics) -> Iterator[VideoFrame]:
         if not left:
             raise InputError(f"{path}: a pipe can be read only once")
         with opened:
             came = 0
-            for frame in deinterlaced(
-                watched(left.pop(), info, findings), findings, how.deinterlace == "auto"
+            for frame in deinterlace_frames(
+                report_concealed(left.pop(), info, findings), findings, how.deinterlace == "auto"
             ):
                 came += 1
                 yield frame
@@ -93,7 +93,7 @@ def pipe_reader(
                     f"{path}: there is no frame in the requested range (start {float(start or 0):.3f} s)"
                 )
 
-    return reader_of(whole, info, "pyav (a pipe)", None, None, how.strict)
+    return reader_from_frames(whole, info, "pyav (a pipe)", None, None, how.strict)
 
 
 def _without_times(container: InputContainer) -> bool:

@@ -13,14 +13,14 @@ from scenivid.errors import InputError
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.container import decoder_options, open_container
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.clips import clips_of, storable, stored_clips_of
+from scenivid.video.reading.clips import frames_to_clips, frames_to_stored_clips, supports_stored_clips
 from scenivid.video.reading.decoding import decode, decoder_threads
-from scenivid.video.reading.findings import Findings
-from scenivid.video.reading.interlace import deinterlaced
+from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.interlace import deinterlace_frames
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
-from scenivid.video.reading.times.counted import counted
-from scenivid.video.reading.times.timeline import Timeline, milliseconds
+from scenivid.video.reading.timestamps.decoded import decode_timeline
+from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
 
 def pyav_reader(
@@ -29,7 +29,7 @@ def pyav_reader(
     window: range,
     how: ReadSettings,
     reason: str,
-    known: Findings | None = None,
+    known: ReadDiagnostics | None = None,
     seeks: bool = False,
 ) -> VideoReader:
     """Read `info.path`.
@@ -44,49 +44,56 @@ def pyav_reader(
         seeks: whether the window may begin anywhere.
     """
 
-    def frames(findings: Findings) -> Iterator[VideoFrame]:
+    def frames(findings: ReadDiagnostics) -> Iterator[VideoFrame]:
         return _whole(info, timeline, window, how, findings)
 
-    return reader_of(frames, info, f"pyav ({reason})", len(window), known, how.strict, seeks)
+    return reader_from_frames(frames, info, f"pyav ({reason})", len(window), known, how.strict, seeks)
 
 
-def reader_of(
-    frames: Callable[[Findings], Iterator[VideoFrame]],
+def reader_from_frames(
+    frames: Callable[[ReadDiagnostics], Iterator[VideoFrame]],
     info: VideoInfo,
     decoder: str,
     count: int | None,
-    known: Findings | None,
+    known: ReadDiagnostics | None,
     strict: bool,
     seeks: bool = False,
 ) -> VideoReader:
     """The reader of decoded frames; for the other arguments see `VideoReader`."""
 
-    def produce(batch: int, findings: Findings) -> Generator[Clip, None, None]:
-        return clips_of(frames(findings), info, batch, findings, reader.size)
+    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
+        return frames_to_clips(frames(findings), info, batch, findings, reader.size)
 
-    def produce_stored(batch: int, findings: Findings) -> Generator[StoredClip, None, None]:
-        return stored_clips_of(frames(findings), info, batch, findings)
+    def produce_stored(batch: int, findings: ReadDiagnostics) -> Generator[StoredClip, None, None]:
+        return frames_to_stored_clips(frames(findings), info, batch, findings)
 
-    stored = produce_stored if storable(info) else None
+    stored = produce_stored if supports_stored_clips(info) else None
     reader = VideoReader(info, decoder, count, produce, known, strict, stored, seeks)
     return reader
 
 
 def pyav_clips(
-    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, batch: int, findings: Findings
+    info: VideoInfo,
+    timeline: Timeline,
+    window: range,
+    how: ReadSettings,
+    batch: int,
+    findings: ReadDiagnostics,
 ) -> Generator[Clip, None, None]:
     """Open `info.path`, yield its clips, close it; for the arguments see `pyav_reader`."""
-    yield from clips_of(_whole(info, timeline, window, how, findings), info, batch, findings)
+    yield from frames_to_clips(_whole(info, timeline, window, how, findings), info, batch, findings)
 
 
 def _whole(
-    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, findings: Findings
+    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, findings: ReadDiagnostics
 ) -> Iterator[VideoFrame]:
-    frames = watched(_frames(info, timeline, window, how, findings), info, findings)
-    return deinterlaced(frames, findings, how.deinterlace == "auto")
+    frames = report_concealed(_frames(info, timeline, window, how, findings), info, findings)
+    return deinterlace_frames(frames, findings, how.deinterlace == "auto")
 
 
-def watched(frames: Iterator[VideoFrame], info: VideoInfo, findings: Findings) -> Iterator[VideoFrame]:
+def report_concealed(
+    frames: Iterator[VideoFrame], info: VideoInfo, findings: ReadDiagnostics
+) -> Iterator[VideoFrame]:
     """The frames; those that the decoder patched are counted, once a key frame has come."""
     patched, first, keyed = 0, 0.0, False
     for frame in frames:
@@ -106,7 +113,7 @@ def watched(frames: Iterator[VideoFrame], info: VideoInfo, findings: Findings) -
 
 
 def _frames(
-    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, findings: Findings
+    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, findings: ReadDiagnostics
 ) -> Iterator[VideoFrame]:
     """The frames of the window, in order, with their times."""
     index = window.start
@@ -115,12 +122,12 @@ def _frames(
         if index >= window.stop:
             return
         # A frame didn't come. Decoding everything tells whether it is lost or its packet's time was wrong.
-        truth = counted(info.path, info.stream_index, info.rate_hz, timeline.clock)
+        truth = decode_timeline(info.path, info.stream_index, info.rate_hz, timeline.clock)
         if len(truth) == len(timeline):
             yield from _counted(info, timeline, range(index, window.stop), how)
             return
         lost = max(1, len(timeline) - len(truth))
-        at = milliseconds(timeline.seconds(index))
+        at = format_seconds(timeline.seconds(index))
         text = f"frame {index + 1} of {len(timeline)} (at {at} s) can't be decoded"
         _lost(info, text, index, at, lost, how, findings)
         first = bisect_right(truth.pts, timeline.pts[index - 1]) if index > window.start else window.start
@@ -132,13 +139,13 @@ def _frames(
         given += 1
         yield frame
     if given < len(window):
-        at = milliseconds(timeline.seconds(window.start + given))
+        at = format_seconds(timeline.seconds(window.start + given))
         text = f"frame {window.start + given + 1} of {len(timeline)} (at {at} s) can't be decoded"
         _lost(info, text, window.start + given, at, len(window) - given, how, findings)
 
 
 def _lost(
-    info: VideoInfo, text: str, index: int, at: str, lost: int, how: ReadSettings, findings: Findings
+    info: VideoInfo, text: str, index: int, at: str, lost: int, how: ReadSettings, findings: ReadDiagnostics
 ) -> None:
     if how.on_error == "stop":
         raise InputError(

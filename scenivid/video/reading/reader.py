@@ -10,11 +10,11 @@ from typing import Any, Self
 import numpy as np
 import numpy.typing as npt
 
-from scenivid.machine.ahead import ReadAhead
+from scenivid.machine.read_ahead import ReadAhead
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.findings import Findings
-from scenivid.video.reading.pictures.profiles import clip_to_srgb
+from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.images.profiles import clip_to_srgb
 from scenivid.video.reading.resize import AnyClip, Resizer
 from scenivid.video.tonemap import as_sdr
 
@@ -34,10 +34,10 @@ class VideoReader:
         info: VideoInfo,
         decoder: str,
         frames: int | None,
-        produce: Callable[[int, Findings], Generator[Clip, None, None]],
-        known: Findings | None = None,
+        produce: Callable[[int, ReadDiagnostics], Generator[Clip, None, None]],
+        known: ReadDiagnostics | None = None,
         strict: bool = False,
-        produce_stored: Callable[[int, Findings], Generator[StoredClip, None, None]] | None = None,
+        produce_stored: Callable[[int, ReadDiagnostics], Generator[StoredClip, None, None]] | None = None,
         seeks: bool = False,
     ) -> None:
         """
@@ -60,9 +60,9 @@ class VideoReader:
         """Number of frames that `clips` will yield, for progress; None if only reading can tell."""
         self._produce = produce
         self._produce_stored = produce_stored
-        self._known = known or Findings(info.path)
+        self._known = known or ReadDiagnostics(info.path)
         self._strict, self._seeks = strict, seeks
-        self.ended: Callable[[Findings], None] | None = None
+        self.ended: Callable[[ReadDiagnostics], None] | None = None
         """Looks at the source again after the last clip; may raise InputError."""
         self.profile = b""
         """ICC, of the colours that are read: clips get them as sRGB."""
@@ -128,7 +128,9 @@ class VideoReader:
             for clip in clips:
                 yield clip_to_srgb(clip, self.profile)
 
-    def _read_ahead(self, clips: Generator[AnyClip, None, None], findings: Findings) -> Iterator[AnyClip]:
+    def _read_ahead(
+        self, clips: Generator[AnyClip, None, None], findings: ReadDiagnostics
+    ) -> Iterator[AnyClip]:
         def whole() -> Generator[AnyClip, None, None]:
             with closing(clips):
                 yield from clips if self.size is None else map(Resizer(self.size), clips)
@@ -142,11 +144,11 @@ class VideoReader:
         finally:
             ahead.close()
 
-    def _begin(self, batch: int) -> Findings:
+    def _begin(self, batch: int) -> ReadDiagnostics:
         if batch < 1:
             raise ValueError(f"batch must be at least 1, got {batch}")
         self.close()
-        self._findings = Findings(self.info.path, self._strict, self._known)
+        self._findings = ReadDiagnostics(self.info.path, self._strict, self._known)
         return self._findings
 
     def __enter__(self) -> Self:

@@ -11,7 +11,7 @@ from fractions import Fraction
 from types import TracebackType
 
 from scenivid.pixels import Clip, StoredClip
-from scenivid.video.writing.base import VideoWriter
+from scenivid.video.writing.interface import VideoWriter
 
 _TOO_SHORT = Fraction(1, 100)
 """Seconds of a frame that browsers don't honour."""

@@ -17,27 +17,31 @@ from av.video.stream import VideoStream
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
 from scenivid.pixels import Clip, StoredClip
-from scenivid.video.colour_tags import Tags, tag, tags_for
-from scenivid.video.formats import MATROSKA, Container, video_time_base
+from scenivid.video.colour_tags import ColourTags, apply_tags, output_tags
+from scenivid.video.formats import MATROSKA, ContainerFormat, video_time_base
 from scenivid.video.info import VideoInfo
 from scenivid.video.side_data import SideData
-from scenivid.video.writing.base import VideoWriter
-from scenivid.video.writing.container.matroska import ROOM
+from scenivid.video.writing.container.matroska import NAME_PADDING
 from scenivid.video.writing.container.muxing import Muxer
 from scenivid.video.writing.encoding.encoders import Encoding
 from scenivid.video.writing.encoding.frames import (
-    FrameMaker,
-    Palette,
-    layout_of,
+    FrameConverter,
+    GifQuantizer,
     quiet_encoders,
     stored_frames,
+    stored_layout,
 )
-from scenivid.video.writing.picture.marked import add_marked, lost_marks, storable
-from scenivid.video.writing.picture.pieces import Piece, WorkPlace
-from scenivid.video.writing.picture.ticks import Ticks
-from scenivid.video.writing.picture.track import PictureTrack, PieceTrack
-from scenivid.video.writing.tracks.tracks import Tracks
-from scenivid.video.writing.tracks.window import Window
+from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.tracks.tracks import SourceTracks
+from scenivid.video.writing.tracks.window import TrimRange
+from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
+from scenivid.video.writing.video_track.stream_side_data import (
+    add_stream_with_side_data,
+    omitted_side_data_notes,
+    supported_side_data,
+)
+from scenivid.video.writing.video_track.ticks import TickCounter
+from scenivid.video.writing.video_track.track import DirectTrack, SegmentedTrack
 
 _PRIMING = Fraction(1, 10)
 """Seconds by which sound may begin before zero: encoders' delay, which players cut off."""
@@ -50,12 +54,12 @@ class FileWriter(VideoWriter):
         self,
         target: Path,
         info: VideoInfo,
-        container: Container,
+        container: ContainerFormat,
         encoding: Encoding,
         overwrite: bool,
         start: Fraction | None,
         duration: Fraction | None,
-        work: WorkPlace | None = None,
+        work: WorkDirectory | None = None,
         strip_location: bool = False,
     ) -> None:
         """
@@ -64,48 +68,48 @@ class FileWriter(VideoWriter):
             strip_location: see `WriterSettings`.
         """
         unit = video_time_base(container, info.time_base)
-        tags = tags_for(info.color, encoding.pix_fmt, encoding.codec.full_range)
+        tags = output_tags(info.color, encoding.pix_fmt, encoding.codec.full_range)
         self._encoding = encoding
         self.encoder = encoding.encoder
         self.notes = list(encoding.notes)
         self._target, self._info, self._container, self._overwrite = target, info, container, overwrite
         self._trimmed, self._duration, self._unit = bool(start), duration, unit
         self._whole = work is None or work.whole
-        self._frames, self._tags = FrameMaker(encoding, tags, info.alpha), tags
+        self._frames, self._tags = FrameConverter(encoding, tags, info.alpha), tags
         self.depth = encoding.depth
-        self.stored = layout_of(encoding, tags)
+        self.stored = stored_layout(encoding, tags)
         self._palette = (
-            Palette(info.width, info.height, unit, info.alpha) if encoding.pix_fmt == "pal8" else None
+            GifQuantizer(info.width, info.height, unit, info.alpha) if encoding.pix_fmt == "pal8" else None
         )
-        tracks = Tracks(info, container, strip_location)
+        tracks = SourceTracks(info, container, strip_location)
         try:
             origin = self._origin(tracks)
-            ticks = Ticks(unit, container.tick, origin, info.rate_hz)
+            ticks = TickCounter(unit, container.tick, origin, info.rate_hz)
             if work is not None and work.ticks is not None:
                 ticks.restore(work.ticks)
             begin = info.start + start if start else None
             end = (begin or info.start) + duration if duration is not None else None
             first = info.start if begin is None else begin
-            window = Window(begin, end, Fraction(0) if origin is None else first - origin)
+            window = TrimRange(begin, end, Fraction(0) if origin is None else first - origin)
 
             encoder = partial(
                 _add_picture, info=info, container=container, encoding=encoding, tags=tags, unit=unit
             )
-            marks = storable(info.side_data, container) if encoding.restartable else SideData()
+            marks = supported_side_data(info.side_data, container) if encoding.restartable else SideData()
             if not container.from_zero:  # else the tracks' notes name them
-                self.notes += lost_marks(info.side_data, marks, container)
+                self.notes += omitted_side_data_notes(info.side_data, marks, container)
 
             def add_picture(output: OutputContainer) -> VideoStream:
                 idle = partial(encoder, idle=encoding.restartable)
-                stream = add_marked(output, idle, encoding.codec, marks)
+                stream = add_stream_with_side_data(output, idle, encoding.codec, marks)
                 metadata = tracks.video_metadata(start or Fraction(0))
                 stream.metadata.update(metadata)
                 if container.muxer in MATROSKA and info.sample_aspect != 1:
-                    stream.metadata["title"] = stream.metadata.get("title", "") + ROOM
+                    stream.metadata["title"] = stream.metadata.get("title", "") + NAME_PADDING
                 return stream
 
-            self._own = None if work is not None else atomic.make_folder(target)
-            place = work or WorkPlace(self._own or target.parent)
+            self._own = None if work is not None else atomic.create_temp_folder(target)
+            place = work or WorkDirectory(self._own or target.parent)
             try:
                 self._muxer = Muxer(target, info, container, unit, tracks, window, add_picture, place.folder)
             except BaseException:
@@ -119,9 +123,9 @@ class FileWriter(VideoWriter):
         self._pieces = self._direct = None
         self.restartable = encoding.restartable
         if self.restartable:
-            self._pieces = PieceTrack(place.folder, place.pieces, encoder, container.muxer, unit, ticks)
+            self._pieces = SegmentedTrack(place.folder, place.pieces, encoder, container.muxer, unit, ticks)
         else:
-            self._direct = PictureTrack(picture, ticks, unit, container.exact_end)
+            self._direct = DirectTrack(picture, ticks, unit, container.exact_end)
         self._picture, self._ticks = picture, ticks
 
     def write(self, clip: Clip | StoredClip) -> None:
@@ -142,13 +146,13 @@ class FileWriter(VideoWriter):
         lengths = clip.durations or (None,) * len(clip)
         for frame, pts, length in zip(frames, clip.pts, lengths, strict=True):
             if self._pieces is not None:
-                with atomic.writing(self._target):
+                with atomic.output_errors(self._target):
                     self._pieces.encode(frame, pts, length)
                 continue
             assert self._direct is not None
             if self._ticks.first is None:
                 self._muxer.begin(pts if self._trimmed else None)
-            with atomic.writing(self._target):
+            with atomic.output_errors(self._target):
                 shown = frame if self._palette is None else self._palette(frame)
                 self._muxer.mux(self._direct.encode(shown, pts, length))
             self._muxer.copy(pts, self._window())
@@ -164,11 +168,11 @@ class FileWriter(VideoWriter):
         for pts, length in zip(clip.pts, clip.durations or (None,) * len(clip), strict=True):
             self._pieces.skip(pts, length)
 
-    def end_piece(self) -> Piece | None:
+    def end_piece(self) -> Segment | None:
         """Finish a piece; see `VideoWriter.end_piece`."""
         if self._pieces is None:
             return None
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             return self._pieces.end_piece()
 
     def __exit__(
@@ -212,7 +216,7 @@ class FileWriter(VideoWriter):
         self._muxer.finish(ticks.count, self._overwrite)
         self.notes += self._muxer.notes
 
-    def _join(self, pieces: PieceTrack, first: Fraction) -> None:
+    def _join(self, pieces: SegmentedTrack, first: Fraction) -> None:
         """Write the packets of all pieces, and the other tracks beside them."""
         self._muxer.begin(first if self._trimmed else None)
         window = self._window()
@@ -222,7 +226,7 @@ class FileWriter(VideoWriter):
             self._muxer.mux([packet])
             self._muxer.copy(max(first, decoded), window)
 
-    def _origin(self, tracks: Tracks) -> Fraction | None:
+    def _origin(self, tracks: SourceTracks) -> Fraction | None:
         """When the first frame is shown in the output, in seconds; None to leave all times as they are."""
         start = self._info.start
         if self._container.from_zero:
@@ -242,21 +246,21 @@ class FileWriter(VideoWriter):
         )
         return start - earliest
 
-    def _window(self) -> Window:
+    def _window(self) -> TrimRange:
         """The part that is written, by the time of the first frame."""
         first, shift = self._ticks.first, self._ticks.shift
         assert first is not None
         origin = first if self._trimmed else self._info.start
         end = None if self._duration is None else origin + self._duration
-        return Window(first if self._trimmed else None, end, shift)
+        return TrimRange(first if self._trimmed else None, end, shift)
 
 
 def _add_picture(
     output: OutputContainer,
     info: VideoInfo,
-    container: Container,
+    container: ContainerFormat,
     encoding: Encoding,
-    tags: Tags,
+    tags: ColourTags,
     unit: Fraction,
     idle: bool = False,
 ) -> VideoStream:
@@ -277,7 +281,7 @@ def _add_picture(
         context.thread_count = 1
     if encoding.codec.mov_tag is not None and container.exact_end:
         context.codec_tag = encoding.codec.mov_tag
-    tag(context, tags)
+    apply_tags(context, tags)
     try:
         with quiet_encoders():
             context.open()

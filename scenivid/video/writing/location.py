@@ -15,8 +15,8 @@ from PIL import ExifTags, Image
 
 from scenivid.video.container import open_container, packets_of
 
-KEPT = "the result keeps the GPS location of its source: pass --strip-location before you share it"
-MAYBE_KEPT = (
+LOCATION_NOTE = "the result keeps the GPS location of its source: pass --strip-location before you share it"
+TIMED_METADATA_NOTE = (
     "the result keeps a timed metadata track, which may hold GPS positions: "
     "pass --strip-location before you share it"
 )

@@ -44,13 +44,13 @@ class FileSink:
         """Raises OutputError where it can't be made."""
         self.name = str(target)
         self._target, self._overwrite = target, overwrite
-        self._part = atomic.make_file(target)
-        with atomic.writing(target):
+        self._part = atomic.create_temp_file(target)
+        with atomic.output_errors(target):
             self._file = self._part.open("wb")
 
     def write(self, data: Bytes) -> None:
         """Append; see `Sink.write`."""
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             self._file.write(data)
 
     def flush(self) -> None:
@@ -58,7 +58,7 @@ class FileSink:
 
     def finish(self) -> None:
         """Give the file its name."""
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             self._file.close()
         atomic.publish(self._part, self._target, self._overwrite)
 

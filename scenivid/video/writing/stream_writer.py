@@ -13,12 +13,12 @@ from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.pixels import Clip, StoredClip
-from scenivid.video.colour_tags import bits, tags_for
+from scenivid.video.colour_tags import component_bits, output_tags
 from scenivid.video.info import VideoInfo
-from scenivid.video.writing.base import VideoWriter
 from scenivid.video.writing.encoding.encoders import Encoding
-from scenivid.video.writing.encoding.frames import FrameMaker, layout_of, stored_frames
-from scenivid.video.writing.images.image_writer import encoded, lost_shape, only_pictures
+from scenivid.video.writing.encoding.frames import FrameConverter, stored_frames, stored_layout
+from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
+from scenivid.video.writing.interface import VideoWriter
 from scenivid.video.writing.sinks import Sink
 
 STREAMS = ("y4m", "png", "ppm", "jpeg")
@@ -34,7 +34,7 @@ class _Streamed(VideoWriter):
 
     def __init__(self, sink: Sink, info: VideoInfo, why: str) -> None:
         self._sink, self._info = sink, info
-        self.notes = only_pictures(info, why)
+        self.notes = frames_only_notes(info, why)
         self._count, self._uneven = 0, False
         self._first = info.start
 
@@ -75,13 +75,13 @@ class Y4mWriter(_Streamed):
         """`encoding`: what is stored, 'y4m' of `encoding_for`."""
         super().__init__(sink, info, "Y4M stores only video")
         self.notes += encoding.notes
-        tags = tags_for(replace(info.color, tagged=True), encoding.pix_fmt)
+        tags = output_tags(replace(info.color, tagged=True), encoding.pix_fmt)
         self.depth = encoding.depth
-        self.stored = layout_of(encoding, tags)
-        self._frames, self._tags = FrameMaker(encoding, tags), tags
+        self.stored = stored_layout(encoding, tags)
+        self._frames, self._tags = FrameConverter(encoding, tags), tags
         rate, aspect = info.rate_hz.limit_denominator(2**31 - 1), info.sample_aspect
         layout = VideoFormat(encoding.pix_fmt)
-        depth = bits(layout)
+        depth = component_bits(layout)
         chroma = _Y4M[encoding.pix_fmt[3:6]] if depth == 8 else f"{encoding.pix_fmt[3:6]}p{depth}"
         full = "FULL" if tags.color_range == 2 else "LIMITED"
         sink.write(
@@ -103,7 +103,7 @@ class Y4mWriter(_Streamed):
             self._sink.flush()
 
 
-class PicturesWriter(_Streamed):
+class ImageStreamWriter(_Streamed):
     """PNG, PPM or JPEG files one after the other, as `ffmpeg -f image2pipe` takes them; see `VideoWriter`."""
 
     def __init__(self, sink: Sink, info: VideoInfo, kind: str) -> None:
@@ -114,7 +114,7 @@ class PicturesWriter(_Streamed):
         self.encoder = kind
         if info.bit_depth > 8 and not deep and not info.color.hdr:
             self.notes.append(f"{kind} stores 8 bits")
-        self.notes += lost_shape(info, f".{kind}")
+        self.notes += pixel_aspect_notes(info, f".{kind}")
         if info.alpha and kind != "png":
             self.notes.append(f"{kind} can't store transparency: the frames were composited over black")
 
@@ -125,7 +125,7 @@ class PicturesWriter(_Streamed):
         self._see(clip)
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
         for pixels, alpha in zip(clip.array, opacity, strict=True):
-            self._sink.write(encoded(pixels, alpha, f".{self.encoder}", shape=self._info.sample_aspect))
+            self._sink.write(encode_image(pixels, alpha, f".{self.encoder}", shape=self._info.sample_aspect))
             self._sink.flush()
 
 
@@ -140,7 +140,7 @@ def check_stream(kind: str | None) -> str:
 
 def _rows(frame: VideoFrame) -> Iterator[memoryview]:
     """The planes of a planar frame without what pads their rows."""
-    wide = 2 if bits(frame.format) > 8 else 1
+    wide = 2 if component_bits(frame.format) > 8 else 1
     for plane in frame.planes:
         held = np.frombuffer(memoryview(plane), np.uint8).reshape(-1, plane.line_size)
         yield np.ascontiguousarray(held[: plane.height, : plane.width * wide]).data.cast("B")

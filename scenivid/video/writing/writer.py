@@ -8,19 +8,19 @@ from fractions import Fraction
 from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
-from scenivid.video.formats import MOVING, codec_for, container_for
+from scenivid.video.formats import ANIMATED_CODECS, codec_for, container_for
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
-from scenivid.video.reading.pictures.images import SUFFIXES
+from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.writing.animation import AnimationWriter
-from scenivid.video.writing.base import VideoWriter as VideoWriter  # its public place is here
-from scenivid.video.writing.encoding.encoders import encoding_for
+from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.file_writer import FileWriter
-from scenivid.video.writing.images.image_writer import FolderWriter, StillWriter
+from scenivid.video.writing.images.image_writer import SequenceWriter, StillWriter
 from scenivid.video.writing.images.webp_writer import MILLISECOND, WebpWriter
-from scenivid.video.writing.picture.pieces import WorkPlace
+from scenivid.video.writing.interface import VideoWriter as VideoWriter  # its public place is here
 from scenivid.video.writing.sinks import FileSink, Sink, StandardOutput
-from scenivid.video.writing.stream_writer import PicturesWriter, Y4mWriter, check_stream
+from scenivid.video.writing.stream_writer import ImageStreamWriter, Y4mWriter, check_stream
+from scenivid.video.writing.video_track.segments import WorkDirectory
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ def open_writer(
     *,
     start: Fraction | None = None,
     duration: Fraction | None = None,
-    work: WorkPlace | None = None,
+    work: WorkDirectory | None = None,
 ) -> VideoWriter:
     """Prepare to write `output`: a video file by its suffix, a folder of PNGs if it has none.
 
@@ -86,7 +86,7 @@ def open_writer(
     folder = output.is_dir() or not output.suffix or is_numbered(output)
     suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
-    apng = not folder and suffix == ".png" and info.frames != 1 and info.codec in MOVING
+    apng = not folder and suffix == ".png" and info.frames != 1 and info.codec in ANIMATED_CODECS
     still = not folder and not webp and not apng and suffix in SUFFIXES
     if info.color.kept and (folder or still or webp or apng):
         raise _no_hdr(output)
@@ -105,7 +105,7 @@ def open_writer(
         raise OutputError(f"{output} is a file without a suffix: give the output a suffix like .mp4")
     if folder:
         names = output if is_numbered(output) else None
-        return FolderWriter(target, info, settings.overwrite, work, names, settings.strip_location)
+        return SequenceWriter(target, info, settings.overwrite, work, names, settings.strip_location)
     if still:
         return StillWriter(target, info, settings.overwrite, settings.strip_location)
     if webp:
@@ -113,7 +113,7 @@ def open_writer(
         return AnimationWriter(writer, suffix, MILLISECOND, info.rate_hz)
 
     def made(encoder: str) -> FileWriter:
-        encoding = encoding_for(
+        encoding = choose_encoding(
             codec,
             info,
             settings.crf,
@@ -175,10 +175,10 @@ def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> Vid
     target = output if piped else check_output(output, info.path, settings.overwrite)
     encoding = None
     if kind == "y4m":
-        encoding = encoding_for("y4m", info, None, "cpu", pixel_format=settings.pixel_format)
+        encoding = choose_encoding("y4m", info, None, "cpu", pixel_format=settings.pixel_format)
     sink: Sink = StandardOutput() if piped else FileSink(target, settings.overwrite)
     try:
-        return PicturesWriter(sink, info, kind) if encoding is None else Y4mWriter(sink, info, encoding)
+        return ImageStreamWriter(sink, info, kind) if encoding is None else Y4mWriter(sink, info, encoding)
     except BaseException:
         sink.abandon()
         raise

@@ -21,9 +21,9 @@ from small_runs import SHORT_PIECES, Stop, random_style
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as engine
 from scenivid.engine.fingerprint import Fingerprint
-from scenivid.engine.segments.work import open_work, work_folder
+from scenivid.engine.segments.journal import open_journal, work_folder
 from scenivid.errors import ConfigError, OutputError
-from scenivid.stages.shots import Pieces
+from scenivid.stages.shots import SegmentLengths
 
 FRAMES, PIECE = 22, 5
 
@@ -79,7 +79,7 @@ def uninterrupted() -> list[bytes]:
 
 @pytest.fixture(autouse=True)
 def _short_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(engine, "piece_lengths", lambda rate: Pieces(PIECE))
+    monkeypatch.setattr(engine, "segment_lengths", lambda rate: SegmentLengths(PIECE))
 
 
 def stopping_at(frame: int) -> Callable[[int, int | None], None]:
@@ -208,9 +208,9 @@ def test_a_lost_piece_is_said_before_anything_is_painted(clip: Path) -> None:
 def test_two_runs_dont_write_one_output(tmp_path: Path) -> None:
     made = Fingerprint("a", "b", {})
     with (
-        open_work(tmp_path / "out.mp4", made, resume=True),
+        open_journal(tmp_path / "out.mp4", made, resume=True),
         pytest.raises(OutputError, match="another run is writing"),
-        open_work(tmp_path / "out.mp4", made, resume=True),
+        open_journal(tmp_path / "out.mp4", made, resume=True),
     ):
         pass
 

@@ -17,13 +17,13 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
-from scenivid.engine.segments.work import open_work
+from scenivid.engine.segments.journal import open_journal
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.shots import Pieces, Seen, Shots, States
+from scenivid.stages.shots import SegmentLengths, ShotStatus, ShotTracker, States
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import ThreadedReader
 
-PIECES = Pieces(10, 6)
+PIECES = SegmentLengths(10, 6)
 BEGINS = [9, 19, 27, 37, 47]
 """Frames with which the pieces of all shots begin, after the first: two at cuts, …"""
 AFRESH = [9, 27]
@@ -44,28 +44,28 @@ def settings(tmp_path: Path) -> StylizeSettings:
 
 @pytest.fixture(autouse=True)
 def _short_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "piece_lengths", lambda rate: PIECES)
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: PIECES)
 
 
-def _seen(cuts: Sequence[int], frames: int, pieces: Pieces) -> Iterator[tuple[int, Seen]]:
-    shots = Shots(pieces)
+def _seen(cuts: Sequence[int], frames: int, pieces: SegmentLengths) -> Iterator[tuple[int, ShotStatus]]:
+    shots = ShotTracker(pieces)
     for number in range(frames):
-        yield number, shots._seen(number in cuts, {})
+        yield number, shots._advance(number in cuts, {})
 
 
 def test_a_piece_ends_when_it_is_full_or_at_a_cut_once_it_is_long_enough() -> None:
     seen = list(_seen(CUTS, sum(LENGTHS), PIECES))
     assert [number for number, one in seen if one.begins] == BEGINS
     assert [number for number, one in seen if one.before is not None] == AFRESH
-    assert [number for number, one in seen if one.full] == [18, 36, 46]
-    assert not any(one.begins for _, one in _seen([3, 7], 40, Pieces(50)))
+    assert [number for number, one in seen if one.is_full] == [18, 36, 46]
+    assert not any(one.begins for _, one in _seen([3, 7], 40, SegmentLengths(50)))
 
 
 def _made(
     settings: StylizeSettings, clips: list[Any], first: int, states: States, tensors: bool
 ) -> list[Any]:
     device, size = torch.device("cpu"), (64, 96)
-    chain = build(Request(settings, size, device, tensors=tensors, pieces=PIECES))
+    chain = build(Request(settings, size, device, tensors=tensors, segment_lengths=PIECES))
     chain.restore(states)
     with chain.running(chain.parts(clips, first), Stopwatch()) as parts:
         return list(parts)
@@ -79,10 +79,10 @@ def test_after_a_piece_that_ends_at_a_cut_a_new_chain_makes_the_same(
     with open_video(film) as reader:
         clips = list(reader.clips(4 if tensors else 1))
     whole = _made(settings, clips, 0, (), tensors)
-    begun = {part.number: part.edges for part in whole if part.edges.begins}
+    begun = {part.number: part.segment for part in whole if part.segment.begins}
     assert list(begun) == BEGINS[:3]
     assert [number for number, edges in begun.items() if edges.before] == AFRESH
-    assert [part.number + len(part.result) for part in whole if part.edges.ends] == [19]
+    assert [part.number + len(part.result) for part in whole if part.segment.ends] == [19]
     for number in AFRESH:
         rest = clips[number // len(clips[0]) :]
         gone = number % len(clips[0])
@@ -98,7 +98,7 @@ def test_only_looking_finds_where_pieces_can_begin_anew(
     film: Path, settings: StylizeSettings, style: str, found: list[int]
 ) -> None:
     output, settings = film.with_name("out.mp4"), replace(settings, style=style or settings.style)
-    with open_work(output, fingerprint_of(film, settings), resume=False) as work:
+    with open_journal(output, fingerprint_of(film, settings), resume=False) as work:
         work.whole = False
         with session.Session(film, output, settings, work) as looking:
             assert [shot.at.frames for shot in looking.look()] == found

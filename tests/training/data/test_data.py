@@ -15,9 +15,9 @@ from colour_profiles import profile
 from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.training.data.augment import Augment, Placement, draw, place
-from scenivid.training.data.images import Entry, decode, scan
-from scenivid.training.data.samples import ImageSet, PairSet, Stream, find_pairs
+from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
+from scenivid.training.data.datasets import BatchStream, ImageSet, PairSet, find_pairs
+from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.random_state import generator
 
 
@@ -100,9 +100,9 @@ def test_an_epoch_shows_each_image_once_and_the_next_in_another_order(folder: Pa
     items = ImageSet(scan(folder), Augment(size=40, zoom_min=1, zoom_max=1, flip=False), seed=3)
     means = [round(float(items[index].float().mean()), 1) for index in range(50)]
     assert all(len(set(means[begin : begin + 5])) > 1 for begin in range(0, 50, 5))
-    from scenivid.training.data.samples import _shuffled
+    from scenivid.training.data.datasets import shuffled_index
 
-    orders = [[_shuffled(3, 0, 5, 5 * epoch + k) for k in range(5)] for epoch in range(6)]
+    orders = [[shuffled_index(3, 0, 5, 5 * epoch + k) for k in range(5)] for epoch in range(6)]
     assert all(sorted(order) == [0, 1, 2, 3, 4] for order in orders)
     assert len({tuple(order) for order in orders}) > 1
 
@@ -110,21 +110,21 @@ def test_an_epoch_shows_each_image_once_and_the_next_in_another_order(folder: Pa
 @pytest.mark.parametrize("workers", [0, 2])
 def test_batches_depend_on_seed_and_step_alone(folder: Path, workers: int) -> None:
     items = ImageSet(scan(folder), Augment(size=16), seed=1)
-    plain = Stream({"x": items}, batch=3)
+    plain = BatchStream({"x": items}, batch=3)
     expected = [plain.batch(step)["x"] for step in range(5)]
     before = torch.get_rng_state()
-    with Stream({"x": items}, batch=3, workers=workers) as stream:
+    with BatchStream({"x": items}, batch=3, workers=workers) as stream:
         resumed = [stream.batch(step)["x"] for step in (2, 3, 4)]
     assert torch.equal(before, torch.get_rng_state())
     assert all(torch.equal(a, b) for a, b in zip(expected[2:], resumed, strict=True))
     other = ImageSet(scan(folder), Augment(size=16), seed=2)
-    assert not torch.equal(Stream({"x": other}, batch=3).batch(0)["x"], expected[0])
+    assert not torch.equal(BatchStream({"x": other}, batch=3).batch(0)["x"], expected[0])
 
 
 def test_processes_share_one_joint_batch(folder: Path) -> None:
     items = ImageSet(scan(folder), Augment(size=16), seed=1)
-    joint = Stream({"x": items}, batch=4).batch(6)["x"]
-    parts = [Stream({"x": items}, batch=2, rank=rank, world=2).batch(6)["x"] for rank in range(2)]
+    joint = BatchStream({"x": items}, batch=4).batch(6)["x"]
+    parts = [BatchStream({"x": items}, batch=2, rank=rank, world_size=2).batch(6)["x"] for rank in range(2)]
     assert torch.equal(torch.cat(parts), joint)
 
 
@@ -202,16 +202,19 @@ def test_shards_written_by_webdataset_are_read(tmp_path: Path) -> None:
 
 def test_a_placement_names_the_same_part_at_any_resolution() -> None:
     image = picture(1, (96, 64))
-    where = Placement(zoom=1.5, left=0.2, top=0.9, flip=True)
-    large, small = place(image, where, 32), place(image.resize((48, 32), Image.Resampling.BOX), where, 32)
+    where = CropParams(zoom=1.5, left=0.2, top=0.9, flip=True)
+    large, small = (
+        apply_crop(image, where, 32),
+        apply_crop(image.resize((48, 32), Image.Resampling.BOX), where, 32),
+    )
     assert large.shape == (3, 32, 32) and (large.float() - small.float()).abs().mean() < 4
-    assert torch.equal(place(image, Placement(1.5, 0.2, 0.9, False), 32).flip(2), large)
+    assert torch.equal(apply_crop(image, CropParams(1.5, 0.2, 0.9, False), 32).flip(2), large)
 
 
 def test_draws_are_repeatable_and_stay_inside() -> None:
     augment = Augment(size=16, zoom_min=1.0, zoom_max=2.0)
-    draws = [draw(augment, generator(0, index)) for index in range(100)]
-    assert draws == [draw(augment, generator(0, index)) for index in range(100)]
+    draws = [draw_crop(augment, generator(0, index)) for index in range(100)]
+    assert draws == [draw_crop(augment, generator(0, index)) for index in range(100)]
     assert all(1 <= d.zoom <= 2 and 0 <= d.left < 1 and 0 <= d.top < 1 for d in draws)
     assert 20 < sum(d.flip for d in draws) < 80
     with pytest.raises(ConfigError):
@@ -220,12 +223,12 @@ def test_draws_are_repeatable_and_stay_inside() -> None:
 
 def test_an_entry_without_bytes_is_a_data_error(tmp_path: Path) -> None:
     with pytest.raises(DataError, match="can't be decoded"):
-        decode(Entry(tmp_path / "gone.png", "gone.png"))
+        decode(ImageEntry(tmp_path / "gone.png", "gone.png"))
 
 
 def test_colours_are_those_that_people_see(tmp_path: Path) -> None:
     picture = Image.new("RGB", (8, 8), (40, 210, 60))
     picture.save(tmp_path / "a.png", icc_profile=profile("display-p3"))
     picture.save(tmp_path / "b.png")
-    seen, plain = (decode(Entry(tmp_path / name, name)).getpixel((4, 4)) for name in ("a.png", "b.png"))
+    seen, plain = (decode(ImageEntry(tmp_path / name, name)).getpixel((4, 4)) for name in ("a.png", "b.png"))
     assert plain == (40, 210, 60) and seen == (0, 214, 0)

@@ -19,8 +19,8 @@ from scenivid.errors import Cancelled, ConfigError, DataError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import read_card
 from scenivid.styles.legacy.lite.network import LiteParams
-from scenivid.styles.places import models_dir
-from scenivid.training.learn.gather import gather
+from scenivid.styles.paths import models_dir
+from scenivid.training.learn.data import gather_data
 from scenivid.training.learn.run import LearnSettings, learn_style
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 
@@ -96,17 +96,17 @@ def test_pictures_are_held_out_where_there_are_enough(tmp_path: Path) -> None:
     for seed in range(6):
         saved(texture(48, 64, seed), tmp_path / "looks" / f"{seed}.png")
         saved(texture(48, 80, seed), tmp_path / "photos" / f"{seed}.png")
-    many = gather([tmp_path / "looks"], tmp_path / "photos", tmp_path / "run")
-    assert many.held_out and len(many.held_pictures) == 1 and len(many.pictures) == 5
-    assert not {entry.path for entry in many.photos} & {entry.path for entry in many.held_photos}
-    few = gather([tmp_path / "looks" / "0.png"], tmp_path / "photos", tmp_path / "run")
+    many = gather_data([tmp_path / "looks"], tmp_path / "photos", tmp_path / "run")
+    assert many.held_out and len(many.held_out_examples) == 1 and len(many.examples) == 5
+    assert not {entry.path for entry in many.photos} & {entry.path for entry in many.held_out_photos}
+    few = gather_data([tmp_path / "looks" / "0.png"], tmp_path / "photos", tmp_path / "run")
     assert not few.held_out and "too few images to hold one out" in few.notes[0]
 
 
 def test_a_clip_gives_its_frames(tmp_path: Path, clip: Path) -> None:
     picture = saved(texture(48, 64), tmp_path / "a.png")
-    found = gather([picture], clip, tmp_path / "frames")
-    assert found.clip == clip and 4 <= len(found.photos) + len(found.held_photos) <= 11
+    found = gather_data([picture], clip, tmp_path / "frames")
+    assert found.clip == clip and 4 <= len(found.photos) + len(found.held_out_photos) <= 11
 
 
 def test_what_cannot_be_learnt_is_one_clear_error(tmp_path: Path) -> None:

@@ -13,19 +13,19 @@ from torch import Tensor
 
 from scenivid.styles.checkpoint import read_tensors
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.training.lite.judges import PaintingContrast
+from scenivid.training.lite.losses import ContrastiveLosses
 from scenivid.training.lite.program import LiteProgram
-from scenivid.training.lite.recipe import Recipe, Weights
+from scenivid.training.lite.recipe import LiteLossWeights, Recipe
 from scenivid.training.lite.run import run
 from scenivid.training.losses.contrastive import ContrastSettings
-from scenivid.training.painter.pairs import Pairs
+from scenivid.training.painter.pairs import PaintedPairs
 from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 
 CPU = torch.device("cpu")
 SMALL = LiteParams((16, 16, 16), (0, 0), (1,), (0, 0), 16)
-BOTH = Weights(perceptual=0.0, hdce=0.05, style_nce=0.1)
+BOTH = LiteLossWeights(perceptual=0.0, hdce=0.05, style_nce=0.1)
 TINY = Recipe(
     run=RunSettings(steps=4, log_every=2, sample_every=0, tensorboard=False, checkpoint_minutes=0),
     network=SMALL,
@@ -45,9 +45,9 @@ class Reddening:
         random = torch.Generator().manual_seed(0)
         source = torch.randint(0, 255, (4, 3, 10, 10), dtype=torch.uint8, generator=random)
         source = source.repeat_interleave(8, 2).repeat_interleave(8, 3)
-        self.held = Pairs((torch.cat([source, source.flip(1), torch.zeros_like(source[:, :1])], 1),))
+        self.held = PaintedPairs((torch.cat([source, source.flip(1), torch.zeros_like(source[:, :1])], 1),))
 
-    def pairs(self) -> Pairs:
+    def pairs(self) -> PaintedPairs:
         return self.held
 
 
@@ -64,13 +64,13 @@ def layers(count: int, seed: int, size: int = 64) -> list[Tensor]:
     return [torch.rand(count, c, side, side, generator=random) for c, side in shapes]
 
 
-def contrast(*wanted: str) -> PaintingContrast:
+def contrast(*wanted: str) -> ContrastiveLosses:
     torch.manual_seed(0)
-    return PaintingContrast(Lite(SMALL), wanted or ("hdce", "style_nce"), TINY.contrast, CPU)
+    return ContrastiveLosses(Lite(SMALL), wanted or ("hdce", "style_nce"), TINY.contrast, CPU)
 
 
 def losses_of(
-    judging: PaintingContrast, seen: list[Tensor], made: list[Tensor], wanted: list[Tensor], first: int = 0
+    judging: ContrastiveLosses, seen: list[Tensor], made: list[Tensor], wanted: list[Tensor], first: int = 0
 ) -> dict[str, Tensor]:
     return judging.losses(seen, made, wanted, key=(1, 2), first=first, gamma=50.0)
 

@@ -13,13 +13,13 @@ from small_photos import make_photos
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.training.lite.files import card
+from scenivid.training.lite.files import model_card
 from scenivid.training.lite.program import LiteProgram
-from scenivid.training.lite.recipe import Recipe, Weights
+from scenivid.training.lite.recipe import LiteLossWeights, Recipe
 from scenivid.training.lite.run import run
-from scenivid.training.losses.lite import lines, reconstruction
-from scenivid.training.painter.looks import look_named
-from scenivid.training.painter.pairs import Pairs, PairStore
+from scenivid.training.losses.lite import line_losses, reconstruction_losses
+from scenivid.training.painter.pairs import PaintedPairs, PairStore
+from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings, load_recipe
 
@@ -28,7 +28,7 @@ TINY = Recipe(
     run=RunSettings(steps=6, log_every=2, sample_every=0, tensorboard=False, checkpoint_minutes=0),
     network=LiteParams((16, 16, 16), (0, 0), (1,), (0, 0), 16),
     pairs=PairSettings(views=1, size=80, short_side=(80.0, 100.0)),
-    weights=Weights(perceptual=0.0),
+    weights=LiteLossWeights(perceptual=0.0),
     crop=64,
     batch=2,
     moved=1,
@@ -72,9 +72,9 @@ class Darkening:
         source = torch.randint(0, 255, (count, 3, 5, 5), dtype=torch.uint8)
         source = source.repeat_interleave(16, 2).repeat_interleave(16, 3)
         line = (source[:, :1] > 180).to(torch.uint8) * 255
-        self.held = Pairs((torch.cat([source, source // 2, line], 1),))
+        self.held = PaintedPairs((torch.cat([source, source // 2, line], 1),))
 
-    def pairs(self) -> Pairs:
+    def pairs(self) -> PaintedPairs:
         return self.held
 
 
@@ -89,12 +89,12 @@ def test_it_learns() -> None:
 
 
 def test_the_adversarial_loss_starts_when_told_and_moves_the_critic(recipe: Recipe) -> None:
-    weights = Weights(perceptual=0.0, adversarial=0.1)
+    weights = LiteLossWeights(perceptual=0.0, adversarial=0.1)
     recipe = replace(recipe, paintings=recipe.photos, weights=weights, critic=8, adversarial_from=1)
     program = LiteProgram(recipe, [Darkening()])
     assert "critic" not in program.step(0)
-    assert program.judges is not None and program.judges.critic is not None
-    critic = program.judges.critic
+    assert program.feature_losses is not None and program.feature_losses.critic is not None
+    critic = program.feature_losses.critic
     before = [p.clone() for p in critic.parameters()]
     assert {"critic", "adversarial"} <= program.step(1).keys()
     assert any(not torch.equal(a, b) for a, b in zip(before, critic.parameters(), strict=True))
@@ -109,8 +109,8 @@ def test_samples_show_photograph_painting_and_result() -> None:
 
 def test_reconstruction_is_zero_for_equal_images_and_sees_edges() -> None:
     image = torch.rand(1, 3, 32, 32)
-    assert all(float(value) == 0 for value in reconstruction(image, image).values())
-    shifted = reconstruction(image + 0.1, image)
+    assert all(float(value) == 0 for value in reconstruction_losses(image, image).values())
+    shifted = reconstruction_losses(image + 0.1, image)
     assert float(shifted["pixel"]) == pytest.approx(0.1, abs=1e-5)
     assert float(shifted["edges"]) == pytest.approx(0, abs=1e-5)
 
@@ -118,25 +118,25 @@ def test_reconstruction_is_zero_for_equal_images_and_sees_edges() -> None:
 def test_sharpness_sees_blur_but_not_where_the_strokes_fall() -> None:
     stripes = (torch.arange(32) % 4 < 2).float().expand(1, 3, 32, 32).contiguous()
     moved = stripes.roll(1, -1)
-    assert float(reconstruction(moved, stripes)["sharpness"]) < 0.05
-    assert float(reconstruction(stripes * 0.5 + 0.25, stripes)["sharpness"]) > 0.1
+    assert float(reconstruction_losses(moved, stripes)["sharpness"]) < 0.05
+    assert float(reconstruction_losses(stripes * 0.5 + 0.25, stripes)["sharpness"]) > 0.1
 
 
 def test_vivid_places_count_more() -> None:
     grey, red = torch.full((1, 3, 32, 32), 0.5), torch.zeros(1, 3, 32, 32)
     red[:, 0] = 1.0
     for target, weight in ((grey, 1.0), (red, 3.0)):
-        loss = float(reconstruction(target + 0.1, target, vivid=2.0)["pixel"])
+        loss = float(reconstruction_losses(target + 0.1, target, vivid=2.0)["pixel"])
         assert loss == pytest.approx(0.1 * weight, rel=1e-4)
 
 
 def test_a_missed_line_costs_more_than_a_false_one_and_a_faint_one_shows_in_the_amount() -> None:
     none, drawn = torch.zeros(1, 1, 32, 32), torch.zeros(1, 1, 32, 32)
     drawn[..., 10:13, :] = 1.0
-    assert all(float(value) == 0 for value in lines(drawn, drawn).values())
-    assert lines(none, drawn)["line"] > 1.5 * lines(drawn, none)["line"]
-    faint = lines(torch.full_like(drawn, float(drawn.mean())), drawn)
-    assert faint["line_amount"] > 0.8 * lines(none, drawn)["line_amount"]
+    assert all(float(value) == 0 for value in line_losses(drawn, drawn).values())
+    assert line_losses(none, drawn)["line"] > 1.5 * line_losses(drawn, none)["line"]
+    faint = line_losses(torch.full_like(drawn, float(drawn.mean())), drawn)
+    assert faint["line_amount"] > 0.8 * line_losses(none, drawn)["line_amount"]
 
 
 def test_a_run_that_begins_early_takes_in_what_is_painted_meanwhile(recipe: Recipe, tmp_path: Path) -> None:
@@ -144,12 +144,12 @@ def test_a_run_that_begins_early_takes_in_what_is_painted_meanwhile(recipe: Reci
     store = PairStore(recipe.photos, "aozora", recipe.pairs, recipe.run.seed, tmp_path)
     store.paint(0)
     program = LiteProgram(recipe, [store])
-    assert len(program.levels.pairs[1.0]) == 8
+    assert len(program.pairs_by_strength.pairs[1.0]) == 8
     store.paint(1)
     program.batch(49)
-    assert len(program.levels.pairs[1.0]) == 8
+    assert len(program.pairs_by_strength.pairs[1.0]) == 8
     program.batch(50)
-    assert len(program.levels.pairs[1.0]) == 12
+    assert len(program.pairs_by_strength.pairs[1.0]) == 12
 
 
 def test_a_dial_is_learnt_at_every_second_step(recipe: Recipe, tmp_path: Path) -> None:
@@ -159,7 +159,7 @@ def test_a_dial_is_learnt_at_every_second_step(recipe: Recipe, tmp_path: Path) -
     program = LiteProgram(recipe, [Darkening() for _ in range(3)])
     image = torch.rand(1, 3, 32, 32)
     assert torch.allclose(program.ema.eval()(image), load_checkpoint(plain)[0](image), atol=1e-5)
-    assert [program.levels.strength(index) for index in range(5)] == [1.0, 0.25, 1.0, 0.5, 1.0]
+    assert [program.pairs_by_strength.strength(index) for index in range(5)] == [1.0, 0.25, 1.0, 0.5, 1.0]
     for index in range(2):
         program.step(index)
     dial = (*program.net.dial_gain, *program.net.dial_shift)
@@ -170,7 +170,7 @@ def test_a_dial_is_learnt_at_every_second_step(recipe: Recipe, tmp_path: Path) -
         recipe, network=TINY.network, strengths=(), start=tmp_path / "dialled/aozora.safetensors"
     )
     LiteProgram(without, [Darkening()])
-    assert (card.paint, card.ink) == (540, look_named("aozora").ink)
+    assert (card.paint, card.ink) == (540, painter_style("aozora").ink)
 
 
 def test_settings_that_do_not_fit_are_refused() -> None:
@@ -194,10 +194,12 @@ def test_the_shipped_recipes_parse(path: Path) -> None:
 
 
 def test_a_card_claims_nothing_that_nobody_gave(recipe: Recipe) -> None:
-    told = card(recipe, 10)
+    told = model_card(recipe, 10)
     assert told.name == recipe.style and not told.commercial_use and "unknown" in told.licence
     assert told.data == (f"photographs of {recipe.photos.name}, licences not given",)
-    named = card(replace(recipe, name="mine", licence="CC0", commercial_use=True, data=("mine; CC0",)), 10)
+    named = model_card(
+        replace(recipe, name="mine", licence="CC0", commercial_use=True, data=("mine; CC0",)), 10
+    )
     assert (named.name, named.licence, named.commercial_use, named.data) == (
         "mine",
         "CC0",

@@ -13,22 +13,22 @@ from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
 from scenivid.training.losses.adversarial import (
-    curriculum,
     discriminator_loss,
     epoch_of,
-    judge,
+    gamma_schedule,
     lsgan,
     masked_mean,
     pair_weight,
+    score_frozen,
 )
 from scenivid.training.losses.contrastive import (
     ContrastSettings,
     ProjectionHeads,
-    draw_places,
+    draw_positions,
     gather,
     hard_weights,
     hdce,
-    over_layers,
+    mean_over_layers,
     patch_nce,
     src,
 )
@@ -134,7 +134,7 @@ def test_heads_exist_before_the_first_pass_and_see_the_same_places() -> None:
     heads = ProjectionHeads((3, 8), width=6)
     assert sum(p.numel() for p in heads.parameters()) == (3 * 6 + 6 + 6 * 6 + 6) + (8 * 6 + 6 + 6 * 6 + 6)
     layers = [torch.rand(2, 3, 9, 9), torch.rand(2, 8, 3, 4)]
-    places = draw_places(layers, 10, (0, 5), first=0)
+    places = draw_positions(layers, 10, (0, 5), first=0)
     assert [tuple(p.shape) for p in places] == [(2, 10), (2, 10)]
     projected = heads(layers, places)
     assert [tuple(p.shape) for p in projected] == [(2, 10, 6)] * 2
@@ -146,12 +146,12 @@ def test_heads_exist_before_the_first_pass_and_see_the_same_places() -> None:
 
 def test_places_depend_on_the_image_number_and_not_on_the_batch() -> None:
     layer = torch.rand(4, 3, 8, 8)
-    joint = draw_places([layer], 16, (1, 2), first=0)[0]
-    second = draw_places([layer[2:]], 16, (1, 2), first=2)[0]
+    joint = draw_positions([layer], 16, (1, 2), first=0)[0]
+    second = draw_positions([layer[2:]], 16, (1, 2), first=2)[0]
     assert torch.equal(joint[2:], second)
     assert not torch.equal(joint[0], joint[1])
     assert all(len(set(row.tolist())) == 16 for row in joint)
-    assert not torch.equal(joint, draw_places([layer], 16, (1, 3), first=0)[0])
+    assert not torch.equal(joint, draw_positions([layer], 16, (1, 3), first=0)[0])
 
 
 def test_lsgan_is_the_formula() -> None:
@@ -163,9 +163,9 @@ def test_lsgan_is_the_formula() -> None:
 
 def test_judging_leaves_the_critic_alone() -> None:
     critic, x = nn.Conv2d(3, 1, 3), torch.rand(1, 3, 5, 5, requires_grad=True)
-    lsgan(judge(critic, x), True).backward()
+    lsgan(score_frozen(critic, x), True).backward()
     assert x.grad is not None and all(p.grad is None for p in critic.parameters())
-    torch.testing.assert_close(judge(critic, x), critic(x))
+    torch.testing.assert_close(score_frozen(critic, x), critic(x))
 
 
 def test_the_supervised_branch_fades_and_the_official_one_does_not() -> None:  # defect 1
@@ -177,7 +177,7 @@ def test_the_supervised_branch_fades_and_the_official_one_does_not() -> None:  #
 
 def test_epochs_and_curriculum() -> None:
     assert [epoch_of(step, 100, 20) for step in (0, 4, 5, 99, 100)] == [1, 1, 2, 20, 20]
-    assert curriculum(0, 101) == 50 and curriculum(50, 101) == 30 and curriculum(100, 101) == 10
+    assert gamma_schedule(0, 101) == 50 and gamma_schedule(50, 101) == 30 and gamma_schedule(100, 101) == 10
 
 
 def test_masked_mean_ignores_what_is_hidden() -> None:
@@ -192,4 +192,4 @@ def test_impossible_settings_are_refused() -> None:
 
 
 def test_layers_count_the_same() -> None:
-    assert float(over_layers([torch.tensor(1.0), torch.tensor(3.0)])) == 2
+    assert float(mean_over_layers([torch.tensor(1.0), torch.tensor(3.0)])) == 2

@@ -12,13 +12,13 @@ from small_photos import make_photos
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.pixels import to_float
-from scenivid.training.data.samples import Stream
-from scenivid.training.painter.batches import Crops, Degrade, Levels, degraded
-from scenivid.training.painter.pairs import CHUNK, Pairs, PairStore, paint_all
-from scenivid.training.painter.views import BORDER, PairSettings, view
+from scenivid.training.data.datasets import BatchStream
+from scenivid.training.painter.batches import Degradation, PairCrops, PairsByStrength, apply_degradation
+from scenivid.training.painter.pairs import CHUNK, PaintedPairs, PairStore, paint_all
+from scenivid.training.painter.views import BORDER, PairSettings, sample_view
 
 SMALL = PairSettings(views=2, size=64, short_side=(64.0, 90.0))
-CLEAN = Degrade(blur=0.0, jpeg=0.0, noise=0.0, grain=0.0)
+CLEAN = Degradation(blur=0.0, jpeg=0.0, noise=0.0, grain=0.0)
 
 
 @pytest.fixture
@@ -90,33 +90,33 @@ def test_an_empty_folder_or_an_unknown_style_is_refused(photos: Path, tmp_path: 
 
 def test_a_view_follows_from_its_key() -> None:
     photo = np.random.default_rng(1).integers(0, 255, (100, 140, 3), dtype=np.uint8)
-    one = view(photo, SMALL, 5, 7, 0)
+    one = sample_view(photo, SMALL, 5, 7, 0)
     assert one.shape == (3, 64 + 2 * BORDER, 64 + 2 * BORDER)
-    assert torch.equal(one, view(photo, SMALL, 5, 7, 0))
-    assert not torch.equal(one, view(photo, SMALL, 5, 7, 1))
+    assert torch.equal(one, sample_view(photo, SMALL, 5, 7, 0))
+    assert not torch.equal(one, sample_view(photo, SMALL, 5, 7, 1))
 
 
 def test_lettering_grey_and_dim_views_happen() -> None:
     photo = np.full((200, 200, 3), (90, 130, 170), dtype=np.uint8)
     lettered = PairSettings(size=96, lettering=1.0, gamma=0.0)
-    assert view(photo, lettered, 0, 0, 0).float().std(dim=(1, 2)).max() > 5
-    grey = view(photo, PairSettings(size=96, lettering=0.0, grey=1.0, gamma=0.0), 0, 0, 1)
+    assert sample_view(photo, lettered, 0, 0, 0).float().std(dim=(1, 2)).max() > 5
+    grey = sample_view(photo, PairSettings(size=96, lettering=0.0, grey=1.0, gamma=0.0), 0, 0, 1)
     assert (grey[0].int() - grey[2].int()).abs().max() <= 30  # warmth may tint it, within its small range
-    dim = view(photo, PairSettings(size=96, lettering=0.0, dim=1.0, gamma=0.0), 0, 0, 1)
+    dim = sample_view(photo, PairSettings(size=96, lettering=0.0, dim=1.0, gamma=0.0), 0, 0, 1)
     assert dim.float().mean() < 70
 
 
-def _pairs() -> Pairs:
+def _pairs() -> PaintedPairs:
     source = torch.randint(0, 255, (6, 3, 96, 96), dtype=torch.uint8)
     line = source[:, :1]
-    return Pairs(
+    return PaintedPairs(
         (torch.cat([source, 255 - source, line], 1)[:4], torch.cat([source, 255 - source, line], 1)[4:])
     )
 
 
 def test_a_crop_follows_from_seed_and_number_and_stays_aligned() -> None:
-    levels = Levels({1.0: _pairs()}, 2)
-    crops, other = (Crops(levels, CLEAN, 64, 4, seed) for seed in (1, 2))
+    levels = PairsByStrength({1.0: _pairs()}, 2)
+    crops, other = (PairCrops(levels, CLEAN, 64, 4, seed) for seed in (1, 2))
     crop = crops[9]
     assert crop["source"].shape == (3, 64, 64) and crop["target"].shape == (4, 64, 64)
     assert torch.allclose(crop["source"] + to_float(crop["target"][:3]), torch.ones(1), atol=1e-6)
@@ -129,27 +129,27 @@ def test_a_crop_follows_from_seed_and_number_and_stays_aligned() -> None:
 @pytest.mark.parametrize(
     "degrade",
     [
-        Degrade(blur=1.0, jpeg=0.0, noise=0.0, grain=0.0),
-        Degrade(blur=0.0, jpeg=1.0, noise=0.0, grain=0.0),
-        Degrade(blur=0.0, jpeg=0.0, noise=4.0, grain=1.0),
+        Degradation(blur=1.0, jpeg=0.0, noise=0.0, grain=0.0),
+        Degradation(blur=0.0, jpeg=1.0, noise=0.0, grain=0.0),
+        Degradation(blur=0.0, jpeg=0.0, noise=4.0, grain=1.0),
     ],
     ids=["blur", "jpeg", "grain"],
 )
-def test_each_fault_of_a_camera_changes_the_picture_a_little(degrade: Degrade) -> None:
+def test_each_fault_of_a_camera_changes_the_picture_a_little(degrade: Degradation) -> None:
     rough = torch.randint(0, 255, (3, 8, 8), dtype=torch.uint8)
     pixels = rough.repeat_interleave(8, 1).repeat_interleave(8, 2)
     random = torch.Generator().manual_seed(0)
-    clean = degraded(pixels, CLEAN, random)
+    clean = apply_degradation(pixels, CLEAN, random)
     assert torch.equal(clean, pixels.float() / 255)
-    changes = [(degraded(pixels, degrade, random) - clean).abs().mean() for _ in range(8)]
+    changes = [(apply_degradation(pixels, degrade, random) - clean).abs().mean() for _ in range(8)]
     assert min(changes) > 0.0005 and max(changes) < 0.12
 
 
 def test_workers_draw_the_same_crops() -> None:
     cv2.setNumThreads(2)
     cv2.GaussianBlur(np.zeros((720, 1280, 3), np.uint8), (0, 0), 2.0)  # OpenCV has threads now
-    crops = Crops(Levels({1.0: _pairs()}, 2), Degrade(blur=1.0, jpeg=1.0), 64, 4, seed=1)
-    alone = Stream({"crop": crops}, batch=4).batch(3)["crop"]
-    with Stream({"crop": crops}, batch=4, workers=1) as stream:
+    crops = PairCrops(PairsByStrength({1.0: _pairs()}, 2), Degradation(blur=1.0, jpeg=1.0), 64, 4, seed=1)
+    alone = BatchStream({"crop": crops}, batch=4).batch(3)["crop"]
+    with BatchStream({"crop": crops}, batch=4, workers=1) as stream:
         helped = stream.batch(3)["crop"]
     assert all(torch.equal(alone[side], helped[side]) for side in ("source", "target"))

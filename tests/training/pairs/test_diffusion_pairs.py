@@ -16,10 +16,10 @@ from torch import Tensor
 
 from scenivid.cli import main
 from scenivid.errors import CheckpointError, ConfigError, DataError, DependencyError
-from scenivid.styles.terms import non_commercial, terms
-from scenivid.training.data.samples import find_pairs
+from scenivid.styles.licensing import licence_fields, non_commercial
+from scenivid.training.data.datasets import find_pairs
 from scenivid.training.pairs import diffusion
-from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, edges, open_pipeline
+from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, canny_edges, open_pipeline
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.pairs.recipe import Recipe
 from scenivid.training.pairs.run import run
@@ -139,7 +139,7 @@ def test_pairs_name_models_whose_cards_forbid_commercial_use(
     out = run(toy(photos, "diffusion.kind=img2img", f"diffusion.model={model.as_posix()}"), tmp_path / "out")
     named = (model.as_posix(),) if forbidden else ()
     assert non_commercial((), (out,)) == named
-    assert terms("CC0", True, named)["commercial_use"] is not forbidden
+    assert licence_fields("CC0", True, named)["commercial_use"] is not forbidden
 
 
 def test_cards_that_emulate_bfloat16_take_float16(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -249,7 +249,7 @@ def test_settings_without_sense_are_refused() -> None:
 def test_edges_are_where_the_picture_changes() -> None:
     image = torch.zeros(1, 3, 32, 32)
     image[..., 16:] = 1
-    found = edges(image)
+    found = canny_edges(image)
     assert found.shape == image.shape and float(found[..., 10:22].sum()) == float(found.sum()) > 0
 
 

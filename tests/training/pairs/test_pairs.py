@@ -14,7 +14,7 @@ from torch import Tensor
 from scenivid.errors import ConfigError, DataError
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.training.data.samples import find_pairs
+from scenivid.training.data.datasets import find_pairs
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.pairs.run import Recipe, run
 from scenivid.training.pairs.sources import FolderPairs, StyleGanPairs
@@ -22,7 +22,7 @@ from scenivid.training.recipe import load_recipe
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, mean_style, truncate
 from scenivid.training.translator.run import Recipe as Style
-from scenivid.training.translator.run import card
+from scenivid.training.translator.run import model_card
 
 RECIPES = Path(__file__).resolve().parents[3] / "train" / "recipes"
 TOY = StyleGAN2Params(size=32, channel_multiplier=1 / 64, style_dim=8, mapping_layers=2)
@@ -114,7 +114,7 @@ def test_pairs_of_networks_without_commercial_use_say_so_and_so_does_their_style
     out = run(toy_recipe(*sets), tmp_path / "out")
     assert [row["non_commercial"] for row in read_manifest(out)] == [["stylegan2-lhq"]] * 4
     assert "no commercial use of these pairs" in caplog.text
-    told = card(
+    told = model_card(
         load_recipe(Style, None, [f"pairs={out.as_posix()}", "commercial_use=true", "licence=mine"]), 1
     )
     assert not told.commercial_use and told.licence == "mine; no commercial use: made with stylegan2-lhq"

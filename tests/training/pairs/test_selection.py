@@ -21,7 +21,7 @@ from scenivid.training.pairs.segmenters import (
     open_segmenter,
 )
 from scenivid.training.pairs.selection import (
-    Score,
+    PairScore,
     SelectionSettings,
     calibrate,
     calibration_of,
@@ -29,7 +29,7 @@ from scenivid.training.pairs.selection import (
     score_labels,
     score_pairs,
 )
-from scenivid.weights import published
+from scenivid.weights import download
 
 
 def scenes(count: int, seed: int) -> Tensor:
@@ -60,7 +60,7 @@ def test_a_score_is_the_mean_iou_over_labels_large_enough() -> None:
     score = score_labels(first, second)
     assert score.agreement == pytest.approx((4 / 5 + 3 / 4 + 4 / 8 + 0) / 4)
     assert score.classes == 3  # 3 is in one image only
-    assert score_labels(first, first) == Score(1.0, 3)
+    assert score_labels(first, first) == PairScore(1.0, 3)
 
 
 def test_specks_do_not_count() -> None:
@@ -96,7 +96,7 @@ def test_the_best_share_passes_where_agreements_tie(matched: list[float]) -> Non
     found = calibration_of(torch.tensor(matched), torch.zeros(10), settings)
     assert found.matched_kept == pytest.approx(0.7)
     lots = [(i + 0.5) / 100 for i in range(100)]
-    scores = [Score(agreement, 1) for agreement in torch.tensor(matched).tolist()]
+    scores = [PairScore(agreement, 1) for agreement in torch.tensor(matched).tolist()]
     kept = [passes(score, found, settings, lot) for score in scores for lot in lots]
     assert sum(kept) / len(kept) == pytest.approx(0.7, abs=0.01)
 
@@ -124,9 +124,9 @@ def test_matched_pairs_are_kept_and_mismatched_ones_dropped() -> None:
 def test_a_pair_with_too_few_classes_is_dropped() -> None:
     settings = SelectionSettings(min_classes=3)
     calibration = calibration_of(torch.tensor([0.9]), torch.tensor([0.1]), settings)
-    assert passes(Score(0.8, 3), calibration, settings)
-    assert not passes(Score(0.8, 2), calibration, settings)
-    assert not passes(Score(0.05, 3), calibration, settings)
+    assert passes(PairScore(0.8, 3), calibration, settings)
+    assert not passes(PairScore(0.8, 2), calibration, settings)
+    assert not passes(PairScore(0.05, 3), calibration, settings)
 
 
 def test_labels_do_not_depend_on_the_other_pairs_of_the_batch() -> None:
@@ -189,7 +189,7 @@ def test_mask2former_without_weights_names_them(tmp_path: Path, monkeypatch: pyt
     cls = SimpleNamespace(from_pretrained=refuse)
     fake = SimpleNamespace(AutoImageProcessor=cls, Mask2FormerForUniversalSegmentation=cls)
     monkeypatch.setitem(sys.modules, "transformers", fake)  # type: ignore[arg-type]
-    monkeypatch.setattr(published, "reachable", lambda host: False)
+    monkeypatch.setattr(download, "reachable", lambda host: False)
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path))
     for words, says in (
         ({}, "mask2former-swin-base-ade-semantic"),

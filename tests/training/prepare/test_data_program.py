@@ -11,15 +11,15 @@ from typing import Any
 import cv2
 import numpy as np
 import pytest
-from films import barred, card, scene, shot, write_film
+from synthetic_shots import add_bars, scene, shot, title_card, write_video
 
 from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.images import decode, scan
-from scenivid.training.prepare import maker as maker_room
+from scenivid.training.prepare import builder as maker_room
 from scenivid.training.prepare import run as program
-from scenivid.training.prepare.judge import Rules
+from scenivid.training.prepare.filtering import Rules
 from scenivid.training.prepare.run import Recipe, run
 from scenivid.training.translator.recipe import Recipe as TranslatorRecipe
 from scenivid.training.translator.recipe import open_sets
@@ -30,10 +30,10 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A film of five shots (two alike, a card, one with bars), a broken one, photographs."""
     folder = tmp_path_factory.mktemp("inputs")
     parts = [
-        shot(scene(1), 9), shot(card(), 9), barred(shot(scene(2), 9), 20), shot(scene(1), 9),
+        shot(scene(1), 9), shot(title_card(), 9), add_bars(shot(scene(2), 9), 20), shot(scene(1), 9),
         shot((scene(3) * 0.12).astype(np.uint8), 9),
     ]  # fmt: skip
-    write_film(folder / "films" / "one.mp4", [frame for part in parts for frame in part])
+    write_video(folder / "films" / "one.mp4", [frame for part in parts for frame in part])
     (folder / "films" / "broken.mp4").write_bytes(b"no film")
     photos = folder / "photos"
     photos.mkdir()
@@ -97,7 +97,7 @@ def test_a_run_stopped_anywhere_ends_as_one_that_never_stopped(
     inputs: Path, out: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recipe, parts = made(inputs), tmp_path / "parts"
-    judge, calls = maker_room.judge, []
+    judge, calls = maker_room.check_image, []
 
     def die(*args: Any) -> Any:
         calls.append(1)
@@ -105,7 +105,7 @@ def test_a_run_stopped_anywhere_ends_as_one_that_never_stopped(
             raise KeyboardInterrupt
         return judge(*args)
 
-    monkeypatch.setattr(maker_room, "judge", die)
+    monkeypatch.setattr(maker_room, "check_image", die)
     for _ in range(20):
         try:
             run(recipe, parts)
@@ -181,7 +181,7 @@ def test_a_list_that_fits_no_film_is_refused(inputs: Path, tmp_path: Path) -> No
 def test_oblong_pixels_come_out_square(tmp_path: Path) -> None:
     image = np.full((240, 320, 3), 90, np.uint8)
     cv2.ellipse(image, (160, 120), (40, 80), 0, 0, 360, (255, 255, 255), -1)
-    film = write_film(tmp_path / "a.mp4", [image] * 9, aspect=Fraction(2))
+    film = write_video(tmp_path / "a.mp4", [image] * 9, aspect=Fraction(2))
     folder = run(Recipe(inputs=(film,), size=240, rules=Rules(bars=False)), tmp_path / "out")
     square = cv2.imread(str(next(folder.rglob("frame_*_1.png"))), cv2.IMREAD_GRAYSCALE)
     assert square is not None
@@ -192,7 +192,7 @@ def test_oblong_pixels_come_out_square(tmp_path: Path) -> None:
 def test_faces_are_dropped_only_if_asked_for(
     inputs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(maker_room, "open_faces", lambda weights: lambda image: 0.3)
+    monkeypatch.setattr(maker_room, "load_face_detector", lambda weights: lambda image: 0.3)
     own = tmp_path / "own.onnx"
     own.touch()
     recipe = Recipe(inputs=(inputs / "photos",), rules=Rules(faces="drop"), faces_weights=own)
@@ -232,5 +232,5 @@ def test_the_command_line_takes_inputs(
 def test_two_runs_never_write_one_folder(inputs: Path, tmp_path: Path) -> None:
     from scenivid.errors import OutputError
 
-    with program._alone(tmp_path / "out"), pytest.raises(OutputError, match="another run"):
+    with program._lock_folder(tmp_path / "out"), pytest.raises(OutputError, match="another run"):
         run(made(inputs), tmp_path / "out")

@@ -14,7 +14,7 @@ from scenivid.errors import DivergedError
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import read_log
 from scenivid.training.run.loop import train
-from scenivid.training.run.watchdog import Sign, translator_signs
+from scenivid.training.run.watchdog import CollapseCriterion, translator_criteria
 from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, open_sets
 
@@ -38,7 +38,7 @@ class OneWildBatch(TranslatorProgram):
         return super().step(index)
 
 
-def run(recipe: Recipe, out: Path, signs: tuple[Sign, ...]) -> list[int]:
+def run(recipe: Recipe, out: Path, signs: tuple[CollapseCriterion, ...]) -> list[int]:
     """Train; the steps at which a style was written."""
     exported: list[int] = []
     with OneWildBatch(recipe, open_sets(recipe)) as program:
@@ -58,12 +58,12 @@ def test_unguarded_it_dies_in_silence_and_a_style_is_written(data: Path, tmp_pat
 def test_the_watchdog_stops_it_and_keeps_the_last_good_state(data: Path, tmp_path: Path) -> None:
     recipe = toy(data, *UNGUARDED)
     with pytest.raises(DivergedError, match="has collapsed"):
-        run(recipe, tmp_path, translator_signs(recipe.contrast.places))
+        run(recipe, tmp_path, translator_criteria(recipe.contrast.places))
     # The first output after the wild batch looks alive still: what is kept must be older than that.
     assert read_checkpoint(tmp_path / "checkpoint.pt")["step"] <= WILD
 
 
 def test_by_default_it_lives_on(data: Path, tmp_path: Path) -> None:
     recipe = toy(data)
-    assert run(recipe, tmp_path, translator_signs(recipe.contrast.places)) == [STEPS]
+    assert run(recipe, tmp_path, translator_criteria(recipe.contrast.places)) == [STEPS]
     assert read_log(tmp_path / "log.jsonl")[-1]["temporal"] < 0.2

@@ -19,17 +19,17 @@ from allocated import measured
 from torch import nn
 
 from scenivid.perception import perceptual, semantic
-from scenivid.perception.dino import unlearnt_dino
+from scenivid.perception.dino import untrained_dino
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.styles.legacy.lite.network import LiteParams
 from scenivid.training.data.augment import Augment
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import run as lite
-from scenivid.training.lite.recipe import Weights
+from scenivid.training.lite.recipe import LiteLossWeights
 from scenivid.training.pairs import segmenters
 from scenivid.training.recipe import load_recipe
+from scenivid.training.run.distributed import World
 from scenivid.training.run.memory import peak_bytes
-from scenivid.training.run.world import World
 from scenivid.training.stylegan import plan as gan
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.discriminator import Discriminator
@@ -81,7 +81,7 @@ def test_copies_of_networks_go_with_what_they_are_copies_of() -> None:
 
 
 def test_a_vision_transformer_of_timm_is_built_without_data() -> None:
-    assert peak_bytes(unlearnt_dino, CPU) > 4 * 21e6  # its weights
+    assert peak_bytes(untrained_dino, CPU) > 4 * 21e6  # its weights
 
 
 def translator(data: Path, *more: str) -> Recipe:
@@ -94,7 +94,7 @@ def translator(data: Path, *more: str) -> Recipe:
 
 GAN = StyleGAN2Params(32, 1 / 64, 8, 2)
 LITE = lite.Recipe(
-    network=LiteParams((16, 16, 16), (0, 0), (1,), (0, 0), 16), weights=Weights(perceptual=0.0),
+    network=LiteParams((16, 16, 16), (0, 0), (1,), (0, 0), 16), weights=LiteLossWeights(perceptual=0.0),
     crop=256, batch=2, moved=1, precision="fp32",
 )  # fmt: skip
 
@@ -144,7 +144,7 @@ def test_a_translator_s_step_takes_what_was_estimated(
             program.step(0)
             program.step(1)
 
-    estimated = peak_bytes(lambda: translator_plan.rehearse(recipe), CPU)
+    estimated = peak_bytes(lambda: translator_plan.simulate_step(recipe), CPU)
     assert estimated == pytest.approx(measured(run), rel=within)
 
 
@@ -158,7 +158,7 @@ def test_a_stylegan_s_step_takes_what_was_estimated() -> None:
             trained.discriminator_step(torch.rand(2, 3, 32, 32) * 2 - 1, 0)
             trained.generator_step(0)
 
-    estimated = peak_bytes(lambda: gan.rehearse(params, settings, RealismSettings(every=0)), CPU)
+    estimated = peak_bytes(lambda: gan.simulate_step(params, settings, RealismSettings(every=0)), CPU)
     assert estimated == pytest.approx(measured(run), rel=0.2)
 
 
@@ -183,5 +183,7 @@ def test_a_fine_tuning_takes_what_was_estimated(data: Path, monkeypatch: pytest.
         program.step(1)
         program.samples()
 
-    estimated = peak_bytes(lambda: gan.rehearse(params, recipe.gan, recipe.realism, recipe.constraints), CPU)
+    estimated = peak_bytes(
+        lambda: gan.simulate_step(params, recipe.gan, recipe.realism, recipe.constraints), CPU
+    )
     assert estimated == pytest.approx(measured(run), rel=0.1)

@@ -23,8 +23,8 @@ from scenivid.training.pairs import run as pairs
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint
+from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.loop import train
-from scenivid.training.run.world import World, open_world
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import Gan
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
@@ -39,7 +39,7 @@ def lite_of(folder: Path) -> lite_recipe.Recipe:
         photos=folder / "photos",
         network=LiteParams((16, 16, 16), (0, 0), (1,), (0, 0), 16),
         pairs=PairSettings(views=8, size=80, short_side=(80.0, 100.0)),
-        weights=lite_recipe.Weights(perceptual=0.0, hdce=0.01, style_nce=0.01),
+        weights=lite_recipe.LiteLossWeights(perceptual=0.0, hdce=0.01, style_nce=0.01),
         crop=64, batch=1, moved=1, precision="fp32", workers=0,
     )  # fmt: skip
 
@@ -65,7 +65,7 @@ def gan_of(world: World) -> dict[str, torch.Tensor]:
     rng = torch.Generator().manual_seed(world.rank)
     for index in range(2):
         losses = gan.discriminator_step(torch.rand(4, 3, 32, 32, generator=rng) * 2 - 1, index)
-        losses = gan.joint(losses | gan.generator_step(index))
+        losses = gan.mean_metrics(losses | gan.generator_step(index))
     networks = {f"{name}.{key}": value for name in ("g", "d", "g_ema")
                 for key, value in gan.state()[name].state_dict().items()}  # fmt: skip
     return networks | {"losses": torch.stack(list(losses.values()))}

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 import torch
 
-from scenivid.training.losses.contrastive import draw_places
-from scenivid.training.losses.temporal import MotionSettings, draw_motion, synthesise
-from scenivid.training.run.speed import Precision
-from scenivid.training.run.world import World
+from scenivid.training.losses.contrastive import draw_positions
+from scenivid.training.losses.temporal import MotionSettings, apply_motion, sample_motion
+from scenivid.training.run.acceleration import Precision
+from scenivid.training.run.distributed import World
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import Gan
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
@@ -35,13 +35,13 @@ def test_a_gan_takes_steps(device: torch.device, precision: Precision, augment: 
 
 
 def test_places_and_motion_are_drawn_where_they_are_used(device: torch.device) -> None:
-    (places,) = draw_places([torch.zeros(2, 4, 8, 8, device=device)], 16, (0, 1), 0)
+    (places,) = draw_positions([torch.zeros(2, 4, 8, 8, device=device)], 16, (0, 1), 0)
     assert places.device.type == device.type and places.shape == (2, 16)
     assert all(len(row.unique()) == 16 for row in places)
     photo = torch.rand(2, 3, 32, 32, device=device)
-    motion = draw_motion(photo.shape, MotionSettings(), (0, 1), 0, device)
+    motion = sample_motion(photo.shape, MotionSettings(), (0, 1), 0, device)
     assert motion.flow.device.type == motion.noise.device.type == device.type
-    assert synthesise(photo, motion).shape == photo.shape
+    assert apply_motion(photo, motion).shape == photo.shape
 
 
 @pytest.mark.gpu

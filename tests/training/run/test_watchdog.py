@@ -15,9 +15,9 @@ from scenivid.errors import DivergedError
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.loop import train
-from scenivid.training.run.watchdog import Sign, Watchdog, translator_signs
+from scenivid.training.run.watchdog import CollapseCriterion, Watchdog, translator_criteria
 
-HIGH = Sign("error", 1.0, True, "too much")
+HIGH = CollapseCriterion("error", 1.0, True, "too much")
 
 
 def test_a_sign_counts_only_after_it_was_good_or_after_the_grace() -> None:
@@ -57,7 +57,7 @@ def test_what_isnt_logged_is_no_sign() -> None:
     ],
 )
 def test_the_signs_tell_a_collapsed_translator(means: Mapping[str, float], dead: bool) -> None:
-    dog = Watchdog(translator_signs(places=256))
+    dog = Watchdog(translator_criteria(places=256))
     assert dog.healthy(2000, means) is not dead
 
 
@@ -88,7 +88,7 @@ class Collapses:
         return None
 
 
-def run(out: Path, signs: Sequence[Sign], exported: list[int]) -> None:
+def run(out: Path, signs: Sequence[CollapseCriterion], exported: list[int]) -> None:
     recipe = Recipe()
     train(Collapses(), recipe, out, recipe.run, signs=signs, export=exported.append)
 

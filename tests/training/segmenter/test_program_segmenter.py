@@ -13,9 +13,9 @@ from scenivid.perception import people_parser
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter import Segmenter, read_weights
 from scenivid.training.recipe import RunSettings, load_recipe
-from scenivid.training.segmenter.network import Network, log_probabilities
+from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
 from scenivid.training.segmenter.run import Recipe, run, segmentation_loss
-from scenivid.training.segmenter.samples import Augmentation, Samples, Source
+from scenivid.training.segmenter.samples import Augmentation, LabelledFolder, SegmentationSamples
 
 CLASSES = "wall", "disc", "bar"
 
@@ -35,7 +35,7 @@ def recipe(tmp_path):
     return Recipe(
         run=RunSettings(steps=2, sample_every=2, tensorboard=False),
         classes=CLASSES,
-        sources=(Source(tmp_path / "shapes", paste=0.5, focus=("disc",)),),
+        sources=(LabelledFolder(tmp_path / "shapes", paste=0.5, focus=("disc",)),),
         augment=Augmentation(backdrops=tmp_path / "walls", any_roll=0.3),
         sizes=((64, 96),),
         widths=(8, 8, 8, 8, 8),
@@ -44,7 +44,7 @@ def recipe(tmp_path):
 
 
 def test_samples_are_seeded_and_their_labels_lie_on_their_pixels(recipe):
-    samples = Samples(recipe.sources, recipe.augment, CLASSES, 3, [(64, 96), (96, 64)], 2, seed=0)
+    samples = SegmentationSamples(recipe.sources, recipe.augment, CLASSES, 3, [(64, 96), (96, 64)], 2, seed=0)
     drawn = [samples[index] for index in range(40)]
     assert [label.shape for _, label in drawn[:4]] == [(32, 48)] * 2 + [(48, 32)] * 2
     np.testing.assert_array_equal(drawn[7][0], samples[7][0])
@@ -69,7 +69,7 @@ def test_a_resumed_run_equals_one_in_one_go_and_its_export_computes_what_torch_d
     weights = run(recipe, tmp_path / "stopped")
     np.testing.assert_equal(read_weights(weights), read_weights(run(recipe, tmp_path / "whole")))
 
-    network = Network(load_efficientnet(), 3, recipe.widths).eval()
+    network = SegmenterNetwork(load_efficientnet(), 3, recipe.widths).eval()
     network.load_state_dict(
         torch.load(tmp_path / "whole" / "checkpoint.pt", weights_only=True)["state"]["net"]
     )

@@ -10,21 +10,21 @@ import pytest
 import torch
 
 from scenivid.errors import CheckpointError
-from scenivid.training.data.images import Entry
-from scenivid.training.run.world import World
+from scenivid.training.data.images import ImageEntry
+from scenivid.training.run.distributed import World
 from scenivid.training.style import heads, patterns, procedural, realesrgan
-from scenivid.training.style.batches import Batches
+from scenivid.training.style.batches import StyleBatches
 from scenivid.training.style.losses import Reconstruction, shift_loss
 from scenivid.training.style.recipe import Brush, Recipe
-from scenivid.training.style.samples import generate, jobs_of
-from scenivid.training.style.teachers import LINE, PHOTO, TARGET, Teacher, labelled, open_teacher
+from scenivid.training.style.samples import generate_pairs, plan_pairs
+from scenivid.training.style.teachers import LINE, PHOTO, TARGET, Teacher, make_pair, open_teacher
 
 UNCHANGED = Teacher(lambda rgb, _: np.pad(rgb, ((0, 0), (0, 0), (0, 2))), "unchanged")
 
 
 @pytest.fixture(autouse=True)
 def nothing_is_downloaded(monkeypatch):
-    monkeypatch.setattr(procedural, "redrawn", lambda rgb: rgb.clip(0, 1))
+    monkeypatch.setattr(procedural, "redraw", lambda rgb: rgb.clip(0, 1))
 
 
 @pytest.fixture
@@ -36,11 +36,13 @@ def recipe(tmp_path):
 
 
 def pairs_of(recipe, **more):
-    return generate(jobs_of(recipe, UNCHANGED)[0], recipe.photos.parent / "pairs", 0, World(), **more)
+    return generate_pairs(
+        plan_pairs(recipe, UNCHANGED)[0], recipe.photos.parent / "pairs", 0, World(), **more
+    )
 
 
 def taught(photo, brush=None):
-    return labelled(open_teacher(Recipe(brush=brush or Brush())), photo)
+    return make_pair(open_teacher(Recipe(brush=brush or Brush())), photo)
 
 
 def disc(side=160, radius=50):
@@ -72,7 +74,7 @@ def test_small_high_contrast_details_are_restored():
 def test_the_finer_a_pattern_is_the_flatter_it_becomes(monkeypatch):
     left = []
     for length in (6, 35):
-        monkeypatch.setattr(patterns, "_LENGTHS", (length, length + 0.01))
+        monkeypatch.setattr(patterns, "_TILE_LENGTHS", (length, length + 0.01))
         seen, drawn = (np.diff(one[..., 1]).std() for one in patterns.tiles(np.random.default_rng(1), 160))
         left.append(drawn / seen)
     assert left[0] < 0.5 and left[1] > 0.9
@@ -101,9 +103,9 @@ def test_pairs_are_generated_once_and_again_when_damaged(recipe, tmp_path):
 
 
 def test_another_teacher_or_photograph_gets_another_cache(recipe):
-    keys = {jobs_of(recipe, teacher)[1] for teacher in (UNCHANGED, replace(UNCHANGED, key="other"))}
+    keys = {plan_pairs(recipe, teacher)[1] for teacher in (UNCHANGED, replace(UNCHANGED, key="other"))}
     cv2.imwrite(str(recipe.photos / "disc.png"), disc(side=310))
-    assert len(keys | {jobs_of(recipe, UNCHANGED)[1]}) == 3
+    assert len(keys | {plan_pairs(recipe, UNCHANGED)[1]}) == 3
 
 
 def test_when_time_is_up_there_is_one_pair_of_each_kind(recipe):
@@ -120,7 +122,7 @@ def test_only_portraits_whose_faces_are_known_are_used(recipe, tmp_path):
 
 def test_a_portrait_is_cut_around_its_face(tmp_path):
     cv2.imwrite(str(tmp_path / "head.png"), disc(300, 25)[:, 80:])
-    entry = Entry(tmp_path / "head.png", "head.png")
+    entry = ImageEntry(tmp_path / "head.png", "head.png")
     pair = heads.portrait(UNCHANGED, 96, entry, (70, 150, 50), np.random.default_rng(1))
     for image in (pair[..., PHOTO], pair[..., TARGET]):
         assert image[40:56, 40:56, 1].mean() < 0.6 * image[:12, :, 1].mean()
@@ -128,7 +130,7 @@ def test_a_portrait_is_cut_around_its_face(tmp_path):
 
 @pytest.mark.parametrize(("index", "count", "side"), [(0, 41, 64), (4, 2, 128)], ids=["crops", "tiles"])
 def test_the_last_crop_of_a_batch_is_the_first_shifted(recipe, index, count, side):
-    batch = Batches(pairs_of(recipe), replace(recipe, batch=40))[index]
+    batch = StyleBatches(pairs_of(recipe), replace(recipe, batch=40))[index]
     assert batch["photo"].shape == (count, side, side, 3) and batch["target"].shape == (count, side, side, 5)
     assert (batch["photo"] - batch["target"][..., :3]).abs().mean() < 0.05
     assert (batch["target"][..., 4].max() == 0) == batch["tiles"]

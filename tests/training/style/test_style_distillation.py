@@ -15,12 +15,12 @@ from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.lut import Lut
 from scenivid.styles.pyramid.palette import Palette
-from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.styles.zoo import find, load_style
 from scenivid.training.recipe import RunSettings
-from scenivid.training.style.distillation import Distiller, Finish
-from scenivid.training.style.examples import ink_of, mean_texture
-from scenivid.training.style.grading import fit_grade, transfer
+from scenivid.training.style.distillation import Distiller, PostProcessing
+from scenivid.training.style.examples import estimate_ink, mean_texture
+from scenivid.training.style.grading import fit_grade, transfer_grade
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.run import run
 
@@ -45,7 +45,9 @@ def test_a_fitted_grade_recovers_a_mapping_on_other_colours():
 
 def test_a_transfer_takes_the_palette_and_keeps_every_skin_tone(few_colours):
     poster = np.where(scene(1)[..., :1] > 128, (230, 60, 110), (20, 95, 105))
-    kept, restyled = (transfer(Palette(), [planes(scene(2))], [planes(poster)], skin, 0) for skin in (1, 0))
+    kept, restyled = (
+        transfer_grade(Palette(), [planes(scene(2))], [planes(poster)], skin, 0) for skin in (1, 0)
+    )
     before, after, free = (rgb_to_oklab(rgb) for rgb in (SKIN, kept(SKIN), restyled(SKIN)))
     assert np.abs(after[0] - before[0]).max() < 0.04 and np.abs(hue(after) - hue(before)).max() < 8
     assert np.abs(hue(free) - hue(before)).min() > 15
@@ -54,7 +56,7 @@ def test_a_transfer_takes_the_palette_and_keeps_every_skin_tone(few_colours):
 
 
 def test_black_and_white_examples_give_a_black_and_white_grade(few_colours):
-    grade = transfer(Palette(), [planes(scene(2))], [planes(scene(1))[[0, 0, 0]]], 1.0, 0)
+    grade = transfer_grade(Palette(), [planes(scene(2))], [planes(scene(1))[[0, 0, 0]]], 1.0, 0)
     assert np.ptp(grade(planes(scene(3))), axis=0).max() < 0.02
     assert np.abs(rgb_to_oklab(grade(SKIN))[0] - rgb_to_oklab(SKIN)[0]).max() < 0.04
 
@@ -67,14 +69,17 @@ def test_the_measures_tell_flat_from_textured_crisp_from_soft_and_outlined_from_
     )
     assert plain[0] < textured[0] - 0.2 and plain[1] > soft[1] + 0.2
     outlined = np.where(cv2.Canny(flat, 60, 120)[..., None] > 0, 0, flat)
-    assert ink_of([planes(outlined)]) > 0.7 and ink_of([planes(flat)]) < 0.3
+    assert estimate_ink([planes(outlined)]) > 0.7 and estimate_ink([planes(flat)]) < 0.3
 
 
 def test_the_anchor_supplies_the_target_where_the_teacher_has_none():
-    distiller = Distiller(load_checkpoint(find("cel"))[0], Finish(Palette(), 0, 0), 0.5)
+    distiller = Distiller(load_checkpoint(find("cel"))[0], PostProcessing(Palette(), 0, 0), 0.5)
     photo, taught = torch.from_numpy(planes(scene(1, 64, 64)))[None], torch.zeros(1, 5, 64, 64)
     taught[:, 4, :32] = 1
-    target, own = distiller.target(photo, taught, taught[:, 3:4]), distiller.finished(distiller.anchor(photo))
+    target, own = (
+        distiller.target(photo, taught, taught[:, 3:4]),
+        distiller.post_process(distiller.anchor(photo)),
+    )
     torch.testing.assert_close(target[:, :4, :32], own[:, :4, :32])
     torch.testing.assert_close(target[:, :3, 32:], (own[:, :3] * own[:, 4:])[:, :, 32:])
 
@@ -101,4 +106,4 @@ def test_a_damaged_lut_is_refused(text):
 def test_a_lut_survives_its_card_and_can_be_weakened():
     params = PyramidParams(Lut.of(np.random.default_rng(0).random((5, 5, 5, 3), np.float32)))
     assert PyramidParams(**asdict(params)) == params
-    np.testing.assert_allclose(params.at(0).look(SKIN), SKIN)
+    np.testing.assert_allclose(params.with_strength(0).look(SKIN), SKIN)

@@ -13,8 +13,8 @@ import torch
 
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.places import embedded_dir
-from scenivid.styles.pyramid.shape import PyramidParams
+from scenivid.styles.paths import built_in_dir
+from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.style import procedural
 from scenivid.training.style.recipe import Emphasis, Recipe
@@ -72,15 +72,15 @@ def test_impossible_settings_are_refused(setting):
 
 
 def test_a_student_begins_as_the_style_that_it_fine_tunes():
-    weights = load_checkpoint(embedded_dir() / "cel.safetensors")[0].state_dict()
+    weights = load_checkpoint(built_in_dir() / "cel.safetensors")[0].state_dict()
     student, emphasis = Student(PyramidParams()), Emphasis(2, 3, 4, 5, 6)
     student.load_exported(weights, emphasis)
-    torch.testing.assert_close(student.exported(emphasis), weights)
+    torch.testing.assert_close(student.export_weights(emphasis), weights)
 
 
 @pytest.mark.parametrize("name", ["aozora", "cel", "gouache"])
 def test_the_recipe_of_a_built_in_style_has_its_size_and_finish(name):
-    network, card = load_checkpoint(embedded_dir() / f"{name}.safetensors")
+    network, card = load_checkpoint(built_in_dir() / f"{name}.safetensors")
     recipe, params = load_recipe(Recipe, RECIPES / f"{name}.toml"), network.params
     assert (params.look, card.ink, card.paint) == (recipe.grade, recipe.ink, recipe.paint)
     assert (params.shading, params.patches, params.widths) == (

@@ -46,7 +46,7 @@ def test_it_learns_to_tell_real_from_fake_and_its_blame_reaches_the_fake_alone(
     assert losses[-1] < 0.5 * losses[0]
     optimizer.zero_grad()
     asked = fake.clone().requires_grad_(True)
-    critic.blame(asked).backward()
+    critic.generator_loss(asked).backward()
     assert asked.grad is not None and asked.grad.abs().sum() > 0
     assert all(weight.grad is None for weight in critic.parameters())
     assert all(weight.requires_grad for weight in critic.parameters())

@@ -11,19 +11,19 @@ import torch
 from toy_stylegan import toy_recipe
 
 from scenivid.errors import Cancelled, CheckpointError, ConfigError
-from scenivid.styles.published import import_checkpoint
+from scenivid.styles.install import import_checkpoint
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.images import scan
-from scenivid.training.data.memory import MemorySet
+from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.recipe import load_recipe
+from scenivid.training.run.distributed import World
 from scenivid.training.run.log import read_log
 from scenivid.training.run.loop import Progress
-from scenivid.training.run.world import World
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import Gan
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, load_generator, read_checkpoint
-from scenivid.training.stylegan.realism import Realism, RealismSettings
-from scenivid.training.stylegan.results import NETWORKS, sample
+from scenivid.training.stylegan.realism import FrechetMonitor, RealismSettings
+from scenivid.training.stylegan.results import NETWORKS_FILE, sample
 from scenivid.training.stylegan.run import Recipe, run
 from scenivid.training.stylegan.settings import GanSettings
 
@@ -44,7 +44,7 @@ def test_the_paper_s_recipe_is_config_f() -> None:
 
 def test_a_run_writes_networks_that_load_and_logs_every_loss(photos: Path, tmp_path: Path) -> None:
     path = run(toy_recipe(photos), tmp_path / "out")
-    assert path == tmp_path / "out" / NETWORKS
+    assert path == tmp_path / "out" / NETWORKS_FILE
     assert set(read_checkpoint(path)) == {"g", "g_ema", "d"}
     assert load_generator(path).params == TOY
     load_discriminator(path, TOY)
@@ -70,7 +70,7 @@ def test_ctrl_c_leaves_networks_to_use(photos: Path, tmp_path: Path) -> None:
 
     with pytest.raises(Cancelled):
         run(toy_recipe(photos), tmp_path / "out", progress=ctrl_c)
-    load_generator(tmp_path / "out" / NETWORKS)
+    load_generator(tmp_path / "out" / NETWORKS_FILE)
 
 
 def test_training_starts_from_published_networks(photos: Path, tmp_path: Path) -> None:
@@ -147,9 +147,9 @@ def test_a_sample_depends_on_its_number_alone() -> None:
 
 def test_images_in_memory_are_crops_that_depend_on_seed_and_number(photos: Path) -> None:
     entries = scan(photos)
-    images = MemorySet(entries, Augment(32, 1.0, 1.2), seed=3)
-    again = MemorySet(entries, Augment(32, 1.0, 1.2), seed=3)
-    other = MemorySet(entries, Augment(32, 1.0, 1.2), seed=4)
+    images = InMemoryImageSet(entries, Augment(32, 1.0, 1.2), seed=3)
+    again = InMemoryImageSet(entries, Augment(32, 1.0, 1.2), seed=3)
+    other = InMemoryImageSet(entries, Augment(32, 1.0, 1.2), seed=4)
     assert images[7].shape == (3, 32, 32) and images[7].dtype == torch.uint8
     assert all(torch.equal(images[i], again[i]) for i in range(12))
     assert any(not torch.equal(images[i], other[i]) for i in range(12))
@@ -162,7 +162,7 @@ def test_the_distance_is_small_for_like_and_large_for_unlike_images() -> None:
 
     real = torch.rand(24, 3, 32, 32) * 0.3
     settings = RealismSettings(every=1, images=24, side=64)
-    realism = Realism([real], load_efficientnet(), settings)
+    realism = FrechetMonitor([real], load_efficientnet(), settings)
     like = torch.rand(24, 3, 32, 32) * 0.3
     unlike = torch.linspace(0, 1, 32).expand(24, 3, 32, 32)
     near = realism.distance(lambda first, count: like[first : first + count])

@@ -7,21 +7,29 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.pixels import to_signed
-from scenivid.training.losses.adversarial import judge, lsgan, outside
+from scenivid.training.losses.adversarial import lsgan, out_of_range_loss, score_frozen
 from scenivid.training.losses.contrastive import (
     ContrastSettings,
-    draw_places,
+    draw_positions,
     hdce,
-    over_layers,
+    mean_over_layers,
     patch_nce,
     src,
 )
-from scenivid.training.losses.temporal import steadiness
+from scenivid.training.losses.temporal import temporal_loss
 from scenivid.training.translator.losses import term_weights
-from scenivid.training.translator.translation import Batch, Moment, Networks, Translations, Weights
+from scenivid.training.translator.translation import (
+    ScheduleValues,
+    Translations,
+    TranslatorBatch,
+    TranslatorNetworks,
+    TranslatorWeights,
+)
 
 
-def naive_translate(nets: Networks, batch: Batch, weights: Weights) -> Translations:
+def naive_translate(
+    nets: TranslatorNetworks, batch: TranslatorBatch, weights: TranslatorWeights
+) -> Translations:
     """`translate` with a pass for each image and no features kept."""
 
     def styled(x: Tensor | None) -> Tensor | None:
@@ -35,12 +43,12 @@ def naive_translate(nets: Networks, batch: Batch, weights: Weights) -> Translati
 
 
 def naive_losses(
-    nets: Networks,
-    batch: Batch,
+    nets: TranslatorNetworks,
+    batch: TranslatorBatch,
     made: Translations,
-    weights: Weights,
+    weights: TranslatorWeights,
     contrast: ContrastSettings,
-    moment: Moment,
+    moment: ScheduleValues,
 ) -> dict[str, Tensor]:
     """`generator_losses` as one would write it down: each loss encodes what it needs, on both sides."""
 
@@ -52,19 +60,19 @@ def naive_losses(
         heads = nets.heads_pair if branch == 2 else nets.heads
         assert heads is not None
         q, k = features(query), features(key)
-        places = draw_places(q, contrast.places, (*batch.key, branch), batch.first)
+        places = draw_positions(q, contrast.places, (*batch.key, branch), batch.first)
         return list(zip(heads(q, places), heads(k, places), strict=True))
 
     losses: dict[str, Tensor] = {}
     if nets.d is not None:
-        losses["gan"] = lsgan(judge(nets.d, to_signed(made.photo)), real=True)
+        losses["gan"] = lsgan(score_frozen(nets.d, to_signed(made.photo)), real=True)
     if batch.pair is not None and made.pair is not None:
         if nets.d_pair is not None:
             both = to_signed(torch.cat([batch.pair[0], made.pair], 1))
-            losses["pair_gan"] = lsgan(judge(nets.d_pair, both), real=True)
+            losses["pair_gan"] = lsgan(score_frozen(nets.d_pair, both), real=True)
         if nets.heads_pair is not None:
             pairs = projected(made.pair, batch.pair[1], 2)
-            losses["style_nce"] = over_layers([patch_nce(q, k, contrast.temperature) for q, k in pairs])
+            losses["style_nce"] = mean_over_layers([patch_nce(q, k, contrast.temperature) for q, k in pairs])
         if weights.pair_l1:
             losses["pair_l1"] = F.l1_loss(made.pair, batch.pair[1])
         if weights.pair_edges:
@@ -74,19 +82,19 @@ def naive_losses(
             losses["pair_edges"] = across + down
     if weights.hdce:
         pairs = projected(made.photo, batch.photo, 0)
-        losses["hdce"] = over_layers([hdce(q, k, moment.gamma, contrast.temperature) for q, k in pairs])
+        losses["hdce"] = mean_over_layers([hdce(q, k, moment.gamma, contrast.temperature) for q, k in pairs])
     if weights.src:
-        losses["src"] = over_layers([src(q, k) for q, k in projected(made.photo, batch.photo, 0)])
+        losses["src"] = mean_over_layers([src(q, k) for q, k in projected(made.photo, batch.photo, 0)])
     if weights.hdce_painting and made.painting is not None:
         pairs = projected(made.painting, batch.painting, 1)
         terms = [hdce(q, k, moment.gamma, contrast.temperature) for q, k in pairs]
-        losses["hdce_identity"] = over_layers(terms)
+        losses["hdce_identity"] = mean_over_layers(terms)
     if weights.identity and made.painting is not None:
         losses["identity"] = F.l1_loss(made.painting, batch.painting)
     if batch.motion is not None and made.moved is not None:
-        losses["temporal"] = steadiness(made.moved, made.photo, batch.motion)
+        losses["temporal"] = temporal_loss(made.moved, made.photo, batch.motion)
     if weights.range:
-        losses["range"] = outside(made.photo)
+        losses["range"] = out_of_range_loss(made.photo)
     factors = term_weights(weights, moment)
     losses["g"] = torch.stack([factors[name] * value for name, value in losses.items()]).sum()
     return losses

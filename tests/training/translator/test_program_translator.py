@@ -13,12 +13,12 @@ from toy_translator import apart, tiny, weights
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.published import import_checkpoint
+from scenivid.styles.install import import_checkpoint
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import read_log
 from scenivid.training.translator.program import TranslatorProgram
-from scenivid.training.translator.recipe import Recipe, build, open_sets
+from scenivid.training.translator.recipe import Recipe, build_networks, open_sets
 from scenivid.training.translator.run import describe, run
 
 
@@ -78,11 +78,11 @@ def test_accumulated_passes_equal_one_large_batch(data: Path) -> None:
 
 def test_it_starts_from_a_style_file(data: Path, tmp_path: Path) -> None:
     style = run(tiny(data, "run.steps=1"), tmp_path)
-    again = build(tiny(data, f"start={style}"), supervised=False)["g"].net
+    again = build_networks(tiny(data, f"start={style}"), supervised=False)["g"].net
     kept = load_checkpoint(style)[0].state_dict()
     assert all(torch.equal(kept[key], value) for key, value in again.state_dict().items())
     with pytest.raises(CheckpointError, match="asks for a lite"):
-        build(tiny(data, f"start={style}", "generator=lite"), supervised=False)
+        build_networks(tiny(data, f"start={style}", "generator=lite"), supervised=False)
 
 
 def test_bf16_and_the_perceptual_loss_run(data: Path) -> None:

@@ -17,8 +17,8 @@ from scenivid.errors import ConfigError
 from scenivid.training.recipe import load_recipe
 from scenivid.training.translator.losses import generator_losses, term_weights
 from scenivid.training.translator.program import TranslatorProgram
-from scenivid.training.translator.recipe import Recipe, build, moment_of, open_sets
-from scenivid.training.translator.translation import Batch, Networks, translate
+from scenivid.training.translator.recipe import Recipe, build_networks, open_sets, schedule_at
+from scenivid.training.translator.translation import TranslatorBatch, TranslatorNetworks, translate
 
 
 @pytest.mark.parametrize("generator", ["translator", "lite"])
@@ -26,7 +26,7 @@ def test_shared_passes_give_the_losses_and_gradients_of_naive_ones(data: Path, g
     recipe = tiny(data, f"generator={generator}", "weights.pair_l1=0.3", "weights.pair_edges=0.2")
     with TranslatorProgram(recipe, open_sets(recipe)) as program:
         batch = next(iter(program._batches(0)))
-        moment = moment_of(recipe, 1)
+        moment = schedule_at(recipe, 1)
         results = []
         for naive in (False, True):
             parameters = list(program.parts["g"].parameters())
@@ -50,7 +50,7 @@ def test_shared_passes_give_the_losses_and_gradients_of_naive_ones(data: Path, g
 def test_the_objective_is_the_weighted_sum_of_the_paper(data: Path) -> None:
     recipe = tiny(data, "weights.temporal=0", "weights.identity=0")
     with TranslatorProgram(recipe, open_sets(recipe)) as program:
-        batch, moment = next(iter(program._batches(0))), moment_of(recipe, 3)
+        batch, moment = next(iter(program._batches(0))), schedule_at(recipe, 3)
         made = translate(program.networks.g, batch, recipe.weights)
         found = generator_losses(program.networks, batch, made, recipe.weights, recipe.contrast, moment)
         losses = {name: value.detach() for name, value in found.items()}
@@ -68,10 +68,10 @@ def test_official_compat_repeats_its_two_defects_and_nothing_else_does(data: Pat
     ours = load_recipe(Recipe, None, ["run.steps=20"])
     theirs = replace(ours, official_compat=True)
     for index, epoch in ((0, 1), (19, 20)):
-        assert moment_of(theirs, index).pair_weight == pytest.approx(1)
-        assert moment_of(ours, index).pair_weight == pytest.approx(np.cos(np.pi * (epoch - 1) / 40))
-    assert term_weights(theirs.weights, moment_of(theirs, 0))["style_nce"] == pytest.approx(0.0025)
-    assert term_weights(ours.weights, moment_of(ours, 0))["style_nce"] == pytest.approx(0.05)
+        assert schedule_at(theirs, index).pair_weight == pytest.approx(1)
+        assert schedule_at(ours, index).pair_weight == pytest.approx(np.cos(np.pi * (epoch - 1) / 40))
+    assert term_weights(theirs.weights, schedule_at(theirs, 0))["style_nce"] == pytest.approx(0.0025)
+    assert term_weights(ours.weights, schedule_at(ours, 0))["style_nce"] == pytest.approx(0.05)
 
 
 def test_the_perceptual_network_sees_images_between_0_and_1(data: Path) -> None:  # defect 3
@@ -81,14 +81,14 @@ def test_the_perceptual_network_sees_images_between_0_and_1(data: Path) -> None:
         seen.extend([image.detach(), reference])
         return (image - reference).abs().mean()
 
-    parts = build(recipe, supervised=False)
+    parts = build_networks(recipe, supervised=False)
     with torch.no_grad():
         parts["g"].net.model[-2].bias.fill_(9.0)  # tanh says 1: white
-        nets = Networks(parts["g"], parts["d"], None, parts["heads"], None)
+        nets = TranslatorNetworks(parts["g"], parts["d"], None, parts["heads"], None)
         black = torch.zeros(1, 3, 32, 32)
-        batch = Batch(black, black, None, None, None, key=(0, 0), first=0)
+        batch = TranslatorBatch(black, black, None, None, None, key=(0, 0), first=0)
         made = translate(nets.g, batch, recipe.weights)
-        moment = moment_of(recipe, 0)
+        moment = schedule_at(recipe, 0)
         found = generator_losses(nets, batch, made, recipe.weights, recipe.contrast, moment, distance)
     torch.testing.assert_close(seen[0], torch.ones_like(black), atol=1e-3, rtol=0)
     assert torch.equal(seen[1], black) and float(found["perceptual"]) == pytest.approx(1, abs=1e-3)
@@ -125,7 +125,7 @@ def test_the_first_steps_learn_exact_pairs_alone(data: Path) -> None:
 
 def test_what_has_no_weight_is_not_built(data: Path) -> None:
     recipe = tiny(data, "weights.style_nce=0", "weights.hdce=0", "weights.src=0")
-    assert set(build(recipe, supervised=True)) == {"g", "d", "d_pair"}
+    assert set(build_networks(recipe, supervised=True)) == {"g", "d", "d_pair"}
     alone = tiny(
         data, "pairs=none", "weights.temporal=0", "weights.identity=0", "weights.hdce_identity=false"
     )

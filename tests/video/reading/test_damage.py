@@ -13,8 +13,8 @@ from odd_clips import H264, encoded
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
+from scenivid.video.reading.integrity.check import check_integrity
 from scenivid.video.reading.settings import ReadSettings
-from scenivid.video.reading.skeleton.walks import structure_of
 
 FRAMES = 30
 KINDS: dict[str, tuple[str, ...]] = {
@@ -152,14 +152,14 @@ def test_a_file_cut_short_can_be_used_as_far_as_it_goes(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["h264.mkv", "plain.gif", "h264.flv", "theora.ogv", "moving.apng"])
 def test_a_skeleton_tells_whole_from_broken(tmp_path: Path, name: str) -> None:
     path = encoded(tmp_path / name, *KINDS[name])
-    structure = structure_of(path)
+    structure = check_integrity(path)
     assert (structure.whole, structure.complete, structure.closed) == (True, True, True)
     data = path.read_bytes()
     path.write_bytes(data[: len(data) // 2])
-    cut = structure_of(path)
+    cut = check_integrity(path)
     assert not (cut.complete and cut.closed)
     path.write_bytes(data[: len(data) // 2] + bytes(3000) + data[len(data) // 2 + 3000 :])
-    broken = structure_of(path)
+    broken = check_integrity(path)
     assert not (broken.whole and broken.complete and broken.closed)
 
 

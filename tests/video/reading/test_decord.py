@@ -12,7 +12,7 @@ import make_clips
 import odd_clips
 import pytest
 import torch
-from shelf import Shelf
+from clip_cache import Shelf
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
@@ -64,7 +64,7 @@ def test_a_child_that_keeps_silent_is_given_up(
     shelf: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     child(tmp_path, monkeypatch, "import sys\nfor line in sys.stdin: pass\n")
-    monkeypatch.setattr(decord_reader, "PATIENCE", 0.2)
+    monkeypatch.setattr(decord_reader, "TIMEOUT_S", 0.2)
     with (
         open_video(shelf.take(make_clips.plain).path, "decord") as reader,
         pytest.raises(InputError, match="decord crashed"),

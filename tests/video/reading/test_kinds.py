@@ -23,7 +23,7 @@ from scenivid.video.colour_tags import color_info
 from scenivid.video.describe import orientation
 from scenivid.video.headers.heif import is_grid
 from scenivid.video.open import open_video, probe
-from scenivid.video.reading.pictures.images import missing_numbers
+from scenivid.video.reading.images.stills import missing_numbers
 from scenivid.video.reading.settings import ReadSettings
 
 

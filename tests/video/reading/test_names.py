@@ -9,8 +9,8 @@ from pathlib import Path
 
 import make_clips
 import pytest
+from clip_cache import Shelf
 from identity import copy
-from shelf import Shelf
 
 from scenivid.errors import InputError
 from scenivid.video import container
@@ -87,7 +87,7 @@ def test_a_playlist_is_no_video_and_nothing_it_names_is_touched(shelf: Shelf, he
 
 
 def test_a_pipe_into_which_nobody_writes_is_given_up(here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(container, "PATIENCE", 0.05)
+    monkeypatch.setattr(container, "PIPE_TIMEOUT_S", 0.05)
     os.mkfifo(here / "x.mp4")
     with pytest.raises(InputError, match="no data arrived"):
         open_video(here / "x.mp4")

@@ -16,8 +16,8 @@ from PIL import Image, ImageCms
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.video.open import open_video
-from scenivid.video.reading.pictures.images import read_image
-from scenivid.video.reading.pictures.profiles import to_srgb
+from scenivid.video.reading.images.profiles import to_srgb
+from scenivid.video.reading.images.stills import read_image
 
 SETTINGS = StylizeSettings(style="none", device="cpu", codec=None)
 COLOURS = np.array([[230, 40, 30], [40, 210, 60], [128, 128, 128], [20, 90, 200]], np.uint8)

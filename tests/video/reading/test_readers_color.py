@@ -10,10 +10,10 @@ import numpy.typing as npt
 import pytest
 
 from scenivid.errors import InputError
-from scenivid.video.colour_tags import MATRIX_TAGS, bits, color_info
+from scenivid.video.colour_tags import MATRIX_TAGS, color_info, component_bits
 from scenivid.video.info import ColorInfo
 from scenivid.video.open import open_video
-from scenivid.video.reading.clips import storable
+from scenivid.video.reading.clips import supports_stored_clips
 from scenivid.video.rgb import RgbConverter
 
 # Kr, Kb of ITU-R BT.709, BT.601, BT.2020 and SMPTE 240M.
@@ -29,7 +29,7 @@ WEIGHTS = {
 def frame_of(layout: str, values: tuple[int, ...]) -> av.VideoFrame:
     """A uniform frame whose planes hold `values`."""
     frame = av.VideoFrame(32, 16, layout)
-    dtype = np.uint16 if bits(frame.format) > 8 else np.uint8
+    dtype = np.uint16 if component_bits(frame.format) > 8 else np.uint8
     for plane, value in zip(frame.planes, values, strict=True):
         plane.update(np.full(plane.buffer_size // dtype().itemsize, value, dtype).tobytes())
     return frame
@@ -61,7 +61,7 @@ def rgb(values: tuple[int, ...], matrix: str, full_range: bool, depth: int) -> n
     ["yuv420p", "yuv422p", "yuv444p", "yuv420p10le", "yuv422p10le", "yuv444p12le", "yuv444p16le"],
 )
 def test_colours_follow_matrix_and_range(layout: str, matrix: str, full_range: bool) -> None:
-    depth = bits(av.VideoFormat(layout))
+    depth = component_bits(av.VideoFormat(layout))
     convert = RgbConverter(tags(layout, matrix, full_range))
     rng = np.random.default_rng(0)
     for _ in range(12):
@@ -78,7 +78,7 @@ def test_colours_follow_matrix_and_range(layout: str, matrix: str, full_range: b
 @pytest.mark.parametrize("full_range", [False, True], ids=["limited", "full"])
 def test_black_is_zero_and_white_the_largest_number(layout: str, full_range: bool) -> None:
     shape = av.VideoFormat(layout)
-    depth = bits(shape)
+    depth = component_bits(shape)
     unit, top = 1 << (depth - 8), (1 << depth) - 1
     convert = RgbConverter(tags(layout, "bt709", full_range))
     neutral = tuple(top if part.is_alpha else 128 * unit for part in shape.components[1:])
@@ -177,4 +177,4 @@ def test_motion_jpeg_is_not_passed_on_as_stored(tmp_path: Path) -> None:
         context.width, context.height, context.pix_fmt = 64, 32, "yuvj420p"
         file.mux([*stream.encode(av.VideoFrame(64, 32, "yuvj420p")), *stream.encode()])
     with open_video(path) as reader:
-        assert reader.info.chroma == "420" and not storable(reader.info)
+        assert reader.info.chroma == "420" and not supports_stored_clips(reader.info)

@@ -16,8 +16,8 @@ import cv2
 import make_clips
 import pytest
 import torch
+from clip_cache import Shelf
 from make_clips import FRAMES, Fingerprint, index_of, picture
-from shelf import Shelf
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip

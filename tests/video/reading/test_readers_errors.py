@@ -13,7 +13,7 @@ from typing import Any
 import av
 import make_clips
 import pytest
-from shelf import Shelf
+from clip_cache import Shelf
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.video.container import packets_of

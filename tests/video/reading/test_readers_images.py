@@ -14,7 +14,7 @@ from PIL import Image
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video, probe
-from scenivid.video.reading.pictures.images import natural_key, read_image, read_picture
+from scenivid.video.reading.images.stills import decode_image, natural_key, read_image
 
 
 def save(path: Path, image: np.ndarray) -> Path:
@@ -83,13 +83,13 @@ def test_grey_is_repeated_and_alpha_lies_over_black(tmp_path: Path) -> None:
 def test_a_tiff_keeps_the_colour_below_its_opacity(tmp_path: Path) -> None:
     image = np.full((6, 8, 4), (200, 100, 50, 128), np.uint8)
     Image.fromarray(image).save(tmp_path / "1.tif")
-    np.testing.assert_array_equal(read_picture(tmp_path / "1.tif"), image)
+    np.testing.assert_array_equal(decode_image(tmp_path / "1.tif"), image)
 
 
 @pytest.mark.parametrize("mode", ["CMYK", "RGB"])
 def test_a_tiff_without_opacity_gets_none(tmp_path: Path, mode: str) -> None:
     Image.new("RGB", (8, 6), (200, 100, 50)).convert(mode).save(tmp_path / "1.tif")
-    image = read_picture(tmp_path / "1.tif")
+    image = decode_image(tmp_path / "1.tif")
     assert image.shape == (6, 8, 3)
     assert image[0, 0].tolist() == [200, 100, 50]
 

@@ -7,7 +7,7 @@ from collections.abc import Generator
 
 import pytest
 
-from scenivid.machine.ahead import ReadAhead
+from scenivid.machine.read_ahead import ReadAhead
 
 
 class Source:

@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from scenivid.video.open import open_video
-from scenivid.video.reading.clips import stored_clips_of
-from scenivid.video.reading.findings import Findings
+from scenivid.video.reading.clips import frames_to_stored_clips
+from scenivid.video.reading.diagnostics import ReadDiagnostics
 
 
 @pytest.mark.parametrize("stored", [False, True])
@@ -36,8 +36,8 @@ def test_a_phone_turned_during_a_call_shows_no_squashed_faces(tmp_path: Path, st
         if stored:
             info = replace(reader.info, codec="h264", color=replace(reader.info.color, full_range=True))
             with av.open(str(path)) as file:
-                found = Findings(path)
-                (clip,) = stored_clips_of(file.decode(video=0), info, 9, found)
+                found = ReadDiagnostics(path)
+                (clip,) = frames_to_stored_clips(file.decode(video=0), info, 9, found)
             frames, notes = clip.luma, found.notes
         else:
             (rgb,) = reader.clips(9)

@@ -13,7 +13,7 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from brought_files import CORNERS, FILES, Brought
+from device_files import CORNERS, FILES, Brought
 from identity import read
 
 from scenivid.engine import StylizeSettings, stylize

@@ -8,7 +8,7 @@ import av
 import pytest
 
 from scenivid.video.open import probe
-from scenivid.video.writing.encoding.encoders import encoding_for
+from scenivid.video.writing.encoding.encoders import choose_encoding
 
 
 @pytest.mark.parametrize(("chroma", "kept"), [("411", "422"), ("440", "444")])
@@ -19,6 +19,6 @@ def test_rare_sampling_is_named_and_kept_by_the_next_finer(tmp_path: Path, chrom
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = 32, 16, f"yuv{chroma}p"
         file.mux([*stream.encode(av.VideoFrame(32, 16, f"yuv{chroma}p")), *stream.encode()])
-    (note,) = encoding_for("h264", probe(clip), None, "cpu").notes
+    (note,) = choose_encoding("h264", probe(clip), None, "cpu").notes
     assert f"(source: {chroma[0]}:{chroma[1]}:{chroma[2]})" in note and f"--pixel-format yuv{kept}p" in note
-    assert encoding_for("prores", probe(clip), None, "cpu").pix_fmt == f"yuv{kept}p10le"
+    assert choose_encoding("prores", probe(clip), None, "cpu").pix_fmt == f"yuv{kept}p10le"

@@ -5,11 +5,11 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from scenivid.video.writing.picture.track import Timing, timing
+from scenivid.video.writing.video_track.track import PacketTiming, packet_timing
 
 
-def made(*groups: list[int], last: int = 1, exact_end: bool = False) -> Timing:
-    return timing([np.array(group, np.int64) for group in groups], last, exact_end)
+def made(*groups: list[int], last: int = 1, exact_end: bool = False) -> PacketTiming:
+    return packet_timing([np.array(group, np.int64) for group in groups], last, exact_end)
 
 
 def test_without_reordering_a_packet_is_decoded_when_it_is_shown() -> None:
@@ -32,7 +32,7 @@ def test_variable_rates_keep_decoding_times_growing_and_never_late() -> None:
         part = shown[begin : begin + 20].copy()
         part[1:5] = part[[4, 2, 1, 3]]
         groups.append(part)
-    found = timing(groups, 7, False)
+    found = packet_timing(groups, 7, False)
     order = np.concatenate(groups)
     assert (np.diff(found.dts) > 0).all() and (found.dts <= order).all()
     assert found.durations[np.argsort(order)].tolist() == [*np.diff(shown), 7]

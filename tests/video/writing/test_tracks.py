@@ -15,7 +15,7 @@ from identity import copy, packets, read
 from make_clips import Sound, write_clip
 from remuxed import remuxed
 
-from scenivid.video.writing.tracks.tracks import later
+from scenivid.video.writing.tracks.tracks import advance_timecode
 
 
 def _lines(path: Path) -> list[tuple[str, float, float]]:
@@ -145,7 +145,7 @@ def test_a_timecode_that_matroska_has_no_track_for_is_noted(tmp_path: Path, cloc
     ],
 )
 def test_a_timecode_counts_frames(begin: str, frames: int, rate: Fraction, shown: str) -> None:
-    assert later(begin, frames / rate, rate) == shown
+    assert advance_timecode(begin, frames / rate, rate) == shown
 
 
 def test_a_data_track_that_is_left_out_is_named(tmp_path: Path) -> None:

@@ -203,7 +203,7 @@ def test_a_folder_without_permission_is_refused(source: Path, place: Path, name:
     [(28, "disk is full"), (122, "disk is full"), (30, "read-only"), (13, "no permission")],
 )
 def test_what_the_system_says_becomes_one_clear_line(number: int, says: str) -> None:
-    with pytest.raises(OutputError, match=says), atomic.writing(Path("out.mp4")):
+    with pytest.raises(OutputError, match=says), atomic.output_errors(Path("out.mp4")):
         raise OSError(number, os.strerror(number))
 
 

@@ -16,7 +16,7 @@ from PIL import Image
 
 from scenivid.video.info import ColorInfo
 from scenivid.video.open import probe
-from scenivid.video.writing.container.matroska import set_pixel_shape
+from scenivid.video.writing.container.matroska import set_pixel_aspect
 from scenivid.video.writing.images.tags import ImageTags, read_tags
 
 _MAKE = 0x010F
@@ -123,16 +123,16 @@ def test_marking_the_shape_changes_nothing_else_in_the_file(tmp_path: Path) -> N
     path, before = tmp_path / "out.mkv", tmp_path / "before.mkv"
     copy(made.path, path, codec="ffv1")
     before.write_bytes(path.read_bytes())
-    assert set_pixel_shape(path, Fraction(16, 11))
+    assert set_pixel_aspect(path, Fraction(16, 11))
     assert path.stat().st_size == before.stat().st_size
     assert read(path).pixels.equal(read(before).pixels)
     assert packets(path, "audio") == packets(before, "audio")
     assert replace(probe(path), path=before, sample_aspect=Fraction(1)) == probe(before)
-    assert set_pixel_shape(path, Fraction(4, 3)) and probe(path).sample_aspect == Fraction(4, 3)
+    assert set_pixel_aspect(path, Fraction(4, 3)) and probe(path).sample_aspect == Fraction(4, 3)
 
 
 def test_a_file_that_is_not_matroska_is_left_alone(tmp_path: Path) -> None:
     path = make_clips.plain(tmp_path / "in.mp4").path
     before = path.read_bytes()
-    assert not set_pixel_shape(path, Fraction(4, 3))
+    assert not set_pixel_aspect(path, Fraction(4, 3))
     assert path.read_bytes() == before

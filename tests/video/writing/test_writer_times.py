@@ -14,7 +14,7 @@ from make_clips import Fingerprint, Sound
 
 from scenivid.errors import OutputError
 from scenivid.video.writing.file_writer import FileWriter
-from scenivid.video.writing.picture.ticks import Ticks
+from scenivid.video.writing.video_track.ticks import TickCounter
 
 MAKERS: list[Callable[[Path], Fingerprint]] = [
     make_clips.plain,
@@ -112,7 +112,7 @@ def test_a_trimmed_copy_begins_at_the_source_start(tmp_path: Path) -> None:
 
 
 def test_each_frame_lasts_until_the_next_and_the_last_as_told() -> None:
-    ticks = Ticks(Fraction(1, 100), None, None, Fraction(25))
+    ticks = TickCounter(Fraction(1, 100), None, None, Fraction(25))
     assert [
         ticks.add(Fraction(n, 100), Fraction(length, 100)) for n, length in ((5, 9), (7, 9), (17, 3))
     ] == [5, 7, 17]
@@ -121,19 +121,19 @@ def test_each_frame_lasts_until_the_next_and_the_last_as_told() -> None:
 
 
 def test_the_last_frame_of_unknown_length_lasts_as_long_as_the_one_before() -> None:
-    ticks = Ticks(Fraction(1, 100), None, None, Fraction(25))
+    ticks = TickCounter(Fraction(1, 100), None, None, Fraction(25))
     for n in (0, 7):
         ticks.add(Fraction(n, 100), None)
     assert (ticks.take_length(0), ticks.take_length(7), ticks.total) == (7, 7, 14)
 
 
 def test_a_single_frame_of_unknown_length_lasts_one_period() -> None:
-    ticks = Ticks(Fraction(1, 100), None, None, Fraction(25))
+    ticks = TickCounter(Fraction(1, 100), None, None, Fraction(25))
     assert ticks.take_length(ticks.add(Fraction(0), None)) == 4
 
 
 def test_times_closer_than_a_tick_stay_apart() -> None:
-    ticks = Ticks(Fraction(1, 100), None, None, Fraction(1000))
+    ticks = TickCounter(Fraction(1, 100), None, None, Fraction(1000))
     assert [ticks.add(Fraction(n, 1000), None) for n in range(3)] == [0, 1, 2]
     assert not ticks.exact
 

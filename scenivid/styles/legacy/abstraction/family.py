@@ -3,13 +3,13 @@
 from typing import Any
 
 from scenivid.styles.families import Family
-from scenivid.styles.graph_style import GraphStyle
 from scenivid.styles.legacy.abstraction.painter import AbstractionPainter, abstraction_graph
 from scenivid.styles.legacy.abstraction.shape import AbstractionParams
+from scenivid.styles.openvino_stylizer import OpenVinoStylizer
 
 
-class _Graph(GraphStyle):
-    params_type, graph, painter_type = AbstractionParams, staticmethod(abstraction_graph), AbstractionPainter
+class _Graph(OpenVinoStylizer):
+    params_type, graph, compiled_type = AbstractionParams, staticmethod(abstraction_graph), AbstractionPainter
     faster_in_int8 = True
 
 

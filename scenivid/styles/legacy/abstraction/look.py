@@ -11,9 +11,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.oklab import linear_to_srgb, off_hue, oklab_to_linear, pulled, rgb_to_oklab, rise
-from scenivid.styles.colour_table import NODES as NODES
-from scenivid.styles.colour_table import tabulate
+from scenivid.imaging.oklab import (
+    linear_to_srgb,
+    off_hue,
+    oklab_to_linear,
+    pull_into_gamut,
+    rgb_to_oklab,
+    smooth_step,
+)
+from scenivid.styles.colour_lut import NODES as NODES
+from scenivid.styles.colour_lut import bake_lut
 
 Array = NDArray[np.float32]
 _GREEN, _AZURE, _SKIN = (128, 30), (248, 34), (50, 44)
@@ -77,7 +84,7 @@ class ColourLook:
         if not np.isfinite(numbers).all() or self.limit <= 0 or self.steep <= 0 or self.tones < 0:
             raise ConfigError("look: limit and steep must be above 0, tones at least 0")
 
-    def softened(self, strength: float) -> ColourLook:
+    def attenuate(self, strength: float) -> ColourLook:
         """The same look with less change: 1 is the look itself, 0 leaves a picture as it is."""
 
         changed: dict[str, Any] = {}
@@ -112,7 +119,7 @@ LOOKS: Mapping[str, ColourLook] = {
 
 def colour_table(look: ColourLook) -> Array:
     """sRGB of the look for every colour: [blue, green, red, 3], `NODES` of each from 0 to 1."""
-    return tabulate(lambda rgb: coloured(rgb, look))
+    return bake_lut(lambda rgb: coloured(rgb, look))
 
 
 def coloured(rgb: Array, look: ColourLook) -> Array:
@@ -121,49 +128,54 @@ def coloured(rgb: Array, look: ColourLook) -> Array:
     light, a, b = lab
     chroma = np.sqrt(a * a + b * b + 1e-9)
     across, up = a / chroma, b / chroma
-    rich, vivid = rise(chroma, _GREY, _COLOURED), rise(chroma, *_VIVID)
+    rich, vivid = smooth_step(chroma, _GREY, _COLOURED), smooth_step(chroma, *_VIVID)
 
     # Greys have no hue.
     green, azure, warm = (rich * np.exp(off_hue(across, up, *hue)) for hue in (_GREEN, _AZURE, _SKIN))
-    skin = warm * (1 - rise(chroma, 0.13, 0.19))
+    skin = warm * (1 - smooth_step(chroma, 0.13, 0.19))
 
     # Lifted or stepped, skin would lose its features.
     lit = light + look.shade * _hump(light, 0.38) * (1 - 0.85 * vivid) * (1 - 0.5 * skin)
     lit = lit + look.middle * _hump(light, 0.7) * (1 - 0.8 * vivid) * (1 - 0.5 * azure) * (1 - 0.5 * skin)
-    lit = (lit * (1 - (1 - look.white) * rise(light, 0.6, 1.0))).clip(0, 1)
+    lit = (lit * (1 - (1 - look.white) * smooth_step(light, 0.6, 1.0))).clip(0, 1)
     if look.tones:  # neither black nor the brightest light: there a step would be seen most
-        share = look.parted * rise(light, 0.2, 0.45) * (1 - rise(lit, 0.84, 0.95)) * (1 - 0.8 * vivid)
+        share = (
+            look.parted
+            * smooth_step(light, 0.2, 0.45)
+            * (1 - smooth_step(lit, 0.84, 0.95))
+            * (1 - 0.8 * vivid)
+        )
         share = share * (1 - 0.8 * skin)
         lit = lit + share * (_stepped(lit, look.tones, look.steep) - lit)
 
     more = (look.chroma - 1) * (1 - look.skin * skin) + look.greens * green
-    more = more + look.skies * azure * rise(light, 0.3, 0.65)
+    more = more + look.skies * azure * smooth_step(light, 0.3, 0.65)
     # Near black there is hardly a colour, and what little there is in greys is a codec's.
-    gain = 1 + more * rise(light, 0.08, 0.35) * rise(chroma, 0.0, _COLOURED)
+    gain = 1 + more * smooth_step(light, 0.08, 0.35) * smooth_step(chroma, 0.0, _COLOURED)
     gain = gain * (lit / light.clip(1e-3)).clip(1, _MOST) ** (_SATURATED * (1 - 0.5 * skin))
     raised, knee = chroma * gain, 0.6 * look.limit
     raised = np.minimum(raised, knee + (look.limit - knee) * np.tanh((raised - knee) / (look.limit - knee)))
-    turn = math.radians(look.cooler) * green * (1 - rise(light, 0.6, 0.9))
+    turn = math.radians(look.cooler) * green * (1 - smooth_step(light, 0.6, 0.9))
     a, b = raised * (across - up * turn), raised * (up + across * turn)
 
     angle = math.radians(look.axis)
-    share = rise(light, 0.08, 0.30) * (1 - vivid) * (1 - 0.6 * skin)
+    share = smooth_step(light, 0.08, 0.30) * (1 - vivid) * (1 - 0.6 * skin)
     first = (a * math.cos(angle) + b * math.sin(angle)) * (1 + (look.along - 1) * share)
     second = (b * math.cos(angle) - a * math.sin(angle)) * (1 + (look.across - 1) * share)
     a = first * math.cos(angle) - second * math.sin(angle)
     b = first * math.sin(angle) + second * math.cos(angle)
 
-    shady = rise(light, 0.10, 0.30) * (1 - rise(lit, 0.35, 0.80)) * (1 - vivid)
+    shady = smooth_step(light, 0.10, 0.30) * (1 - smooth_step(lit, 0.35, 0.80)) * (1 - vivid)
     a, b = ((1 - look.together * shady * (1 - 0.7 * skin)) * one for one in (a, b))
-    dark = shady * (1 - rise(chroma, 0.0, 0.14)) * (1 - 0.8 * warm)
-    bright = rise(lit, 0.55, 0.90) * (1 - azure) * (0.25 + 0.75 * rich) * (1 - 0.8 * skin)
+    dark = shady * (1 - smooth_step(chroma, 0.0, 0.14)) * (1 - 0.8 * warm)
+    bright = smooth_step(lit, 0.55, 0.90) * (1 - azure) * (0.25 + 0.75 * rich) * (1 - 0.8 * skin)
     a = a + dark * look.shadow[0] + bright * look.light[0]
     b = b + dark * look.shadow[1] + bright * look.light[1]
     lit = lit.clip(0, 1)[None]
     linear = oklab_to_linear(np.concatenate([lit, a[None], b[None]]))
     # What no screen shows is drawn towards the colour it was: towards grey alone, yellow would turn pink.
     inside = 0.8 * oklab_to_linear(lab).clip(0, 1) + 0.2 * lit * lit * lit
-    return np.asarray(linear_to_srgb(pulled(linear, inside)), np.float32)
+    return np.asarray(linear_to_srgb(pull_into_gamut(linear, inside)), np.float32)
 
 
 def _hump(light: Array, peak: float) -> Array:

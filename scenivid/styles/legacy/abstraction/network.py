@@ -20,7 +20,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.styles.colour_table import apply_to_tensor, table_tensor
+from scenivid.styles.colour_lut import apply_to_tensor, lut_to_tensor
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.lite.shape import SLOPE
@@ -46,16 +46,16 @@ class Abstraction(nn.Module):
             rows.append(nn.Conv2d(into * groups, out, side, stride, pad, groups=groups))
         self.convolutions = nn.ModuleList(rows)
         self.table: Tensor
-        self.register_buffer("table", table_tensor(colour_table(params.look)), persistent=False)
+        self.register_buffer("table", lut_to_tensor(colour_table(params.look)), persistent=False)
 
     @property
     def radius(self) -> int:
         """Farthest pixel, in rows or columns, that an output pixel depends on."""
         return self.params.radius
 
-    def at(self, strength: float) -> Abstraction:
+    def with_strength(self, strength: float) -> Abstraction:
         """The same network, whose look is softened."""
-        softened = Abstraction(self.params.at(strength)).to(next(self.parameters()))
+        softened = Abstraction(self.params.with_strength(strength)).to(next(self.parameters()))
         softened.load_state_dict(self.state_dict())
         return softened.train(self.training)
 

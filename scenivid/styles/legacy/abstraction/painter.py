@@ -8,9 +8,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.pixels import Picture, pad_planes
-from scenivid.styles.colour_table import apply_to_planes, table_image
-from scenivid.styles.graph_weights import Weights
+from scenivid.pixels import PlanarImage, pad_planes
+from scenivid.styles.colour_lut import apply_to_planes, lut_to_image
+from scenivid.styles.graph_weights import ArrayWeights
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.sequential import SequentialPainter, convolution
@@ -27,9 +27,9 @@ class AbstractionPainter(SequentialPainter):
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: AbstractionParams) -> None:
         super().__init__(name, size, network, params)
-        self._kept, self._table = params.kept, table_image(colour_table(params.look))
+        self._kept, self._table = params.kept, lut_to_image(colour_table(params.look))
 
-    def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
+    def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
         rgb = pad_planes(rgb, COARSE)
         drawn, *share = self._drawn(rgb)
@@ -56,7 +56,9 @@ class AbstractionPainter(SequentialPainter):
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
 
-def abstraction_graph(weights: Weights[AbstractionParams], size: tuple[int, int], int8: bool = False) -> Any:
+def abstraction_graph(
+    weights: ArrayWeights[AbstractionParams], size: tuple[int, int], int8: bool = False
+) -> Any:
     """An openvino.Model: frames, [1, 3, H, W] with sides that are multiples of 4, to what is added to them
     halved and enlarged, [1, H/2, W/2, 16] in the order of `pixel_shuffle`; and, if the network says it, how
     much of the frame's own detail stays, [1, 1, H/2, W/2].

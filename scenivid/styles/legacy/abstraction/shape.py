@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from scenivid.errors import ConfigError
-from scenivid.styles.int8 import Spans, checked
+from scenivid.styles.int8 import CalibrationRanges, check_ranges
 from scenivid.styles.legacy.abstraction.look import ColourLook
 
 FINE, COARSE = 2, 4
@@ -38,7 +38,7 @@ class AbstractionParams:
     fine: bool = False
     """Whether the network says where the frame's own detail stays: eyes, letters, thin lines."""
 
-    spans: Spans = ()
+    spans: CalibrationRanges = ()
     """The least and the greatest value that each convolution but the first sees on photographs, for int8.
     Empty for networks that run in floating point only."""
 
@@ -55,11 +55,11 @@ class AbstractionParams:
             raise ConfigError("abstraction: before, far and after must be at least 1")
         if not 0 <= self.kept <= 1:
             raise ConfigError("abstraction: kept must be between 0 and 1")
-        object.__setattr__(self, "spans", checked(self.spans, len(self.layers()) - 1, "abstraction"))
+        object.__setattr__(self, "spans", check_ranges(self.spans, len(self.layers()) - 1, "abstraction"))
 
-    def at(self, strength: float) -> AbstractionParams:
+    def with_strength(self, strength: float) -> AbstractionParams:
         """The same with less change of colour and light, and more of the frame itself."""
-        return replace(self, look=self.look.softened(strength), kept=1 - (1 - self.kept) * strength)
+        return replace(self, look=self.look.attenuate(strength), kept=1 - (1 - self.kept) * strength)
 
     def layers(self) -> list[Shape]:
         """Shapes of the convolutions' weights, in the order in which a frame passes them."""

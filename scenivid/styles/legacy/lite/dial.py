@@ -27,7 +27,7 @@ class Dialled(nn.Module, ABC):
     def last(self) -> list[nn.Conv2d]:
         """The last convolutions, whose output is added to the image."""
 
-    def at(self, strength: float) -> Self:
+    def with_strength(self, strength: float) -> Self:
         """A network without a dial that paints at this strength.
 
         Args:

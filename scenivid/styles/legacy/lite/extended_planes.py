@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE
 
 _STRIP = 32
@@ -22,7 +22,7 @@ def extended_size(size: tuple[int, int]) -> tuple[int, int]:
     return height, width
 
 
-def extend(rgb: Picture, image: NDArray[Any], half: Picture | None) -> None:
+def extend(rgb: PlanarImage, image: NDArray[Any], half: PlanarImage | None) -> None:
     """Mirror a frame up to the multiple, as `frames.pad` has it, then repeat its last pixels.
 
     Args:
@@ -56,7 +56,9 @@ def _strips(height: int) -> Iterator[slice]:
         yield slice(index * _STRIP, height if index == count - 1 else (index + 1) * _STRIP)
 
 
-def _bordered(plane: Picture, above: int, below: int, beside: int, last: int, mirrored: bool) -> Picture:
+def _bordered(
+    plane: PlanarImage, above: int, below: int, beside: int, last: int, mirrored: bool
+) -> PlanarImage:
     """Some rows with what is mirrored `below` and `beside` them, and what is repeated around those."""
     if below or beside:
         how = cv2.BORDER_REFLECT_101 if mirrored else cv2.BORDER_REPLICATE

@@ -8,31 +8,31 @@ from typing import Any
 from scenivid.machine.cores import Threads
 from scenivid.styles.card import ModelCard
 from scenivid.styles.families import Family
-from scenivid.styles.graph_style import GraphStyle
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.lite.extended_planes import extended_size
 from scenivid.styles.legacy.lite.graph import LiteWeights, lite_graph, read_lite
 from scenivid.styles.legacy.lite.painter import LitePainter
 from scenivid.styles.legacy.lite.shape import MULTIPLE, LiteParams
-from scenivid.styles.tiling import SMALLEST, windows
+from scenivid.styles.openvino_stylizer import OpenVinoStylizer
+from scenivid.styles.tiling import MIN_TILE, windows
 
 _ALIKE = 51 * MULTIPLE
 """Pixels in a line from which on OpenVINO adds up bfloat16 in one and the same order. Where a convolution of
 stride 2 gives 50 in a line or fewer, its kernel is another; the last such convolution gives a sixteenth."""
 
 
-class _Graph(GraphStyle):
+class _Graph(OpenVinoStylizer):
     @classmethod
     def read(cls, path: Path, card: ModelCard) -> LiteWeights | None:
         return read_lite(path, card)
 
-    def painter(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
+    def compile(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
         """Tiles are wider where the window around one would be narrower than both the frame and `_ALIKE`."""
         whole, reach = extended_size(size), -(-self.weights.radius // MULTIPLE) * MULTIPLE
-        side = max(*whole, SMALLEST) if tile is None else tile
+        side = max(*whole, MIN_TILE) if tile is None else tile
         tiles = list(windows(*whole, side, reach, MULTIPLE, _ALIKE))
         short = self.precision == "bf16"
-        network = self.compiled(lite_graph(self.weights, tiles[0][1].shape, short), threads)
+        network = self.compile_graph(lite_graph(self.weights, tiles[0][1].shape, short), threads)
         return LitePainter(self.card.name, size, tiles, network, self.weights.params.brush, short)
 
 

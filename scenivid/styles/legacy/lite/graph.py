@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.styles.card import ModelCard
-from scenivid.styles.graph_weights import fits, read_arrays
+from scenivid.styles.graph_weights import arrays_match, read_arrays
 from scenivid.styles.legacy.lite.shape import SLOPE, LiteParams, receptive_radius
 
 Array = NDArray[np.float32]
@@ -41,8 +41,8 @@ class LiteWeights:
         """Farthest pixel that an output pixel depends on."""
         return receptive_radius(self.params)
 
-    def at(self, strength: float) -> LiteWeights:
-        """As `Lite.at`: the network without a dial that paints at this strength."""
+    def with_strength(self, strength: float) -> LiteWeights:
+        """As `Lite.with_strength`: the network without a dial that paints at this strength."""
         if not self.params.dial:
             return self
         restraint, fixed = np.float32(1 - strength), dict(self.arrays)
@@ -68,7 +68,7 @@ def read_lite(path: Path, card: ModelCard) -> LiteWeights | None:
     except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
         return None
     arrays = read_arrays(path)
-    return LiteWeights(params, arrays) if fits(_shapes(params), arrays) else None
+    return LiteWeights(params, arrays) if arrays_match(_shapes(params), arrays) else None
 
 
 def lite_graph(weights: LiteWeights, size: tuple[int, int], short: bool) -> Any:

@@ -25,12 +25,12 @@ from collections.abc import Sequence
 import torch.nn.functional as F
 from torch import Tensor, nn, no_grad
 
-from scenivid.styles.card import GENTLEST
+from scenivid.styles.card import MIN_MODEL_STRENGTH
 from scenivid.styles.legacy.lite.brush import dabbed
 from scenivid.styles.legacy.lite.dial import Dialled
 from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE, SLOPE, LiteParams, receptive_radius
 
-__all__ = ["BORDER", "GENTLEST", "Lite", "LiteParams", "receptive_radius"]
+__all__ = ["BORDER", "MIN_MODEL_STRENGTH", "Lite", "LiteParams", "receptive_radius"]
 
 
 class Block(nn.Module):

@@ -14,14 +14,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.colour import Matrix, to_planes
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 from scenivid.styles.legacy.lite.brush import EVEN, offset_of, places_of, sigma, taps_of
 
 _EDGE = cv2.BORDER_REPLICATE
 cv: Any = cv2
 
 
-def dabbed_planes(small: Picture, radius: int, out: Picture) -> None:
+def dabbed_planes(small: PlanarImage, radius: int, out: PlanarImage) -> None:
     """As `styles.legacy.lite.brush.dabbed`, between halving and enlarging.
 
     Args:
@@ -55,7 +55,9 @@ _STRIP = 10
 """Rows of the half-size result that are worked on at once: what is made of them stays in the cache."""
 
 
-def laid_on(raw: NDArray[Any], image: Picture, base: Picture | None, edge: int, out: Picture) -> None:
+def laid_on(
+    raw: NDArray[Any], image: PlanarImage, base: PlanarImage | None, edge: int, out: PlanarImage
+) -> None:
     """Paint over the image: x + c · (b − x) + p, as at the end of `styles.legacy.lite.network`.
 
     Args:
@@ -71,8 +73,8 @@ def laid_on(raw: NDArray[Any], image: Picture, base: Picture | None, edge: int, 
 
 
 def laid_on_planes(
-    raw: NDArray[Any], image: Picture, base: Picture | None, edge: int, matrix: Matrix
-) -> tuple[Picture, Picture, Picture | None]:
+    raw: NDArray[Any], image: PlanarImage, base: PlanarImage | None, edge: int, matrix: Matrix
+) -> tuple[PlanarImage, PlanarImage, PlanarImage | None]:
     """The same as luma, chroma and line, without the picture in between; see `laid_on` and `to_planes`."""
     _, height, width = image.shape
     channels = raw.shape[2] // 4 - 1
@@ -89,10 +91,10 @@ def laid_on_planes(
 
 def _strips(
     raw: NDArray[Any],
-    image: Picture,
-    base: Picture | None,
+    image: PlanarImage,
+    base: PlanarImage | None,
     edge: int,
-    place: Callable[[slice], Picture],
+    place: Callable[[slice], PlanarImage],
 ) -> Iterator[slice]:
     """Paint strip after strip and tell which rows; `place` gives what is written to, [3 or 4, rows, w]."""
     _, height, width = image.shape
@@ -132,13 +134,13 @@ def _strips(
         yield rows
 
 
-def _by_parity(rows: Picture) -> Picture:
+def _by_parity(rows: PlanarImage) -> PlanarImage:
     """[c, 2·n, w] as [c, 2, n, w]: even rows, then odd ones."""
     channels, height, width = rows.shape
     return rows.reshape(channels, height // 2, 2, width).swapaxes(1, 2)
 
 
-def _enlarged(base: Picture, first: int, last: int, large: Picture) -> Picture:
+def _enlarged(base: PlanarImage, first: int, last: int, large: PlanarImage) -> PlanarImage:
     """Rows `first` to `last` of the half-size picture, twice as large, in `large`."""
     begin, end = max(0, first - 1), min(base.shape[1], last + 1)
     large = large[:, : 2 * (end - begin)]

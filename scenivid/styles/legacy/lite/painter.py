@@ -10,13 +10,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.colour import Matrix
-from scenivid.pixels import Picture
+from scenivid.pixels import PlanarImage
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.legacy.lite.extended_planes import extend, extended_size
 from scenivid.styles.legacy.lite.paint_planes import dabbed_planes, laid_on, laid_on_planes
 from scenivid.styles.legacy.lite.shape import BORDER
-from scenivid.styles.tiling import Box
+from scenivid.styles.tiling import TileBox
 
 _Image = NDArray[Any]
 
@@ -30,7 +30,7 @@ class LitePainter(Stylizer):
         self,
         name: str,
         size: tuple[int, int],
-        windows: Sequence[tuple[Box, Box]],
+        windows: Sequence[tuple[TileBox, TileBox]],
         network: Any,
         brush: int,
         short: bool,
@@ -47,7 +47,7 @@ class LitePainter(Stylizer):
         self._size, self._windows, self._network, self._brush = size, windows, network, brush
         self._local = threading.local()
 
-    def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
+    def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
         even = height + height % 2, width + width % 2
         raw, base = self._painted(rgb)
@@ -57,14 +57,16 @@ class LitePainter(Stylizer):
         laid_on(raw, rgb, base, BORDER, painted)
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
-    def paint_planes(self, rgb: Picture, matrix: Matrix) -> tuple[Picture, Picture, Picture | None] | None:
+    def paint_planes(
+        self, rgb: PlanarImage, matrix: Matrix
+    ) -> tuple[PlanarImage, PlanarImage, PlanarImage | None] | None:
         """None where a side is odd."""
         if rgb.shape[1] % 2 or rgb.shape[2] % 2:
             return None
         raw, base = self._painted(rgb)
         return laid_on_planes(raw, rgb, base, BORDER, matrix)
 
-    def _painted(self, rgb: Picture) -> tuple[_Image, Picture | None]:
+    def _painted(self, rgb: PlanarImage) -> tuple[_Image, PlanarImage | None]:
         """What the network gives, and the image under the flat brush, for `laid_on`."""
         if len(self._windows) == 1:
             request, image, around = self._request()
@@ -77,7 +79,7 @@ class LitePainter(Stylizer):
             raw = self._tiled(image, around)
         return raw, None if around is None else around[:, 1:-1, 1:-1]
 
-    def _fill(self, rgb: Picture, image: _Image, around: Picture | None) -> None:
+    def _fill(self, rgb: PlanarImage, image: _Image, around: PlanarImage | None) -> None:
         """Write the extended frame, and what is under a flat brush, if the network has one."""
         if around is None:
             extend(rgb, image, None)
@@ -88,7 +90,7 @@ class LitePainter(Stylizer):
         around[:, 0], around[:, -1] = around[:, 1], around[:, -2]
         around[:, :, 0], around[:, :, -1] = around[:, :, 1], around[:, :, -2]
 
-    def _tiled(self, image: _Image, around: Picture | None) -> _Image:
+    def _tiled(self, image: _Image, around: PlanarImage | None) -> _Image:
         """What the network gives for the extended frame, tile by tile."""
         raw: _Image | None = None
         for box, wide in self._windows:
@@ -112,20 +114,20 @@ class LitePainter(Stylizer):
         raw: _Image = request.output_tensors[0].data[0]
         return raw.view(np.uint16) if self._short else raw
 
-    def _images(self) -> tuple[_Image, Picture | None]:
+    def _images(self) -> tuple[_Image, PlanarImage | None]:
         """This thread's extended frame, and that under the brush: half as large, with a pixel around it."""
         if not hasattr(self._local, "images"):
             size = extended_size(self._size)
             image = np.empty((*size, 3) if len(self._windows) > 1 else (0,), self._kind)
             self._local.images = image, np.empty(_around(size), np.float32) if self._brush else None
-        images: tuple[_Image, Picture | None] = self._local.images
+        images: tuple[_Image, PlanarImage | None] = self._local.images
         return images
 
     @property
     def _kind(self) -> type[np.uint8] | type[np.float32]:
         return np.uint8 if self._short else np.float32
 
-    def _request(self) -> tuple[Any, _Image, Picture | None]:
+    def _request(self) -> tuple[Any, _Image, PlanarImage | None]:
         """This thread's request, and the arrays that it reads: image, [H, W, 3], and base."""
         import openvino
 
@@ -139,7 +141,7 @@ class LitePainter(Stylizer):
                 request.set_input_tensor(index, openvino.Tensor(place, shared_memory=True))
             base = places[1][0] if len(places) > 1 else None
             self._local.request = request, places[0].reshape(*size, 3), base
-        found: tuple[Any, _Image, Picture | None] = self._local.request
+        found: tuple[Any, _Image, PlanarImage | None] = self._local.request
         return found
 
 
@@ -148,6 +150,6 @@ def _around(size: tuple[int, int]) -> tuple[int, int, int]:
     return 3, size[0] // 2 + 2, size[1] // 2 + 2
 
 
-def _half(box: Box) -> tuple[slice, slice]:
+def _half(box: TileBox) -> tuple[slice, slice]:
     """Its rows and columns at half the size."""
     return slice(box.top // 2, box.bottom // 2), slice(box.left // 2, box.right // 2)

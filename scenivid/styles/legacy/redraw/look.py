@@ -13,16 +13,16 @@ from typing import Any
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import (
-    cubed,
+    cube,
     exp,
     linear_to_srgb,
     module_of,
     off_hue,
     oklab_to_linear,
     power,
-    pulled,
+    pull_into_gamut,
     rgb_to_oklab,
-    rise,
+    smooth_step,
 )
 
 Array = Any
@@ -83,7 +83,7 @@ class RedrawLook:
         """Farthest pixel of the small picture that one of the result depends on."""
         return 2 * self.melted + _REACH
 
-    def softened(self, strength: float) -> RedrawLook:
+    def attenuate(self, strength: float) -> RedrawLook:
         """The same look with less change: 1 is the look itself, 0 leaves a picture as it is."""
 
         def between(source: float, full: float) -> float:
@@ -182,12 +182,12 @@ def _coloured(rgb: Array, look: RedrawLook) -> Array:
     light, a, b = (lab[..., channel : channel + 1, :, :] for channel in range(3))
     c = (a * a + b * b + 1e-9) ** 0.5
     across, up = a / c, b / c
-    rich = rise(c, 0.012, 0.060)  # greys stay grey
+    rich = smooth_step(c, 0.012, 0.060)  # greys stay grey
 
     green, azure = (rich * exp(off_hue(across, up, *hue)) for hue in ((122, 34), (250, 36)))
-    earth = rich * exp(off_hue(across, up, 78, 32)) * (1 - rise(c, 0.10, 0.16))  # skin, sand, brick
+    earth = rich * exp(off_hue(across, up, 78, 32)) * (1 - smooth_step(c, 0.10, 0.16))  # skin, sand, brick
     # A vivid colour made lighter would turn pale: it keeps more of its own lightness.
-    vivid = rise(c, 0.08, 0.16)
+    vivid = smooth_step(c, 0.08, 0.16)
     kept = vivid * (1 - 0.5 * azure - 0.3 * green) + 0.5 * azure * (1 - vivid)
     lit = power(light.clip(1e-4, 1.0), look.gamma)
     lit = lit - look.contrast * xp.sin(2 * math.pi * (lit - 0.08).clip(0, 1)) * (1 - 0.5 * azure)
@@ -196,18 +196,20 @@ def _coloured(rgb: Array, look: RedrawLook) -> Array:
     more = look.chroma - 1
     gain = 1 + more * (rich - earth) * (1 - 0.5 * vivid) + 0.8 * more * (0.3 * green + 0.6 * azure)
     gain = gain * power((lit / light.clip(0.08, 1.0)).clip(1.0, 1.8), 0.7)
-    gain = 1 + (gain - 1) * (0.3 + 0.7 * rise(light, 0.10, 0.35))  # near black there is hardly a colour
+    gain = 1 + (gain - 1) * (
+        0.3 + 0.7 * smooth_step(light, 0.10, 0.35)
+    )  # near black there is hardly a colour
     richer = xp.maximum(look.limit * xp.tanh(c * gain / look.limit), 0.9 * c)
-    turn = math.radians(9) * green * (1 - rise(light, 0.55, 0.85))  # yellowish greens grow cooler
-    dark = 1 - rise(lit, 0.15, 0.90 - 0.24 * rich)  # grey clouds are in the shade, too
-    bright = rise(lit, 0.60, 0.92) * (1 - rise(-b, 0, 0.04)) * (0.25 + 0.75 * rich)
+    turn = math.radians(9) * green * (1 - smooth_step(light, 0.55, 0.85))  # yellowish greens grow cooler
+    dark = 1 - smooth_step(lit, 0.15, 0.90 - 0.24 * rich)  # grey clouds are in the shade, too
+    bright = smooth_step(lit, 0.60, 0.92) * (1 - smooth_step(-b, 0, 0.04)) * (0.25 + 0.75 * rich)
     a = richer * (across - up * turn) + dark * look.shadow[0] + bright * look.light[0]
     b = richer * (up + across * turn) + dark * look.shadow[1] + bright * look.light[1]
     if look.tones:
         lit = lit + look.parted * (_stepped(lit, look.tones) - lit)
     lit = lit.clip(0, 1)
     # Into the gamut in linear light, as in what networks learnt from: `to_gamut` does it in sRGB.
-    return linear_to_srgb(pulled(oklab_to_linear(xp.concatenate([lit, a, b], -3)), cubed(lit)))
+    return linear_to_srgb(pull_into_gamut(oklab_to_linear(xp.concatenate([lit, a, b], -3)), cube(lit)))
 
 
 def _stepped(light: Array, tones: float) -> Array:

@@ -22,7 +22,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.imaging.oklab import rise
+from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import luma
 from scenivid.styles.legacy.lite.shape import SLOPE
 from scenivid.styles.legacy.redraw.look import paint_small
@@ -74,9 +74,9 @@ class Redraw(nn.Module):
         """Farthest pixel, in rows or columns, that an output pixel depends on."""
         return self.params.radius
 
-    def at(self, strength: float) -> Redraw:
+    def with_strength(self, strength: float) -> Redraw:
         """The same network, whose look is softened."""
-        softened = Redraw(self.params.at(strength)).to(next(self.parameters()))
+        softened = Redraw(self.params.with_strength(strength)).to(next(self.parameters()))
         softened.load_state_dict(self.state_dict())
         return softened.train(self.training)
 
@@ -98,10 +98,12 @@ class Redraw(nn.Module):
         flat = self.draw(small)[..., border:-border, border:-border]
         lost = luma(x - flat)
         lost = lost - _enlarged(F.avg_pool2d(lost, SHRUNK))
-        share = self.params.look.fine * rise(_blurred(lost.abs(), *AROUND), WEAK, STRONG)
+        share = self.params.look.fine * smooth_step(_blurred(lost.abs(), *AROUND), WEAK, STRONG)
         flat = (flat + lost * share.clamp_min(self.params.detail)).clamp(0, 1)
         light = luma(flat)
-        return torch.cat([flat, rise(_blurred(light, *WIDE) - _blurred(light, *NARROW), FAINT, FULL)], 1)
+        return torch.cat(
+            [flat, smooth_step(_blurred(light, *WIDE) - _blurred(light, *NARROW), FAINT, FULL)], 1
+        )
 
 
 def _enlarged(small: Tensor) -> Tensor:

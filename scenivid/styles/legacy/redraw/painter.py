@@ -8,9 +8,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.oklab import rise
-from scenivid.pixels import Picture, pad_planes
-from scenivid.styles.graph_weights import Weights
+from scenivid.imaging.oklab import smooth_step
+from scenivid.pixels import PlanarImage, pad_planes
+from scenivid.styles.graph_weights import ArrayWeights
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
     AROUND,
@@ -27,8 +27,8 @@ from scenivid.styles.legacy.redraw.shape import (
 from scenivid.styles.legacy.sequential import SequentialPainter, convolution
 
 Array = NDArray[np.float32]
-_RISE = np.asarray(rise(np.linspace(0, 1, 256), 0, 1), np.float32)
-"""`rise` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
+_RISE = np.asarray(smooth_step(np.linspace(0, 1, 256), 0, 1), np.float32)
+"""`smooth_step` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
 
 _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
 """The frame within the enlarged small picture, in rows and columns."""
@@ -39,7 +39,7 @@ class RedrawPainter(SequentialPainter):
 
     architecture = "redraw"
 
-    def paint(self, rgb: Picture, cut: bool, state: object) -> tuple[Picture, None]:
+    def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
         rgb = pad_planes(rgb, SHRUNK)
         rows, columns = rgb.shape[1] // SHRUNK, rgb.shape[2] // SHRUNK
@@ -86,7 +86,7 @@ def _luma(rgb: Array) -> Array:
     return np.asarray(cv2.scaleAdd(rgb[2], 0.114, luma), np.float32)
 
 
-def redraw_graph(weights: Weights[RedrawParams], size: tuple[int, int], int8: bool = False) -> Any:
+def redraw_graph(weights: ArrayWeights[RedrawParams], size: tuple[int, int], int8: bool = False) -> Any:
     """An openvino.Model: small pictures, [1, 3, h, w], to what is added to them enlarged, [1, h, w, 48] in
     the order of `pixel_shuffle`. Added in the graph, it would have to be put into another order first.
 

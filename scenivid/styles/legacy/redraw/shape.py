@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from scenivid.errors import ConfigError
-from scenivid.styles.int8 import Spans, checked
+from scenivid.styles.int8 import CalibrationRanges, check_ranges
 from scenivid.styles.legacy.redraw.look import RedrawLook
 
 SHRUNK = 4
@@ -40,7 +40,7 @@ class RedrawParams:
     """Whether each of those filters every channel for itself and then mixes them (Howard et al. 2017,
     "MobileNets"): a third of the time on a CPU."""
 
-    spans: Spans = ()
+    spans: CalibrationRanges = ()
     """The least and the greatest value that each convolution but the first sees on photographs, for int8.
     Empty for networks that run in floating point only."""
 
@@ -55,12 +55,12 @@ class RedrawParams:
             raise ConfigError("redraw: width must be a multiple of 8, layers at least 0")
         if not 0 <= self.detail <= 1:
             raise ConfigError("redraw: detail must be between 0 and 1")
-        object.__setattr__(self, "spans", checked(self.spans, len(self.shapes()) // 2 - 1, "redraw"))
+        object.__setattr__(self, "spans", check_ranges(self.spans, len(self.shapes()) // 2 - 1, "redraw"))
 
-    def at(self, strength: float) -> RedrawParams:
+    def with_strength(self, strength: float) -> RedrawParams:
         """The same with less change of colour and light, and more of the frame's own detail."""
         detail = self.detail + (1 - self.detail) * (1 - strength)
-        return replace(self, look=self.look.softened(strength), detail=detail)
+        return replace(self, look=self.look.attenuate(strength), detail=detail)
 
     def shapes(self) -> dict[str, tuple[int, ...]]:
         """Of the weights, by name."""

@@ -13,7 +13,7 @@ _LONGEST_MS = 2**16 - 1
 """Milliseconds of a frame, at most: the numerator of its delay has 16 bits."""
 
 
-def set_last_length(path: Path, milliseconds: int) -> None:
+def set_last_apng_delay(path: Path, milliseconds: int) -> None:
     """Have the file at `path` show its last frame for so long.
 
     Raises:

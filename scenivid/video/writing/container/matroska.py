@@ -1,7 +1,7 @@
 """The shape of pixels in a Matroska header, which PyAV has no way to set.
 
 FFmpeg's muxer takes it from a field of the track that PyAV doesn't reach. So the track is written with
-a name that ends in blanks (`ROOM`), and afterwards two elements take their place. Format: RFC 8794
+a name that ends in blanks (`NAME_PADDING`), and afterwards two elements take their place. Format: RFC 8794
 (EBML), RFC 9559 (Matroska).
 """
 
@@ -15,13 +15,13 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
-from scenivid.video.headers.ebml import element, read_head
+from scenivid.video.headers.ebml import encode_element, read_element_header
 
 _SEGMENT, _CLUSTER, _TRACKS, _TRACK_ENTRY, _VIDEO = 0x18538067, 0x1F43B675, 0x1654AE6B, 0xAE, 0xE0
 _PIXEL_WIDTH, _PIXEL_HEIGHT = 0xB0, 0xBA
 _DISPLAY_WIDTH, _DISPLAY_HEIGHT, _DISPLAY_UNIT = 0x54B0, 0x54BA, 0x54B2
 _NAME, _VOID, _CRC = 0x536E, 0xEC, 0xBF
-ROOM = " " * 12
+NAME_PADDING = " " * 12
 """Blanks that the video track's name must end in while the file is written."""
 _HEADER = 1 << 20
 """Bytes at the beginning of a file in which its tracks are described."""
@@ -35,7 +35,7 @@ class _Element:
     end: int
 
 
-def set_pixel_shape(path: Path, aspect: Fraction) -> bool:
+def set_pixel_aspect(path: Path, aspect: Fraction) -> bool:
     """Mark the first video track of a finished file as made of pixels `aspect` times as wide as high.
 
     Returns:
@@ -62,7 +62,7 @@ def set_pixel_shape(path: Path, aspect: Fraction) -> bool:
             return False
         body = b"".join(parts)
         if len(body) < tracks.end - tracks.body:  # there was a checksum
-            body = element(_CRC, zlib.crc32(body).to_bytes(4, "little")) + body
+            body = encode_element(_CRC, zlib.crc32(body).to_bytes(4, "little")) + body
         assert len(body) == tracks.end - tracks.body
         file.seek(tracks.body)
         file.write(body)
@@ -78,8 +78,8 @@ def _reshaped(data: bytes, entry: _Element, video: _Element, aspect: Fraction) -
     shown = Fraction(width, height) * aspect
     # In whole pixels and in exactly this ratio, so nothing is rounded.
     times = math.ceil(Fraction(height, shown.denominator))
-    display = element(_DISPLAY_WIDTH, shown.numerator * times)
-    display += element(_DISPLAY_HEIGHT, shown.denominator * times)
+    display = encode_element(_DISPLAY_WIDTH, shown.numerator * times)
+    display += encode_element(_DISPLAY_HEIGHT, shown.denominator * times)
     kept = b"".join(
         data[part.start : part.end]
         for part in sizes.values()
@@ -88,10 +88,10 @@ def _reshaped(data: bytes, entry: _Element, video: _Element, aspect: Fraction) -
     parts = []
     for part in _elements(data, entry.body, entry.end):
         if part.id == _VIDEO:
-            parts.append(element(_VIDEO, kept + display))
+            parts.append(encode_element(_VIDEO, kept + display))
         elif part.id == _NAME:
             name = data[part.body : part.end].rstrip()
-            parts.append(element(_NAME, name) if name else b"")
+            parts.append(encode_element(_NAME, name) if name else b"")
         elif part.id != _VOID:
             parts.append(data[part.start : part.end])
     body = b"".join(parts)
@@ -100,8 +100,8 @@ def _reshaped(data: bytes, entry: _Element, video: _Element, aspect: Fraction) -
         spare = total - 1 - length - len(body)
         if len(body) + spare >= (1 << 7 * length) - 1 or not (spare == 0 or 2 <= spare < 128):
             continue
-        filling = element(_VOID, bytes(spare - 2)) if spare else b""
-        return element(_TRACK_ENTRY, body + filling, length)
+        filling = encode_element(_VOID, bytes(spare - 2)) if spare else b""
+        return encode_element(_TRACK_ENTRY, body + filling, length)
     return None
 
 
@@ -109,7 +109,7 @@ def _elements(data: bytes, begin: int, end: int) -> Iterator[_Element]:
     file, at = io.BytesIO(data), begin
     while at < end:
         file.seek(at)
-        head = read_head(file)
+        head = read_element_header(file)
         if head is None:
             return
         number, size = head

@@ -19,14 +19,14 @@ from av.stream import Stream
 
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
-from scenivid.video.container import TEXT_ERRORS, undecoded
-from scenivid.video.formats import MATROSKA, Container, mux_options
+from scenivid.video.container import TEXT_ERRORS, skip_decode_options
+from scenivid.video.formats import MATROSKA, ContainerFormat, mux_options
 from scenivid.video.info import VideoInfo
-from scenivid.video.writing.container.apng import set_last_length
-from scenivid.video.writing.container.matroska import set_pixel_shape
-from scenivid.video.writing.container.quicktime import add_cover, drop_eyes
-from scenivid.video.writing.tracks.tracks import Tracks
-from scenivid.video.writing.tracks.window import Window
+from scenivid.video.writing.container.apng import set_last_apng_delay
+from scenivid.video.writing.container.matroska import set_pixel_aspect
+from scenivid.video.writing.container.quicktime import add_cover, remove_vexu_box
+from scenivid.video.writing.tracks.tracks import SourceTracks
+from scenivid.video.writing.tracks.window import TrimRange
 
 AddStream = Callable[[OutputContainer], Stream]
 """Adds the picture's track to an output that isn't started, and opens its encoder if it has one."""
@@ -39,10 +39,10 @@ class Muxer:
         self,
         target: Path,
         info: VideoInfo,
-        container: Container,
+        container: ContainerFormat,
         unit: Fraction,
-        tracks: Tracks,
-        window: Window,
+        tracks: SourceTracks,
+        window: TrimRange,
         add_picture: AddStream,
         folder: Path,
     ) -> None:
@@ -66,7 +66,7 @@ class Muxer:
         self._unit = unit
         self._last_length: int | None = None
         """Of the last packet, in ticks; None before the first."""
-        self._part = atomic.make_file(folder / target.name)
+        self._part = atomic.create_temp_file(folder / target.name)
         last = tracks.cover is not None  # it is put into the index, which must then be free to grow
         self._spatial = spatial = container.muxer == "mp4" and bool(
             info.side_data.sphere or info.side_data.stereo
@@ -75,8 +75,8 @@ class Muxer:
             container, unit, tracks.offset_units, tracks.metadata, not last, info.plays, spatial
         )
         try:
-            with atomic.writing(target):
-                name = atomic.address(self._part)
+            with atomic.output_errors(target):
+                name = atomic.ffmpeg_url(self._part)
                 self._output = av.open(
                     name, "w", format=container.muxer, container_options=options, **TEXT_ERRORS
                 )
@@ -89,7 +89,7 @@ class Muxer:
             raise
 
     def begin(self, begin: Fraction | None) -> None:
-        """Start reading the other tracks; see `Tracks.begin`."""
+        """Start reading the other tracks; see `SourceTracks.begin`."""
         self.mux(self._tracks.begin(begin))
 
     def mux(self, packets: Iterable[Packet[Any]]) -> None:
@@ -98,12 +98,12 @@ class Muxer:
         Raises:
             OutputError: the disk is full, or the container refuses.
         """
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             for packet in packets:
                 self._last_length = packet.duration or 0
                 self._output.mux(packet)
 
-    def copy(self, until: Fraction | None, window: Window) -> None:
+    def copy(self, until: Fraction | None, window: TrimRange) -> None:
         """Write what the other tracks hold before `until` seconds of the source (None: all)."""
         self.mux(self._tracks.packets(until, window))
 
@@ -113,12 +113,12 @@ class Muxer:
         Raises:
             OutputError: the system refuses, or the file shows another number of frames.
         """
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             self._output.close()
             if self._container.muxer == "apng":
-                set_last_length(self._part, round((self._last_length or 0) * self._unit * 1000))
+                set_last_apng_delay(self._part, round((self._last_length or 0) * self._unit * 1000))
             if self._spatial:
-                drop_eyes(self._part)
+                remove_vexu_box(self._part)
             self._mark_shape()
             cover = self._tracks.cover
             if cover is not None and not add_cover(self._part, cover):
@@ -126,10 +126,12 @@ class Muxer:
         self.notes += self._tracks.notes
         self._tracks.close()
         with (
-            atomic.writing(self._target),
-            av.open(atomic.address(self._part), options=undecoded(self._part), **TEXT_ERRORS) as finished,
+            atomic.output_errors(self._target),
+            av.open(
+                atomic.ffmpeg_url(self._part), options=skip_decode_options(self._part), **TEXT_ERRORS
+            ) as finished,
         ):
-            shown = frames_shown(finished)
+            shown = count_displayed_frames(finished)
         if shown != frames:
             raise OutputError(
                 f"{self._target} was not written: it would show {shown} of {frames} frames "
@@ -150,14 +152,14 @@ class Muxer:
         aspect = self._info.sample_aspect
         if aspect == 1 or self._container.exact_end:  # the mov muxer takes it from the encoder
             return
-        if self._container.muxer not in MATROSKA or not set_pixel_shape(self._part, aspect):
+        if self._container.muxer not in MATROSKA or not set_pixel_aspect(self._part, aspect):
             self.notes.append(
                 f"the pixel aspect ratio {aspect.numerator}:{aspect.denominator} can't be stored in "
                 f"{self._container.suffix}"
             )
 
 
-def frames_shown(container: av.container.InputContainer) -> int:
+def count_displayed_frames(container: av.container.InputContainer) -> int:
     """Frames of the picture that a player shows: packets with data and times that no edit list cuts off."""
     stream = container.streams.video[0]
     index = stream.index_entries

@@ -38,7 +38,7 @@ def add_cover(path: Path, picture: bytes) -> bool:
         return True
 
 
-def drop_eyes(path: Path) -> None:
+def remove_vexu_box(path: Path) -> None:
     """Take back what FFmpeg says of 3D a second time, for Apple's players: not that both eyes share a frame.
 
     Raises:

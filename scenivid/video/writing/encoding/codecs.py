@@ -26,7 +26,7 @@ ENCODERS = ("auto", "cpu", "gpu")
 
 
 @dataclass(frozen=True)
-class Encoder:
+class SoftwareEncoder:
     """An encoder on the CPU."""
 
     name: str
@@ -52,7 +52,7 @@ class Codec:
     """What a codec can hold, and what it gets where nobody asks for more."""
 
     name: str
-    encoders: tuple[Encoder, ...]
+    encoders: tuple[SoftwareEncoder, ...]
     """In order of preference: the first that this build of FFmpeg has is used."""
     suffixes: tuple[str, ...]
     """Of the containers that hold it."""
@@ -66,7 +66,7 @@ class Codec:
     """Lowest, highest and default quality number; None where there is no such thing."""
     preset: str | None = None
     """Preset on the CPU, by default; so quick that 960x540 encodes faster than it is stylised."""
-    on_card: tuple[str, ...] = ()
+    hardware_encoders: tuple[str, ...] = ()
     """Encoders in hardware, in order of preference: the second half of FFmpeg's names, as in h264_nvenc."""
     amf: tuple[int, tuple[str, ...]] = (51, ("qp_i", "qp_p"))
     """Of AMD's encoder: the worst quality number, and its options for the kinds of frames."""
@@ -88,7 +88,7 @@ class Codec:
     """Pixel formats that it takes, where FFmpeg doesn't say."""
 
 
-def speed(speeds: Speeds, preset: str) -> Options:
+def speed_options(speeds: Speeds, preset: str) -> Options:
     """Options that make an encoder try as hard as `preset` says."""
     return {option: str(steps[PRESETS.index(preset)]) for option, steps in speeds.items()}
 
@@ -128,7 +128,7 @@ def _by_name(*codecs: Codec) -> dict[str, Codec]:
     return {codec.name: codec for codec in codecs}
 
 
-_X264 = Encoder(
+_X264 = SoftwareEncoder(
     "libx264",
     {"preset": PRESETS},
     # Else its rate control isn't the same on every processor, nor, in small frames, on every run.
@@ -141,28 +141,28 @@ _X264 = Encoder(
     large={"x264-params": "sliced-threads=1:rc-lookahead=6:subme=1:b-adapt=0"},
     threads=(2, 6),
 )
-_X265 = Encoder(
+_X265 = SoftwareEncoder(
     "libx265",
     {"preset": PRESETS},
     {"x265-params": "log-level=none"},  # it writes to stderr itself, past FFmpeg's log
     fitting=_x265,
     threads=(3, 3),
 )
-_SVT_AV1 = Encoder("libsvtav1", {"preset": (12, 11, 10, 9, 8, 6, 5, 4, 2)}, fitting=_svt_av1)
-_AOM = Encoder("libaom-av1", {"cpu-used": (8, 8, 7, 7, 6, 5, 4, 3, 2)}, {"row-mt": "1"})
-_VPX = Encoder(
+_SVT_AV1 = SoftwareEncoder("libsvtav1", {"preset": (12, 11, 10, 9, 8, 6, 5, 4, 2)}, fitting=_svt_av1)
+_AOM = SoftwareEncoder("libaom-av1", {"cpu-used": (8, 8, 7, 7, 6, 5, 4, 3, 2)}, {"row-mt": "1"})
+_VPX = SoftwareEncoder(
     "libvpx-vp9",
     {"cpu-used": (8, 7, 6, 5, 4, 3, 2, 1, 0)},
     {"deadline": "good", "row-mt": "1"},
     # Its hidden frames can't be transparent.
     fitting=lambda info, pix_fmt, quality: {"auto-alt-ref": "0"} if "yuva" in pix_fmt else {},
 )
-_PRORES = Encoder(
+_PRORES = SoftwareEncoder(
     "prores_ks",
     options={"vendor": "apl0"},
     fitting=lambda info, pix_fmt, quality: {"profile": "4444" if "444" in pix_fmt else "hq"},
 )
-_FFV1 = Encoder(
+_FFV1 = SoftwareEncoder(
     "ffv1",
     options={"level": "3", "slicecrc": "1"},
     # Slices are cut both ways.
@@ -173,17 +173,17 @@ CODECS = _by_name(
     Codec(
         "h264", (_X264,), (".mp4", ".m4v", ".mov", ".mkv"), b"V_MPEG4/ISO/AVC",
         crf=(0, 51, 17), preset="veryfast",
-        on_card=("nvenc", "qsv", "amf", "videotoolbox"), amf=(51, ("qp_i", "qp_p", "qp_b")),
+        hardware_encoders=("nvenc", "qsv", "amf", "videotoolbox"), amf=(51, ("qp_i", "qp_p", "qp_b")),
     ),
     Codec(
         "hevc", (_X265,), (".mp4", ".m4v", ".mov", ".mkv"), b"V_MPEGH/ISO/HEVC",
         mov_tag="hvc1",  # the only one that QuickTime plays
-        crf=(0, 51, 19), preset="fast", on_card=("nvenc", "qsv", "amf", "videotoolbox"),
+        crf=(0, 51, 19), preset="fast", hardware_encoders=("nvenc", "qsv", "amf", "videotoolbox"),
         depths=(8, 10),
     ),
     Codec(
         "av1", (_SVT_AV1, _AOM), (".mp4", ".m4v", ".mkv", ".webm"), b"V_AV1",
-        crf=(0, 63, 26), preset="fast", on_card=("nvenc", "qsv", "amf"), amf=(255, ("qp_i", "qp_p")),
+        crf=(0, 63, 26), preset="fast", hardware_encoders=("nvenc", "qsv", "amf"), amf=(255, ("qp_i", "qp_p")),
         depths=(8, 10), odd_420=True,
     ),
     Codec(
@@ -206,14 +206,14 @@ CODECS = _by_name(
 """What can be chosen, by name."""
 ALL_CODECS = CODECS | _by_name(
     Codec(
-        "gif", (Encoder("gif"),), (".gif",), restorable="never", chromas=("pal",), pixels=("pal8", "pal8"),
+        "gif", (SoftwareEncoder("gif"),), (".gif",), restorable="never", chromas=("pal",), pixels=("pal8", "pal8"),
     ),
     Codec(
-        "apng", (Encoder("apng", options={"pred": "mixed"}),), (".apng",), restorable="never",
+        "apng", (SoftwareEncoder("apng", options={"pred": "mixed"}),), (".apng",), restorable="never",
         chromas=("rgb",), depths=(8, 16), pixels=("rgb24", "rgb48be"), alpha=("rgba", "rgba64be"),
     ),
     Codec(
-        "y4m", (Encoder("rawvideo"),), (),
+        "y4m", (SoftwareEncoder("rawvideo"),), (),
         chromas=("420", "422", "444"), depths=(8, 10, 12, 16), odd_420=True,
         formats=tuple(
             f"yuv{chroma}p{depth}" for depth in ("", "10le", "12le", "16le") for chroma in (420, 422, 444)

@@ -11,19 +11,24 @@ from av.video.format import VideoFormat
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.pixels import Depth
-from scenivid.video.colour_tags import bits, has_alpha
+from scenivid.video.colour_tags import component_bits, has_alpha
 from scenivid.video.info import VideoInfo
-from scenivid.video.writing.encoding import on_card
+from scenivid.video.writing.encoding import hardware
 from scenivid.video.writing.encoding.codecs import (
     ALL_CODECS,
     ENCODERS,
     PRESETS,
     Codec,
-    Encoder,
     Options,
-    speed,
+    SoftwareEncoder,
+    speed_options,
 )
-from scenivid.video.writing.encoding.pixel_formats import asked_for, chroma_for, format_for, losses
+from scenivid.video.writing.encoding.pixel_formats import (
+    _check_pixel_format,
+    _default_chroma,
+    _default_pixel_format,
+    _loss_notes,
+)
 
 _LARGE = 1280 * 720
 """Pixels of a frame above which an encoder's memory matters."""
@@ -58,7 +63,7 @@ class Encoding:
         return self.codec.restorable == "always"
 
 
-def encoding_for(
+def choose_encoding(
     codec: str,
     info: VideoInfo,
     crf: float | None,
@@ -102,13 +107,13 @@ def encoding_for(
         )
     wanted = 8 if info.color.hdr else info.bit_depth
     depth = next((count for count in entry.depths if count >= wanted), entry.depths[-1])
-    chroma = chroma_for(entry, info)
+    chroma = _default_chroma(entry, info)
     if pixel_format is None:
-        pix_fmt = format_for(entry, info, chroma, depth)
-        notes += losses(entry, info, chroma, depth, wanted)
+        pix_fmt = _default_pixel_format(entry, info, chroma, depth)
+        notes += _loss_notes(entry, info, chroma, depth, wanted)
     else:
-        pix_fmt = asked_for(pixel_format, entry, info)
-        depth = bits(VideoFormat(pix_fmt))
+        pix_fmt = _check_pixel_format(pixel_format, entry, info)
+        depth = component_bits(VideoFormat(pix_fmt))
         wanted = max(wanted, depth)  # what is painted has more levels than the source
     if info.alpha and not has_alpha(VideoFormat(pix_fmt)):
         notes.append(f"{codec} as {pix_fmt} can't store transparency: the frames were composited over black")
@@ -117,9 +122,9 @@ def encoding_for(
             "GIF has no partial transparency: semi-transparent pixels became fully transparent or opaque"
         )
     deep = depth > 8 and wanted > 8
-    if names := on_card.names_for(entry, device, encoder):
+    if names := hardware.candidate_encoders(entry, device, encoder):
         assert quality is not None
-        found, refused = on_card.first_that_opens(
+        found, refused = hardware.first_usable_encoder(
             names, entry, info, pix_fmt, quality, preset or "medium", device
         )
         if found is not None:
@@ -132,7 +137,7 @@ def encoding_for(
         chosen.options,
         chosen.unasked if preset is None else {},
         chosen.large if preset is None and info.width * info.height > _LARGE else {},
-        {} if effort is None else speed(chosen.speeds, effort),
+        {} if effort is None else speed_options(chosen.speeds, effort),
         {} if quality is None else {"crf": f"{quality:g}"},
         chosen.fitting(info, pix_fmt, quality or 0),
     )
@@ -172,7 +177,7 @@ def _joined(*parts: Options) -> Options:
     return found
 
 
-def _software(codec: Codec) -> Encoder:
+def _software(codec: Codec) -> SoftwareEncoder:
     for encoder in codec.encoders:
         with contextlib.suppress(ValueError):  # PyAV's UnknownCodecError is one
             av.Codec(encoder.name, "w")

@@ -15,14 +15,22 @@ from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
 from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
 
-from scenivid.pixels import Layout, Pixels, StoredClip, interleaved
-from scenivid.video.colour_tags import FULL, MATRIX_TAGS, RGB, SWSCALE, Tags, has_alpha, tag
+from scenivid.pixels import Layout, Pixels, StoredClip, interleave
+from scenivid.video.colour_tags import (
+    FULL,
+    MATRIX_TAGS,
+    RGB,
+    SWSCALE_MATRICES,
+    ColourTags,
+    apply_tags,
+    has_alpha,
+)
 from scenivid.video.rgb import over_black
 from scenivid.video.siting import LeftSiting
 from scenivid.video.writing.encoding.encoders import Encoding
 
 
-class Palette:
+class GifQuantizer:
     """FFmpeg's palettegen and paletteuse over single frames, so that memory stays bounded."""
 
     def __init__(self, width: int, height: int, time_base: Fraction, alpha: bool = False) -> None:
@@ -61,10 +69,10 @@ _EXACT = (
 )
 
 
-class FrameMaker:
+class FrameConverter:
     """Turn [T, 3, H, W] pixels into frames of one pixel format, with an explicit matrix and range."""
 
-    def __init__(self, encoding: Encoding, tags: Tags, alpha: bool = False) -> None:
+    def __init__(self, encoding: Encoding, tags: ColourTags, alpha: bool = False) -> None:
         """`alpha` tells whether a picture with a palette is to keep transparency."""
         self._format = encoding.pix_fmt
         if encoding.pix_fmt == "pal8":  # the palette is made later
@@ -91,7 +99,7 @@ class FrameMaker:
         name = ("rgba64le" if deep else "rgba") if self._alpha else ("rgb48le" if deep else "rgb24")
         rgb = self._tags.matrix == RGB or self._format == name
         for planes in pixels:
-            picture = interleaved(planes)
+            picture = interleave(planes)
             if deep and not rgb:
                 picture = np.concatenate([_to_swscale()[picture[..., :3]], picture[..., 3:]], axis=2)
             if self._format == name:
@@ -107,23 +115,23 @@ class FrameMaker:
                 frame = self._scaler.reformat(
                     self._sited(frame),
                     format=self._format,
-                    dst_colorspace=SWSCALE[MATRIX_TAGS[self._tags.matrix]],
+                    dst_colorspace=SWSCALE_MATRICES[MATRIX_TAGS[self._tags.matrix]],
                     src_color_range=ColorRange.JPEG,
                     dst_color_range=ColorRange(self._tags.color_range),
                     interpolation=_EXACT,
                 )
-            tag(frame, self._tags)
+            apply_tags(frame, self._tags)
             yield frame
 
 
-def layout_of(encoding: Encoding, tags: Tags) -> Layout | None:
+def stored_layout(encoding: Encoding, tags: ColourTags) -> Layout | None:
     """How frames lie in the file, if that is 8 bits of 4:2:0."""
     if encoding.pix_fmt not in ("yuv420p", "nv12"):
         return None
     return Layout(MATRIX_TAGS[tags.matrix], tags.color_range == FULL)
 
 
-def stored_frames(clip: StoredClip, tags: Tags) -> Iterator[VideoFrame]:
+def stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
     """Yield the frames of a clip that lies as the file stores it; they own their memory.
 
     They are yuv420p: PyAV interleaves the chroma of encoders that take nv12.
@@ -134,7 +142,7 @@ def stored_frames(clip: StoredClip, tags: Tags) -> Iterator[VideoFrame]:
         for plane, values in zip(frame.planes, (luma, *chroma), strict=True):
             rows = np.frombuffer(memoryview(plane), np.uint8).reshape(-1, plane.line_size)
             np.copyto(rows[: plane.height, : plane.width], values)
-        tag(frame, tags)
+        apply_tags(frame, tags)
         yield frame
 
 

@@ -18,9 +18,9 @@ _HELD_BY = {"411": "422", "440": "444"}
 """Chroma sampling stored in place of one that codecs don't have: the next that loses nothing."""
 
 
-def chroma_for(codec: Codec, info: VideoInfo) -> str:
+def _default_chroma(codec: Codec, info: VideoInfo) -> str:
     """How finely colour is sampled: "420", "422", "444", "rgb" or "pal"."""
-    if "420" in codec.chromas and odd(info) and not codec.odd_420:
+    if "420" in codec.chromas and _has_odd_size(info) and not codec.odd_420:
         return "444"
     if info.width % 2 and not codec.odd_422:
         return "444"
@@ -32,7 +32,7 @@ def chroma_for(codec: Codec, info: VideoInfo) -> str:
     return codec.chromas[0]
 
 
-def format_for(codec: Codec, info: VideoInfo, chroma: str, depth: int) -> str:
+def _default_pixel_format(codec: Codec, info: VideoInfo, chroma: str, depth: int) -> str:
     """The pixel format, by FFmpeg's name, where nobody asks for one."""
     formats = codec.alpha if info.alpha and codec.alpha is not None else codec.pixels
     if formats is not None:
@@ -40,7 +40,7 @@ def format_for(codec: Codec, info: VideoInfo, chroma: str, depth: int) -> str:
     return f"yuv{chroma}p" if depth == 8 else f"yuv{chroma}p{depth}le"
 
 
-def losses(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: int) -> list[str]:
+def _loss_notes(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: int) -> list[str]:
     """Notes on what is lost for the sake of players, and how to keep it."""
     sampled = _HELD_BY.get(info.chroma, info.chroma)
     fewer = sampled in {"422", "444"} and chroma == "420"
@@ -56,7 +56,7 @@ def losses(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: int) 
             f"stored as {_colons(chroma)}, {depth} bits, for compatibility with players (source: {source}); "
             f"{way}"
         )
-    if odd(info) and chroma == "444" and info.chroma != "444" and not codec.odd_420:
+    if _has_odd_size(info) and chroma == "444" and info.chroma != "444" and not codec.odd_420:
         notes.append(
             f"{info.width}x{info.height} is stored as 4:4:4 so that no row is lost ({codec.name} with 4:2:0 "
             "needs even sizes); some players can't play it"
@@ -64,7 +64,7 @@ def losses(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: int) 
     return notes
 
 
-def asked_for(name: str, codec: Codec, info: VideoInfo) -> str:
+def _check_pixel_format(name: str, codec: Codec, info: VideoInfo) -> str:
     """The pixel format that the user named, by FFmpeg's full name."""
     known = [each for each in _formats(codec) if _ASKED.fullmatch(each)]
     found = next((each for each in (name, f"{name}le") if each in known), None)
@@ -72,7 +72,7 @@ def asked_for(name: str, codec: Codec, info: VideoInfo) -> str:
         raise ConfigError(
             f"--pixel-format {name} can't be stored as {codec.name}; use one of {', '.join(known)}"
         )
-    if "420" in found and odd(info) and not codec.odd_420:
+    if "420" in found and _has_odd_size(info) and not codec.odd_420:
         raise ConfigError(
             f"--pixel-format {name}: {codec.name} with 4:2:0 needs even sizes, the source is "
             f"{info.width}x{info.height}; omit it"
@@ -98,7 +98,7 @@ def _has(codec: Codec, name: str) -> bool:
     return bool({name, f"{name}le"} & set(_formats(codec)))
 
 
-def odd(info: VideoInfo) -> bool:
+def _has_odd_size(info: VideoInfo) -> bool:
     """Whether 4:2:0 would halve a side that has no half."""
     return bool(info.width % 2 or info.height % 2)
 

@@ -10,20 +10,20 @@ from types import TracebackType
 import cv2
 import numpy as np
 
-from scenivid.errors import OutputError, counted
+from scenivid.errors import OutputError, count_noun
 from scenivid.machine import atomic
-from scenivid.pixels import Clip, Pixels, StoredClip, interleaved
+from scenivid.pixels import Clip, Pixels, StoredClip, interleave
 from scenivid.video.formats import JPEG
-from scenivid.video.headers.pixel_shape import SHAPED, tiff_options, with_shape
+from scenivid.video.headers.pixel_aspect import PIXEL_ASPECT_SUFFIXES, add_pixel_aspect, tiff_options
 from scenivid.video.info import VideoInfo
-from scenivid.video.patterns import numbered
-from scenivid.video.reading.pictures.images import SUFFIXES
+from scenivid.video.patterns import numbered_name
+from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.rgb import over_black
 from scenivid.video.writing import location
-from scenivid.video.writing.base import VideoWriter
-from scenivid.video.writing.images.tags import ImageTags, read_tags, with_tags
-from scenivid.video.writing.picture.pieces import Piece, WorkPlace, sync
-from scenivid.video.writing.tracks.only_pictures import left_out
+from scenivid.video.writing.images.tags import ImageTags, add_tags, read_tags
+from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.tracks.only_pictures import omitted_track_notes
+from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, sync
 
 _COMPRESSION = 3  # zlib level; 9 takes many times as long for a few per cent
 _JPEG_QUALITY = 95
@@ -32,7 +32,7 @@ _DEEP = {".png", ".tif", ".tiff"}
 _TRANSPARENT = {".png", ".webp", ".tif", ".tiff"}
 
 
-class FolderWriter(VideoWriter):
+class SequenceWriter(VideoWriter):
     """Writes 8- or 16-bit PNGs as deep as the source; see `VideoWriter`.
 
     Frames are named as in the source if that is a folder of frames (`a7.jpg` gives `a7.png`), else by
@@ -46,7 +46,7 @@ class FolderWriter(VideoWriter):
         target: Path,
         info: VideoInfo,
         overwrite: bool,
-        work: WorkPlace | None = None,
+        work: WorkDirectory | None = None,
         names: Path | None = None,
         strip_location: bool = False,
     ) -> None:
@@ -56,7 +56,7 @@ class FolderWriter(VideoWriter):
         deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _DEEP
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = self._suffix.lstrip(".")
-        self.notes = _notes(info) + lost_shape(info, self._suffix)
+        self.notes = _notes(info) + pixel_aspect_notes(info, self._suffix)
         self._target, self._info, self._overwrite = target, info, overwrite
         self._names = _names(info)
         self._count = 0 if work is None else work.frames
@@ -68,10 +68,10 @@ class FolderWriter(VideoWriter):
         self._whole = work is None or work.whole
         self._pieces = 0 if work is None else len(work.pieces)
         if work is None:
-            self._part = atomic.make_folder(target)
+            self._part = atomic.create_temp_folder(target)
         else:
             self._part = work.frames_folder or work.folder / "frames"
-            with atomic.writing(target):
+            with atomic.output_errors(target):
                 self._part.mkdir(exist_ok=True)
 
     def skip(self, clip: Clip | StoredClip) -> None:
@@ -79,16 +79,16 @@ class FolderWriter(VideoWriter):
         self._count += len(clip)
         self._kept = self._count
 
-    def end_piece(self) -> Piece | None:
+    def end_piece(self) -> Segment | None:
         """Count what was written since the last piece; see `VideoWriter.end_piece`."""
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             for path in self._fresh:
                 with path.open("rb+") as file:
                     sync(file)
         self._fresh = []
         frames, self._kept = self._count - self._kept, self._count
         self._pieces += 1
-        return Piece(self._pieces - 1, frames) if frames else None
+        return Segment(self._pieces - 1, frames) if frames else None
 
     def write(self, clip: Clip | StoredClip) -> None:
         """Append frames; see `VideoWriter.write`."""
@@ -103,16 +103,16 @@ class FolderWriter(VideoWriter):
                 index = round((pts - self._info.start) * self._info.rate_hz)
                 name = self._names[index] if self._names else name
                 source = (source if source.is_dir() else source.parent) / self._info.names[index]
-            name = f"{name}.png" if self._pattern is None else numbered(self._pattern, self._count)
+            name = f"{name}.png" if self._pattern is None else numbered_name(self._pattern, self._count)
             self._fresh.append(self._part / name)
-            data = encoded(pixels, alpha, self._suffix, shape=self._info.sample_aspect)
+            data = encode_image(pixels, alpha, self._suffix, shape=self._info.sample_aspect)
             if self._info.container == "frames" or self._info.profiles:
                 tags = _tags_of(self._info, source, self._strip_location)
-                tagged = with_tags(data, self._suffix, tags)
+                tagged = add_tags(data, self._suffix, tags)
                 data = tagged or data
-                if tagged and tags.located and location.KEPT not in self.notes:
-                    self.notes.append(location.KEPT)
-            with atomic.writing(self._target):
+                if tagged and tags.located and location.LOCATION_NOTE not in self.notes:
+                    self.notes.append(location.LOCATION_NOTE)
+            with atomic.output_errors(self._target):
                 self._fresh[-1].write_bytes(data)
 
     def __exit__(
@@ -125,7 +125,7 @@ class FolderWriter(VideoWriter):
                 atomic.publish(self._part, self._target, self._overwrite)
                 others = len(_visible(self._target)) - self._count
                 if others > 0:
-                    self.notes.append(f"{counted(others, 'other file')} in {self._target} left unchanged")
+                    self.notes.append(f"{count_noun(others, 'other file')} in {self._target} left unchanged")
         finally:
             if self._own:
                 atomic.discard(self._part)  # there no more once published
@@ -147,26 +147,26 @@ class StillWriter(VideoWriter):
         self.encoder = self._suffix.lstrip(".")
         self.notes = [] if deep or info.bit_depth == 8 else [f"{self._suffix} stores 8 bits"]
         self._tags = _tags_of(info, info.path, strip_location)
-        if self._tags != ImageTags() and with_tags(b"", self._suffix, self._tags) is None:
+        if self._tags != ImageTags() and add_tags(b"", self._suffix, self._tags) is None:
             self.notes.append("EXIF metadata omitted: it is kept only in .png, .jpg and .webp")
         elif self._tags.located:
-            self.notes.append(location.KEPT)
+            self.notes.append(location.LOCATION_NOTE)
         if info.alpha and self._suffix not in _TRANSPARENT:
             self.notes.append(
                 f"{self._suffix} can't store transparency: the frames were composited over black"
             )
-        self.notes += lost_shape(info, self._suffix)
+        self.notes += pixel_aspect_notes(info, self._suffix)
         self._target, self._overwrite, self._shape = target, overwrite, info.sample_aspect
-        self._part = atomic.make_file(target)
+        self._part = atomic.create_temp_file(target)
 
     def write(self, clip: Clip | StoredClip) -> None:
         """Write the picture; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth or len(clip) != 1:
             raise ValueError(f"expected one image of {self.depth.__name__}, got {len(clip)}")
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             alpha = None if clip.opacity is None else clip.opacity[0]
-            data = encoded(clip.array[0], alpha, self._suffix, shape=self._shape)
-            self._part.write_bytes(with_tags(data, self._suffix, self._tags) or data)
+            data = encode_image(clip.array[0], alpha, self._suffix, shape=self._shape)
+            self._part.write_bytes(add_tags(data, self._suffix, self._tags) or data)
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -180,7 +180,7 @@ class StillWriter(VideoWriter):
             atomic.discard(self._part)
 
 
-def encoded(
+def encode_image(
     pixels: Pixels,
     alpha: Pixels | None,
     suffix: str,
@@ -208,24 +208,24 @@ def encoded(
         options[".webp"] = [cv2.IMWRITE_WEBP_QUALITY, quality]
     if shape != 1:
         options |= dict.fromkeys((".tif", ".tiff"), tiff_options(shape))
-    done, data = cv2.imencode(suffix, interleaved(planes), options.get(suffix, []))
+    done, data = cv2.imencode(suffix, interleave(planes), options.get(suffix, []))
     assert done
     file: bytes = data.tobytes()
-    return file if shape == 1 else with_shape(file, suffix, shape)
+    return file if shape == 1 else add_pixel_aspect(file, suffix, shape)
 
 
-def lost_shape(info: VideoInfo, suffix: str) -> list[str]:
+def pixel_aspect_notes(info: VideoInfo, suffix: str) -> list[str]:
     """A sentence about pixels that aren't square, if pictures of this kind can't say so."""
     shape = info.sample_aspect
-    if shape == 1 or suffix in SHAPED:
+    if shape == 1 or suffix in PIXEL_ASPECT_SUFFIXES:
         return []
     return [f"the pixel aspect ratio {shape.numerator}:{shape.denominator} can't be stored in {suffix}"]
 
 
-def only_pictures(info: VideoInfo, why: str) -> list[str]:
+def frames_only_notes(info: VideoInfo, why: str) -> list[str]:
     """Sentences about what of a source can't be kept in pictures: HDR, sound, subtitles and so on."""
     hdr = f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits"
-    return [hdr] * info.color.hdr + left_out(info, why)
+    return [hdr] * info.color.hdr + omitted_track_notes(info, why)
 
 
 def _tags_of(info: VideoInfo, source: Path, strip_location: bool) -> ImageTags:
@@ -242,7 +242,7 @@ def _names(info: VideoInfo) -> tuple[str, ...]:
 def _notes(info: VideoInfo) -> list[str]:
     moving = info.container != "frames"
     notes = ["an image sequence stores no timestamps or metadata"] if moving else []
-    return notes + only_pictures(info, "an image sequence stores only frames")
+    return notes + frames_only_notes(info, "an image sequence stores only frames")
 
 
 def _visible(folder: Path) -> list[Path]:

@@ -12,7 +12,7 @@ from PIL import Image, UnidentifiedImageError
 from scenivid.video.formats import JPEG
 from scenivid.video.headers import webp
 from scenivid.video.patterns import is_numbered
-from scenivid.video.reading.pictures.profiles import profile_of, quiet_open
+from scenivid.video.reading.images.profiles import quiet_open, read_profile
 from scenivid.video.writing.location import has_position, remove_position
 
 _ORIENTATION = 0x0112
@@ -42,7 +42,7 @@ class ImageTags:
 
 def read_tags(path: Path, strip_location: bool = False) -> ImageTags:
     """The tags of a picture; none where it can't be read, no profile of other colours than RGB."""
-    profile = profile_of(path)
+    profile = read_profile(path)
     with contextlib.suppress(*_UNREADABLE), quiet_open(path) as image:
         exif = image.getexif()
         if image.format in _TURNED and _ORIENTATION in exif:
@@ -63,7 +63,7 @@ def keeps_profiles(source: Path, output: Path) -> bool:
     return (source.is_file() or is_numbered(output)) and output.suffix.lower() in {".png", ".webp", *JPEG}
 
 
-def with_tags(data: bytes, suffix: str, tags: ImageTags) -> bytes | None:
+def add_tags(data: bytes, suffix: str, tags: ImageTags) -> bytes | None:
     """The image file `data` with the tags in it; None where its format has no place for them."""
     if suffix == ".png":
         chunks = b""
@@ -81,7 +81,7 @@ def with_tags(data: bytes, suffix: str, tags: ImageTags) -> bytes | None:
             segments += _segment(0xE2, b"ICC_PROFILE\0" + bytes((number, len(pieces))) + piece)
         return data[:2] + segments + data[2:]
     if suffix == ".webp":
-        return webp.with_tags(data, tags.profile, tags.exif) if data else data
+        return webp.add_metadata(data, tags.profile, tags.exif) if data else data
     return None
 
 

@@ -14,9 +14,9 @@ from scenivid.machine import atomic
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.headers import webp
 from scenivid.video.info import VideoInfo
-from scenivid.video.writing.base import VideoWriter
-from scenivid.video.writing.images.image_writer import encoded, lost_shape, only_pictures
-from scenivid.video.writing.picture.ticks import Ticks
+from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
+from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.video_track.ticks import TickCounter
 
 MILLISECOND = Fraction(1, 1000)
 _CRF = 10.0
@@ -39,27 +39,29 @@ class WebpWriter(VideoWriter):
         Raises:
             OutputError: the picture is too large for WebP, or the place refuses.
         """
-        if max(info.width, info.height) > webp.LARGEST_SIDE:
+        if max(info.width, info.height) > webp.MAX_SIDE:
             raise OutputError(
-                f"{target}: WebP allows at most {webp.LARGEST_SIDE} pixels per side, but the source is "
+                f"{target}: WebP allows at most {webp.MAX_SIDE} pixels per side, but the source is "
                 f"{info.width}x{info.height}; use .apng"
             )
         if crf is not None and not 0 <= crf <= 100:
             raise ConfigError(f"--crf {crf:g} is outside 0..100, the range of webp")
         self.depth = np.uint8
         self.encoder = "webp"
-        self.notes = only_pictures(info, ".webp stores only an animated image") + lost_shape(info, ".webp")
+        self.notes = frames_only_notes(info, ".webp stores only an animated image") + pixel_aspect_notes(
+            info, ".webp"
+        )
         if info.bit_depth > 8 and not info.color.hdr:
             self.notes.append(".webp stores 8 bits")
         self._target, self._info, self._overwrite = target, info, overwrite
         self._quality = 101 if crf == 0 else round(100 - (_CRF if crf is None else crf))  # 101 is lossless
-        self._ticks = Ticks(MILLISECOND, None, Fraction(0), info.rate_hz)
+        self._ticks = TickCounter(MILLISECOND, None, Fraction(0), info.rate_hz)
         self._held: tuple[bytes, int] | None = None
-        self._part = atomic.make_file(target)
+        self._part = atomic.create_temp_file(target)
         try:
-            with atomic.writing(target):
+            with atomic.output_errors(target):
                 self._file = self._part.open("wb")
-                self._file.write(webp.header(info.width, info.height, info.alpha, info.plays))
+                self._file.write(webp.animation_header(info.width, info.height, info.alpha, info.plays))
         except BaseException:
             atomic.discard(self._part)
             raise
@@ -73,7 +75,7 @@ class WebpWriter(VideoWriter):
         for pixels, alpha, pts, length in zip(clip.array, opacity, clip.pts, lengths, strict=True):
             tick = self._ticks.add(pts, length)
             self._flush()
-            self._held = encoded(pixels, alpha, ".webp", self._quality), tick
+            self._held = encode_image(pixels, alpha, ".webp", self._quality), tick
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -91,7 +93,7 @@ class WebpWriter(VideoWriter):
             raise OutputError(f"{self._target} can't be written: the source has no frames")
         if not self._ticks.exact:
             self.notes.append(".webp has a time base of 1 ms: timestamps are rounded to it")
-        with atomic.writing(self._target):
+        with atomic.output_errors(self._target):
             length = self._file.seek(0, os.SEEK_END)
             self._file.seek(4)
             self._file.write(webp.size_field(length))
@@ -104,8 +106,8 @@ class WebpWriter(VideoWriter):
             return
         still, tick = self._held
         self._held = None
-        data = webp.frame(still, self._info.width, self._info.height, self._ticks.take_length(tick))
-        with atomic.writing(self._target):
+        data = webp.animation_frame(still, self._info.width, self._info.height, self._ticks.take_length(tick))
+        with atomic.output_errors(self._target):
             self._file.write(data)
             if self._file.tell() > _LARGEST:
                 raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")

@@ -21,7 +21,7 @@ from av.subtitles.subtitle import AssSubtitle
 
 from scenivid.video.container import open_container, packets_of
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.times.clock import Clock, continuous
+from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous
 
 _CARRIERS = ("h264", "hevc", "av1", "mpeg2video")
 """Codecs that have captions in use."""
@@ -44,13 +44,13 @@ Words = dict[int, bytes]
 """What a field says at each time, in ticks: words of two bytes, each after one that marks it as valid."""
 
 
-def captions_of(info: VideoInfo, clock: Clock) -> list[InputContainer | None]:
+def extract_captions(info: VideoInfo, clock: StreamClock) -> list[InputContainer | None]:
     """Files in memory (ASS) with the captions of each field that has any; None for those in CTA-708 alone."""
     if info.codec not in _CARRIERS:
         return []
     with open_container(info.path, known=True) as source:
         stream = source.streams[info.stream_index]
-        packets = continuous(packets_of(source, stream), clock)
+        packets = make_continuous(packets_of(source, stream), clock)
         found = _words(packets, None if info.side_data.captions else _TRIED)
     end = None if info.duration is None else info.start + info.duration
     digital = found.pop(_DIGITAL, None)

@@ -16,16 +16,16 @@ from av.error import FFmpegError
 from av.packet import Packet
 from av.stream import Stream
 
-from scenivid.errors import counted
+from scenivid.errors import count_noun
 from scenivid.video.container import TEXT_ERRORS, plain_text
-from scenivid.video.writing.tracks.window import Window
+from scenivid.video.writing.tracks.window import TrimRange
 
 _BRANDS = {"major_brand", "minor_version", "compatible_brands", "encoder", "rotate"}
 _STATISTICS = ("BPS", "DURATION", "NUMBER_OF_FRAMES", "NUMBER_OF_BYTES", "SOURCE_ID", "_STATISTICS")
 _UNNAMED_LAYOUTS = {"1 channels": "mono", "2 channels": "stereo", "6 channels": "5.1", "8 channels": "7.1"}
 
 
-def clean(metadata: dict[str, str]) -> dict[str, str]:
+def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     """Metadata without entries that the container writes itself or that aren't true of the result."""
     kept = {
         key: value
@@ -43,10 +43,10 @@ def named_layout(stream: AudioStream) -> str:
     return _UNNAMED_LAYOUTS.get(name, name)
 
 
-def twin(output: OutputContainer, stream: Stream) -> Stream:
+def add_stream_copy(output: OutputContainer, stream: Stream) -> Stream:
     """Add a track like `stream`; raises FFmpegError or ValueError where the container has no place for it."""
     target = output.add_stream_from_template(stream, opaque=True)
-    target.metadata.update(clean(stream.metadata))
+    target.metadata.update(clean_metadata(stream.metadata))
     target.disposition = stream.disposition
     if isinstance(target, AudioStream) and target.codec_context.layout.name in _UNNAMED_LAYOUTS:
         target.codec_context.layout = _UNNAMED_LAYOUTS[
@@ -55,13 +55,13 @@ def twin(output: OutputContainer, stream: Stream) -> Stream:
     return target
 
 
-class Track(ABC):
+class OutputTrack(ABC):
     """One track of the source on its way into the output."""
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
         """The track in the source."""
-        self._label = label(stream)  # the source may be closed before `notes`
+        self._label = _track_label(stream)  # the source may be closed before `notes`
         self.dropped = 0
         """Damaged packets."""
 
@@ -70,10 +70,10 @@ class Track(ABC):
         """Add the track to the output."""
 
     @abstractmethod
-    def packets(self, packet: Packet[Any], window: Window) -> Iterator[Packet[Any]]:
+    def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
         """The packets to mux for a packet of the source."""
 
-    def finish(self, window: Window) -> Iterator[Packet[Any]]:
+    def finish(self, window: TrimRange) -> Iterator[Packet[Any]]:
         """The packets to mux after the last one."""
         return iter(())
 
@@ -85,7 +85,7 @@ class Track(ABC):
         """Release what is open."""
 
 
-class CopiedTrack(Track):
+class CopiedTrack(OutputTrack):
     """A track of the source and its twin in the output.
 
     Each packet is first muxed for trial into a file that goes nowhere: asking FFmpeg beats a table that
@@ -101,7 +101,7 @@ class CopiedTrack(Track):
         self._sink = _NullFile()
         self._trial = av.open(self._sink, "w", format=muxer, **TEXT_ERRORS)
         try:
-            self._trial_target = twin(self._trial, stream)
+            self._trial_target = add_stream_copy(self._trial, stream)
             self._trial.start_encoding()
         except BaseException:
             self.close()
@@ -127,9 +127,9 @@ class CopiedTrack(Track):
 
     def add(self, output: OutputContainer) -> None:
         """Add the twin."""
-        self._target = twin(output, self.stream)
+        self._target = add_stream_copy(output, self.stream)
 
-    def packets(self, packet: Packet[Any], window: Window) -> Iterator[Packet[Any]]:
+    def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
         """The packet, ready to be muxed, unless it lies outside or is bad."""
         if window.holds(packet) and self._place(packet, window.shift):
             packet.stream = self._trial_target
@@ -149,7 +149,7 @@ class CopiedTrack(Track):
             (self.repeated, "duplicated and dropped"),
             (self.retimed, "with non-increasing timestamps, shifted forward"),
         )
-        return [f"{self._label}: {counted(count, 'packet')} {what}" for count, what in kinds if count]
+        return [f"{self._label}: {count_noun(count, 'packet')} {what}" for count, what in kinds if count]
 
     def close(self) -> None:
         """Release the trial."""
@@ -178,12 +178,12 @@ class CopiedTrack(Track):
         return True
 
 
-def label(stream: Stream) -> str:
+def _track_label(stream: Stream) -> str:
     """What a track is called in a note: `audio track (aac eng)`."""
-    return f"{stream.type} track ({name_of(stream)})"
+    return f"{stream.type} track ({track_name(stream)})"
 
 
-def name_of(stream: Stream) -> str:
+def track_name(stream: Stream) -> str:
     """Codec and language of a track, or whatever name it has."""
     codec = stream.codec_context.name if stream.codec_context else getattr(stream, "name", None)
     codec = codec or plain_text(stream.metadata.get("handler_name", "")).strip() or "unknown"

@@ -6,22 +6,22 @@ from collections import Counter
 
 from av.stream import Disposition
 
-from scenivid.errors import counted
+from scenivid.errors import count_noun
 from scenivid.video.container import open_container
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.times.clock import Clock
+from scenivid.video.reading.timestamps.clock import StreamClock
 from scenivid.video.side_data import SideData
-from scenivid.video.writing.tracks.captions import captions_of
+from scenivid.video.writing.tracks.captions import extract_captions
 
 
-def left_out(info: VideoInfo, why: str) -> list[str]:
+def omitted_track_notes(info: VideoInfo, why: str) -> list[str]:
     """Sentences about all that the source carries beside its pictures, each with the reason."""
     notes = [
-        f"{counted(count, f'{kind} track')} omitted: {why}"
+        f"{count_noun(count, f'{kind} track')} omitted: {why}"
         for count, kind in ((len(info.audio), "audio"), (info.subtitles, "subtitle"))
         if count
     ]
-    others = [counted(count, name) for name, count in _others(info).items()]
+    others = [count_noun(count, name) for name, count in _others(info).items()]
     others += info.side_data.without(SideData())
     return notes + ([f"{', '.join(others)} omitted: {why}"] if others else [])
 
@@ -44,5 +44,5 @@ def _others(info: VideoInfo) -> Counter[str]:
         texts = [source.metadata, *(stream.metadata for stream in source.streams)]
         found["timecode"] = int(any(name.lower() == "timecode" for text in texts for name in text))
         found["chapter"] = len(source.chapters())
-    found["closed caption track"] = len(captions_of(info, Clock()))
+    found["closed caption track"] = len(extract_captions(info, StreamClock()))
     return +found

@@ -16,15 +16,15 @@ from av.error import FFmpegError
 from av.packet import Packet
 from av.stream import Stream
 
-from scenivid.errors import counted
+from scenivid.errors import count_noun
 from scenivid.video.container import open_container, packets_of, plain_text
-from scenivid.video.formats import Container
+from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.times.clock import Clock, clock_of, continuous, may_restart
+from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous, may_restart, scan_clock
 from scenivid.video.writing import location
-from scenivid.video.writing.tracks.choice import Choice, choose
-from scenivid.video.writing.tracks.copied import Track, clean, twin
-from scenivid.video.writing.tracks.window import Window
+from scenivid.video.writing.tracks.copied import OutputTrack, add_stream_copy, clean_metadata
+from scenivid.video.writing.tracks.selection import TrackSelection, select_tracks
+from scenivid.video.writing.tracks.window import TrimRange
 
 if TYPE_CHECKING:  # exists in PyAV's stubs only
     from av.container.core import Chapter
@@ -34,7 +34,7 @@ _ROUNDED = Fraction(1, 10)
 """Frames by which the times of frames are off, at most, in containers that count milliseconds."""
 
 
-def later(timecode: str, seconds: Fraction, rate_hz: Fraction) -> str:
+def advance_timecode(timecode: str, seconds: Fraction, rate_hz: Fraction) -> str:
     """The timecode of the first frame from `seconds` after that of `timecode` on, at `rate_hz` a second.
 
     A `;` before the frames marks drop-frame counting (SMPTE ST 12-1): the first two numbers of each
@@ -69,10 +69,10 @@ _PATIENCE = 20
 """Damaged places that are skipped before the source counts as ended."""
 
 
-class Tracks:
+class SourceTracks:
     """The source's other tracks."""
 
-    def __init__(self, info: VideoInfo, container: Container, strip_location: bool = False) -> None:
+    def __init__(self, info: VideoInfo, container: ContainerFormat, strip_location: bool = False) -> None:
         """Open the source a second time and decide how each track goes along, by trial.
 
         Raises:
@@ -80,9 +80,9 @@ class Tracks:
         """
         self._info, self._container, self._strip_location = info, container, strip_location
         self._source: InputContainer | None = None
-        self._choice = Choice()
+        self._choice = TrackSelection()
         self._cover_targets: list[tuple[Stream, bytes]] = []
-        self._clock = Clock()
+        self._clock = StreamClock()
         self._packets: Iterator[Packet[Any]] = iter(())
         self._waiting: Packet[Any] | None = None
         if info.container == "frames":
@@ -96,14 +96,14 @@ class Tracks:
         try:
             if may_restart(self._source):
                 with open_container(info.path) as again:
-                    self._clock = clock_of(again, info.stream_index)
-            self._choice = choose(self._source, info, container, self._clock, strip_location)
+                    self._clock = scan_clock(again, info.stream_index)
+            self._choice = select_tracks(self._source, info, container, self._clock, strip_location)
         except BaseException:
             self.close()
             raise
 
     @property
-    def _tracks(self) -> dict[int, Track]:
+    def _tracks(self) -> dict[int, OutputTrack]:
         return self._choice.tracks
 
     @property
@@ -136,17 +136,17 @@ class Tracks:
     @property
     def metadata(self) -> dict[str, str]:
         """Metadata of the whole file: title and so on, but for the timecode, which is the picture's."""
-        kept = {} if self._source is None else _timeless(clean(self._source.metadata))[0]
+        kept = {} if self._source is None else _timeless(clean_metadata(self._source.metadata))[0]
         return location.without_location(kept) if self._strip_location else kept
 
     def video_metadata(self, after: Fraction) -> dict[str, str]:
         """Language, title and so on of the picture's track, its timecode `after` seconds later."""
         if self._source is None:
             return {}
-        kept, own = _timeless(clean(self._source.streams[self._info.stream_index].metadata))
+        kept, own = _timeless(clean_metadata(self._source.streams[self._info.stream_index].metadata))
         timecode = own or self._choice.timecode or _timeless(self._source.metadata)[1]
         if timecode is not None:
-            kept["timecode"] = begins = later(timecode, after, self._info.rate_hz)
+            kept["timecode"] = begins = advance_timecode(timecode, after, self._info.rate_hz)
             if self._choice.timecode is not None and not self._container.exact_end:
                 self._choice.notes.append(
                     f"timecode track omitted: {self._container.suffix} can't store it, so its start "
@@ -158,7 +158,7 @@ class Tracks:
         """Add the tracks that come before the picture, so that the order stays."""
         self._add(output, range(self._info.stream_index))
 
-    def add_after(self, output: OutputContainer, window: Window) -> None:
+    def add_after(self, output: OutputContainer, window: TrimRange) -> None:
         """Add the tracks that come after the picture, covers, chapters and metadata."""
         self._add(output, range(self._info.stream_index, 1 + max(self._tracks, default=0)))
         for track, _ in self._choice.captions:
@@ -171,14 +171,14 @@ class Tracks:
                 name = plain_text(stream.metadata.get("filename", f"cover.{kind}"))
                 output.add_attachment(name, stream.metadata.get("mimetype", f"image/{kind}"), data)
             elif self._container.covers == "track":
-                self._cover_targets.append((twin(output, stream), data))
+                self._cover_targets.append((add_stream_copy(output, stream), data))
         output.metadata.update(self.metadata)
         for tags in (output.metadata, *(stream.metadata for stream in output.streams)):
             if self._strip_location:
                 for name in tags.keys() - location.without_location(tags).keys():
                     del tags[name]
-            elif location.has_location(tags) and location.KEPT not in self._choice.notes:
-                self._choice.notes.append(location.KEPT)
+            elif location.has_location(tags) and location.LOCATION_NOTE not in self._choice.notes:
+                self._choice.notes.append(location.LOCATION_NOTE)
         chapters = _chapters(self._source.chapters(), window)
         if chapters:
             output.set_chapters(chapters)
@@ -203,7 +203,7 @@ class Tracks:
         self._packets = self._demuxed(streams)
         self._waiting = next(self._packets, None)
 
-    def packets(self, until: Fraction | None, window: Window) -> Iterator[Packet[Any]]:
+    def packets(self, until: Fraction | None, window: TrimRange) -> Iterator[Packet[Any]]:
         """Yield what is due before `until` seconds of the source (None: all), ready to be muxed."""
         for track, waiting in self._choice.captions:
             while waiting and (until is None or (waiting[0].pts or 0) * waiting[0].time_base < until):
@@ -235,7 +235,7 @@ class Tracks:
     def _demuxed(self, streams: list[Stream]) -> Iterator[Packet[Any]]:
         """Packets with times, in the order of the source; damaged places are passed over."""
         assert self._source is not None
-        reading = continuous(packets_of(self._source, streams), self._clock)
+        reading = make_continuous(packets_of(self._source, streams), self._clock)
         for failures in itertools.count():
             try:
                 for packet in reading:
@@ -247,10 +247,10 @@ class Tracks:
                     reason = exc.strerror or exc
                     self._choice.notes.append(f"{self._info.path}: audio and subtitles end early ({reason})")
                     return
-                reading = continuous(packets_of(self._source, streams), self._clock)
+                reading = make_continuous(packets_of(self._source, streams), self._clock)
         if failures:
             self._choice.notes.append(
-                f"{self._info.path}: {counted(failures, 'error')} in the audio or subtitles"
+                f"{self._info.path}: {count_noun(failures, 'error')} in the audio or subtitles"
             )
 
     def _timed(self, packet: Packet[Any]) -> bool:
@@ -281,7 +281,7 @@ def _gap(packet: Packet[Any]) -> bool:
     return packet.size == 2 and packet.stream.type == "subtitle" and bytes(packet) == b"\0\0"
 
 
-def _chapters(chapters: list[Chapter], window: Window) -> list[Chapter]:
+def _chapters(chapters: list[Chapter], window: TrimRange) -> list[Chapter]:
     """Chapters inside the window, moved with it."""
     kept = []
     for chapter in chapters:

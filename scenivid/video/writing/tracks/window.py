@@ -10,7 +10,7 @@ from av.packet import Packet
 
 
 @dataclass(frozen=True)
-class Window:
+class TrimRange:
     """A part of the source, in seconds of its clock."""
 
     begin: Fraction | None

@@ -1,0 +1,127 @@
+"""Makes one film; shared by the commands that have a source and an output."""
+
+from __future__ import annotations
+
+import json
+import math
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from scenivid.cli import terminal
+from scenivid.cli.progress import show_progress
+from scenivid.cli.stopping import NOTHING_LEFT, resume_hint
+from scenivid.cli.workers import open_pool
+from scenivid.errors import count_noun
+
+if TYPE_CHECKING:
+    from scenivid.engine import StylizeSettings
+    from scenivid.engine.run import Report
+
+_DRAFT_ADVICE = "--quality draft can make this faster, at a lower resolution"
+
+
+def render_video(
+    source: Path,
+    output: Path,
+    settings: StylizeSettings,
+    *,
+    workers: int | str,
+    ray: str | None,
+    as_json: bool,
+) -> None:
+    """Run the engine, on a pool if one is asked for, and print what was done.
+
+    Raises:
+        click.UsageError: words that don't go together.
+    """
+    from scenivid.cli.forecast import with_forecast
+    from scenivid.dispatch import stylize_video
+    from scenivid.machine.devices import is_cpu
+
+    if as_json and str(output) == "-":
+        raise click.UsageError(
+            "--json and the video can't both go to stdout; use --progress json, which reports on stderr"
+        )
+    shared = workers != 1 or ray is not None
+    if shared and "-" in (str(source), str(output), str(settings.painted_film)):
+        raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
+    with (
+        resume_hint(lambda: _resume_hint(output, settings.resume)),
+        open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
+        show_progress(source.name) as shows,
+    ):
+        has_draft = (
+            settings.paints
+            and settings.quality != "draft"
+            and not (settings.carried or settings.painted_film)
+        )
+        advice = _DRAFT_ADVICE if has_draft and is_cpu(settings.device) else None
+        tell = shows if as_json else with_forecast(shows, source, settings.reading, advice=advice)
+        report = stylize_video(source, output, settings, tell, pool=pool)
+    for note in report.notes:
+        terminal.say(note)
+    place = "standard output" if str(output) == "-" else report.output
+    frames = count_noun(report.frames, "frame")
+    rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
+    size = f" at {resized}" if (resized := report.settings.get("output_size")) else ""
+    draft = "; a draft is at most 540p unless you pass --size" if size and settings.size is None else ""
+    more = draft + _keyframe_hint(report)
+    terminal.say(f"{place}: {frames}{size} in {report.seconds:.1f} s{rate}{more}", "done")
+    if as_json:
+        click.echo(json.dumps(report.as_json()))
+
+
+def _keyframe_hint(report: Report) -> str:
+    """For a run with painted keyframes: where another would help most."""
+    doubt = keyframes.least_certain if (keyframes := report.keyframes) else None
+    if doubt is None:
+        return ""
+    at = math.floor(doubt.time * 1000 + 1e-6) / 1000  # rounded up, it would name the next frame
+    return (
+        f"; least certain at frame {doubt.frame}: to paint it, export it with `scenivid frame --at {at:.3f}`"
+    )
+
+
+def default_output(source: Path, style: str, codec: str | None) -> Path:
+    """NAME-STYLE next to the source: an image for an image, else a video in a container that holds `codec`.
+
+    Raises:
+        click.UsageError: the source is a pipe, which has no name.
+    """
+    from scenivid.video.container import is_pipe
+    from scenivid.video.formats import STILL_SUFFIXES
+    from scenivid.video.patterns import is_pattern
+    from scenivid.video.writing.encoding.codecs import CODECS
+
+    if is_pipe(source):
+        raise click.UsageError("OUTPUT is required when INPUT is a pipe: give a file name, or - for stdout")
+    if is_pattern(source):
+        source = source.parent
+    if source.name in ("", ".."):
+        source = source.resolve()
+    name, suffix = (source.name, "") if source.is_dir() else (source.stem, source.suffix.lower())
+    if codec is not None:
+        suffix = CODECS[codec].suffixes[0]
+    elif suffix in (".heic", ".heif", ".avif"):  # can be read, but not written
+        suffix = ".png"
+    elif suffix not in (*STILL_SUFFIXES, ".gif", ".apng"):
+        suffix = ".mp4"
+    return source.parent / f"{name}-{Path(style).stem}{suffix}"
+
+
+def _resume_hint(output: Path, resume: bool) -> str:
+    """What a stop keeps now, and how to go on."""
+    from scenivid.engine.segments.journal import count_finished_frames
+
+    if str(output) == "-":
+        return NOTHING_LEFT
+    if not resume:
+        return f"{NOTHING_LEFT} (with --resume, an interrupted run can be continued)"
+    frames = count_finished_frames(output.resolve() if output.is_symlink() else output)
+    if not frames:
+        return "no segment was finished yet: the same command starts from the beginning"
+    return (
+        f"{count_noun(frames, 'frame')} {'is' if frames == 1 else 'are'} kept; run the same command to resume"
+    )

@@ -1,0 +1,95 @@
+"""Folders for caches, state, and the user's data and settings."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+import tempfile
+from pathlib import Path
+
+import platformdirs
+
+from scenivid.errors import ConfigError
+
+_NAME = "scenivid"
+_DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNORECASE)
+
+
+def cache_dir() -> Path:
+    """Downloads, and what can be computed again: `$SCENIVID_HOME`, or the system's place for caches.
+
+    That is `$XDG_CACHE_HOME/scenivid` or `~/.cache/scenivid` on Linux, `~/Library/Caches/scenivid` on macOS,
+    and a folder of `%LOCALAPPDATA%` on Windows.
+    """
+    return _scenivid_home() or platformdirs.user_cache_path(_NAME, appauthor=False)
+
+
+def data_dir() -> Path:
+    """What can't be recreated, such as learned styles: `$SCENIVID_HOME`, or the system's place for user data.
+
+    That is `$XDG_DATA_HOME/scenivid` or `~/.local/share/scenivid` on Linux.
+    """
+    return _scenivid_home() or platformdirs.user_data_path(_NAME, appauthor=False)
+
+
+def config_file() -> Path:
+    """The user's own defaults: `config.toml` in `$SCENIVID_HOME`, or in the system's place for settings.
+
+    That is `$XDG_CONFIG_HOME/scenivid` or `~/.config/scenivid` on Linux.
+    """
+    return (_scenivid_home() or platformdirs.user_config_path(_NAME, appauthor=False)) / "config.toml"
+
+
+def misnamed_config(path: Path) -> str | None:
+    """Advice if the TOML file at `path` was saved under another suffix, which Explorer hides."""
+    for other in (f"{path}.txt", f"{path}.toml", f"{path}.rtf", str(path.with_suffix(".txt"))):
+        if os.access(other, os.F_OK):
+            return f"{other} is not read: save it as plain text with the name {path.name}"
+    return None
+
+
+def state_dir() -> Path:
+    """What the window keeps from one start to the next: `$SCENIVID_HOME`, or the system's place for state.
+
+    That is `$XDG_STATE_HOME/scenivid` or `~/.local/state/scenivid` on Linux.
+    """
+    return _scenivid_home() or platformdirs.user_state_path(_NAME, appauthor=False)
+
+
+def torch_hub_dir() -> Path:
+    """`torch.hub.get_dir()`, without loading torch."""
+    if "torch" in sys.modules:
+        return Path(sys.modules["torch"].hub.get_dir())
+    _ensure_home()
+    home = os.environ.get("TORCH_HOME") or Path(os.environ.get("XDG_CACHE_HOME") or "~/.cache") / "torch"
+    return Path(home).expanduser() / "hub"
+
+
+def is_reserved_name(name: str) -> bool:
+    """Whether Windows takes a file of this name for a device, whatever its suffix: `nul.mp4`."""
+    return _DEVICE.fullmatch(name) is not None
+
+
+def _scenivid_home() -> Path | None:
+    home = os.environ.get("SCENIVID_HOME")
+    if not home:
+        _ensure_home()
+    return Path(home) if home else None
+
+
+def _ensure_home() -> None:
+    """Give a user without a home one among the temporary files: a service's, or `docker run --user 12345`.
+
+    Raises:
+        ConfigError: somebody else has made that folder.
+    """
+    try:
+        Path.home()
+    except RuntimeError:
+        home = Path(tempfile.gettempdir()) / f"home-of-{os.getuid()}"
+        if home.exists() and home.stat().st_uid != os.getuid():
+            raise ConfigError(
+                f"there is no home directory, and {home} belongs to another user: set HOME"
+            ) from None
+        os.environ["HOME"] = str(home)  # torch and others look for it, too

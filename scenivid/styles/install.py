@@ -1,0 +1,153 @@
+"""Weights that others published: fetched on demand, or imported from the user's own file, never shipped.
+
+The official Scenimefy generator is under the S-Lab Licence 1.0, for non-commercial use only. Its file is a
+pickled state dict; it is read with `weights_only=True`, checked key by key, and kept as safetensors.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+import tempfile
+from dataclasses import replace
+from http.client import HTTPException
+from importlib.util import find_spec
+from pathlib import Path
+
+from safetensors.numpy import save
+
+from scenivid.errors import CheckpointError
+from scenivid.machine.atomic import atomic_write
+from scenivid.styles.card import ModelCard, card_metadata, check_safetensors, is_pickle, read_card
+from scenivid.styles.graph_weights import read_arrays
+from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
+from scenivid.styles.openvino_stylizer import load_without_torch
+from scenivid.styles.paths import installed_file, models_dir
+from scenivid.weights.connection import failure_reason
+from scenivid.weights.download import download_lock, fetch_published, retrieve
+from scenivid.weights.entry import PublishedWeights
+
+_MAX_BYTES = 200_000_000
+"""Bytes after which a download is given up, as it can't be the generator."""
+_log = logging.getLogger(__name__)
+
+
+def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | None = None) -> ModelCard:
+    """Copy a weights file into the models folder, so that `--style` finds it by name.
+
+    Accepts our own safetensors, and the official generator (or any with its keys) as .pth or .safetensors.
+
+    Raises:
+        CheckpointError: The file isn't one of these; the message says what differs.
+        ConfigError: The name isn't letters, digits, - and _.
+    """
+    name = check_name(as_name if as_name is not None else _name_from(path))
+    target = (dest_dir or models_dir()) / f"{name}.safetensors"
+    try:
+        check_safetensors(path)
+        card = read_card(path) if _has_card(path) else None
+    except CheckpointError:
+        if not _is_pickled(path):
+            raise
+        card = None
+    if card is not None and find_spec("torch") is None and load_without_torch(path, "fp32", 1.0) is not None:
+        card = replace(card, name=name)
+        with atomic_write(target) as part:
+            part.write_bytes(save(read_arrays(path), card_metadata(card)))
+    else:
+        from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
+        from scenivid.styles.conversion import convert_checkpoint
+
+        network, card = load_checkpoint(path) if card else convert_checkpoint(path, name, _is_pickled(path))
+        card = replace(card, name=name)
+        save_checkpoint(target, network, card)
+    _log.info("%s kept as %s (%s)", path, target, card.licence)
+    return card
+
+
+def fetch(entry: PublishedWeights, dest_dir: Path | None = None, again: bool = False) -> Path:
+    """The safetensors of a published model, downloaded and converted the first time.
+
+    A file of the published name that already lies in the folder is used instead of the network.
+
+    Args:
+        again: Replace the file that is there, since it is damaged.
+
+    Raises:
+        CheckpointError: No connection, or not the expected file; says what to fetch and where to put it.
+    """
+    filename = f"{entry.name}.safetensors"
+    target = dest_dir / filename if dest_dir else installed_file(filename)
+    with download_lock(target):
+        if again or not _is_valid(target):
+            _fetch(entry, dest_dir / entry.file if dest_dir else download_path(entry), target.parent)
+    return target
+
+
+def _is_valid(target: Path) -> bool:
+    if not target.is_file():
+        return False
+    try:
+        read_card(target)
+    except CheckpointError as exc:
+        _log.warning("%s; downloading it again", exc)
+        return False
+    return True
+
+
+def _fetch(entry: PublishedWeights, local: Path, folder: Path) -> None:
+    if local.is_file():
+        import_checkpoint(local, entry.name, folder)
+        return
+    with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
+        _download(entry, fetched := Path(scratch) / entry.file, local)
+        import_checkpoint(fetched, entry.name, folder)
+
+
+def _download(entry: PublishedWeights, path: Path, local: Path) -> None:
+    _log.warning("downloading %s (%s)", entry.url, entry.licence)
+    try:
+        retrieve(entry.url, path, largest=_MAX_BYTES)
+    except (HTTPException, OSError, ValueError) as exc:
+        raise CheckpointError(
+            f"can't download {entry.url} ({failure_reason(exc)}); download {entry.file} manually and put it "
+            f"at {local}"
+        ) from exc
+
+
+def obtain(entry: PublishedWeights) -> Path:
+    """Any file of the catalogue, downloaded unless it is here. Without torch, a style is converted later.
+
+    Raises:
+        CheckpointError: It can't be had; says what to fetch and where to put it.
+    """
+    if entry not in PUBLISHED_STYLES:
+        return fetch_published(entry)
+    if find_spec("torch") is not None or installed_file(f"{entry.name}.safetensors").is_file():
+        return fetch(entry)
+    if not is_downloaded(entry):
+        _download(entry, download_path(entry), download_path(entry))
+    return download_path(entry)
+
+
+def _is_pickled(path: Path) -> bool:
+    try:
+        with path.open("rb") as file:
+            return is_pickle(file.read(16))
+    except OSError:
+        return False
+
+
+def _has_card(path: Path) -> bool:
+    try:
+        read_card(path)
+    except CheckpointError as exc:
+        if "without a scenivid model card" in str(exc):
+            return False
+        raise
+    return True
+
+
+def _name_from(path: Path) -> str:
+    known = {entry.file: entry.name for entry in PUBLISHED_STYLES}
+    return known.get(path.name, re.sub(r"[^A-Za-z0-9_-]+", "-", path.stem).strip("-").lower())

@@ -1,0 +1,263 @@
+"""Styles people already have: any ONNX network from an image to an image of about the same size.
+
+Layout, size and number type are read from the file. The value range isn't in it: it is found by trying the
+three usual ones on a test picture.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, TypeVar
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from scenivid.errors import CheckpointError, ConfigError
+from scenivid.imaging.tensors import resize_area
+from scenivid.styles.checkpoint import ModelCard
+from scenivid.styles.onnx.arrays import aligned, decode, encode, output_size
+from scenivid.styles.onnx.options import RANGES, OnnxOptions, unexpected_style_image
+from scenivid.styles.onnx.session import (
+    OPEN_TIMEOUT_S,
+    check_output_size,
+    describe_provider,
+    open_session,
+    run_session,
+)
+from scenivid.styles.onnx.style_inputs import TYPES, read_style_image, style_inputs
+from scenivid.styles.onnx.stylizer import OnnxStylizer
+
+_PROBE_SIZE = 256
+"""Side of the test picture, in pixels."""
+
+
+def _detect_layout(
+    session: Any, path: Path, shape: list[int | None], dtype: Any, options: OnnxOptions
+) -> OnnxOptions:
+    """Fill in the layout: by the axis that is 3, else by which of the two the network accepts."""
+    if options.layout != "auto":
+        return options
+    if (shape[1] == 3) != (shape[3] == 3):
+        return replace(options, layout="nchw" if shape[1] == 3 else "nhwc")
+    if any(extent is not None for extent in (shape[1], shape[3])):
+        raise CheckpointError(
+            f"{path} is not an image-to-image network: input {shape} has no axis of 3 channels"
+        )
+    for layout in ("nchw", "nhwc"):
+        trial = replace(options, layout=layout)
+        fixed = (shape[2], shape[3]) if layout == "nchw" else (shape[1], shape[2])
+        try:
+            decode(
+                run_session(
+                    session,
+                    encode(_test_image(fixed, options.multiple), trial, dtype),
+                    path.name,
+                    OPEN_TIMEOUT_S,
+                ),
+                trial,
+                "",
+            )
+        except CheckpointError:
+            continue
+        return trial
+    raise CheckpointError(f"{path} is not an image-to-image network: it takes neither NCHW nor NHWC images")
+
+
+def _probe_small_inputs(
+    session: Any, path: Path, size: tuple[int | None, int | None], dtype: Any, options: OnnxOptions
+) -> None:
+    """Find out what a network makes of small pictures before it gets large ones."""
+    declared = session.get_outputs()[0].shape or []
+    axes = (1, 2) if options.layout == "nhwc" else (2, 3)
+    sides = [declared[axis] if len(declared) == 4 else None for axis in axes]
+    if isinstance(sides[0], int) and isinstance(sides[1], int) and size[0] and size[1]:
+        check_output_size((sides[0], sides[1]), size[0], size[1], path.name)
+    for small in (options.multiple, 4 * options.multiple):
+        if size != (None, None) or small >= _PROBE_SIZE:
+            return
+        picture = _test_image((small, small), options.multiple)
+        try:
+            output = run_session(session, encode(picture, options, dtype), path.name, OPEN_TIMEOUT_S)
+        except CheckpointError:  # too small for it
+            continue
+        check_output_size(output_size(output, options), small, small, path.name)
+
+
+def _detect_range(
+    session_for: Callable[[str], Any],
+    path: Path,
+    size: tuple[int | None, int | None],
+    dtype: Any,
+    options: OnnxOptions,
+) -> str:
+    """The range under which the test picture comes out most like a picture of the same thing."""
+    picture = _test_image(size, options.multiple)
+    scores = {}
+    for name in RANGES:
+        trial = replace(options, value_range=name)
+        output = decode(
+            run_session(session_for(name), encode(picture, trial, dtype), path.name, OPEN_TIMEOUT_S),
+            trial,
+            path.name,
+        )
+        scores[name] = _dissimilarity(picture, output)
+    ranked = sorted(scores, key=lambda name: scores[name])
+    _log.info("%s: value range %s (%s)", path.name, ranked[0], scores)
+    if scores[ranked[1]] - scores[ranked[0]] < 0.02:
+        _log.warning(
+            "%s: its value range is a guess (%s); if colours look wrong, set --onnx-range",
+            path.name,
+            ranked[0],
+        )
+    return ranked[0]
+
+
+def _dissimilarity(picture: Tensor, output: Tensor) -> float:
+    """0 for a picture of the same thing: colours near, few values outside [0, 1], contrast kept."""
+    if not bool(torch.isfinite(output).all()):
+        return float("inf")
+    small, styled = (resize_area(image, (32, 32)) for image in (picture, output))
+    outside = (output - output.clamp(0, 1)).abs().mean()
+    return float((small - styled.clamp(-1, 2)).abs().mean() + outside + (small.std() - styled.std()).abs())
+
+
+def _test_image(size: tuple[int | None, int | None], multiple: int) -> Tensor:
+    """A made-up landscape in [0, 1], [1, 3, H, W]: sky, sun, hills, some grain."""
+    default = aligned(_PROBE_SIZE, multiple)
+    height, width = size[0] or default, size[1] or default
+    y = torch.linspace(0, 1, height)[:, None].expand(height, width)
+    x = torch.linspace(0, 1, width)[None, :].expand(height, width)
+    ground = torch.sigmoid((y - 0.6 - 0.08 * torch.sin(9 * x)) * 60)
+    sky = torch.stack([0.35 + 0.4 * y, 0.55 + 0.3 * y, 0.9 - 0.05 * y])
+    grass = torch.stack([0.25 + 0.1 * x, 0.42 - 0.1 * y, 0.12 + 0.05 * x])
+    sun = torch.exp(-((x - 0.7) ** 2 + (y - 0.25) ** 2) * 90)
+    grain = torch.rand((height, width), generator=torch.Generator().manual_seed(0)) * 0.1 - 0.05
+    return (sky * (1 - ground) + grass * ground + 0.5 * sun + grain).clamp(0, 1)[None]
+
+
+Number = TypeVar("Number", int, float)
+VERSION = 1
+"""Version of the `scenivid_*` metadata; files without one have version 1."""
+_log = logging.getLogger(__name__)
+
+
+def open_onnx(
+    path: Path,
+    device: torch.device,
+    options: OnnxOptions,
+    style_image: Path | None = None,
+    predictor: Path | None = None,
+) -> OnnxStylizer:
+    """Open an ONNX network and detect the format of its input and output.
+
+    Runs on the GPU if `device` is one and onnxruntime was built for it, else on the CPU.
+
+    Args:
+        style_image: the style's picture, for networks that take one beside the content.
+        predictor: see `style_inputs.style_inputs`.
+
+    Raises:
+        DependencyError: onnxruntime isn't installed.
+        CheckpointError: Not an ONNX file, or not a network from one image (or two) to one image.
+        ConfigError: A style picture is missing, or one too many; TensorRT without an NVIDIA card.
+        InputError: It can't be read.
+    """
+    if options.tensorrt and device.type != "cuda":
+        raise ConfigError(f"--onnx-tensorrt needs an NVIDIA GPU, but {path.name} runs on {device}")
+    try:
+        return _open(path, device, options, style_image, predictor)
+    except CheckpointError as exc:
+        if not options.tensorrt:
+            raise
+        _log.warning("%s: trying without TensorRT", exc)
+        return _open(path, device, replace(options, tensorrt=False), style_image, predictor)
+
+
+def _open(
+    path: Path, device: torch.device, options: OnnxOptions, style_image: Path | None, predictor: Path | None
+) -> OnnxStylizer:
+    session = open_session(path, device, options.tensorrt)
+    _log.info("%s", describe_provider(path.name, device, session.get_providers()))
+    styled = style_inputs(path, session, device, predictor)
+    if styled is None:
+        if style_image is not None:
+            raise unexpected_style_image(path)
+        return _detect_format(path, lambda _: session, options)
+    if style_image is None:
+        raise ConfigError(f"{path} takes its style from an image: give one with --style-image")
+    picture = read_style_image(style_image)
+
+    def session_for(value_range: str, style: Tensor = picture) -> Any:
+        ranged = replace(options, value_range=value_range)
+        return styled.bound(
+            style, lambda image, layout, dtype: encode(image, replace(ranged, layout=layout), dtype)
+        )
+
+    if options.value_range == "auto":  # a picture in its own style should stay what it is
+        probe = _test_image((None, None), options.multiple)
+        found = _detect_format(path, lambda name: session_for(name, probe), options)
+        options = replace(options, value_range=found.options.value_range)
+    return replace(
+        _detect_format(path, session_for, options), dynamic_batch=False
+    )  # there is one style picture
+
+
+def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxOptions) -> OnnxStylizer:
+    """A network that `session_for` gives, of one input; what else it takes is in the value range named."""
+    session = session_for(options.value_range)
+    inputs, outputs = session.get_inputs(), session.get_outputs()
+    if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type not in TYPES:
+        shapes = "; ".join(f"{entry.name} {entry.type} {entry.shape}" for entry in inputs)
+        raise CheckpointError(
+            f"{path} is not an image-to-image network: expected one image as input, got {shapes}"
+        )
+    if not outputs:
+        raise CheckpointError(f"{path} is not an image-to-image network: it has no output")
+    if len(outputs[0].shape or [0] * 4) != 4:
+        raise CheckpointError(
+            f"{path} is not an image-to-image network: its output {outputs[0].name} is {outputs[0].shape}"
+        )
+    shape = [entry if isinstance(entry, int) and entry > 0 else None for entry in inputs[0].shape]
+    dtype = TYPES[inputs[0].type]
+    meta = session.get_modelmeta().custom_metadata_map
+    if (_parse_number(meta.get("scenivid_version"), int) or 1) > VERSION:
+        raise CheckpointError(f"{path} was written by a newer scenivid: update scenivid")
+    if options.value_range == "auto" and meta.get("scenivid_range") in RANGES:
+        options = replace(options, value_range=meta["scenivid_range"])
+    if options.value_range == "auto" and dtype is np.uint8:
+        options = replace(options, value_range="byte")
+    options = _detect_layout(session, path, shape, dtype, options)
+    size = (shape[2], shape[3]) if options.layout == "nchw" else (shape[1], shape[2])
+    _probe_small_inputs(session, path, size, dtype, options)
+    if options.value_range == "auto":
+        options = replace(options, value_range=_detect_range(session_for, path, size, dtype, options))
+    session = session_for(options.value_range)
+    card = ModelCard(
+        path.stem,
+        "onnx",
+        description=f"{path.name}, {options.layout}, {options.value_range} range",
+        paint=_parse_number(meta.get("scenivid_paint"), int),
+        ink=_parse_number(meta.get("scenivid_ink"), float),
+    )
+    picture = _test_image(size, options.multiple)  # fails here, not after the first frame was decoded
+    output = decode(
+        run_session(session, encode(picture, options, dtype), path.name, OPEN_TIMEOUT_S), options, path.name
+    )
+    if output.shape[-2] < picture.shape[-2] / 2 or output.shape[-1] < picture.shape[-1] / 2:
+        raise CheckpointError(
+            f"{path} is not an image-to-image network: for an input of {list(picture.shape[-2:])} it "
+            f"returns {list(output.shape[-2:])}"
+        )
+    return OnnxStylizer(card, session, options, size, shape[0] is None, dtype, output.shape[1] == 4)
+
+
+def _parse_number(text: str | None, kind: Callable[[str], Number]) -> Number | None:
+    """A number from a file's metadata; what makes no sense counts as absent."""
+    try:
+        return None if text is None else kind(text)
+    except ValueError:
+        return None

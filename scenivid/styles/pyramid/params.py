@@ -1,0 +1,143 @@
+"""What a Pyramid network is made of, for torch and OpenVINO alike: its sizes, its layers and their wiring."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from importlib import import_module
+from typing import Any, ClassVar, Protocol
+
+from scenivid.errors import ConfigError
+from scenivid.styles.colour_lut import Array
+from scenivid.styles.int8 import CalibrationRanges, check_ranges
+from scenivid.styles.pyramid import patches, shading
+from scenivid.styles.pyramid.lut import Lut
+from scenivid.styles.pyramid.palette import Palette
+
+LEVELS = 4
+"""Sizes at which the network works: a half of the frame's, down to a sixteenth."""
+MULTIPLE: int = 2**LEVELS
+MAX_OFFSET = 8.0
+"""Farthest that a pixel fetches its colour from, each way, in pixels."""
+MID_GREY = 0.45
+"""Taken off what the network sees."""
+Shape = tuple[int, ...]
+
+
+class GradeFunction(Protocol):
+    """A colour grade: a function of sRGB images in [0, 1], [3, h, w], that can be weakened."""
+
+    def __call__(self, rgb: Array) -> Array: ...
+    def attenuate(self, strength: float) -> GradeFunction: ...
+
+
+@dataclass(frozen=True)
+class PyramidParams:
+    """Size and look of a Pyramid network."""
+
+    look: GradeFunction = Palette()
+    """The colour grade."""
+    kept: float = 0.0
+    """Share of the frame itself in the flat picture, 0..1."""
+    shading: float = 0.0
+    """How far light falls into flat tones around outlines, 0..1; see `pyramid.shading`."""
+    patches: float = 0.0
+    """How far surfaces are laid out in broad patches, 0..1; see `pyramid.patches`."""
+    widths: tuple[int, ...] = (16, 24, 32, 32)
+    """Channels of each level."""
+    spans: CalibrationRanges = ()
+    """The least and the greatest value that each of `blocks` sees on photographs, for int8. Empty for
+    networks that run in floating point only."""
+
+    dial: ClassVar[bool] = True
+    line: ClassVar[bool] = True
+
+    def __post_init__(self) -> None:
+        look: Any = self.look
+        if isinstance(look, Mapping) and "lut" in look:  # as a card holds it
+            object.__setattr__(self, "look", Lut(**look))
+        elif isinstance(look, Mapping):  # those of model version 5 have no `lift_light`
+            kind = Palette if "lift_light" in look else import_module("scenivid.styles.legacy.grade").Grade
+            object.__setattr__(self, "look", kind(**look))
+        object.__setattr__(self, "widths", tuple(self.widths))
+        if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):
+            raise ConfigError(f"pyramid: widths must be {LEVELS} multiples of 8")
+        if not all(0 <= share <= 1 for share in (self.kept, self.shading, self.patches)):
+            raise ConfigError("pyramid: kept, shading and patches must be between 0 and 1")
+        object.__setattr__(self, "spans", check_ranges(self.spans, len(self.blocks()), "pyramid"))
+
+    @property
+    def radius(self) -> int:
+        """Farthest pixel, in rows or columns, that an output pixel depends on, amply."""
+        return 10 * MULTIPLE + shading.RADIUS * bool(self.shading) + patches.RADIUS * bool(self.patches)
+
+    @property
+    def context(self) -> int:
+        """Margin with which part of a frame is within about 53 dB of the whole frame's result."""
+        return MULTIPLE * (2 if self.shading or self.patches else 1)
+
+    def with_strength(self, strength: float) -> PyramidParams:
+        """The same with less change of colour and light, and more of the frame itself."""
+        return replace(self, look=self.look.attenuate(strength), kept=1 - (1 - self.kept) * strength)
+
+    def blocks(self) -> dict[str, Shape]:
+        """The residual convolutions, which are most of the work; only they pad what they see."""
+        return {
+            f"{way}{level}": (width, width, 3, 3)
+            for level, width in enumerate(self.widths)
+            for way in ("decode", "encode", "refine")[: level + 1]
+        }
+
+    def layers(self) -> dict[str, Shape]:
+        """Shapes of all convolutions' kernels, by name. Those with an even side have a stride of 2."""
+        widths = self.widths
+        layers = self.blocks() | {"stem0": (widths[0], 3, 4, 4)}
+        for level in range(1, LEVELS):
+            layers[f"stem{level}"] = widths[level], 3, 3, 3
+            layers[f"down{level}"] = widths[level], widths[level - 1], 2, 2
+            layers[f"up{level}"] = widths[level - 1], widths[level], 1, 1
+        return layers | {"head1": (4, widths[1], 1, 1), "head0": (10, widths[0], 1, 1)}
+
+    def shapes(self) -> dict[str, Shape]:
+        """Of the weights, by name."""
+        return {
+            f"convolutions.{name}.{kind}": shape if kind == "weight" else shape[:1]
+            for name, shape in self.layers().items()
+            for kind in ("weight", "bias")
+        }
+
+
+class Operations(Protocol):
+    """What `unet` needs of an engine, whose tensors can be added."""
+
+    def convolve(self, name: str, x: Any) -> Any: ...
+    def enlarge(self, x: Any) -> Any: ...
+    def relu(self, x: Any) -> Any: ...
+    def softsign(self, x: Any) -> Any: ...
+
+
+def unet(ops: Operations, pictures: Sequence[Any]) -> tuple[Any, Any]:
+    """What the heads say at a half and at a quarter of the frame's size; see `pyramid.network`.
+
+    Args:
+        pictures: the frame, and a quarter, an eighth and a sixteenth of it: less `MID_GREY`, with their
+            outermost pixels repeated once.
+    """
+
+    def block(name: str, x: Any) -> Any:
+        return x + ops.relu(ops.convolve(name, x))
+
+    # Softsign: a faint border counts nearly as much as a strong one.
+    stems = [ops.convolve(f"stem{level}", picture) for level, picture in enumerate(pictures)]
+    maps = [ops.softsign(stem) for stem in stems]
+    finer = ops.softsign(ops.relu(stems[0]))  # relu(maps[0]), without storing the largest map
+    for level in range(1, LEVELS):
+        maps[level] = block(f"encode{level}", maps[level] + ops.convolve(f"down{level}", finer))
+        finer = ops.relu(maps[level])
+    for level in reversed(range(LEVELS)):
+        maps[level] = block(f"decode{level}", maps[level])
+        if level > 1:  # where pixels are few, depth is cheap
+            maps[level] = block(f"refine{level}", maps[level])
+        if level:
+            maps[level - 1] = maps[level - 1] + ops.enlarge(ops.convolve(f"up{level}", maps[level]))
+    return ops.convolve("head0", maps[0]), ops.convolve("head1", maps[1])

@@ -1,0 +1,181 @@
+"""The page about a chain: what each stage learnt, what was kept, and what the result looks like."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from html import escape
+from importlib import resources
+from pathlib import Path
+from typing import Any
+
+from scenivid.errors import DependencyError
+from scenivid.machine.atomic import atomic_write
+from scenivid.training.chain.measure import StyleMetrics
+from scenivid.training.chain.recipe import Recipe, stage_recipes, steps_of
+from scenivid.training.pairs.program import read_manifest
+from scenivid.training.run.log import read_log
+
+_WIDTH, _HEIGHT = 360, 170
+_LEFT, _RIGHT, _TOP, _BOTTOM = 52, 8, 10, 24
+_COLOURS = ("#3566c8", "#d1495b", "#3a8f5d", "#c98a1b", "#7a52b3", "#4d9db0")
+_MAX_POINTS = 240
+"""Points of a curve, at most; of longer ones, means of neighbours are drawn."""
+
+
+def line_chart(log: Sequence[Mapping[str, float]], names: Sequence[str]) -> str:
+    """One chart of the named values over the steps; empty where none of them was logged twice.
+
+    Args:
+        log: lines of log.jsonl.
+    """
+    series = {name: [(line["step"], line[name]) for line in log if name in line] for name in names}
+    series = {name: _downsample(points) for name, points in series.items() if len(points) > 1}
+    if not series:
+        return ""
+    steps = [step for points in series.values() for step, _ in points]
+    values = [value for points in series.values() for _, value in points]
+    first, last, low, high = min(steps), max(steps), min(0.0, *values), max(values)
+    high = high if high > low else low + 1
+
+    def x(step: float) -> float:
+        return _LEFT + (_WIDTH - _LEFT - _RIGHT) * (step - first) / max(last - first, 1)
+
+    def y(value: float) -> float:
+        return _HEIGHT - _BOTTOM - (_HEIGHT - _TOP - _BOTTOM) * (value - low) / (high - low)
+
+    parts = [f'<svg viewBox="0 0 {_WIDTH} {_HEIGHT}" role="img" aria-label="{escape(", ".join(series))}">']
+    for value in (low, (low + high) / 2, high):
+        parts.append(
+            f'<path class="grid" d="M{_LEFT} {y(value):.1f}H{_WIDTH - _RIGHT}"/>'
+            f'<text x="{_LEFT - 5}" y="{y(value) + 4:.1f}" text-anchor="end">{value:.3g}</text>'
+        )
+    for step, anchor in ((first, "start"), (last, "end")):
+        parts.append(f'<text x="{x(step):.1f}" y="{_HEIGHT - 8}" text-anchor="{anchor}">{step:,.0f}</text>')
+    for (_, points), colour in zip(series.items(), _COLOURS, strict=False):
+        path = " ".join(f"{x(step):.1f},{y(value):.1f}" for step, value in points)
+        parts.append(f'<polyline fill="none" stroke="{colour}" stroke-width="1.5" points="{path}"/>')
+    key = "".join(
+        f'<span class="key"><i style="background:{colour}"></i>{escape(name)} {points[-1][1]:.4g}</span>'
+        for (name, points), colour in zip(series.items(), _COLOURS, strict=False)
+    )
+    return f'<figure class="chart">{"".join(parts)}</svg><figcaption>{key}</figcaption></figure>'
+
+
+def _downsample(points: Sequence[tuple[float, float]]) -> list[tuple[float, float]]:
+    stride = -(-len(points) // _MAX_POINTS)
+    groups = [points[i : i + stride] for i in range(0, len(points), stride)]
+    return [(group[-1][0], sum(value for _, value in group) / len(group)) for group in groups]
+
+
+REPORT = "chain.html"
+_SAMPLES = 5
+"""Sample sheets shown for each stage, evenly spaced over its training."""
+_CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
+    "stylegan": (
+        ("fd_effnet",), ("d_loss", "g_loss"), ("d_real", "d_fake"), ("critic", "features"), ("ada_p",),
+    ),
+    "finetune": (
+        ("fd_effnet",), ("agreement",), ("d_loss", "g_loss"), ("critic", "features"),
+        ("embedding", "perceptual", "patch", "directional"), ("ada_p",),
+    ),
+    "pairs": (("kept", "agreement"),),
+    "redraw": (),
+    "translator": (
+        ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
+        ("src",), ("temporal", "contrast"),
+    ),
+    "lite": (
+        ("pixel", "gradient", "sharpness", "edges", "colour"), ("shift", "temporal"),
+        ("adversarial", "perceptual"),
+    ),
+}  # fmt: skip
+"""Values of each stage's log that share a chart."""
+_CHARTS["plain"] = _CHARTS["translator"]
+_MIN_COMPLETION = 0.5
+"""Share of its steps below which a stage makes the page say that there were too few."""
+_DESCRIPTIONS = {
+    "stylegan": "A StyleGAN2 of the photographs. In samples, the first row is real.",
+    "finetune": "The same model, fine-tuned to the style under semantic constraints. Rows: source, "
+    "fine-tuned; the last is real.",
+    "pairs": "The same latents through both; pairs whose segmentations disagree are dropped.",
+    "redraw": "More pairs: photographs, and what a finished style makes of them.",
+    "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
+    "plain": "The same without StylePatchNCE, for comparison.",
+    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
+}
+
+
+def write_report(
+    recipe: Recipe,
+    out: Path,
+    figures: Sequence[StyleMetrics],
+    seconds: Mapping[str, float],
+    rows: Sequence[str],
+) -> Path:
+    """Write `out`/chain.html, which shows the pictures and the video beside it.
+
+    Args:
+        rows: what the rows of the sheet are.
+
+    Raises:
+        DependencyError: jinja2 is missing.
+    """
+    try:
+        import jinja2
+    except ImportError as exc:
+        raise DependencyError("the chain's report needs jinja2: pip install 'scenivid[train]'") from exc
+    source = (resources.files("scenivid.training.chain") / "page.html").read_text(encoding="utf-8")
+    template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
+    planned = stage_recipes(recipe, out)
+    stages = [_stage_context(name, out, seconds[name], steps_of(held)) for name, held in planned.items()]
+    shown = template.render(
+        name=recipe.name,
+        photos=recipe.photos.name,
+        anime=recipe.anime.name,
+        figures=figures,
+        crops=recipe.crops,
+        side=recipe.side or recipe.translator.augment.size,
+        rows=rows,
+        stages=stages,
+        short=[stage for stage in stages if stage["step"] < _MIN_COMPLETION * stage["steps"]],
+        hours=sum(seconds.values()) / 3600,
+    )
+    with atomic_write(out / REPORT) as part:
+        part.write_text(shown, encoding="utf-8")
+    return out / REPORT
+
+
+def _stage_context(name: str, out: Path, seconds: float, steps: int) -> dict[str, Any]:
+    folder = out / name
+    log = read_log(folder / "log.jsonl") if (folder / "log.jsonl").exists() else []
+    sheets = sorted((folder / "samples").glob("*.png"))
+    count = min(_SAMPLES, len(sheets))
+    picked = [sheets[round(i * (len(sheets) - 1) / max(count - 1, 1))] for i in range(count)]
+    step = int(log[-1]["step"]) if log else 0
+    return {
+        "name": name,
+        "about": _DESCRIPTIONS[name],
+        "step": step,
+        "steps": steps,
+        "minutes": seconds / 60,
+        "rate": step / seconds if seconds else 0.0,
+        "charts": [chart for names in _CHARTS[name] if (chart := line_chart(log, names))],
+        "pairs": _pairs_context(folder, out) if name in ("pairs", "redraw") else None,
+        "samples": [(int(sheet.stem), sheet.relative_to(out).as_posix()) for sheet in picked],
+    }
+
+
+def _pairs_context(folder: Path, out: Path) -> dict[str, Any]:
+    rows = read_manifest(folder)
+    calibration = folder / "calibration.json"
+    return {
+        "made": len(rows),
+        "kept": sum(bool(row["kept"]) for row in rows),
+        "calibration": json.loads(calibration.read_text(encoding="utf-8")) if calibration.exists() else None,
+        "sheets": {
+            name: (folder / f"{name}.jpg").relative_to(out).as_posix()
+            for name in ("kept", "dropped")
+            if (folder / f"{name}.jpg").exists()
+        },
+    }

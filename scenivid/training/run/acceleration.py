@@ -1,0 +1,118 @@
+"""Faster steps on a GPU: mixed precision, fused optimisers, memory layouts, compilation.
+
+Each is the same code on the CPU, where tests run it. Nothing here waits for the device.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterable, Mapping
+from typing import Literal
+
+import torch
+from torch import Tensor, nn
+
+from scenivid.machine.devices import has_native_bf16
+
+_log = logging.getLogger(__name__)
+Precision = Literal["fp32", "bf16", "fp16"]
+"""Numbers of the forward passes; weights and optimisers stay in float32."""
+_BACKEND = "inductor"
+_INITIAL_LOSS_SCALE = 2.0**16
+"""Initial factor of the loss scaler. New projection heads have large gradients, so a translator's first
+steps are skipped until it has fallen."""
+
+
+class MixedPrecision:
+    """Casts forward passes and, for float16, scales losses so that small gradients don't vanish.
+
+    One scale for all losses of a program. Steps whose gradients aren't finite are left out, and it is halved:
+
+        with mixed.cast():
+            loss = …
+        mixed.scale(loss).backward()
+        mixed.step(optimizer, clip=1.0)      # for each optimiser
+        mixed.update()                       # once
+    """
+
+    def __init__(self, device: torch.device, precision: Precision) -> None:
+        self.device, self.dtype = device, _resolve_dtype(device, precision)
+        self.scaler = torch.amp.GradScaler(
+            device.type, _INITIAL_LOSS_SCALE, enabled=self.dtype is torch.float16
+        )
+
+    def cast(self) -> torch.autocast:
+        """Context for forward passes in mixed precision."""
+        enabled = self.dtype is not torch.float32
+        return torch.autocast(self.device.type, self.dtype if enabled else torch.bfloat16, enabled=enabled)
+
+    def scale(self, loss: Tensor) -> Tensor:
+        """The loss, or for float16 a multiple of it."""
+        scaled: Tensor = self.scaler.scale(loss)
+        return scaled
+
+    def step(
+        self, optimizer: torch.optim.Optimizer, clip: float = 0.0,
+        sync_gradients: Callable[[list[nn.Parameter]], None] | None = None,
+    ) -> None:  # fmt: skip
+        """Take an optimiser's step on the gradients of a scaled loss.
+
+        Args:
+            clip: longest gradient; 0 = no limit.
+            sync_gradients: averages gradients over processes first, so that all of them see the same.
+        """
+        weights = [weight for group in optimizer.param_groups for weight in group["params"]]
+        if sync_gradients is not None:
+            sync_gradients(weights)
+        self.scaler.unscale_(optimizer)
+        if clip:
+            nn.utils.clip_grad_norm_(weights, clip)
+        self.scaler.step(optimizer)
+
+    def update(self) -> None:
+        """Adapt the scale, after the steps of all optimisers."""
+        self.scaler.update()
+
+    def state(self) -> Mapping[str, torch.amp.GradScaler]:
+        """The scaler, if there is one, for a checkpoint."""
+        return {"scaler": self.scaler} if self.scaler.is_enabled() else {}
+
+
+def enable_cudnn_benchmark(device: torch.device) -> None:
+    """Let cuDNN try its algorithms once for each shape: crops have one size, so it pays."""
+    if device.type == "cuda":
+        torch.backends.cudnn.benchmark = True
+
+
+def adam(
+    weights: Iterable[nn.Parameter], rate: float, betas: tuple[float, float], device: torch.device
+) -> torch.optim.Adam:
+    """Adam in one kernel for all weights, on the GPU."""
+    return torch.optim.Adam(weights, rate, betas, fused=device.type == "cuda" or None)
+
+
+def move_to_device(module: nn.Module, device: torch.device) -> nn.Module:
+    """Move a module to the device; on a GPU with channels last, which its matrix units need for speed."""
+    moved = module.to(device)
+    return moved.to(memory_format=torch.channels_last) if device.type == "cuda" else moved
+
+
+def compile_if(module: nn.Module, wanted: bool) -> None:
+    """Let torch.compile make one program of a network, in place: its weights keep their names.
+
+    Not for StyleGAN2: R1 and the path length differentiate twice, which compiled programs can't.
+    """
+    if wanted:
+        module.compile(backend=_BACKEND)
+
+
+def _resolve_dtype(device: torch.device, precision: Precision) -> torch.dtype:
+    if precision == "fp32":
+        return torch.float32
+    if precision == "bf16" and not has_native_bf16(device):
+        if device.type != "cuda":
+            _log.info("this processor only emulates bfloat16, slowly: using float32 instead")
+            return torch.float32
+        _log.info("this GPU has no bfloat16: using float16 with loss scaling instead")
+        return torch.float16
+    return torch.float16 if precision == "fp16" else torch.bfloat16

@@ -1,0 +1,336 @@
+"""Frame folders: a directory of still images read as a video of 24 frames a second, or as many as asked."""
+
+from __future__ import annotations
+
+import io
+import itertools
+import re
+from collections.abc import Generator, Sequence
+from fractions import Fraction
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+import numpy.typing as npt
+from PIL import Image
+
+from scenivid.errors import InputError, count_noun, join_names
+from scenivid.machine import cloud
+from scenivid.pixels import Clip
+from scenivid.video.container import too_large_error
+from scenivid.video.formats import STILL_SUFFIXES
+from scenivid.video.headers.pixel_aspect import read_pixel_aspect
+from scenivid.video.info import ColorInfo, VideoInfo
+from scenivid.video.patterns import is_pattern, match_pattern
+from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.images.profiles import quiet_open, read_profile, to_srgb
+from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
+from scenivid.video.rgb import over_black
+from scenivid.video.sequences import describe_sequences, find_sequences, select_sequence
+
+SUFFIXES = STILL_SUFFIXES
+"""Suffixes taken for frames, lower case."""
+
+_ORIENTATION = 0x0112
+"""EXIF tag for the way a camera was held; values from 5 to 8 stand for a quarter turn."""
+
+_NAMED = 5
+"""Files listed in a message."""
+
+RATE_HZ = Fraction(24)
+"""Frame rate of a folder, which carries none itself."""
+
+
+def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
+    """Sort key under which frame2.png comes before frame10.png."""
+    parts = re.split(r"(\d+)", name.lower())
+    return tuple((0, int(part)) if part.isdecimal() else (1, part) for part in parts if part)
+
+
+def frame_paths(folder: Path) -> list[Path]:
+    """Images in `folder`, or those that it names (one, or several by a pattern), in natural order.
+
+    Raises:
+        InputError: it can't be read or holds no image.
+    """
+    if folder.is_file():
+        return [folder]
+    pattern = folder if is_pattern(folder) else None
+    try:
+        inside = (folder if pattern is None else folder.parent).iterdir()
+        found = [path for path in inside if path.suffix.lower() in SUFFIXES and path.is_file()]
+    except FileNotFoundError as exc:
+        raise InputError(f"{folder}: no such folder") from exc
+    except PermissionError as exc:
+        raise InputError(f"{folder}: no permission to read it") from exc
+    found = [path for path in found if not path.name.startswith(".")]
+    if pattern is not None:
+        meant = set(match_pattern(pattern, [path.name for path in found]))
+        found = [path for path in found if path.name in meant]
+    if not found:
+        raise InputError(f"{folder}: contains no frames (looked for {', '.join(SUFFIXES)})")
+    return sorted(found, key=lambda path: (natural_key(path.name), path.name))
+
+
+def _sequence(folder: Path) -> list[Path]:
+    """The frames of a folder's one image sequence, or all that a pattern matches."""
+    place, pattern = (folder, None) if folder.is_dir() else (folder.parent, folder)
+    if not folder.is_file():
+        absent = [name for name in cloud.undownloaded_files(place) if name.lower().endswith(SUFFIXES)]
+        if absent := absent if pattern is None else match_pattern(pattern, absent):
+            raise InputError(f"{place}: {join_names(absent, _NAMED)}: {cloud.NOT_DOWNLOADED}")
+    paths = frame_paths(folder)
+    if pattern is not None:
+        return paths
+    return [folder / name for name in select_sequence(folder, [path.name for path in paths])]
+
+
+def describe_frames(folder: Path, how: ReadSettings) -> VideoInfo:
+    """What the folder's first frame says; pts are i/rate s.
+
+    Raises:
+        InputError: no frames, or the first can't be read or is too large.
+    """
+    paths = _sequence(folder)
+    first = decode_image(paths[0], how.max_pixels)
+    height, width = first.shape[:2]
+    rate = how.rate_hz or RATE_HZ
+    return VideoInfo(
+        path=folder,
+        width=width,
+        height=height,
+        rotation=0,
+        sample_aspect=read_pixel_aspect(paths[0]),
+        rate_hz=rate,
+        frames=len(paths),
+        duration=len(paths) / rate,
+        start=Fraction(0),
+        time_base=1 / rate,
+        bit_depth=16 if first.dtype == np.uint16 else 8,
+        chroma="rgb",
+        codec=paths[0].suffix.lower().lstrip("."),
+        container="frames",
+        stream_index=0,
+        color=ColorInfo(
+            matrix="gbr", full_range=True, primaries="bt709", transfer="iec61966-2-1", tagged=True
+        ),
+        audio=(),
+        subtitles=0,
+        alpha=first.shape[2] == 4,
+        names=tuple(path.name for path in paths),
+        profiles=how.keep_profiles,
+    )
+
+
+def images_reader(info: VideoInfo, window: range, how: ReadSettings) -> VideoReader:
+    """Read the frames `window` of the folder (or single image) `info.path`."""
+    folder = info.path if info.path.is_dir() else info.path.parent
+    known = ReadDiagnostics(info.path, how.strict)
+    absent = missing_numbers([info.names[index] for index in window])
+    if absent:
+        known.note(absent)
+    strays = sorted({path.name for path in frame_paths(info.path)} - set(info.names))
+    if strays:
+        known.note(f"omitted, as not part of the image sequence: {join_names(strays, _NAMED)}")
+    if not info.path.is_dir() and len(several := find_sequences(info.names)) > 1:
+        known.note(
+            f"the pattern matches {describe_sequences(several)}: they are joined in the order of their names"
+        )
+
+    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
+        held: list[tuple[int, npt.NDArray[Any]]] = []
+        for index in window:
+            try:
+                held.append((index, _checked(folder / info.names[index], info, how.max_pixels)))
+            except InputError as exc:
+                if how.on_error == "stop":
+                    raise
+                findings.damage(str(exc), 1)
+            if len(held) == batch:
+                yield _clip(held, info)
+                held = []
+        if held:
+            yield _clip(held, info)
+
+    def ended(findings: ReadDiagnostics) -> None:
+        """Say what has been added by a program that still writes frames."""
+        if window.stop < len(info.names) or info.path.is_file():
+            return
+        more = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
+        if more:
+            frames = "1 frame was" if more == 1 else f"{more} frames were"
+            findings.loss(f"{frames} added to the folder while it was being read: run again", more)
+
+    reader = VideoReader(info, "images", len(window), produce, known, how.strict, seeks=True)
+    reader.ended = ended
+    reader.seconds = np.arange(len(info.names)) / float(info.rate_hz)
+    return reader
+
+
+def missing_numbers(names: Sequence[str]) -> str:
+    """A sentence about gaps in the numbers of `names` (in natural order); empty where there are none."""
+    numbers = [re.findall(r"\d+", Path(name).stem) for name in names]
+    if len(names) < 2 or not all(numbers):
+        return ""
+    rests = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
+    indices = [int(found[-1]) for found in numbers]
+    jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(indices) if b - a > 1]
+    if len(rests) > 1 or not jumps or indices[-1] - indices[0] > 4 * len(names):
+        return ""  # numbers that don't count frames
+    spans = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
+    total = sum(b - a + 1 for a, b in jumps)
+    return f"{count_noun(total, 'number')} missing from the image sequence: {spans}"
+
+
+def is_animated(path: Path) -> bool:
+    """Whether a picture file is an animation, whatever its suffix: that is a video, not a frame."""
+    try:
+        with path.open("rb") as file:
+            head = file.read(4096)
+    except OSError:
+        return False
+    if head[:4] == b"GIF8":
+        return True
+    if head[:4] == b"RIFF":
+        return head[12:16] == b"VP8X" and bool(head[20] & 2)
+    return head[:4] == b"\x89PNG" and b"acTL" in head
+
+
+def read_image_size(path: Path) -> tuple[int, int] | None:
+    """Width and height of a still as it is shown, by its header; None where that can't be read."""
+    try:
+        with quiet_open(path) as header:
+            width, height = header.size
+            photograph = header.format in ("JPEG", "MPO")
+            turned = photograph and header.getexif().get(_ORIENTATION, 1) in (5, 6, 7, 8)
+    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
+        return None
+    return (height, width) if turned else (width, height)
+
+
+def read_image(path: Path) -> npt.NDArray[Any]:
+    """One still as sRGB [H, W, 3], uint8 or uint16; grey is repeated, alpha composited over black.
+
+    Raises:
+        InputError: missing, not permitted, or not an image.
+    """
+    image = to_srgb(decode_image(path), read_profile(path))
+    if image.shape[2] == 3:
+        return image
+    planes = [over_black(image[..., index], image[..., 3]) for index in range(3)]
+    return np.ascontiguousarray(np.stack(planes, axis=2))
+
+
+def decode_image(path: Path, max_pixels: int = MAX_PIXELS) -> npt.NDArray[Any]:
+    """One still as RGB or RGBA by its own profile, [H, W, 3 or 4], uint8 or uint16; grey is repeated.
+
+    Colour is not multiplied by the opacity, but black where that is 0.
+
+    Raises:
+        InputError: missing, not permitted, not an image, or larger than `max_pixels`.
+    """
+    try:
+        _check_size(path, max_pixels)
+        data = np.frombuffer(path.read_bytes(), np.uint8)
+    except FileNotFoundError as exc:
+        raise InputError(f"{path}: no such file") from exc
+    except PermissionError as exc:
+        raise InputError(f"{path}: no permission to read it") from exc
+    image = _decode(data) if data.size else None
+    if image is None:
+        raise InputError(f"{path}: not a readable image (damaged or empty)")
+    if image.dtype not in (np.uint8, np.uint16):
+        raise InputError(f"{path}: {image.dtype} samples; 8 and 16 bits are supported")
+    if image.ndim == 2:
+        image = cv2.cvtColor(image, cv2.COLOR_GRAY2RGB)
+    elif image.shape[2] == 4:
+        image = cv2.cvtColor(image, cv2.COLOR_BGRA2RGBA)
+        image[image[..., 3] == 0] = 0
+    else:
+        image = cv2.cvtColor(image, cv2.COLOR_BGR2RGB)
+    return np.ascontiguousarray(image)
+
+
+def _check_size(path: Path, max_pixels: int) -> None:
+    """Refuse a picture that is too large by what its header says."""
+    try:
+        with quiet_open(path) as header:
+            width, height = header.size
+    except Image.DecompressionBombError as exc:
+        found = re.search(r"\((\d+) pixels\)", str(exc))
+        width, height = int(found[1]) if found else max_pixels + 1, 1
+        if width > max_pixels:
+            raise InputError(
+                f"{path}: an image of {width / 1e6:.0f} million pixels, more than the {max_pixels / 1e6:g} "
+                "million allowed; raise --max-pixels if this is intended"
+            ) from exc
+    except (FileNotFoundError, PermissionError):
+        raise
+    except (OSError, ValueError, SyntaxError):
+        return  # not known to Pillow: OpenCV will say whether it is an image
+    if width * height > max_pixels:
+        raise too_large_error(path, width, height, max_pixels)
+
+
+def _clip(held: list[tuple[int, npt.NDArray[Any]]], info: VideoInfo) -> Clip:
+    frames = np.stack([np.moveaxis(image, 2, 0) for _, image in held])
+    pts = tuple(index / info.rate_hz for index, _ in held)
+    return Clip(frames[:, :3], pts, (1 / info.rate_hz,) * len(pts), frames[:, 3:] if info.alpha else None)
+
+
+def _decode(data: npt.NDArray[np.uint8]) -> npt.NDArray[Any] | None:
+    if data[:4].tobytes() == b"\x89PNG" and b"IEND" not in data[-4096:].tobytes():
+        return None  # libpng would complain on stderr
+    # Only with a colour flag does OpenCV turn a photograph as its EXIF data say; JPEG has no alpha to lose.
+    photograph = data[:2].tobytes() == b"\xff\xd8"
+    flags = cv2.IMREAD_COLOR | cv2.IMREAD_ANYDEPTH if photograph else cv2.IMREAD_UNCHANGED
+    level = cv2.utils.logging.getLogLevel()
+    cv2.utils.logging.setLogLevel(
+        cv2.utils.logging.LOG_LEVEL_SILENT
+    )  # what it would print is told by our error
+    try:
+        image: npt.NDArray[Any] | None = cv2.imdecode(data, flags)
+    except cv2.error:
+        return None
+    finally:
+        cv2.utils.logging.setLogLevel(level)
+    if image is not None and image.ndim == 3 and image.shape[2] == 4 and image.dtype == np.uint8:
+        return _tiff_colour(data, image) if data[:2].tobytes() in (b"II", b"MM") else image
+    return image
+
+
+def _tiff_colour(data: npt.NDArray[np.uint8], image: npt.NDArray[Any]) -> npt.NDArray[Any]:
+    """BGR or BGRA of a TIFF: libtiff multiplies colour by opacity, and makes up one where there is none."""
+    try:
+        with quiet_open(io.BytesIO(data.tobytes())) as picture:
+            if not {"A", "a"} & set(picture.getbands()):
+                return image[..., :3]
+            plain = np.asarray(picture.convert("RGBA"))[..., [2, 1, 0, 3]]
+    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
+        return image  # of a kind that Pillow doesn't know
+    return plain if plain.shape == image.shape else image
+
+
+def _checked(path: Path, info: VideoInfo, max_pixels: int) -> npt.NDArray[Any]:
+    image = decode_image(path, max_pixels)
+    if not info.profiles:
+        image = to_srgb(image, read_profile(path))
+    height, width = image.shape[:2]
+    if (width, height) != (info.width, info.height):
+        raise InputError(
+            f"{path}: {width}x{height}, while {info.names[0]} is {info.width}x{info.height}; all frames of "
+            "an image sequence must have the same size; scenivid batch accepts images of any size"
+        )
+    if (image.dtype == np.uint16) != (info.bit_depth > 8):
+        raise InputError(
+            f"{path}: {image.dtype} samples, while {info.names[0]} has {info.bit_depth} bits; all frames of "
+            "an image sequence must have the same bit depth"
+        )
+    if info.alpha and image.shape[2] == 3:
+        opaque = np.full((height, width, 1), np.iinfo(image.dtype).max, image.dtype)
+        return np.concatenate([image, opaque], axis=2)
+    if not info.alpha and image.shape[2] == 4:
+        return np.stack([over_black(image[..., index], image[..., 3]) for index in range(3)], axis=2)
+    return image

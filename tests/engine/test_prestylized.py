@@ -1,0 +1,301 @@
+"""Films whose frames were painted elsewhere: found by order or time, steadied, with all that a run keeps."""
+
+from __future__ import annotations
+
+import os
+import threading
+from contextlib import closing
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+import pytest
+import torch
+from shots_clip import LENGTHS, make_film
+from small_runs import Stop, read
+
+import scenivid
+from scenivid.cluster.pool import InlinePool
+from scenivid.cluster.split import stylize_in_parts
+from scenivid.engine import StylizeSettings
+from scenivid.engine import session as session
+from scenivid.engine.build import Request, build
+from scenivid.engine.prestylized.deflicker import deflicker_settings
+from scenivid.engine.prestylized.matching import (
+    MAX_MISSING_FRAMES,
+    FrameTimes,
+    match_frames,
+    sequence_positions,
+)
+from scenivid.engine.prestylized.reader import PrestylizedReader
+from scenivid.errors import ConfigError, InputError, OutputError
+from scenivid.stages.pipeline import Stopwatch
+from scenivid.stages.shots import SegmentLengths
+from scenivid.video.open import open_video
+
+SHOTS, FRAMES = 3, sum(LENGTHS[:3])
+CUTS = np.cumsum(LENGTHS[: SHOTS - 1])
+ALONE = StylizeSettings(device="cpu", codec="ffv1", consistency=0.0)
+
+
+@pytest.fixture
+def film(tmp_path: Path) -> Path:
+    return make_film(tmp_path / "in.mp4", shots=SHOTS)
+
+
+def paint(
+    film: Path, name: str, size: tuple[int, int] = (96, 64), rate: int = 8, every: int = 1, least: float = 0.6
+) -> Path:
+    """The film in other colours, which jump from frame to frame; pictures, if the name has no suffix."""
+    target = film.with_name(name)
+    pixels, _ = read(film)
+    draw = np.random.default_rng(0)
+    frames = []
+    for picture in pixels.numpy()[::every]:
+        tint = draw.uniform(least, 1.0, 3).astype(np.float32)
+        frames.append(
+            cv2.resize(np.moveaxis(255 - picture * tint[:, None, None], 0, 2), size).astype(np.uint8)
+        )
+    if not target.suffix:
+        target.mkdir()
+        for number, frame in enumerate(frames):
+            assert cv2.imwrite(str(target / f"{number:04d}.png"), frame[..., ::-1])
+        return target
+    with av.open(str(target), "w") as file:
+        stream = file.add_stream("ffv1", rate=rate)
+        stream.codec_context.width, stream.codec_context.height = size
+        stream.codec_context.pix_fmt = "bgr0"
+        for frame in frames:
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24").reformat(format="bgr0")))
+        file.mux(stream.encode())
+    return target
+
+
+def frames(count: int, rate: float = 25.0, timed: bool = True) -> FrameTimes:
+    places = np.arange(count)
+    return FrameTimes("painted", places / rate, count / rate, places, timed)
+
+
+@pytest.mark.parametrize("name", ["painted.mkv", "painted"])
+def test_each_frame_gets_its_own_painting_whatever_rate_it_has(film: Path, name: str) -> None:
+    painted = paint(film, name)
+    output = film.with_name("out.mkv")
+    report = scenivid.steady_film(film, painted, output, ALONE)
+    assert report.frames == FRAMES
+    pixels, times = read(output)
+    source, as_before = read(film)
+    assert times == as_before and not (pixels == source).all()
+    assert (pixels.int() - read(painted)[0].int()).abs().max() <= 1
+    with open_video(output) as reader:
+        assert len(reader.info.audio) == 1
+    assert any("8 frames per second" in note for note in report.notes) == (name == "painted.mkv")
+
+
+def test_what_jumps_is_steadied(film: Path) -> None:
+    painted, output = paint(film, "painted"), film.with_name("out.mkv")
+    scenivid.steady_film(film, painted, output, replace(ALONE, consistency=0.7, flow="dis"))
+    within = np.ones(FRAMES - 1, bool)
+    within[CUTS - 1] = False  # not across cuts
+
+    def jumps(path: Path) -> float:
+        colours = read(path)[0].float().mean((2, 3)).numpy()
+        return float(np.abs(np.diff(colours, axis=0))[within].mean())
+
+    assert jumps(output) < 0.35 * jumps(painted)
+
+
+@pytest.mark.parametrize("suffix", [".mkv", ""])
+def test_in_parts_and_resumed_it_has_the_same_bytes(
+    film: Path, suffix: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
+    painted = paint(film, "painted.mkv")
+    settings = replace(ALONE, consistency=0.7, flow="dis", codec=None if not suffix else "ffv1", resume=True)
+    whole, parts, again = (film.with_name(f"{name}{suffix}") for name in ("whole", "parts", "again"))
+    scenivid.steady_film(film, painted, whole, settings)
+    stylize_in_parts(film, parts, deflicker_settings(film, painted, settings, checked=True), InlinePool())
+
+    def stop(done: int, expected: int | None) -> None:
+        if done == 24:
+            raise Stop
+
+    with pytest.raises(Stop):
+        scenivid.steady_film(film, painted, again, settings, stop)
+    began: list[int] = []
+    scenivid.steady_film(film, painted, again, settings, lambda done, _: began.append(done))
+    assert began[0] > 10
+
+    def content(path: Path) -> list[bytes]:
+        return [file.read_bytes() for file in (sorted(path.iterdir()) if path.is_dir() else [path])]
+
+    assert content(whole) == content(parts) == content(again)
+
+
+@pytest.mark.parametrize("device", ["cpu", "cpu:0"])  # the second is treated as a GPU
+def test_frames_without_a_painting_are_drawn_from_those_beside_them(
+    film: Path, monkeypatch: pytest.MonkeyPatch, device: str
+) -> None:
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
+    painted = paint(film, "painted", every=2, least=1.0)
+    wanted = 255 - read(film)[0].float()
+    settings = replace(ALONE, painted_fps=Fraction(25, 2), flow="dis", device=device)
+
+    def off(name: str, consistency: float) -> np.ndarray:
+        output = film.with_name(name)
+        report = scenivid.steady_film(film, painted, output, replace(settings, consistency=consistency))
+        assert "13 frames of the source without a stylized frame" in report.notes[0]
+        return (read(output)[0].float() - wanted).abs().mean((1, 2, 3)).numpy()
+
+    held, drawn = off("held.mkv", 0.0), off("drawn.mkv", 0.5)
+    assert held[CUTS].max() < 20  # no shot begins with the last one's painting
+    assert drawn[1::2].mean() < 0.5 * held[1::2].mean()
+    parts = film.with_name("parts.mkv")
+    settings = deflicker_settings(film, painted, replace(settings, consistency=0.5), checked=False)
+    stylize_in_parts(film, parts, settings, InlinePool())
+    assert parts.read_bytes() == film.with_name("drawn.mkv").read_bytes()
+
+
+def test_other_paintings_are_no_work_to_resume(film: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
+    painted, output = paint(film, "painted"), film.with_name("out.mkv")
+
+    def stop(done: int, expected: int | None) -> None:
+        if done == 20:
+            raise Stop
+
+    with pytest.raises(Stop):
+        scenivid.steady_film(film, painted, output, replace(ALONE, resume=True), stop)
+    (painted / "0003.png").write_bytes((painted / "0004.png").read_bytes() + b"\0")
+    with pytest.raises(ConfigError, match="painted frames have changed"):
+        scenivid.steady_film(film, painted, output, replace(ALONE, resume=True))
+
+
+def test_a_small_painting_comes_out_at_the_size_of_the_source(film: Path) -> None:
+    painted = paint(film, "small", (48, 32))
+    results = []
+    for paint_at in ("auto", "full"):
+        output = film.with_name(f"{paint_at}.mkv")
+        report = scenivid.steady_film(film, painted, output, replace(ALONE, paint=paint_at))
+        results.append(read(output)[0].float())
+        assert report.settings["paint"] == ("48x32" if paint_at == "auto" else "96x64")
+    assert results[0].shape == results[1].shape == (FRAMES, 3, 64, 96)
+    steepness = [float((result[..., 1:] - result[..., :-1]).abs().mean()) for result in results]
+    assert steepness[0] > 1.02 * steepness[1]
+
+
+def test_a_part_of_the_source_finds_its_paintings(film: Path) -> None:
+    painted, output = paint(film, "painted"), film.with_name("out.mkv")
+    part = replace(ALONE, start=Fraction(2, 5), duration=Fraction(2, 5))
+    report = scenivid.steady_film(film, painted, output, part)
+    whole = read(painted)[0]
+    assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
+    for path in sorted(painted.iterdir()):
+        if not 10 <= int(path.stem) < 10 + report.frames:
+            path.unlink()
+    report = scenivid.steady_film(film, painted, output, replace(part, overwrite=True))
+    assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
+    assert "only the requested part" in report.notes[0]
+
+
+def test_paintings_may_come_through_a_pipe(film: Path) -> None:
+    painted, pipe, output = paint(film, "painted"), film.with_name("pipe"), film.with_name("out.mkv")
+    os.mkfifo(pipe)
+    pictures = b"".join(path.read_bytes() for path in sorted(painted.iterdir()))
+    writer = threading.Thread(target=pipe.write_bytes, args=(pictures,))
+    writer.start()
+    scenivid.steady_film(film, pipe, output, ALONE)
+    writer.join()
+    assert (read(output)[0].int() - read(painted)[0].int()).abs().max() <= 1
+
+
+def test_another_clip_is_refused_unless_it_is_meant(film: Path) -> None:
+    other = make_film(film.with_name("other.mp4"), shots=SHOTS)
+    pixels = read(other)[0].flip(-1).numpy()
+    painted = film.with_name("painted")
+    painted.mkdir()
+    for number, picture in enumerate(pixels):
+        cv2.imwrite(str(painted / f"{number}.png"), np.moveaxis(picture, 0, 2))
+    output = film.with_name("out.mkv")
+    with pytest.raises(InputError, match="doesn't match the content"):
+        scenivid.steady_film(film, painted, output, ALONE)
+    assert not output.exists()
+    scenivid.steady_film(film, painted, output, ALONE, checked=False)
+
+
+def test_what_cant_be_right_is_said(film: Path) -> None:
+    output = film.with_name("out.mkv")
+    with pytest.raises(InputError, match="aspect ratios differ"):
+        scenivid.steady_film(film, paint(film, "square", (64, 64)), output, ALONE)
+    painted = paint(film, "third", every=3)
+    with pytest.raises(InputError, match=r"has 9 frames, and the source 27.*--duration.*--painted-fps"):
+        scenivid.steady_film(film, painted, output, ALONE)
+    timed = replace(ALONE, painted_fps=Fraction(25, 3), overwrite=True)
+    scenivid.steady_film(film, painted, output, timed)
+    with pytest.raises(OutputError, match="is the input itself"):
+        scenivid.steady_film(film, whole := paint(film, "whole.mkv"), whole, replace(ALONE, overwrite=True))
+    for films in ((film, film.with_name("none")), (film.with_name("none.mp4"), painted)):
+        with pytest.raises(InputError, match="no such"):
+            scenivid.steady_film(*films, output, ALONE)
+    with pytest.raises(ConfigError, match="one pipe"):
+        scenivid.steady_film("-", "-", output, ALONE)
+
+
+def test_frames_are_matched_by_order_or_by_time() -> None:
+    source = frames(240, 24)
+    assert (match_frames(source, 0, 240, frames(240, 8)).indices == np.arange(240)).all()
+    half = match_frames(source, 0, 240, frames(120, 12))
+    assert (half.indices == np.arange(240) // 2).all() and "by time" in half.notes[0]
+    few = match_frames(source, 0, 240, frames(237, 24))
+    assert few.indices[-4:].tolist() == [236] * 4 and "3 more frames at the end" in few.notes[0]
+    more = match_frames(source, 0, 240, frames(243, 24))
+    assert (more.indices == np.arange(240)).all() and "3 painted frames left out" in more.notes[0]
+    faster = match_frames(source, 0, 240, frames(300, 30)).indices / 30
+    assert np.abs(faster - source.seconds).max() <= 0.5 / 30 + 0.002
+    with pytest.raises(InputError, match=r"in 5.000 s, and the source 240 in 10.000 s.*--duration 5.000"):
+        match_frames(source, 0, 240, frames(120, 24))
+    with pytest.raises(InputError, match="has 231 frames"):
+        match_frames(source, 0, 240, frames(240 - MAX_MISSING_FRAMES - 1, timed=False))
+
+
+def test_numbers_missing_among_names_are_gaps() -> None:
+    names = [f"out_{number:05d}_.png" for number in range(7, 47) if number not in (12, 13)]
+    places = sequence_positions(names)
+    assert places[:7].tolist() == [0, 1, 2, 3, 4, 7, 8]
+    painted = FrameTimes("painted", places / 24, 40 / 24, places, timed=False)
+    found = match_frames(frames(40), 0, 40, painted).indices
+    assert found[3:9].tolist() == [3, 4, 4, 4, 5, 6]
+    assert sequence_positions(["a.png", "b.png"]).tolist() == [0, 1]
+
+
+def test_numbers_that_count_something_else_dont_matter() -> None:
+    tens = sequence_positions([f"{10 * number}.png" for number in range(40)], sparse=16)
+    painted = FrameTimes("painted", tens / 24, 400 / 24, tens, timed=False)
+    assert (match_frames(frames(40), 0, 40, painted).indices == np.arange(40)).all()
+    third = sequence_positions([f"{3 * number}.png" for number in range(14)], sparse=16)
+    painted = FrameTimes("painted", third / 24, 40 / 24, third, timed=False)
+    assert (match_frames(frames(40), 0, 40, painted).indices == np.arange(40) // 3).all()
+
+
+def test_tensors_go_the_same_way(film: Path) -> None:
+    painted = paint(film, "painted")
+    settings = replace(ALONE, painted_film=painted, batch=4)
+    with open_video(film) as reader, closing(PrestylizedReader(painted, reader, settings)) as painting:
+        size, notes = (64, 96), []
+        chain = build(Request(settings, size, "cpu", notes=notes, tensors=True, prestylized=painting))
+        with chain.running(chain.parts(reader.clips(4)), Stopwatch()) as results:
+            made = torch.cat([part.result.pixels for part in results])
+    assert (made.int() - read(painted)[0].int()).abs().max() <= 1
+
+
+def test_the_frames_come_as_arrays_too(film: Path) -> None:
+    painted = paint(film, "painted")
+    scenivid.steady_film(film, painted, film.with_name("out.mkv"), ALONE)
+    expected, _ = read(film.with_name("out.mkv"))
+    made = [
+        pixels for pixels, _ in scenivid.frames(film, deflicker_settings(film, painted, ALONE, checked=True))
+    ]
+    assert len(made) == FRAMES
+    assert np.abs(np.stack(made).astype(int) - np.moveaxis(expected.numpy(), 1, 3)).max() <= 1

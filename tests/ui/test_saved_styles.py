@@ -1,0 +1,45 @@
+"""Looks that are kept."""
+
+from __future__ import annotations
+
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from scenivid.errors import InputError
+from scenivid.ui import saved_styles
+from scenivid.ui.choices import Choices
+from scenivid.ui.storage import Storage
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> Storage:
+    return Storage(tmp_path)
+
+
+def test_a_look_is_kept_as_options_of_the_command_line(place: Storage) -> None:
+    choices = Choices("cel", 0.6, 0.25, 0.4, 720, start=3.0)
+    kept = saved_styles.save(place, "me", "Küste\n am Abend", choices, b"jpeg")
+    (found,) = saved_styles.load_all(place, "me")
+    assert found == saved_styles.SavedStyle(kept.id, "Küste am Abend", Choices("cel", 0.6, 0.25, 0.4, 720))
+    file = saved_styles.file_of(place, "me", kept.id, ".toml")
+    assert tomllib.loads(file.read_text(encoding="utf-8")) == {
+        "style": "cel", "strength": 0.6, "ink": 0.25, "consistency": 0.4, "paint": 720
+    }  # fmt: skip
+    assert saved_styles.file_of(place, "me", kept.id, ".jpg").read_bytes() == b"jpeg"
+    assert found.as_json()["command"] == (
+        "scenivid batch videos stylized --style cel --strength 0.6 --ink 0.25 --consistency 0.4 --paint 720"
+    )
+
+
+def test_a_look_belongs_to_who_keeps_it_and_can_be_forgotten(place: Storage) -> None:
+    kept = saved_styles.save(place, "me", "", Choices(), b"")
+    assert (
+        saved_styles.load_all(place, "me")[0].name == "aozora" and saved_styles.load_all(place, "other") == []
+    )
+    for user, number in (("other", kept.id), ("me", "../looks"), ("me", "0" * 16)):
+        with pytest.raises(InputError, match="no saved style"):
+            saved_styles.delete(place, user, number)
+    saved_styles.delete(place, "me", kept.id)
+    assert saved_styles.load_all(place, "me") == [] and not list(place.looks("me").iterdir())

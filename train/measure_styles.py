@@ -1,0 +1,162 @@
+"""The figures that a new painting is judged by: quiet detail, crisp edges, whole faces, legible letters.
+
+    python train/measure_styles.py aozora cel runs/new/gouache.safetensors --photos data/open/heldout \\
+        --people data/people --detector face_detection_full_range.tflite
+
+- moved: how much the painting changes when the camera moves by parts of a pixel, over the source's own
+  change, each view painted alone; of a tiled roof, bricks, leaves, and the median over photographs. 1 is as
+  quiet as the source.
+- pulse: how much fixed places of those three change over a pan of 20 pixels, of 255, where it is worst.
+- edges: the strongest 5 % of gradients over the photograph's, the median over the same photographs.
+- faces: how many of 24, 32, 48 and 64 px are found again (portraits, shrunk), and how many in photographs as
+  they are, from 24 px on; and of those from 40 px on, how many have eyes and mouth in place.
+  Without --detector they are left out.
+- letters: share of the characters of 12 px height that are read back, beside what is read in the photograph.
+
+Photographs for `moved` and `edges` are those whose shorter side has 1000 px or more.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import logging
+import time
+from functools import partial
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+import numpy as np
+import torch
+from measure.faces import Detector, Pixels, crowd, drift, open_detector, portraits
+from measure.images import Apply, load_photos, stylised
+from measure.shimmer import PAN, TEXTURES, VIEW, as_image, change, pulse, views
+from torch import Tensor
+
+from scenivid.pixels import luma, to_float, to_pixels
+
+FACES = 24, 32, 48, 64
+"""Widths of the shrunk portraits' faces, in pixels."""
+FEATURED, IN_PLACE = 40, 0.1
+"""Width in pixels from which on eyes and mouths have to stay, and within which share of it."""
+LETTERS = 12
+"""Height of capitals, in pixels."""
+
+LARGE = 1000
+"""Shorter side, in pixels, of the photographs that views are made from."""
+
+Column = dict[str, float | str]
+"""What is measured of one style, by name."""
+
+
+def large_photos(folder: Path, count: int) -> list[Any]:
+    """Photographs of about twice the size of a view, [H, W, 3] float32 in [0, 1]."""
+    height, width = (2 * side for side in VIEW)
+    return [as_image(photo[..., :height, :width]) for _, photo in load_photos(folder, height, LARGE, count)]
+
+
+def strongest_edges(image: Tensor) -> float:
+    """Mean of the strongest 5 % of gradients of luma."""
+    light = luma(image)
+    across, down = light.diff(dim=-1)[..., 1:, :], light.diff(dim=-2)[..., :, 1:]
+    slopes = torch.hypot(across, down).flatten()
+    return float(slopes.topk(max(1, len(slopes) // 20)).values.mean())
+
+
+def quiet_and_crisp(paint: Apply, textures: dict[str, list[Tensor]], photos: list[list[Tensor]]) -> Column:
+    """`moved`, `pulse` and `edges`, of the views of each picture."""
+    row: Column = {}
+    for name, seen in textures.items():
+        pan = [paint(view) for view in seen]
+        row[f"moved: {name}"] = round(change(pan) / change(seen), 2)
+        row[f"pulse: {name}"] = round(pulse(pan), 1)
+    if photos:
+        painted = [[paint(view) for view in seen] for seen in photos]
+        pairs = list(zip(painted, photos, strict=True))
+        row["moved: photos"] = round(median(change(made) / change(seen) for made, seen in pairs), 2)
+        edges = (strongest_edges(made[0]) / strongest_edges(seen[0]) for made, seen in pairs)
+        row["edges"] = round(median(edges), 2)
+    return row
+
+
+def faces_kept(paint: Apply, detect: Detector, people: list[Pixels], photos: list[Pixels]) -> Column:
+    """`faces`, as 'kept of all'."""
+    pictures = {f"faces: {width} px": [crowd(people, width)] for width in FACES} if people else {}
+    row: Column = {}
+    moved: list[float] = []
+    for name, shown in (pictures | {"faces: photos": photos}).items():
+        found, all_of_them = 0, 0
+        least = FACES[0] if name == "faces: photos" else 0
+        for picture in shown:
+            before = [face for face in detect(picture) if face.width >= least]
+            after = detect(_pixels(paint(_image(picture)))) if before else []
+            found += len(drift(before, after))
+            moved += drift([face for face in before if face.width >= FEATURED], after)
+            all_of_them += len(before)
+        row[name] = f"{found} of {all_of_them}"
+    row["faces: in place"] = f"{sum(far <= IN_PLACE for far in moved)} of {len(moved)}"
+    return row
+
+
+def _image(pixels: Pixels) -> Tensor:
+    return to_float(torch.from_numpy(pixels.copy()).permute(2, 0, 1)[None])
+
+
+def _pixels(image: Tensor) -> Pixels:
+    return np.ascontiguousarray(to_pixels(image)[0].permute(1, 2, 0).numpy())
+
+
+def table(columns: dict[str, Column]) -> str:
+    """One column for each style."""
+    rows = list(dict.fromkeys(name for column in columns.values() for name in column))
+    lines = [
+        ["", *columns],
+        *([name, *(str(one.get(name, "")) for one in columns.values())] for name in rows),
+    ]
+    wide = [max(len(line[place]) for line in lines) for place in range(len(lines[0]))]
+    return "\n".join(
+        "  ".join([line[0].ljust(wide[0]), *map(str.rjust, line[1:], wide[1:])]) for line in lines
+    )
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("styles", nargs="+", help="names or .safetensors files")
+    parser.add_argument("--photos", type=Path, default=Path("data/open/heldout"))
+    parser.add_argument("--count", type=int, default=8, help="photographs of each kind, at most")
+    parser.add_argument(
+        "--people", type=Path, nargs="*", default=[], help="folders with people in some pictures"
+    )
+    parser.add_argument("--detector", type=Path, help="MediaPipe's face_detection_full_range.tflite")
+    parser.add_argument("--no-letters", action="store_true", help="leave them out: reading takes longest")
+    parser.add_argument("--out", type=Path, help="the figures as JSON")
+    args = parser.parse_args()
+    logging.disable(logging.INFO)
+    began = time.monotonic()
+    applies: dict[str, Apply] = {name: partial(stylised, name) for name in args.styles}
+    textures = {name: views(make(), PAN) for name, make in TEXTURES.items()}
+    photos = [views(photo, 2) for photo in large_photos(args.photos, args.count)]
+    columns = {name: quiet_and_crisp(paint, textures, photos) for name, paint in applies.items()}
+    columns["photograph"] = {f"pulse: {name}": round(pulse(seen), 1) for name, seen in textures.items()}
+    if args.detector:
+        detect = open_detector(args.detector)
+        found = [_pixels(photo) for folder in args.people for _, photo in load_photos(folder, 720)]
+        found = [photo for photo in found if detect(photo)]
+        people = [one for photo in found for one in portraits(detect, photo)]
+        for name, paint in applies.items():
+            columns[name] |= faces_kept(paint, detect, people, found)
+    if not args.no_letters:
+        from measure_legibility import legible
+
+        shown: dict[str, Apply] = applies | {"photograph": lambda image: image}
+        for name, by_size in legible(shown, args.photos, args.count, [LETTERS]).items():
+            columns[name][f"letters: {LETTERS} px"] = round(float(np.mean(by_size[LETTERS])), 2)
+    print(table(columns))
+    print(f"{time.monotonic() - began:.0f} s")
+    if args.out:
+        args.out.write_text(json.dumps(columns, indent=1) + "\n", "utf-8")
+
+
+if __name__ == "__main__":
+    main()
