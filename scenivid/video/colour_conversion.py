@@ -5,16 +5,22 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+from av.filter import Graph
+from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError
-from scenivid.pixels import Clip, StoredClip
+from scenivid.pixels import Clip, StoredClip, convert_depth
+from scenivid.video.cube import Colours, read_cube
+from scenivid.video.filters import FrameFilter, filter_graph
 from scenivid.video.info import ColorInfo, VideoInfo
-from scenivid.video.lut import Lut
 from scenivid.video.tonemap import PEAK, HdrResidual, restore_hdr, tonemap, tonemap_reversibly
-
-HDR = ("sdr", "keep")
-"""Ways to treat HDR: convert it to SDR, or keep it."""
 
 
 class ColourConversion:
@@ -36,7 +42,9 @@ class ColourConversion:
         """
         if lut is not None and hdr == "keep":
             raise ConfigError("--hdr keep can't be combined with --lut: the LUT's output is SDR")
-        self._source = self.info = info
+        self._source = info
+        self.info = info
+        """The description of the converted frames, for the writer."""
         self._lut = None if lut is None else Lut(lut)
         kept = hdr == "keep" and info.color.hdr
         self._keeps = kept and painted
@@ -49,7 +57,6 @@ class ColourConversion:
         elif kept:
             self.info = replace(info, color=replace(info.color, kept=True))
             self._source = info if painted else self.info
-        """What the writer is told."""
         levels = info.side_data.levels
         if self._keeps and levels is not None:
             self.info = replace(self.info, side_data=replace(info.side_data, levels=levels.up_to(PEAK)))
@@ -89,3 +96,46 @@ class ColourConversion:
             pass
         assert found[0] == time
         return found[1]
+
+
+class Lut:
+    """One table, applied to clips."""
+
+    def __init__(self, path: Path) -> None:
+        """Raises InputError where it can't be read, or is no such table."""
+        table = read_cube(path)
+        self._curve, self._after = _steps(table.curve), _steps(table.output_curve)
+        self._cube = None if table.cube is None else FrameFilter(partial(_lut3d_graph, table.cube_text()))
+
+    def __call__(self, clip: Clip) -> Clip:
+        """The clip's colours looked up; transparency stays."""
+        depth = clip.array.dtype.type
+        curved = self._curve is not None or self._after is not None
+        pixels = convert_depth(clip.array, np.uint16) if curved else clip.array
+        pixels = _looked_up(self._curve, pixels)
+        if self._cube is not None:
+            name = "rgb24" if pixels.dtype == np.uint8 else "rgb48le"
+            images = (np.ascontiguousarray(frame.transpose(1, 2, 0)) for frame in pixels)
+            frames = [self._cube(VideoFrame.from_ndarray(image, name)).to_ndarray() for image in images]
+            pixels = np.ascontiguousarray(np.stack(frames).transpose(0, 3, 1, 2))
+        pixels = convert_depth(_looked_up(self._after, pixels), depth)
+        return Clip(pixels, clip.pts, clip.durations, clip.opacity)
+
+
+def _lut3d_graph(cube_text: str, frame: VideoFrame) -> Graph:
+    with TemporaryDirectory() as folder:
+        path = Path(folder) / "table.cube"
+        path.write_text(cube_text, encoding="utf-8")
+        return filter_graph(frame, "lut3d", file=str(path))
+
+
+def _steps(curve: Colours | None) -> npt.NDArray[np.uint16] | None:
+    """A curve in 16 bits, [3, 65536]."""
+    return None if curve is None else np.rint(curve.T.clip(0, 1) * 65535).astype(np.uint16)
+
+
+def _looked_up(curve: npt.NDArray[np.uint16] | None, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
+    """[T, 3, H, W] through a curve."""
+    if curve is None:
+        return pixels
+    return np.stack([np.take(curve[one], pixels[:, one]) for one in range(3)], axis=1)

@@ -72,17 +72,7 @@ _MP4_FILE = ContainerFormat(
 CONTAINERS = (
     _MP4_FILE,
     replace(_MP4_FILE, suffix=".m4v"),
-    ContainerFormat(
-        ".mov",
-        "mov",
-        "h264",
-        None,
-        exact_end=True,
-        sound="aac",
-        text="mov_text",
-        covers="atom",
-        side_data=_SIDE_DATA[:1],
-    ),
+    replace(_MP4_FILE, suffix=".mov", muxer="mov", covers="atom", side_data=_SIDE_DATA[:1]),
     ContainerFormat(
         ".mkv",
         "matroska",
@@ -94,13 +84,7 @@ CONTAINERS = (
         side_data=_SIDE_DATA,
     ),
     ContainerFormat(
-        ".webm",
-        "webm",
-        "vp9",
-        Fraction(1, 1000),
-        sound="libopus",
-        text="webvtt",
-        side_data=_SIDE_DATA,
+        ".webm", "webm", "vp9", Fraction(1, 1000), sound="libopus", text="webvtt", side_data=_SIDE_DATA
     ),
     ContainerFormat(".gif", "gif", "gif", Fraction(1, 100), from_zero=True),
     ContainerFormat(".apng", "apng", "apng", Fraction(1, 1000), from_zero=True),

@@ -17,12 +17,11 @@ from scenivid.pixels import Clip
 from scenivid.video.container import check_size, is_pipe, open_container, video_stream
 from scenivid.video.describe import describe, first_frame
 from scenivid.video.formats import ANIMATED_CODECS
+from scenivid.video.headers.animation import read_play_count
 from scenivid.video.headers.heif import is_grid
-from scenivid.video.headers.plays import read_play_count
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import is_pattern
-from scenivid.video.reading.changes import FileState, report_changes
-from scenivid.video.reading.damage import report_damage
+from scenivid.video.reading.damage import FileState, report_changes, report_damage
 from scenivid.video.reading.decord_reader import checked_decord_reader, decord_reader, decord_supports
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images import stills
@@ -169,7 +168,8 @@ def _opened(
     def ended(found: ReadDiagnostics) -> None:
         report_changes(path, looked.state, read, lambda: len(_look(path, how).timeline), found)
 
-    _note_colour(info, findings)
+    for remark in info.color.remarks:
+        findings.note(remark)
     report_damage(info, timeline, window, start, duration, how, findings)
     if not window:
         raise _empty(info, start)
@@ -218,11 +218,6 @@ def _probe(path: Path, how: ReadSettings) -> tuple[VideoInfo, VideoFrame]:
         frame = first_frame(container, stream, path)
         info = describe(container, stream, frame, path)
         return (replace(info, plays=read_play_count(path)) if info.codec in ANIMATED_CODECS else info), frame
-
-
-def _note_colour(info: VideoInfo, findings: ReadDiagnostics) -> None:
-    for note in info.color.remarks:
-        findings.note(note)
 
 
 def _timed(info: VideoInfo, timeline: Timeline) -> VideoInfo:

@@ -34,12 +34,8 @@ class IndexedReader:
         self.reader = self._open()
         self._clips: Iterator[Clip] | None = None
         self._now: Clip | None = None
-        self._number = -1
-
-    @property
-    def number(self) -> int:
-        """Number of the frame that came last."""
-        return self._number
+        self.number = -1
+        """Index of the frame that was returned last."""
 
     def frame(self, number: int) -> Clip:
         """The frame of this number, the first after it that can be decoded, or else the last one.
@@ -48,18 +44,18 @@ class IndexedReader:
             number: not below the one before.
         """
         seconds = self.reader.seconds
-        if seconds is not None and number > self._number + _FAR:
+        if seconds is not None and number > self.number + _FAR:
             self.reader.close()
             at = self.reader.info.start + Fraction(float(seconds[number]) + _SOON_S)
             self.reader, self._clips = self._open(at), None
         if self._clips is None:
             self._clips = self.reader.clips(1)
-        while self._now is None or self._number < number:
+        while self._now is None or self.number < number:
             clip = next(self._clips, None)
             if clip is None:
                 break
             self._now = clip
-            self._number = self._number + 1 if seconds is None else frame_index_at(self.reader, clip.pts[0])
+            self.number = self.number + 1 if seconds is None else frame_index_at(self.reader, clip.pts[0])
         if self._now is None:
             raise InputError(f"{self._path} contains no frame")
         return self._now

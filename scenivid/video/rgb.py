@@ -10,12 +10,13 @@ import numpy.typing as npt
 from av.error import FFmpegError
 from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
+from av.video.plane import VideoPlane
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from scenivid.errors import InputError
 from scenivid.video.colour_tags import FULL, LIMITED, MATRIX_TAGS, SWSCALE_MATRICES, component_bits, has_alpha
+from scenivid.video.filters import left_siting_filter
 from scenivid.video.info import ColorInfo
-from scenivid.video.siting import LeftSiting
 
 Plane = npt.NDArray[Any]
 """uint8 or uint16, [H, W]."""
@@ -43,12 +44,7 @@ class RgbConverter:
         self._matrix = next(code for code, name in MATRIX_TAGS.items() if name == color.matrix)
         self._full = color.full_range
         self._scaler = VideoReformatter()
-        self._sited = LeftSiting()
-
-    def __call__(self, frame: VideoFrame) -> list[Plane]:
-        """The planes R, G, B of `frame`, as `planes` gives them, laid on black."""
-        planes = self.planes(frame)
-        return planes if len(planes) == 3 else [over_black(plane, planes[3]) for plane in planes[:3]]
+        self._sited = left_siting_filter()
 
     def planes(self, frame: VideoFrame, size: tuple[int, ...] | None = None) -> list[Plane]:
         """The planes of `frame`, each [H, W], uint8, or uint16 where it has more than 8 bits.
@@ -74,7 +70,7 @@ class RgbConverter:
         except (FFmpegError, ValueError) as exc:
             raise InputError(f"the pixel format {layout.name} can't be converted to RGB ({exc})") from exc
         dtype = np.uint16 if depth > 8 else np.uint8
-        green, blue, red, *rest = (_plane(picture, index, dtype) for index in range(3 + alpha))
+        green, blue, red, *rest = (plane_view(plane, dtype) for plane in picture.planes)
         planes = [red, green, blue]
         gray = layout.name.startswith(("gray", "ya"))  # never expanded by swscale
         if gray and not self._full:
@@ -96,9 +92,10 @@ def _is_422(layout: VideoFormat) -> bool:
     return halved and not layout.name.startswith("yuvj")
 
 
-def _plane(picture: VideoFrame, index: int, dtype: type[np.generic]) -> Plane:
-    rows: Plane = np.frombuffer(memoryview(picture.planes[index]), dtype).reshape(picture.height, -1)
-    return rows[:, : picture.width]
+def plane_view(plane: VideoPlane, dtype: type[np.generic] = np.uint8) -> Plane:
+    """One plane of a frame as an array, without the padding of its rows and without a copy."""
+    rows: Plane = np.frombuffer(memoryview(plane), dtype).reshape(plane.height, -1)
+    return rows[:, : plane.width]
 
 
 @lru_cache

@@ -19,6 +19,7 @@ import cv2
 import numpy as np
 import numpy.typing as npt
 
+from scenivid.imaging.colour import LUMA_709
 from scenivid.pixels import Clip, convert_depth
 from scenivid.video.info import VideoInfo
 
@@ -37,7 +38,7 @@ _A, _B, _C = 0.17883277, 0.28466892, 0.55991073
 _HLG_GAMMA = 1.2  # of a display with a peak of 1000 cd/m²
 _SDR_GAMMA = 2.4  # ITU-R BT.1886
 _LUMA_2020 = np.array((0.2627, 0.6780, 0.0593), np.float32)
-_LUMA_709 = np.array((0.2126, 0.7152, 0.0722), np.float32)
+_LUMA_709 = np.array(LUMA_709, np.float32)
 _CHROMATICITIES = {
     "bt709": ((0.640, 0.330), (0.300, 0.600), (0.150, 0.060)),
     "bt2020": ((0.708, 0.292), (0.170, 0.797), (0.131, 0.046)),

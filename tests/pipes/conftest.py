@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 from piped import Feed, raw
 
-from scenivid.video.writing import sinks
+from scenivid.video.writing import stream_writer
 
 
 @pytest.fixture
@@ -45,7 +45,7 @@ def taken(monkeypatch: pytest.MonkeyPatch) -> io.BytesIO:
     held = io.BytesIO()
     stdout = SimpleNamespace(buffer=held, isatty=lambda: False)
     monkeypatch.setattr(
-        sinks, "sys", SimpleNamespace(stdout=stdout, __stdout__=stdout)
+        stream_writer, "sys", SimpleNamespace(stdout=stdout, __stdout__=stdout)
     )  # pytest puts its own into sys
     return held
 

@@ -18,7 +18,7 @@ from piped import PIPE, SETTINGS
 from scenivid.cli import main
 from scenivid.engine import stylize
 from scenivid.errors import ConfigError
-from scenivid.video.writing import sinks
+from scenivid.video.writing import stream_writer
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -42,7 +42,7 @@ def test_settings_without_sense_are_refused(
 
 def test_a_terminal_gets_no_video(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = SimpleNamespace(isatty=lambda: True)
-    monkeypatch.setattr(sinks, "sys", SimpleNamespace(stdout=terminal, __stdout__=terminal))
+    monkeypatch.setattr(stream_writer, "sys", SimpleNamespace(stdout=terminal, __stdout__=terminal))
     with pytest.raises(ConfigError, match="is a terminal"):
         stylize(clip, PIPE, SETTINGS)
 
@@ -60,7 +60,7 @@ def test_a_pipe_that_nobody_reads_ends_quietly(
     os.close(out)
     with os.fdopen(into, "wb", buffering=0) as pipe:
         shut = SimpleNamespace(buffer=pipe, isatty=lambda: False)
-        monkeypatch.setattr(sinks, "sys", SimpleNamespace(stdout=shut, __stdout__=shut))
+        monkeypatch.setattr(stream_writer, "sys", SimpleNamespace(stdout=shut, __stdout__=shut))
         with pytest.raises(SystemExit) as stopped:
             main(["stylize", str(clip), "-", "--style", "none", "--quiet"])
     assert stopped.value.code == 141

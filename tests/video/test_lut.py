@@ -11,7 +11,7 @@ import pytest
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip, Depth, convert_depth
-from scenivid.video.lut import Lut
+from scenivid.video.colour_conversion import Lut
 
 COLOURS = np.array([[200, 120, 60], [0, 0, 0], [255, 255, 255], [17, 90, 231]], np.uint8)
 CUBE = "".join(f"{red / 2} {green} {blue}\n" for blue in (0, 1) for green in (0, 1) for red in (0, 1))

@@ -17,7 +17,7 @@ from scenivid.pixels import Clip, Layout, StoredClip, convert_depth
 from scenivid.video.describe import orientation
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
-from scenivid.video.rgb import Plane, RgbConverter, over_black
+from scenivid.video.rgb import Plane, RgbConverter, over_black, plane_view
 
 
 def frames_to_clips(
@@ -108,7 +108,7 @@ def frames_to_stored_clips(
         if frame.format.name not in ("yuv420p", "yuvj420p"):
             convert = convert or VideoReformatter()
             shown = convert.reformat(frame, format="yuv420p")
-        planes = _upright([_stored_plane(shown, index) for index in range(3)], turn)
+        planes = _upright([plane_view(plane) for plane in shown.planes], turn)
         place = _place(planes[0], frame, info, findings)
         _fit(planes[0], luma[len(pts)], place, 0 if layout.full_range else 16)
         for target, plane in zip(chroma[len(pts)], planes[1:], strict=True):
@@ -121,12 +121,6 @@ def frames_to_stored_clips(
             pts, durations = [], []
     if pts:
         yield clip()
-
-
-def _stored_plane(frame: VideoFrame, index: int) -> Plane:
-    plane = frame.planes[index]
-    rows: Plane = np.frombuffer(memoryview(plane), np.uint8).reshape(-1, plane.line_size)
-    return rows[: plane.height, : plane.width]
 
 
 class _Place(NamedTuple):

@@ -10,13 +10,11 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 from av.error import FFmpegError
-from av.filter import Graph
-from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
 
+from scenivid.video.filters import filter_graph, frame_format
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 
-_FILTER = ("bwdif", "mode=send_frame:parity=auto:deint=interlaced")
 _ENOUGH = 20
 """Pairs of moving frames that are needed to recognise telecine."""
 
@@ -63,21 +61,15 @@ class _OneForOne:
     """The filter, and the times of what is inside it."""
 
     def __init__(self, like: VideoFrame) -> None:
-        self._shape = _shape(like)
+        self._shape = frame_format(like)
         self._inside: deque[tuple[int | None, int]] = deque()
-        graph = self._graph = Graph()
-        width, height, name = self._shape
-        source = graph.add_buffer(
-            width=width, height=height, format=VideoFormat(name), time_base=like.time_base
+        self._graph = filter_graph(
+            like, "bwdif", like.time_base, mode="send_frame", parity="auto", deint="interlaced"
         )
-        deinterlace, sink = graph.add(*_FILTER), graph.add("buffersink")
-        source.link_to(deinterlace)
-        deinterlace.link_to(sink)
-        graph.configure()
 
     def fits(self, frame: VideoFrame) -> bool:
         """Whether `frame` is of the kind that this filter was made for."""
-        return _shape(frame) == self._shape
+        return frame_format(frame) == self._shape
 
     def push(self, frame: VideoFrame | None) -> Iterator[VideoFrame]:
         """Give a frame (None: no more) and take what is ready."""
@@ -92,10 +84,6 @@ class _OneForOne:
             assert isinstance(made, VideoFrame)
             made.pts, made.duration = self._inside.popleft()
             yield made
-
-
-def _shape(frame: VideoFrame) -> tuple[int, int, str]:
-    return frame.width, frame.height, frame.format.name
 
 
 @dataclass

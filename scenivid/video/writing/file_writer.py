@@ -5,7 +5,6 @@ from __future__ import annotations
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from types import TracebackType
 from typing import Any
 
 import av
@@ -32,16 +31,15 @@ from scenivid.video.writing.encoding.frames import (
     stored_layout,
 )
 from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks
-from scenivid.video.writing.tracks.window import TrimRange
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
 from scenivid.video.writing.video_track.stream_side_data import (
     add_stream_with_side_data,
     omitted_side_data_notes,
     supported_side_data,
 )
-from scenivid.video.writing.video_track.ticks import TickCounter
-from scenivid.video.writing.video_track.track import DirectTrack, SegmentedTrack
+from scenivid.video.writing.video_track.track import DirectTrack, SegmentedTrack, TickCounter
 
 _PRIMING = Fraction(1, 10)
 """Seconds by which sound may begin before zero: encoders' delay, which players cut off."""
@@ -69,7 +67,6 @@ class FileWriter(VideoWriter):
         """
         unit = video_time_base(container, info.time_base)
         tags = output_tags(info.color, encoding.pix_fmt, encoding.codec.full_range)
-        self._encoding = encoding
         self.encoder = encoding.encoder
         self.notes = list(encoding.notes)
         self._target, self._info, self._container, self._overwrite = target, info, container, overwrite
@@ -119,7 +116,6 @@ class FileWriter(VideoWriter):
             tracks.close()
             raise
         picture = self._muxer.picture
-        assert isinstance(picture, VideoStream)
         self._pieces = self._direct = None
         self.restartable = encoding.restartable
         if self.restartable:
@@ -175,9 +171,7 @@ class FileWriter(VideoWriter):
         with atomic.output_errors(self._target):
             return self._pieces.end_piece()
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
             if kind is not None or not self._whole:
                 self._muxer.abandon()

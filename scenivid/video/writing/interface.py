@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from types import TracebackType
 from typing import Any, Self
 
 from scenivid.pixels import Clip, HasBitDepth, Layout, StoredClip
@@ -50,6 +49,4 @@ class VideoWriter(HasBitDepth, ABC):
         return self
 
     @abstractmethod
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None: ...
+    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None: ...

@@ -2,24 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import sys
+from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
-from types import TracebackType
+from pathlib import Path
+from typing import IO
 
 import numpy as np
 from av.video.format import VideoFormat
-from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, OutputError
+from scenivid.machine import atomic
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.colour_tags import component_bits, output_tags
 from scenivid.video.info import VideoInfo
+from scenivid.video.rgb import plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
 from scenivid.video.writing.encoding.frames import FrameConverter, stored_frames, stored_layout
 from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
 from scenivid.video.writing.interface import VideoWriter
-from scenivid.video.writing.sinks import Sink
 
 STREAMS = ("y4m", "png", "ppm", "jpeg")
 """What can be written to a pipe."""
@@ -27,6 +29,84 @@ _DEEP = {"png", "ppm"}
 _Y4M = {"420": "420mpeg2", "422": "422", "444": "444"}
 _LIMIT = Fraction(1, 2)
 """Share of a frame's duration by which frames may be off their rate before the user is told."""
+
+
+Bytes = bytes | memoryview
+
+
+class FileSink:
+    """A file, which gets its name when it is complete."""
+
+    def __init__(self, target: Path, overwrite: bool) -> None:
+        """Raises OutputError where it can't be made."""
+        self.name = str(target)
+        self._target, self._overwrite = target, overwrite
+        self._part = atomic.create_temp_file(target)
+        with atomic.output_errors(target):
+            self._file = self._part.open("wb")
+
+    def write(self, data: Bytes) -> None:
+        """Append; see `Sink.write`."""
+        with atomic.output_errors(self._target):
+            self._file.write(data)
+
+    def flush(self) -> None:
+        """A file is complete at its end."""
+
+    def finish(self) -> None:
+        """Give the file its name."""
+        with atomic.output_errors(self._target):
+            self._file.close()
+        atomic.publish(self._part, self._target, self._overwrite)
+
+    def abandon(self) -> None:
+        """Remove the file, unless it is finished."""
+        with suppress(OSError):  # a full disk, of which `write` has told
+            self._file.close()
+        atomic.discard(self._part)
+
+
+class StandardOutput:
+    """The standard output; what was written is gone."""
+
+    name = "the standard output"
+
+    def __init__(self) -> None:
+        """Raises ConfigError where it is a terminal, or where there is none."""
+        if sys.stdout is None or sys.__stdout__ is None:
+            raise ConfigError("standard output is not available: name a file")
+        if sys.stdout.isatty():
+            raise ConfigError("the standard output is a terminal: pipe it into a program, or name a file")
+        self._file: IO[bytes] = sys.stdout.buffer
+
+    def write(self, data: Bytes) -> None:
+        """Append; see `Sink.write`."""
+        self._guarded(data)
+
+    def flush(self) -> None:
+        """Hand over what was written, so that whoever reads can show it."""
+        self._guarded(None)
+
+    def finish(self) -> None:
+        """Hand over the rest."""
+        self._guarded(None)
+
+    def abandon(self) -> None:
+        """Do nothing: what was written can't be taken back."""
+
+    def _guarded(self, data: Bytes | None) -> None:
+        try:
+            if data is not None:
+                self._file.write(data)
+            else:
+                self._file.flush()
+        except BrokenPipeError:
+            raise
+        except OSError as exc:
+            raise OutputError(f"{self.name} can't be written: {exc.strerror or exc}") from exc
+
+
+Sink = FileSink | StandardOutput
 
 
 class _Streamed(VideoWriter):
@@ -47,9 +127,7 @@ class _Streamed(VideoWriter):
             self._uneven = self._uneven or abs(off) * self._info.rate_hz > _LIMIT
             self._count += 1
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
             if kind is not None:
                 return
@@ -98,8 +176,9 @@ class Y4mWriter(_Streamed):
         self._see(clip)
         for frame in frames:
             self._sink.write(b"FRAME\n")
-            for plane in _rows(frame):
-                self._sink.write(plane)
+            for plane in frame.planes:
+                samples = plane_view(plane, np.uint16 if component_bits(frame.format) > 8 else np.uint8)
+                self._sink.write(np.ascontiguousarray(samples).data.cast("B"))
             self._sink.flush()
 
 
@@ -136,11 +215,3 @@ def check_stream(kind: str | None) -> str:
     if kind not in STREAMS:
         raise ConfigError(f"a stream must be one of {', '.join(STREAMS)}, got {kind!r}")
     return kind
-
-
-def _rows(frame: VideoFrame) -> Iterator[memoryview]:
-    """The planes of a planar frame without what pads their rows."""
-    wide = 2 if component_bits(frame.format) > 8 else 1
-    for plane in frame.planes:
-        held = np.frombuffer(memoryview(plane), np.uint8).reshape(-1, plane.line_size)
-        yield np.ascontiguousarray(held[: plane.height, : plane.width * wide]).data.cast("B")

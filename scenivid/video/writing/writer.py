@@ -12,14 +12,19 @@ from scenivid.video.formats import ANIMATED_CODECS, codec_for, container_for
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
 from scenivid.video.reading.images.stills import SUFFIXES
-from scenivid.video.writing.animation import AnimationWriter
+from scenivid.video.writing.animation import MILLISECOND, AnimationWriter, WebpWriter
 from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.file_writer import FileWriter
 from scenivid.video.writing.images.image_writer import SequenceWriter, StillWriter
-from scenivid.video.writing.images.webp_writer import MILLISECOND, WebpWriter
 from scenivid.video.writing.interface import VideoWriter as VideoWriter  # its public place is here
-from scenivid.video.writing.sinks import FileSink, Sink, StandardOutput
-from scenivid.video.writing.stream_writer import ImageStreamWriter, Y4mWriter, check_stream
+from scenivid.video.writing.stream_writer import (
+    FileSink,
+    ImageStreamWriter,
+    Sink,
+    StandardOutput,
+    Y4mWriter,
+    check_stream,
+)
 from scenivid.video.writing.video_track.segments import WorkDirectory
 
 

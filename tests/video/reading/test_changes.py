@@ -14,7 +14,7 @@ import pytest
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
-from scenivid.video.reading import changes
+from scenivid.video.reading import damage
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
@@ -70,7 +70,7 @@ def test_a_recorder_that_writes_seldom_is_waited_for(tmp_path: Path, monkeypatch
             recorder.write(rest)
             recorder.flush()
 
-        monkeypatch.setattr(changes.time, "sleep", write)
+        monkeypatch.setattr(damage.time, "sleep", write)
         reader = open_video(path)
         frames = read_while(reader, lambda: None)
     assert frames + reader.frames_lost == 30 > frames

@@ -14,7 +14,7 @@ from scenivid.video.colour_tags import MATRIX_TAGS, color_info, component_bits
 from scenivid.video.info import ColorInfo
 from scenivid.video.open import open_video
 from scenivid.video.reading.clips import supports_stored_clips
-from scenivid.video.rgb import RgbConverter
+from scenivid.video.rgb import RgbConverter, over_black
 
 # Kr, Kb of ITU-R BT.709, BT.601, BT.2020 and SMPTE 240M.
 WEIGHTS = {
@@ -66,7 +66,7 @@ def test_colours_follow_matrix_and_range(layout: str, matrix: str, full_range: b
     rng = np.random.default_rng(0)
     for _ in range(12):
         values = tuple(int(v) << (depth - 8) for v in rng.integers(20, 230, 3))
-        got = np.array([plane[8, 16] for plane in convert(frame_of(layout, values))], float)
+        got = np.array([plane[8, 16] for plane in convert.planes(frame_of(layout, values))], float)
         white = 255 if depth == 8 else 65535
         error = np.abs(got / white - rgb(values, matrix, full_range, depth)).max() * 255
         assert error <= (0.52 if depth == 8 else 0.1)  # half a step of rounding; swscale's 15 bits
@@ -83,7 +83,7 @@ def test_black_is_zero_and_white_the_largest_number(layout: str, full_range: boo
     convert = RgbConverter(tags(layout, "bt709", full_range))
     neutral = tuple(top if part.is_alpha else 128 * unit for part in shape.components[1:])
     for luma, expected in ((0 if full_range else 16 * unit, 0), (top if full_range else 235 * unit, 1)):
-        for plane in convert(frame_of(layout, (luma, *neutral))):
+        for plane in convert.planes(frame_of(layout, (luma, *neutral))):
             assert (plane == expected * (255 if depth == 8 else 65535)).all()
 
 
@@ -93,7 +93,7 @@ def test_black_is_zero_and_white_the_largest_number(layout: str, full_range: boo
 def test_rgb_is_only_rescaled(layout: str, top: int) -> None:
     convert = RgbConverter(tags(layout, "gbr", True))
     values = (0, top // 3, top)  # green, blue, red
-    red, green, blue = (int(plane[0, 0]) for plane in convert(frame_of(layout, values)))
+    red, green, blue = (int(plane[0, 0]) for plane in convert.planes(frame_of(layout, values)))
     white = 255 if top == 255 else 65535
     step = 1 if white == 255 else 40  # swscale computes in 15 bits
     assert (red, green) == (white, pytest.approx(0, abs=step))
@@ -105,7 +105,8 @@ def test_transparent_pixels_lie_over_black(layout: str, top: int) -> None:
     convert = RgbConverter(tags(layout, "gbr", True))
     white = 255 if top == 255 else 65535
     for opacity in (0, top // 2, top):
-        planes = convert(frame_of(layout, (top, top, top, opacity)))
+        *colour, alpha = convert.planes(frame_of(layout, (top, top, top, opacity)))
+        planes = [over_black(plane, alpha) for plane in colour]
         assert all(int(plane[0, 0]) == pytest.approx(white * opacity / top, abs=1) for plane in planes)
 
 

@@ -17,8 +17,7 @@ from make_clips import Sound, write_clip
 from odd_clips import ffmpeg
 from remuxed import remuxed
 
-from scenivid.video.writing.tracks.copied import CopiedTrack
-from scenivid.video.writing.tracks.window import TrimRange
+from scenivid.video.writing.tracks.copied import CopiedTrack, TrimRange
 
 
 def _tone(path: Path) -> tuple[np.ndarray, int, Fraction]:  # type: ignore[type-arg]

@@ -14,7 +14,7 @@ from make_clips import Fingerprint, Sound
 
 from scenivid.errors import OutputError
 from scenivid.video.writing.file_writer import FileWriter
-from scenivid.video.writing.video_track.ticks import TickCounter
+from scenivid.video.writing.video_track.track import TickCounter
 
 MAKERS: list[Callable[[Path], Fingerprint]] = [
     make_clips.plain,

@@ -52,7 +52,7 @@ def grid_reader(path: Path, how: ReadSettings) -> VideoReader:
         with open_container(path) as container:
             for place, frame in _tiles(container, grid, path, how):
                 clip = next(frames_to_clips(iter([frame]), tile, 1, findings))
-                whole = _paper(grid, clip.array) if whole is None else whole
+                whole = np.zeros((3, grid.height, grid.width), clip.array.dtype) if whole is None else whole
                 _paste(whole, clip.array[0], place, grid)
         assert whole is not None  # a grid has a tile
         yield Clip(np.ascontiguousarray(_turned(whole, grid))[None], (Fraction(0),), (None,))
@@ -106,11 +106,6 @@ def _tiles(
             yield place, frames[0]
     except (av.FFmpegError, OSError) as exc:
         raise InputError(f"{path}: damaged: a tile can't be decoded ({exc.strerror})") from exc
-
-
-def _paper(grid: HeifGrid, tile: Pixels) -> Pixels:
-    """Room for the whole picture, [3, H, W]."""
-    return np.zeros((3, grid.height, grid.width), tile.dtype)
 
 
 def _paste(whole: Pixels, tile: Pixels, place: int, grid: HeifGrid) -> None:

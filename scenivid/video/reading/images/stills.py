@@ -13,7 +13,7 @@ from typing import Any
 import cv2
 import numpy as np
 import numpy.typing as npt
-from PIL import Image
+from PIL import ExifTags, Image
 
 from scenivid.errors import InputError, count_noun, join_names
 from scenivid.machine import cloud
@@ -33,14 +33,15 @@ from scenivid.video.sequences import describe_sequences, find_sequences, select_
 SUFFIXES = STILL_SUFFIXES
 """Suffixes taken for frames, lower case."""
 
-_ORIENTATION = 0x0112
-"""EXIF tag for the way a camera was held; values from 5 to 8 stand for a quarter turn."""
 
 _NAMED = 5
 """Files listed in a message."""
 
 RATE_HZ = Fraction(24)
 """Frame rate of a folder, which carries none itself."""
+
+
+SRGB = ColorInfo(matrix="gbr", full_range=True, primaries="bt709", transfer="iec61966-2-1", tagged=True)
 
 
 def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
@@ -113,9 +114,7 @@ def describe_frames(folder: Path, how: ReadSettings) -> VideoInfo:
         codec=paths[0].suffix.lower().lstrip("."),
         container="frames",
         stream_index=0,
-        color=ColorInfo(
-            matrix="gbr", full_range=True, primaries="bt709", transfer="iec61966-2-1", tagged=True
-        ),
+        color=SRGB,
         audio=(),
         subtitles=0,
         alpha=first.shape[2] == 4,
@@ -204,7 +203,7 @@ def read_image_size(path: Path) -> tuple[int, int] | None:
         with quiet_open(path) as header:
             width, height = header.size
             photograph = header.format in ("JPEG", "MPO")
-            turned = photograph and header.getexif().get(_ORIENTATION, 1) in (5, 6, 7, 8)
+            turned = photograph and header.getexif().get(ExifTags.Base.Orientation, 1) in (5, 6, 7, 8)
     except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
         return None
     return (height, width) if turned else (width, height)
@@ -217,10 +216,7 @@ def read_image(path: Path) -> npt.NDArray[Any]:
         InputError: missing, not permitted, or not an image.
     """
     image = to_srgb(decode_image(path), read_profile(path))
-    if image.shape[2] == 3:
-        return image
-    planes = [over_black(image[..., index], image[..., 3]) for index in range(3)]
-    return np.ascontiguousarray(np.stack(planes, axis=2))
+    return image if image.shape[2] == 3 else over_black(image[..., :3], image[..., 3:])
 
 
 def decode_image(path: Path, max_pixels: int = MAX_PIXELS) -> npt.NDArray[Any]:
@@ -287,9 +283,7 @@ def _decode(data: npt.NDArray[np.uint8]) -> npt.NDArray[Any] | None:
     photograph = data[:2].tobytes() == b"\xff\xd8"
     flags = cv2.IMREAD_COLOR | cv2.IMREAD_ANYDEPTH if photograph else cv2.IMREAD_UNCHANGED
     level = cv2.utils.logging.getLogLevel()
-    cv2.utils.logging.setLogLevel(
-        cv2.utils.logging.LOG_LEVEL_SILENT
-    )  # what it would print is told by our error
+    cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_SILENT)  # our own error reports a failure
     try:
         image: npt.NDArray[Any] | None = cv2.imdecode(data, flags)
     except cv2.error:
@@ -332,5 +326,5 @@ def _checked(path: Path, info: VideoInfo, max_pixels: int) -> npt.NDArray[Any]:
         opaque = np.full((height, width, 1), np.iinfo(image.dtype).max, image.dtype)
         return np.concatenate([image, opaque], axis=2)
     if not info.alpha and image.shape[2] == 4:
-        return np.stack([over_black(image[..., index], image[..., 3]) for index in range(3)], axis=2)
+        return over_black(image[..., :3], image[..., 3:])
     return image

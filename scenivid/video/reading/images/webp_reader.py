@@ -15,11 +15,11 @@ from scenivid.errors import InputError
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
 from scenivid.video.headers import webp
-from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS
-from scenivid.video.headers.plays import read_play_count
-from scenivid.video.info import ColorInfo, VideoInfo
+from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, read_play_count
+from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.profiles import read_profile
+from scenivid.video.reading.images.stills import SRGB
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.rgb import over_black
@@ -69,7 +69,7 @@ def describe_webp(path: Path, how: ReadSettings) -> tuple[VideoInfo, tuple[int, 
         codec="webp",
         container="webp",
         stream_index=0,
-        color=ColorInfo("gbr", True, "bt709", "iec61966-2-1", True),
+        color=SRGB,
         audio=(),
         subtitles=0,
         alpha=bool(head[20] & 16),

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import BinaryIO
 
-from scenivid.video.reading.integrity.asf import _ASF_HEADER, _check_asf
+from scenivid.video.headers.animation import skip_palette
 from scenivid.video.reading.integrity.matroska import check_matroska
 from scenivid.video.reading.integrity.mov import check_mov
-from scenivid.video.reading.integrity.mpeg import check_transport_stream
-from scenivid.video.reading.integrity.program import PACK_START, check_program_stream
+from scenivid.video.reading.integrity.mpeg import PACK_START, check_program_stream, check_transport_stream
 from scenivid.video.reading.integrity.result import ContainerIntegrity
-from scenivid.video.reading.integrity.riff import _check_riff
 
 
 def check_integrity(path: Path) -> ContainerIntegrity:
@@ -33,7 +32,7 @@ def _gif(file: BinaryIO, length: int) -> ContainerIntegrity:
     head = file.read(13)
     if len(head) < 13:
         return ContainerIntegrity(whole=False)
-    _skip_palette(file, head[10])
+    skip_palette(file, head[10:11])
     frames = uneven = 0
     while (kind := file.read(1)) and kind != b";":
         if kind == b"!":
@@ -43,7 +42,7 @@ def _gif(file: BinaryIO, length: int) -> ContainerIntegrity:
             place = file.read(9)
             if len(place) < 9:
                 break
-            _skip_palette(file, place[8])
+            skip_palette(file, place[8:])
             file.seek(1, 1)
         else:
             break
@@ -57,11 +56,6 @@ def _gif(file: BinaryIO, length: int) -> ContainerIntegrity:
         file.seek(0)
         frames = max(frames, len(re.findall(rb"!\xf9\x04.{4}\x00,", file.read(), re.DOTALL)))
     return ContainerIntegrity(whole=whole, closed=kind == b";", frames=frames)
-
-
-def _skip_palette(file: BinaryIO, flags: int) -> None:
-    if flags & 0x80:
-        file.seek(3 << ((flags & 7) + 1), 1)
 
 
 def _png(file: BinaryIO, length: int) -> ContainerIntegrity:
@@ -110,6 +104,106 @@ def _ogg(file: BinaryIO, length: int) -> ContainerIntegrity:
         (open_streams.discard if head[5] & 4 else open_streams.add)(stream)
         file.seek(sum(file.read(head[26])), 1)
     return ContainerIntegrity(whole=whole, closed=not open_streams and not head and file.tell() <= length)
+
+
+_ASF_HEADER = bytes.fromhex("3026b2758e66cf11a6d900aa0062ce6c")
+"""GUID with which a file begins."""
+_PROPERTIES = bytes.fromhex("a1dcab8c47a9cf118ee400c00c205365")
+_DATA = bytes.fromhex("3626b2758e66cf11a6d900aa0062ce6c")
+_DATA_HEAD = 50
+"""Bytes of the data object before its first packet."""
+_CORRECTED = 0x80
+"""Flag in the first byte of packets that begin with error correction data: in a file all do, or none."""
+
+
+def _check_asf(file: BinaryIO, length: int) -> ContainerIntegrity:
+    """Look at the first byte of each packet."""
+    file.seek(16)
+    end = int.from_bytes(file.read(8), "little")
+    file.seek(30)
+    size = 0
+    while file.tell() < min(end, length):
+        at = file.tell()
+        name, extent = file.read(16), int.from_bytes(file.read(8), "little")
+        if name == _PROPERTIES:
+            body = file.read(80)
+            size = int.from_bytes(body[68:72], "little")  # smallest; the largest is the same
+        if extent < 24:
+            return ContainerIntegrity(whole=False)
+        file.seek(at + extent)
+    file.seek(end)
+    head = file.read(_DATA_HEAD)
+    if head[:16] != _DATA:
+        return ContainerIntegrity(whole=False)
+    extent, packets = int.from_bytes(head[16:24], "little"), int.from_bytes(head[40:48], "little")
+    if not size or not packets:  # a broadcast, which ends when it ends
+        return ContainerIntegrity()
+    begin = end + _DATA_HEAD
+    there = min(packets, (length - begin) // size)
+    firsts = []
+    for index in range(there):
+        file.seek(begin + index * size)
+        firsts.append(file.read(1)[0] & _CORRECTED)
+    sound = len(set(firsts)) <= 1
+    return ContainerIntegrity(whole=sound, complete=there == packets and end + extent <= length)
+
+
+_LISTS = {b"hdrl", b"strl", b"odml", b"movi", b"rec "}
+"""Lists that are looked into. Their lengths aren't needed (recorders leave them zero): what they hold is
+walked over like their neighbours."""
+_PICTURES = {b"dc", b"db"}
+_MOST = 5_000_000
+"""Chunks after which a walk is given up."""
+
+
+def _check_riff(file: BinaryIO, length: int) -> ContainerIntegrity:
+    """Count the pictures that are there, whatever the index lists."""
+    head = file.read(12)
+    announced = 8 + int.from_bytes(head[4:8], "little")
+    if head[8:12] != b"AVI ":
+        return ContainerIntegrity(complete=announced <= length)
+    pictures: Counter[bytes] = Counter()
+    whole = True
+    end = announced if 12 < announced <= length else length
+    for _ in range(_MOST):
+        at = file.tell()
+        if at + 8 > end:
+            file.seek(at)
+            following = file.read(12)
+            if following[:4] != b"RIFF" or following[8:] != b"AVIX":  # the rest of a large one
+                break
+            end = at + 8 + int.from_bytes(following[4:8], "little")
+            continue
+        name, size = _chunk(file)
+        if not _is_name(name) and at % 2 == 0 and at:  # the one before may lack its padding
+            file.seek(at - 1)
+            name, size = _chunk(file)
+        if not _is_name(name):
+            whole = False
+            break
+        if name == b"LIST":
+            if (inside := file.read(4)) not in _LISTS:
+                file.seek(size - 4 + size % 2, 1)
+                whole = whole and _is_name(inside)
+            continue
+        if file.tell() + size > length:
+            whole = announced > length  # else it isn't cut short: this is no chunk
+            break
+        if name[2:] in _PICTURES and name[:2].isdigit() and size:
+            pictures[name[:2]] += 1
+        file.seek(size + size % 2, 1)
+    frames = next(iter(pictures.values())) if len(pictures) == 1 else None
+    return ContainerIntegrity(whole=whole, complete=announced <= length, frames=frames)
+
+
+def _chunk(file: BinaryIO) -> tuple[bytes, int]:
+    head = file.read(8)
+    return head[:4], int.from_bytes(head[4:], "little")
+
+
+def _is_name(name: bytes) -> bool:
+    """Four characters, as FFmpeg and people write them."""
+    return len(name) == 4 and all(32 <= letter < 127 for letter in name)
 
 
 _WALKS: tuple[tuple[Callable[[bytes], bool], Callable[[BinaryIO, int], ContainerIntegrity]], ...] = (

@@ -122,7 +122,6 @@ def _timeline_from_packets(
         durations=tuple(length for _, length in shown),
         keys=tuple(sorted(keys)),
         open_groups=open_groups,
-        hidden=len(hidden) - lost,
         incomplete=failed or cut or entries > packets or not structure.complete,
         announced=entries - len(hidden) + lost if entries > packets or lost else None,
         clock=clock,
@@ -176,7 +175,6 @@ def _drop_undecodable_start(timeline: Timeline, path: Path, stream_index: int) -
         timeline,
         pts=tuple(timeline.pts[index] for index in kept),
         durations=tuple(timeline.durations[index] for index in kept),
-        hidden=timeline.hidden + len(timeline) - len(kept),
     )
 
 

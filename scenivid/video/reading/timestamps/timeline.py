@@ -21,15 +21,13 @@ class Timeline:
     """Strictly increasing, at least one."""
     durations: tuple[int, ...]
     """Lengths in time-base units, one for each of `pts`; 0 where the container doesn't say."""
-    keys: tuple[int, ...]
+    keys: tuple[int, ...] = ()
     """Presentation times of all key frames, shown or not, increasing; empty for a counted timeline."""
-    open_groups: bool
+    open_groups: bool = False
     """Some frames are decoded after a key frame but shown before it: seeking there would lose them."""
-    hidden: int
-    """Packets that only serve to decode others: cut by an edit list, or before the first key frame."""
-    incomplete: bool
+    incomplete: bool = False
     """The data end before the container says they do."""
-    announced: int | None
+    announced: int | None = None
     """Frames that the container announces, where it announces more than there are."""
     counted: bool = False
     """Whether the times were found by decoding: the frame is known by its number, not by its own time."""

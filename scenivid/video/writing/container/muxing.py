@@ -6,30 +6,26 @@ It takes packets, not frames: whether they come from an encoder or from pieces e
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 import av
-from av.container import OutputContainer
 from av.error import FFmpegError
 from av.packet import Packet
-from av.stream import Stream
 
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
 from scenivid.video.container import TEXT_ERRORS, skip_decode_options
 from scenivid.video.formats import MATROSKA, ContainerFormat, mux_options
+from scenivid.video.headers.animation import set_last_apng_delay
 from scenivid.video.info import VideoInfo
-from scenivid.video.writing.container.apng import set_last_apng_delay
 from scenivid.video.writing.container.matroska import set_pixel_aspect
 from scenivid.video.writing.container.quicktime import add_cover, remove_vexu_box
+from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks
-from scenivid.video.writing.tracks.window import TrimRange
-
-AddStream = Callable[[OutputContainer], Stream]
-"""Adds the picture's track to an output that isn't started, and opens its encoder if it has one."""
+from scenivid.video.writing.video_track.track import AddVideoStream
 
 
 class Muxer:
@@ -43,7 +39,7 @@ class Muxer:
         unit: Fraction,
         tracks: SourceTracks,
         window: TrimRange,
-        add_picture: AddStream,
+        add_picture: AddVideoStream,
         folder: Path,
     ) -> None:
         """Write the header.

@@ -25,8 +25,8 @@ from scenivid.video.colour_tags import (
     apply_tags,
     has_alpha,
 )
-from scenivid.video.rgb import over_black
-from scenivid.video.siting import LeftSiting
+from scenivid.video.filters import left_siting_filter
+from scenivid.video.rgb import over_black, plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
 
 
@@ -80,7 +80,7 @@ class FrameConverter:
         self._alpha = has_alpha(VideoFormat(self._format))
         self._tags = tags
         self._scaler = VideoReformatter()
-        self._sited = LeftSiting()
+        self._sited = left_siting_filter()
 
     def __call__(self, pixels: Pixels, alpha: Pixels | None = None) -> Iterator[VideoFrame]:
         """Yield one frame for each picture of uint8 or uint16 `pixels`; they own their memory.
@@ -140,8 +140,7 @@ def stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
         height, width = luma.shape
         frame = VideoFrame(width, height, "yuv420p")
         for plane, values in zip(frame.planes, (luma, *chroma), strict=True):
-            rows = np.frombuffer(memoryview(plane), np.uint8).reshape(-1, plane.line_size)
-            np.copyto(rows[: plane.height, : plane.width], values)
+            np.copyto(plane_view(plane), values)
         apply_tags(frame, tags)
         yield frame
 

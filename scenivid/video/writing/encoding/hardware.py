@@ -14,7 +14,6 @@ from av.video.codeccontext import VideoCodecContext
 
 from scenivid.video.info import VideoInfo
 from scenivid.video.writing.encoding.codecs import PRESETS, Codec, Options, speed_options
-from scenivid.video.writing.encoding.pixel_formats import _has_odd_size
 
 _FORMATS = {"yuv420p": "yuv420p", "yuv420p10le": "p010le", "yuv444p": "yuv444p"}
 """Name that these encoders use for each pixel format that one of them accepts; Quick Sync has nv12 for the
@@ -79,7 +78,7 @@ def first_usable_encoder(
         preset: one of `PRESETS`.
         device: 'cuda:1' encodes on the second card, if that is NVENC.
     """
-    if names and (pix_fmt not in _FORMATS or _has_odd_size(info)):
+    if names and (pix_fmt not in _FORMATS or info.width % 2 or info.height % 2):
         return None, [f"no GPU encoder supports {info.width}x{info.height} as {pix_fmt}"]
     refused: dict[str, list[str]] = {}
     for name in names:

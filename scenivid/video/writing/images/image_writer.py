@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from types import TracebackType
 
 import cv2
 import numpy as np
@@ -22,7 +21,7 @@ from scenivid.video.rgb import over_black
 from scenivid.video.writing import location
 from scenivid.video.writing.images.tags import ImageTags, add_tags, read_tags
 from scenivid.video.writing.interface import VideoWriter
-from scenivid.video.writing.tracks.only_pictures import omitted_track_notes
+from scenivid.video.writing.tracks.selection import omitted_track_notes
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, sync
 
 _COMPRESSION = 3  # zlib level; 9 takes many times as long for a few per cent
@@ -115,9 +114,7 @@ class SequenceWriter(VideoWriter):
             with atomic.output_errors(self._target):
                 self._fresh[-1].write_bytes(data)
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
             if kind is None and self._whole:
                 if not self._count:
@@ -168,9 +165,7 @@ class StillWriter(VideoWriter):
             data = encode_image(clip.array[0], alpha, self._suffix, shape=self._shape)
             self._part.write_bytes(add_tags(data, self._suffix, self._tags) or data)
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
             if kind is None:
                 if not self._part.stat().st_size:

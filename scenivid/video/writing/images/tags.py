@@ -7,7 +7,7 @@ import zlib
 from dataclasses import dataclass
 from pathlib import Path
 
-from PIL import Image, UnidentifiedImageError
+from PIL import ExifTags, Image, UnidentifiedImageError
 
 from scenivid.video.formats import JPEG
 from scenivid.video.headers import webp
@@ -15,8 +15,6 @@ from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.images.profiles import quiet_open, read_profile
 from scenivid.video.writing.location import has_position, remove_position
 
-_ORIENTATION = 0x0112
-"""EXIF tag for the way a camera was held; 1 is upright."""
 _TURNED = {"JPEG", "MPO"}
 """Pictures that the reader has turned upright already."""
 _UNREADABLE = (OSError, ValueError, SyntaxError, UnidentifiedImageError, Image.DecompressionBombError)
@@ -45,8 +43,8 @@ def read_tags(path: Path, strip_location: bool = False) -> ImageTags:
     profile = read_profile(path)
     with contextlib.suppress(*_UNREADABLE), quiet_open(path) as image:
         exif = image.getexif()
-        if image.format in _TURNED and _ORIENTATION in exif:
-            exif[_ORIENTATION] = 1
+        if image.format in _TURNED and ExifTags.Base.Orientation in exif:
+            exif[ExifTags.Base.Orientation] = 1
         for tag in _STORAGE.intersection(exif):
             del exif[tag]
         if strip_location:

@@ -22,8 +22,7 @@ from av.container import OutputContainer
 from av.error import FFmpegError
 from av.packet import Packet
 
-from scenivid.video.writing.tracks.copied import OutputTrack, clean_metadata, named_layout
-from scenivid.video.writing.tracks.window import TrimRange
+from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, clean_metadata, named_layout
 
 _BITS_PER_CHANNEL = 96_000
 """Bits a second for each channel: listening tests find no difference to the source at this rate."""

@@ -6,6 +6,7 @@ import io
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
+from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any
 
@@ -18,11 +19,38 @@ from av.stream import Stream
 
 from scenivid.errors import count_noun
 from scenivid.video.container import TEXT_ERRORS, plain_text
-from scenivid.video.writing.tracks.window import TrimRange
 
 _BRANDS = {"major_brand", "minor_version", "compatible_brands", "encoder", "rotate"}
 _STATISTICS = ("BPS", "DURATION", "NUMBER_OF_FRAMES", "NUMBER_OF_BYTES", "SOURCE_ID", "_STATISTICS")
 _UNNAMED_LAYOUTS = {"1 channels": "mono", "2 channels": "stereo", "6 channels": "5.1", "8 channels": "7.1"}
+
+
+@dataclass(frozen=True)
+class TrimRange:
+    """A part of the source, in seconds of its clock."""
+
+    begin: Fraction | None
+    """First moment, in seconds; None for the beginning."""
+    end: Fraction | None
+    """Last moment, in seconds; None for the end."""
+    shift: Fraction
+    """Taken off every time."""
+
+    def holds(self, packet: Packet[Any]) -> bool:
+        """Whether the packet starts in here; a subtitle that reaches into it is shortened to do so."""
+        assert packet.pts is not None
+        time = packet.pts * packet.time_base
+        if self.end is not None and time >= self.end:
+            return False
+        if self.begin is None or time >= self.begin:
+            return True
+        length = (packet.duration or 0) * packet.time_base
+        if packet.stream.type != "subtitle" or time + length <= self.begin:
+            return False
+        first = round(self.begin / packet.time_base)
+        packet.duration = max(1, (packet.duration or 0) - (first - packet.pts))
+        packet.pts = packet.dts = first
+        return True
 
 
 def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
@@ -49,9 +77,7 @@ def add_stream_copy(output: OutputContainer, stream: Stream) -> Stream:
     target.metadata.update(clean_metadata(stream.metadata))
     target.disposition = stream.disposition
     if isinstance(target, AudioStream) and target.codec_context.layout.name in _UNNAMED_LAYOUTS:
-        target.codec_context.layout = _UNNAMED_LAYOUTS[
-            target.codec_context.layout.name
-        ]  # mp4 wants one for raw samples
+        target.codec_context.layout = named_layout(target)  # MP4 needs one for raw samples
     return target
 
 
@@ -61,7 +87,7 @@ class OutputTrack(ABC):
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
         """The track in the source."""
-        self._label = _track_label(stream)  # the source may be closed before `notes`
+        self._label = f"{stream.type} track ({track_name(stream)})"  # the source may close before `notes`
         self.dropped = 0
         """Damaged packets."""
 
@@ -176,11 +202,6 @@ class CopiedTrack(OutputTrack):
             self._last = (packet.dts, data)
         packet.pts = max(packet.pts, packet.dts)
         return True
-
-
-def _track_label(stream: Stream) -> str:
-    """What a track is called in a note: `audio track (aac eng)`."""
-    return f"{stream.type} track ({track_name(stream)})"
 
 
 def track_name(stream: Stream) -> str:

@@ -14,8 +14,7 @@ from av.subtitles.codeccontext import SubtitleCodecContext
 from av.subtitles.stream import SubtitleStream
 from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 
-from scenivid.video.writing.tracks.copied import OutputTrack, clean_metadata
-from scenivid.video.writing.tracks.window import TrimRange
+from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, clean_metadata
 
 _MILLISECOND = Fraction(1, 1000)
 _PLAIN = b"""[Script Info]

@@ -22,9 +22,8 @@ from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous, may_restart, scan_clock
 from scenivid.video.writing import location
-from scenivid.video.writing.tracks.copied import OutputTrack, add_stream_copy, clean_metadata
+from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, add_stream_copy, clean_metadata
 from scenivid.video.writing.tracks.selection import TrackSelection, select_tracks
-from scenivid.video.writing.tracks.window import TrimRange
 
 if TYPE_CHECKING:  # exists in PyAV's stubs only
     from av.container.core import Chapter
