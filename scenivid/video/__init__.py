@@ -1,1 +1,1 @@
-"""Reading and writing video files and frame folders."""
+"""Reading and writing videos, images and image sequences."""

@@ -1,4 +1,4 @@
-"""Colour conversion before and after painting: HDR to SDR, and back if wanted; tables for log footage."""
+"""Colour conversion around stylization: tone mapping of HDR and its inverse, and LUTs for log footage."""
 
 from __future__ import annotations
 
@@ -24,21 +24,20 @@ from scenivid.video.tonemap import PEAK, HdrResidual, restore_hdr, tonemap, tone
 
 
 class ColourConversion:
-    """Turns a source's clips into what is painted, and the painted ones into what is written."""
+    """Converts source clips to SDR before stylization, and back to HDR afterwards if that is requested."""
 
     def __init__(
-        self, info: VideoInfo, hdr: str = "sdr", lut: Path | None = None, painted: bool = True
+        self, info: VideoInfo, hdr: str = "sdr", lut: Path | None = None, stylized: bool = True
     ) -> None:
         """
         Args:
-            info: of the source.
-            hdr: 'keep' gives HDR its brightness and colours back after painting.
+            hdr: 'sdr' tone-maps HDR; 'keep' also restores its brightness and colours after stylization.
             lut: a .cube file for log footage, in place of tone mapping.
-            painted: whether frames are changed in between; HDR that is kept is else left alone.
+            stylized: whether the frames are changed in between; if not, 'keep' skips both conversions.
 
         Raises:
-            ConfigError: both are asked for.
-            InputError: the table can't be read.
+            ConfigError: a LUT is combined with 'keep'.
+            InputError: the LUT can't be read.
         """
         if lut is not None and hdr == "keep":
             raise ConfigError("--hdr keep can't be combined with --lut: the LUT's output is SDR")
@@ -46,21 +45,21 @@ class ColourConversion:
         self.info = info
         """The description of the converted frames, for the writer."""
         self._lut = None if lut is None else Lut(lut)
-        kept = hdr == "keep" and info.color.hdr
-        self._keeps = kept and painted
-        self._taken: deque[tuple[Fraction, HdrResidual]] = deque()
+        keep_hdr = hdr == "keep" and info.color.hdr
+        self._restores_hdr = keep_hdr and stylized
+        self._residuals: deque[tuple[Fraction, HdrResidual]] = deque()
         if self._lut is not None:
             rgb = info.color.matrix == "gbr"
             self.info = replace(
                 info, color=info.color if rgb else ColorInfo("bt709", False, "bt709", "bt709", True)
             )
-        elif kept:
+        elif keep_hdr:
             self.info = replace(info, color=replace(info.color, kept=True))
-            self._source = info if painted else self.info
+            self._source = info if stylized else self.info
         levels = info.side_data.levels
-        if self._keeps and levels is not None:
+        if self._restores_hdr and levels is not None:
             self.info = replace(self.info, side_data=replace(info.side_data, levels=levels.up_to(PEAK)))
-        elif self.changes and not self._keeps:
+        elif self.changes and not self._restores_hdr:
             self.info = replace(self.info, side_data=replace(info.side_data, levels=None, dynamic=()))
 
     @property
@@ -69,56 +68,57 @@ class ColourConversion:
         return self._lut is not None or self._source.color.hdr
 
     def before(self, clip: Clip) -> Clip:
-        """Convert a source clip for painting."""
+        """Convert a source clip for stylization."""
         if self._lut is not None:
             return self._lut(clip)
         if not self._source.color.hdr:
             return clip
-        if not self._keeps:
+        if not self._restores_hdr:
             return tonemap(clip, self._source)
-        mapped, lights = tonemap_reversibly(clip, self._source)
-        self._taken.extend(zip(clip.pts, lights, strict=True))
+        mapped, residuals = tonemap_reversibly(clip, self._source)
+        self._residuals.extend(zip(clip.pts, residuals, strict=True))
         return mapped
 
     def after(self, clip: Clip | StoredClip) -> Clip | StoredClip:
-        """Convert painted frames for writing. They come in the order of the source; some may be missing."""
-        if not self._keeps or isinstance(clip, StoredClip):
+        """Convert stylized frames for writing. They must be in source order, but frames may be left out."""
+        if not self._restores_hdr or isinstance(clip, StoredClip):
             return clip
-        return restore_hdr(clip, [self._light_of(time) for time in clip.pts], self._source)
+        return restore_hdr(clip, [self._pop_residual(time) for time in clip.pts], self._source)
 
     def forget(self, clip: Clip | StoredClip) -> None:
-        """Drop what is remembered of these frames: they won't be written."""
-        while self._taken and self._taken[0][0] <= clip.pts[-1]:
-            self._taken.popleft()
+        """Drop the stored HDR residuals of these frames, which won't be written."""
+        while self._residuals and self._residuals[0][0] <= clip.pts[-1]:
+            self._residuals.popleft()
 
-    def _light_of(self, time: Fraction) -> HdrResidual:
-        while (found := self._taken.popleft())[0] < time:
+    def _pop_residual(self, time: Fraction) -> HdrResidual:
+        while (entry := self._residuals.popleft())[0] < time:
             pass
-        assert found[0] == time
-        return found[1]
+        assert entry[0] == time
+        return entry[1]
 
 
 class Lut:
-    """One table, applied to clips."""
+    """Applies a LUT file to clips."""
 
     def __init__(self, path: Path) -> None:
-        """Raises InputError where it can't be read, or is no such table."""
-        table = read_cube(path)
-        self._curve, self._after = _steps(table.curve), _steps(table.output_curve)
-        self._cube = None if table.cube is None else FrameFilter(partial(_lut3d_graph, table.cube_text()))
+        """Raises InputError if the file can't be read or is not a valid LUT."""
+        lut = read_cube(path)
+        self._curve = _quantize_curve(lut.curve)
+        self._output_curve = _quantize_curve(lut.output_curve)
+        self._cube = None if lut.cube is None else FrameFilter(partial(_lut3d_graph, lut.cube_text()))
 
     def __call__(self, clip: Clip) -> Clip:
-        """The clip's colours looked up; transparency stays."""
+        """Apply the LUT to the colours; alpha is unchanged."""
         depth = clip.array.dtype.type
-        curved = self._curve is not None or self._after is not None
-        pixels = convert_depth(clip.array, np.uint16) if curved else clip.array
-        pixels = _looked_up(self._curve, pixels)
+        has_curves = self._curve is not None or self._output_curve is not None
+        pixels = convert_depth(clip.array, np.uint16) if has_curves else clip.array
+        pixels = _apply_curve(self._curve, pixels)
         if self._cube is not None:
             name = "rgb24" if pixels.dtype == np.uint8 else "rgb48le"
             images = (np.ascontiguousarray(frame.transpose(1, 2, 0)) for frame in pixels)
             frames = [self._cube(VideoFrame.from_ndarray(image, name)).to_ndarray() for image in images]
             pixels = np.ascontiguousarray(np.stack(frames).transpose(0, 3, 1, 2))
-        pixels = convert_depth(_looked_up(self._after, pixels), depth)
+        pixels = convert_depth(_apply_curve(self._output_curve, pixels), depth)
         return Clip(pixels, clip.pts, clip.durations, clip.opacity)
 
 
@@ -129,13 +129,13 @@ def _lut3d_graph(cube_text: str, frame: VideoFrame) -> Graph:
         return filter_graph(frame, "lut3d", file=str(path))
 
 
-def _steps(curve: Colours | None) -> npt.NDArray[np.uint16] | None:
-    """A curve in 16 bits, [3, 65536]."""
+def _quantize_curve(curve: Colours | None) -> npt.NDArray[np.uint16] | None:
+    """Convert a curve to a 16-bit table, [3, 65536]."""
     return None if curve is None else np.rint(curve.T.clip(0, 1) * 65535).astype(np.uint16)
 
 
-def _looked_up(curve: npt.NDArray[np.uint16] | None, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
-    """[T, 3, H, W] through a curve."""
+def _apply_curve(curve: npt.NDArray[np.uint16] | None, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
+    """Apply a curve to pixels, [T, 3, H, W]."""
     if curve is None:
         return pixels
-    return np.stack([np.take(curve[one], pixels[:, one]) for one in range(3)], axis=1)
+    return np.stack([np.take(curve[channel], pixels[:, channel]) for channel in range(3)], axis=1)

@@ -1,4 +1,4 @@
-"""Colour tags of files, numbers by H.273 and FFmpeg: what they mean, and which of them a result gets."""
+"""Colour tags (the code points of H.273 and FFmpeg): reading them, and choosing those of an output."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ MATRIX_TAGS = {
     16: "ycgco-re",
     17: "ycgco-ro",
 }
-"""AVColorSpace to FFmpeg's name; what is absent is unspecified or reserved."""
+"""AVColorSpace to FFmpeg's name; missing codes are unspecified or reserved."""
 
 PRIMARIES_TAGS = {
     1: "bt709",
@@ -79,9 +79,9 @@ SWSCALE_MATRICES = {
 LIMITED, FULL = 1, 2
 """AVColorRange: luma in 16..235, or in 0..255."""
 RGB = 0
-"""Tag of a matrix that leaves RGB as it is."""
+"""The identity matrix: the samples are RGB."""
 _BT709 = 1
-"""Tag of matrix, primaries and transfer."""
+"""BT.709 has this code as matrix, primaries and transfer function."""
 _PRIMARIES_OF = {
     "gbr": "bt709",
     "fcc": "bt470m",
@@ -101,7 +101,7 @@ _TRANSFER_OF = {
 
 
 def color_info(
-    layout: VideoFormat,
+    pix_fmt: VideoFormat,
     width: int,
     height: int,
     *,
@@ -110,22 +110,21 @@ def color_info(
     primaries: int,
     transfer: int,
 ) -> ColorInfo:
-    """Colour by the tags of a stream; what they leave open is guessed as players do.
+    """Interpret the colour tags of a stream, guessing missing ones as players do.
 
     Args:
-        layout: pixel format of the decoded frames.
         width: stored pixels.
-        height: stored pixels; a picture of 1280 columns or 720 rows and more is taken for BT.709.
+        height: stored pixels; untagged frames of at least 1280 columns or 720 rows count as BT.709.
         matrix: AVColorSpace.
         color_range: AVColorRange.
         primaries: AVColorPrimaries.
         transfer: AVColorTransferCharacteristic.
     """
-    rgb = layout.is_rgb or layout.has_palette
+    rgb = pix_fmt.is_rgb or pix_fmt.has_palette
     name = MATRIX_TAGS.get(matrix, "")
     if rgb:
         name = "gbr"
-    elif name == "gbr":  # a tag that can't be true
+    elif name == "gbr":  # impossible for a YUV pixel format
         name = ""
     tagged = bool(name)
     if not name:
@@ -133,9 +132,9 @@ def color_info(
             name = "bt2020nc"
         else:
             name = "bt709" if width >= 1280 or height >= 720 else "smpte170m"
-    gray = layout.name.startswith(("gray", "ya"))  # FFmpeg's convention: full range unless tagged
+    gray = pix_fmt.name.startswith(("gray", "ya"))  # FFmpeg's convention: full range unless tagged
     full_range = (
-        rgb or color_range == FULL or layout.name.startswith("yuvj") or (gray and color_range != LIMITED)
+        rgb or color_range == FULL or pix_fmt.name.startswith("yuvj") or (gray and color_range != LIMITED)
     )
     remarks = []
     wide = "bt2020" in {PRIMARIES_TAGS.get(primaries), name.removesuffix("nc").removesuffix("c")}
@@ -143,7 +142,7 @@ def color_info(
         remarks.append(
             "BT.2020 colour without a transfer function: assuming SDR; if it is HDR, it will look washed out"
         )
-    elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and component_bits(layout) > 8:
+    elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and component_bits(pix_fmt) > 8:
         remarks.append(f"no colour tags: assuming {name}, although 10-bit video of this size may be BT.2020")
     return ColorInfo(
         matrix=name,
@@ -155,23 +154,23 @@ def color_info(
     )
 
 
-def has_alpha(layout: VideoFormat) -> bool:
+def has_alpha(pix_fmt: VideoFormat) -> bool:
     """Whether frames of this pixel format carry transparency."""
-    return layout.has_palette or any(component.is_alpha for component in layout.components)
+    return pix_fmt.has_palette or any(component.is_alpha for component in pix_fmt.components)
 
 
-def component_bits(layout: VideoFormat) -> int:
+def component_bits(pix_fmt: VideoFormat) -> int:
     """Bits per colour component as stored; floating point counts as 16."""
-    if layout.has_palette:
+    if pix_fmt.has_palette:
         return 8
-    if "f32" in layout.name or "f16" in layout.name:
+    if "f32" in pix_fmt.name or "f16" in pix_fmt.name:
         return 16
-    return max(8, *(part.bits for part in layout.components if not part.is_alpha))
+    return max(8, *(part.bits for part in pix_fmt.components if not part.is_alpha))
 
 
 @dataclass(frozen=True)
 class ColourTags:
-    """Colour description of what is written, in FFmpeg's (and H.273's) code points."""
+    """The colour description of an output, in the code points of H.273 and FFmpeg."""
 
     matrix: int
     color_range: int
@@ -181,24 +180,24 @@ class ColourTags:
 
 
 def output_tags(color: ColorInfo, pix_fmt: str, full_range: bool = True) -> ColourTags:
-    """BT.709 limited, or what the source says about itself.
+    """Choose the output's tags: those of the source if it has usable ones, or else limited-range BT.709.
 
     ffv1 and gif store RGB. A source in RGB or HDR (tone-mapped before it is written) and one without
     tags become BT.709.
 
     Args:
-        pix_fmt: what is stored.
-        full_range: whether its luma may use all numbers.
+        pix_fmt: the output's pixel format.
+        full_range: whether the codec supports full range.
     """
-    primaries = _number(PRIMARIES_TAGS, color.primaries)
-    transfer = _number(TRANSFER_TAGS, color.transfer)
-    known = color.tagged and not color.hdr
+    primaries = _code_of(PRIMARIES_TAGS, color.primaries)
+    transfer = _code_of(TRANSFER_TAGS, color.transfer)
+    keep_source_tags = color.tagged and not color.hdr
     if VideoFormat(pix_fmt).is_rgb and pix_fmt != "pal8":
-        return ColourTags(RGB, FULL, *((primaries, transfer) if known else (_BT709, _BT709)))
-    if not known or color.matrix not in SWSCALE_MATRICES:
+        return ColourTags(RGB, FULL, *((primaries, transfer) if keep_source_tags else (_BT709, _BT709)))
+    if not keep_source_tags or color.matrix not in SWSCALE_MATRICES:
         return ColourTags(_BT709, LIMITED, _BT709, _BT709)
-    levels = FULL if color.full_range and full_range else LIMITED
-    return ColourTags(_number(MATRIX_TAGS, color.matrix), levels, primaries, transfer)
+    color_range = FULL if color.full_range and full_range else LIMITED
+    return ColourTags(_code_of(MATRIX_TAGS, color.matrix), color_range, primaries, transfer)
 
 
 def apply_tags(target: VideoCodecContext | VideoFrame, tags: ColourTags) -> None:
@@ -209,5 +208,5 @@ def apply_tags(target: VideoCodecContext | VideoFrame, tags: ColourTags) -> None
     target.color_trc = tags.transfer
 
 
-def _number(tags: dict[int, str], name: str) -> int:
-    return next((number for number, known in tags.items() if known == name), 2)  # 2 is 'unspecified'
+def _code_of(tags: dict[int, str], name: str) -> int:
+    return next((code for code, tag_name in tags.items() if tag_name == name), 2)  # 2 is 'unspecified'

@@ -1,4 +1,4 @@
-"""Opening a media file with PyAV: that file and no other, its picture, and clear errors."""
+"""Opening media files with PyAV, without following references to other files, and with clear errors."""
 
 from __future__ import annotations
 
@@ -35,71 +35,71 @@ DEMUXERS = (
     "pbm_pipe,pgm_pipe,ppm_pipe,sgi_pipe,hdr_pipe,ico,wav,w64,mp3,flac,aac,ac3,eac3,aiff,"
     "caf,au,dts,tta,wv,ape,amr"
 )
-"""Containers that hold their own media. Excluded are formats that name other files or addresses (playlists,
-scripts, captures, numbered pictures): it could pull a stranger's data into the video, or never end."""
+"""Formats that contain their own media. Formats that refer to other files or addresses (playlists, scripts,
+capture devices, numbered images) are excluded: they could pull in unrelated data, or never end."""
 
 TEXT_ERRORS: dict[str, Any] = {"metadata_errors": "surrogateescape"} if av.__version__ < "19" else {}
 """Options for `av.open`, the default from PyAV 19 on: text that isn't UTF-8 keeps its bytes."""
 
-_WHOLE = str(10**15)
-"""Microseconds of media that FFmpeg may analyse: no limit but the bytes it is given."""
-_AS_BROWSERS = {"max_fps": str(1000 // FAST_DELAY_MS - 1), "default_fps": str(1000 // BROWSER_DELAY_MS)}
-"""Options by which frames of an animated PNG that ask for 10 ms or less are shown for 100 ms."""
+_UNLIMITED_US = str(10**15)
+"""Microseconds of media that FFmpeg may analyse, so that only the probe size limits it."""
+_APNG_TIMING = {"max_fps": str(1000 // FAST_DELAY_MS - 1), "default_fps": str(1000 // BROWSER_DELAY_MS)}
+"""Options that turn APNG frame delays of 10 ms or less into 100 ms, as browsers do."""
 PIPE_TIMEOUT_S = 10.0
-"""Seconds that a pipe waits for somebody to write into it."""
+"""How long to wait for the first data on a pipe."""
 
 
 def open_container(
     path: Path,
     pipe: IO[bytes] | None = None,
     max_pixels: int | None = None,
-    pictures_rate: Fraction | None = None,
-    known: bool = False,
+    image_rate_hz: Fraction | None = None,
+    skip_decode: bool = False,
 ) -> InputContainer:
-    """Open `path` for reading: the file of exactly this name, and nothing that it refers to.
+    """Open exactly the file `path` for reading, and nothing that it refers to.
 
     Args:
-        path: a file.
-        pipe: read instead, where `path` is a pipe; not closed with the container.
-        max_pixels: larger pictures are not decoded to learn what they are.
-        pictures_rate: frames a second of pictures one after the other, which carry no times.
-        known: the picture format is known, or will be read from the first frame; see `skip_decode_options`.
+        pipe: the stream to read if `path` is a pipe; it is not closed with the container.
+        max_pixels: larger frames are not decoded during probing.
+        image_rate_hz: frame rate of a stream of images, which has no timestamps.
+        skip_decode: the caller doesn't need FFmpeg to probe the pixel format; see `skip_decode_options`.
 
     Raises:
-        InputError: missing, not permitted, or no container that holds its own media.
+        InputError: the file is missing, unreadable, or not in one of the `DEMUXERS` formats.
     """
     options = {"format_whitelist": DEMUXERS, "protocol_whitelist": "file"}
     limits = {} if max_pixels is None else decoder_limits(max_pixels)
-    if pictures_rate is not None:  # among the `limits`, since PyAV 19 warns where a demuxer has no use for it
-        limits["framerate"] = f"{pictures_rate.numerator}/{pictures_rate.denominator}"
-    if known and pipe is None:
+    if image_rate_hz is not None:  # among the `limits`, since PyAV 19 warns where a demuxer has no use for it
+        limits["framerate"] = f"{image_rate_hz.numerator}/{image_rate_hz.denominator}"
+    if skip_decode and pipe is None:
         limits |= skip_decode_options(path)
     try:
         if pipe is not None:
-            return _opened(pipe, limits, options)
-        hasty = fast_delay_offsets(path)
-        if hasty:
-            return _opened(_PatchedFile(path, changed=hasty, byte=BROWSER_DELAY_MS // 10), limits, options)
-        container = _opened(ffmpeg_url(path), limits | _AS_BROWSERS, options)
-        places = missed_track_offsets(container, path)
-        if places is None:
+            return _av_open(pipe, limits, options)
+        fast_delays = fast_delay_offsets(path)
+        if fast_delays:
+            gif = _PatchedFile(path, patched=fast_delays, byte=BROWSER_DELAY_MS // 10)
+            return _av_open(gif, limits, options)
+        container = _av_open(ffmpeg_url(path), limits | _APNG_TIMING, options)
+        offsets = missed_track_offsets(container, path)
+        if offsets is None:
             return container
         container.close()
-        file = _PatchedFile(path, places)
-        options |= {"probesize": str(file.shown), "analyzeduration": _WHOLE}
-        container = _opened(file, limits, options)
-        file.settle()
+        file = _PatchedFile(path, offsets)
+        options |= {"probesize": str(file.excerpt_bytes), "analyzeduration": _UNLIMITED_US}
+        container = _av_open(file, limits, options)
+        file.expose_whole_file()
         container.seek(0, unsupported_byte_offset=True)
         return container
     except FileNotFoundError as exc:
-        raise InputError(f"{path}: {_missing(path)}") from exc
+        raise InputError(f"{path}: {_why_missing(path)}") from exc
     except PermissionError as exc:
         raise InputError(f"{path}: no permission to read it") from exc
     except (av.FFmpegError, OSError, ValueError) as exc:
-        raise InputError(f"{path}: {_why_not_opened(path)}") from exc
+        raise InputError(f"{path}: {_explain_open_failure(path)}") from exc
 
 
-def _opened(
+def _av_open(
     file: str | IO[bytes] | _PatchedFile, limits: dict[str, str], options: dict[str, str]
 ) -> InputContainer:
     container: InputContainer = av.open(file, "r", options=limits, container_options=options, **TEXT_ERRORS)
@@ -108,10 +108,10 @@ def _opened(
 
 @contextlib.contextmanager
 def open_pipe(path: Path) -> Iterator[IO[bytes]]:
-    """Open the pipe `path`, waiting until somebody writes into it.
+    """Open the pipe `path` and wait for its first data.
 
     Raises:
-        InputError: not permitted, or nobody does.
+        InputError: it can't be opened, or no data arrive in time.
     """
     if str(path) == "-":
         yield sys.stdin.buffer
@@ -128,10 +128,9 @@ def open_pipe(path: Path) -> Iterator[IO[bytes]]:
 
 
 def packets_of(container: InputContainer, streams: Stream | Sequence[Stream]) -> Iterator[Packet[Any]]:
-    """The packets of some tracks, with an empty one for each at the end.
+    """Demux these streams; each ends with an empty packet that flushes its decoder.
 
-    If FFmpeg discovers more tracks on the way, PyAV 18 may look for their packets too, and fail after the
-    last.
+    If FFmpeg discovers more streams while demuxing, PyAV 18 may raise IndexError after the last packet.
     """
     with contextlib.suppress(IndexError):
         yield from container.demux(streams)
@@ -143,34 +142,30 @@ def is_pipe(path: Path) -> bool:
 
 
 def video_stream(container: InputContainer, path: Path) -> VideoStream:
-    """The stream FFmpeg considers best, cover art left aside.
-
-    Raises:
-        InputError: there is none.
-    """
+    """The video stream that FFmpeg considers best, ignoring cover art; raises InputError if there is none."""
     covers = Disposition.attached_pic | Disposition.timed_thumbnails
-    real = [stream for stream in container.streams.video if not stream.disposition & covers]
-    if not real:
+    videos = [stream for stream in container.streams.video if not stream.disposition & covers]
+    if not videos:
         others = sorted({stream.type for stream in container.streams})
-        held = f"only {', '.join(others)}" if others else "nothing"
-        raise InputError(f"{path}: contains no video stream ({held})")
+        contents = f"only {', '.join(others)}" if others else "nothing"
+        raise InputError(f"{path}: contains no video stream ({contents})")
     best = container.streams.best("video")
-    stream = next((stream for stream in real if best is not None and stream.index == best.index), real[0])
+    stream = next((stream for stream in videos if best is not None and stream.index == best.index), videos[0])
     if stream.codec_context is None:
         raise InputError(f"{path}: its video codec is unknown to this build of FFmpeg")
     return stream
 
 
 def plain_text(text: str) -> str:
-    """Text from a file, fit for messages: bytes that aren't UTF-8 become U+FFFD."""
+    """Make text from a file safe to print: bytes that aren't UTF-8 become U+FFFD."""
     return text.encode(errors="surrogateescape").decode(errors="replace")
 
 
 def check_size(stream: VideoStream, path: Path, max_pixels: int) -> None:
-    """Refuse a picture that is too large, by what the header says, and keep the decoder from making one.
+    """Reject frames that are too large according to the header, and limit the decoder accordingly.
 
     Raises:
-        InputError: more than `max_pixels`, or no size at all.
+        InputError: a frame has more than `max_pixels`.
     """
     width, height = stream.codec_context.width, stream.codec_context.height
     if width * height > max_pixels:
@@ -179,7 +174,7 @@ def check_size(stream: VideoStream, path: Path, max_pixels: int) -> None:
 
 
 def decoder_limits(max_pixels: int) -> dict[str, str]:
-    """Options that stop FFmpeg from decoding much larger pictures than allowed; it counts padded rows."""
+    """Options that stop FFmpeg from decoding oversized frames, with a margin because it counts padding."""
     return {"max_pixels": str(min(2**31 - 1, 2 * max_pixels + 2**16))}
 
 
@@ -199,7 +194,7 @@ def decoder_options(stream: VideoStream, max_pixels: int) -> dict[str, str]:
 def skip_decode_options(path: Path) -> dict[str, str]:
     """Options that keep FFmpeg from decoding a frame when it opens an MP4; the packets are the same.
 
-    That frame would take a sixteenth of a second at 3840×2160. None for other files.
+    That frame would take a sixteenth of a second at 3840×2160. Other formats get no options.
     """
     with contextlib.suppress(OSError), path.open("rb") as file:
         if file.read(8)[4:] == b"ftyp":
@@ -208,7 +203,7 @@ def skip_decode_options(path: Path) -> dict[str, str]:
 
 
 def too_large_error(path: Path, width: int, height: int, max_pixels: int) -> InputError:
-    """The error for a picture beyond the limit."""
+    """The error for a frame with more than `max_pixels`."""
     return InputError(
         f"{path}: a frame of {width}x{height} has {width * height / 1e6:.0f} million pixels, more than the "
         f"{max_pixels / 1e6:g} million allowed; raise --max-pixels if this is intended"
@@ -226,14 +221,14 @@ def decoder_of(stream: VideoStream) -> VideoCodecContext:
     return context
 
 
-def _why_not_opened(path: Path) -> str:
+def _explain_open_failure(path: Path) -> str:
     if is_pipe(path):
         return "this pipe delivered no streamable video"
     try:
         with path.open("rb") as file:
             head = file.read(12)
     except FileNotFoundError:
-        return _missing(path) + ("; for an image sequence, give its folder" if "%" in path.name else "")
+        return _why_missing(path) + ("; for an image sequence, give its folder" if "%" in path.name else "")
     except OSError as exc:
         return str(exc.strerror)
     if not head:
@@ -248,85 +243,75 @@ def _why_not_opened(path: Path) -> str:
     return "not a video file, or one too damaged to be recognised"
 
 
-def _missing(path: Path) -> str:
-    """Why a file isn't there."""
+def _why_missing(path: Path) -> str:
     return cloud.NOT_DOWNLOADED if path.name in cloud.undownloaded_files(path.parent) else "no such file"
 
 
-_PIECE = 2**18
-"""Bytes shown from each place."""
+_EXCERPT_BYTES = 2**18
 
 
 class _PatchedFile(io.RawIOBase):
-    """An open file for `av.open`."""
+    """A file for `av.open` that can expose only excerpts at first, and can override single bytes."""
 
     def __init__(
-        self, path: Path, places: Sequence[int] = (), changed: Sequence[int] = (), byte: int = 0
+        self, path: Path, offsets: Sequence[int] = (), patched: Sequence[int] = (), byte: int = 0
     ) -> None:
         """
         Args:
-            path: the file.
-            places: before `settle`, nothing but the file's head and what begins at these bytes is there.
-            changed: bytes that read as `byte`, increasing.
-            byte: what they read as.
+            offsets: until `expose_whole_file`, only the start and excerpts from these offsets are read.
+            patched: increasing offsets of the bytes that are replaced by `byte`.
 
         Raises:
             OSError: it can't be read.
         """
         self._file = path.open("rb", buffering=0)
         self._length = os.fstat(self._file.fileno()).st_size
-        self._places = (0, *(place for place in places if place >= _PIECE)) if places else ()
-        self._changed, self._byte = changed, byte
-        self._at = 0
+        self._offsets = (0, *(offset for offset in offsets if offset >= _EXCERPT_BYTES)) if offsets else ()
+        self._patched, self._byte = patched, byte
+        self._position = 0
         self.name = str(path)
 
     @property
-    def shown(self) -> int:
-        """Number of bytes shown from all places."""
-        return _PIECE * len(self._places)
+    def excerpt_bytes(self) -> int:
+        """Total size of the excerpts."""
+        return _EXCERPT_BYTES * len(self._offsets)
 
-    def settle(self) -> None:
-        """Present the whole file from now on, in its own order."""
-        self._places = ()
+    def expose_whole_file(self) -> None:
+        self._offsets = ()
 
     def readable(self) -> bool:
-        """Always True."""
         return True
 
     def seekable(self) -> bool:
-        """Always True."""
         return True
 
     def read(self, size: int = -1) -> bytes:
-        """The next bytes, at most `size`."""
-        begin, room = self._at, size
-        if self._places:
-            place, inside = divmod(self._at, _PIECE)
-            if place >= len(self._places):
+        begin, limit = self._position, size
+        if self._offsets:
+            index, skip = divmod(self._position, _EXCERPT_BYTES)
+            if index >= len(self._offsets):
                 return b""
-            begin, room = self._places[place] + inside, min(size, _PIECE - inside)
+            begin, limit = self._offsets[index] + skip, min(size, _EXCERPT_BYTES - skip)
         self._file.seek(begin)
-        data = self._file.read(room)
-        self._at += len(data)
-        first = bisect_left(self._changed, begin)
-        last = bisect_left(self._changed, begin + len(data))
+        data = self._file.read(limit)
+        self._position += len(data)
+        first = bisect_left(self._patched, begin)
+        last = bisect_left(self._patched, begin + len(data))
         if first < last:
-            changed = bytearray(data)
-            for at in self._changed[first:last]:
-                changed[at - begin] = self._byte
-            data = bytes(changed)
+            buffer = bytearray(data)
+            for position in self._patched[first:last]:
+                buffer[position - begin] = self._byte
+            data = bytes(buffer)
         return data
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         """Move to an offset; offsets from the end refer to the real file."""
-        self._at = offset + (0, self._at, self._length)[whence]
-        return self._at
+        self._position = offset + (0, self._position, self._length)[whence]
+        return self._position
 
     def tell(self) -> int:
-        """The current offset."""
-        return self._at
+        return self._position
 
     def close(self) -> None:
-        """Release the file."""
         self._file.close()
         super().close()

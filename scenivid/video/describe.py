@@ -1,4 +1,4 @@
-"""What a container and its first decoded frame say about a video."""
+"""Building a `VideoInfo` from a container and its first decoded frame."""
 
 from __future__ import annotations
 
@@ -25,34 +25,34 @@ from scenivid.video.container import decoder_of, packets_of
 from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
 from scenivid.video.side_data import SideData, read_side_data
 
-_ALONE = {"h264": (4, 0, 31, 5), "hevc": (21, 1, 63, 20)}
-"""How to recognise key frames without leading pictures: H.264's IDR, and one of HEVC's two kinds. Byte of the
-header in MP4 and Matroska that holds the size of length fields (ISO 14496-15); shift and mask of a unit's
-type in its first byte, and the type (ITU-T H.264 and H.265, table 7-1)."""
+_IDR_SYNTAX = {"h264": (4, 0, 31, 5), "hevc": (21, 1, 63, 20)}
+"""How to recognise IDR frames without leading pictures. For each codec: the byte of the extradata that gives
+the size of NAL length fields (ISO 14496-15); then shift, mask and value of the NAL unit type (ITU-T H.264 and
+H.265, table 7-1)."""
 
 
 def first_frame(container: InputContainer, stream: VideoStream, path: Path) -> VideoFrame:
-    """Decode the first frame; afterwards container and decoder can't continue from there.
+    """Decode the first frame. The container and the decoder can't be used for further frames afterwards.
 
     Raises:
         InputError: there is none, or it is damaged.
     """
-    stream.codec_context.thread_type = "SLICE"  # frame threads would first fill themselves
+    stream.codec_context.thread_type = "SLICE"  # frame threading would delay the first frame
     decoder = decoder_of(stream)
-    failed: av.FFmpegError | OSError | None = None
+    error: av.FFmpegError | OSError | None = None
     packets = 0
     try:
         for packet in packets_of(container, stream):
             packets += packet.size > 0
             try:
-                for frame in decoder.decode(packet) or _held_back(decoder, packet):
+                for frame in decoder.decode(packet) or _flush_idr_frame(decoder, packet):
                     return frame
             except av.FFmpegError as exc:
-                failed = exc
+                error = exc
     except (av.FFmpegError, OSError) as exc:
-        failed = failed or exc
-    if failed is not None:
-        raise InputError(f"{path}: damaged, no frame can be decoded ({failed.strerror})") from failed
+        error = error or exc
+    if error is not None:
+        raise InputError(f"{path}: damaged, no frame can be decoded ({error.strerror})") from error
     if packets:
         raise InputError(
             f"{path}: none of its {packets} packets decodes to a frame; it may be damaged or incomplete"
@@ -60,12 +60,12 @@ def first_frame(container: InputContainer, stream: VideoStream, path: Path) -> V
     raise InputError(f"{path}: its video stream contains no frames")
 
 
-def _held_back(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> list[VideoFrame]:
-    """The frame of `packet` if it is the first for certain: else the decoder keeps it until it has seen more.
+def _flush_idr_frame(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> list[VideoFrame]:
+    """If `packet` is an IDR frame, flush it from the decoder, which would wait for more packets.
 
-    Those take a tenth of a second at 3840×2160.
+    Decoding those packets takes a tenth of a second at 3840×2160.
     """
-    if not _is_alone(decoder, packet):
+    if not _is_idr(decoder, packet):
         return []
     if frames := decoder.decode(None):
         return frames
@@ -73,34 +73,34 @@ def _held_back(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> list[
     return decoder.decode(packet)
 
 
-def _is_alone(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> bool:
+def _is_idr(decoder: VideoCodecContext, packet: Packet[VideoStream]) -> bool:
     header = decoder.extradata or b""
-    place, shift, mask, wanted = _ALONE.get(decoder.name, (len(header), 0, 0, 0))
-    if len(header) <= place or header[0] != 1:
+    length_byte, shift, mask, idr_type = _IDR_SYNTAX.get(decoder.name, (len(header), 0, 0, 0))
+    if len(header) <= length_byte or header[0] != 1:
         return False
-    size, data, at = (header[place] & 3) + 1, memoryview(packet), 0
-    while at + size < len(data):
-        if data[at + size] >> shift & mask == wanted:
+    size, data, pos = (header[length_byte] & 3) + 1, memoryview(packet), 0
+    while pos + size < len(data):
+        if data[pos + size] >> shift & mask == idr_type:
             return True
-        at += size + int.from_bytes(data[at : at + size], "big")
+        pos += size + int.from_bytes(data[pos : pos + size], "big")
     return False
 
 
 _WITHOUT_SIDE_DATA = ("png", "apng")
-"""Codecs that aren't asked for it: PyAV 18 frees the name of their colour profile twice."""
+"""Codecs whose side data must not be read: PyAV 18 frees the name of their colour profile twice."""
 _MICROSECOND = Fraction(1, 1_000_000)
 _CHROMA = {(1, 1): "444", (2, 1): "422", (2, 2): "420", (1, 2): "440", (4, 1): "411", (4, 4): "420"}
 
 
 def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, path: Path) -> VideoInfo:
-    """What the container and the first decoded frame say about the stream.
+    """Describe a video stream from its container and its first decoded frame.
 
     Raises:
-        InputError: the picture is turned by an angle that isn't a multiple of 90 degrees.
+        InputError: the video is rotated by an angle that isn't a multiple of 90 degrees.
     """
-    layout = frame.format
+    pixel_format = frame.format
     color = color_info(
-        layout,
+        pixel_format,
         frame.width,
         frame.height,
         matrix=int(frame.colorspace),
@@ -108,12 +108,12 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
         primaries=int(frame.color_primaries),
         transfer=int(frame.color_trc),
     )
-    if _dolby_vision_5(stream, frame, color):
+    if _is_dolby_vision_5(stream, frame, color):
         color = replace(color, remarks=(*color.remarks, _DOLBY_VISION_5))
     codec = stream.codec_context.codec.canonical_name
     rotation, _ = orientation(frame, path, codec)
-    upright = rotation in (0, 180)
-    aspect = Fraction(stream.sample_aspect_ratio or 1)  # PyAV 19 has a type of its own that can't do all
+    unswapped = rotation in (0, 180)
+    aspect = Fraction(stream.sample_aspect_ratio or 1)  # PyAV 19 has its own, limited rational type
     if aspect <= 0:
         aspect = Fraction(1)
     time_base = Fraction(stream.time_base or frame.time_base or _MICROSECOND)
@@ -126,17 +126,17 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
             duration -= max(0, container.start_time or 0) * _MICROSECOND
     return VideoInfo(
         path=path,
-        width=frame.width if upright else frame.height,
-        height=frame.height if upright else frame.width,
+        width=frame.width if unswapped else frame.height,
+        height=frame.height if unswapped else frame.width,
         rotation=rotation,
-        sample_aspect=aspect if upright else 1 / aspect,
+        sample_aspect=aspect if unswapped else 1 / aspect,
         rate_hz=Fraction(stream.average_rate or stream.guessed_rate or 25),
         frames=stream.frames or None,
         duration=duration,
         start=(frame.pts or 0) * time_base,
         time_base=time_base,
-        bit_depth=next(depth for depth in (8, 10, 12, 16) if component_bits(layout) <= depth),
-        chroma=_chroma(layout),
+        bit_depth=next(depth for depth in (8, 10, 12, 16) if component_bits(pixel_format) <= depth),
+        chroma=_chroma_format(pixel_format),
         codec=codec,
         container=container.format.name,
         stream_index=stream.index,
@@ -152,13 +152,13 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
             if track.codec_context is not None
         ),
         subtitles=len(container.streams.subtitles),
-        alpha=_transparent(frame),
+        alpha=_has_transparency(frame),
         side_data=SideData() if codec in _WITHOUT_SIDE_DATA else read_side_data(frame),
     )
 
 
 def orientation(frame: VideoFrame, path: Path, codec: str) -> tuple[int, bool]:
-    """How to make `frame` upright: mirror it left to right if told so, then turn it clockwise.
+    """Read how to display `frame` upright: an optional horizontal mirroring, then a clockwise rotation.
 
     Returns:
         Degrees clockwise (0, 90, 180, 270), and whether to mirror first.
@@ -170,7 +170,7 @@ def orientation(frame: VideoFrame, path: Path, codec: str) -> tuple[int, bool]:
         return round(-frame.rotation) % 360 // 90 * 90, False
     try:
         side_data = cast(Mapping[Type, Buffer], frame.side_data)
-    except ValueError:  # PyAV knows not every kind of side data, and then gives none of it
+    except ValueError:  # PyAV returns no side data if it doesn't know one of the types
         return round(-frame.rotation) % 360 // 90 * 90, False
     data = side_data.get(Type.DISPLAYMATRIX)
     if data is None:
@@ -178,10 +178,10 @@ def orientation(frame: VideoFrame, path: Path, codec: str) -> tuple[int, bool]:
     # x' = a·x + c·y, y' = b·x + d·y, in 16.16 fixed point, rows (a b u)(c d v)(x y w).
     a, b, _, c, d = struct.unpack_from("=5i", bytes(data))
     signs = tuple((value > 0) - (value < 0) for value in (a, b, c, d))
-    found = _ORIENTATIONS.get(signs)
-    if found is None:
+    result = _ORIENTATIONS.get(signs)
+    if result is None:
         raise InputError(f"{path}: its display matrix is neither a rotation by 90° steps nor a mirror image")
-    return found
+    return result
 
 
 _ORIENTATIONS = {
@@ -203,20 +203,20 @@ _DOLBY_VISION_5 = (
 )
 
 
-def _dolby_vision_5(stream: VideoStream, frame: VideoFrame, color: ColorInfo) -> bool:
+def _is_dolby_vision_5(stream: VideoStream, frame: VideoFrame, color: ColorInfo) -> bool:
     """Whether the samples are in Dolby's own colours (IPT), which have no tag."""
     if color.tagged or color.hdr:
         return False
     try:
         side_data = cast(Mapping[Type, Buffer], frame.side_data)
-        known = any(side_data.get(kind) for kind in (Type.DOVI_METADATA, Type.DOVI_RPU_BUFFER))
+        has_metadata = any(side_data.get(kind) for kind in (Type.DOVI_METADATA, Type.DOVI_RPU_BUFFER))
     except ValueError:
-        known = False
-    return known or stream.codec_context.codec_tag in {"dvh1", "dvhe", "dav1"}
+        has_metadata = False
+    return has_metadata or stream.codec_context.codec_tag in {"dvh1", "dvhe", "dav1"}
 
 
-def _transparent(frame: VideoFrame) -> bool:
-    """Whether the frames have an opacity to keep; palettes all could, so there the first must use it."""
+def _has_transparency(frame: VideoFrame) -> bool:
+    """Whether the video has alpha. With a palette or BGRA, the first frame must actually use it."""
     if not has_alpha(frame.format):
         return False
     if not frame.format.has_palette and frame.format.name not in {"bgra", "rgb32", "rgb32_1"}:
@@ -224,11 +224,11 @@ def _transparent(frame: VideoFrame) -> bool:
     return bool((frame.reformat(format="rgba").to_ndarray()[..., 3] < 255).any())
 
 
-def _chroma(layout: VideoFormat) -> str:
-    if layout.is_rgb or layout.has_palette:
+def _chroma_format(pixel_format: VideoFormat) -> str:
+    if pixel_format.is_rgb or pixel_format.has_palette:
         return "rgb"
-    if sum(not part.is_alpha for part in layout.components) == 1:
+    if sum(not part.is_alpha for part in pixel_format.components) == 1:
         return "gray"
     # Sizes divisible by every subsampling factor in use.
-    across, down = 64 // layout.chroma_width(64), 64 // layout.chroma_height(64)
+    across, down = 64 // pixel_format.chroma_width(64), 64 // pixel_format.chroma_height(64)
     return _CHROMA.get((across, down), "420")

@@ -1,4 +1,4 @@
-"""Where 4:2:0 and 4:2:2 chroma lies: on every other column of luma, and for 4:2:0 between two rows."""
+"""Running single FFmpeg filters on frames, and the filter that sets chroma siting."""
 
 from __future__ import annotations
 

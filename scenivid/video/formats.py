@@ -1,4 +1,4 @@
-"""Containers that can be written: which codecs they hold, and how exactly they keep time."""
+"""Output container formats: the codecs that they support, and the precision of their timestamps."""
 
 from __future__ import annotations
 
@@ -20,41 +20,40 @@ VIDEO_SUFFIXES = frozenset(
 )  # fmt: skip
 """Suffixes of videos, in lower case, by which they are recognised in a folder."""
 JPEG = (".jpg", ".jpeg", ".jpe", ".jfif")
-"""Suffixes of JPEG; the last one is what Windows and Edge write."""
+"""Suffixes of JPEG files; Windows and Edge write the last one."""
 STILL_SUFFIXES = (".png", *JPEG, ".webp", ".tif", ".tiff", ".bmp")
-"""Suffixes of stills that may be frames, in lower case."""
+"""Suffixes of the images that can form an image sequence, in lower case."""
 ANIMATED_CODECS = ("apng", "gif", "webp")
-"""Codecs of moving pictures."""
-_USUAL = {"title", "artist", "album", "date", "comment", "genre", "copyright", "location", "creation_time"}
-_LARGEST = 2**31 - 1
-"""Largest number of ticks a second: FFmpeg's time bases have 32 bits with sign."""
-_MOST_PLAYS = 2**16 - 1
-"""Repetitions that FFmpeg's muxers for GIF and APNG accept, at most."""
+_MOV_TAGS = {"title", "artist", "album", "date", "comment", "genre", "copyright", "location", "creation_time"}
+_MAX_TIMESCALE = 2**31 - 1
+"""Ticks per second: FFmpeg's time bases are signed 32-bit integers."""
+_MAX_PLAYS = 2**16 - 1
+"""The limit of FFmpeg's GIF and APNG muxers."""
 
 
 @dataclass(frozen=True)
 class ContainerFormat:
-    """One way to store a video."""
+    """The capabilities of one output container."""
 
     suffix: str
     muxer: str
     """FFmpeg's name of the muxer."""
     codec: str
-    """What is stored unless another is asked for."""
+    """The default video codec."""
     tick: Fraction | None
     """Unit of its timestamps in seconds; None where the source's own unit can be used, so pts are exact."""
     from_zero: bool = False
     """True where the first frame is always shown at 0 s."""
     exact_end: bool = False
     """Whether the last packet's duration sets the length of the track (the mov family)."""
-    sound: str | None = None
-    """FFmpeg's encoder for sound that can't be copied; None where there is none."""
-    text: str | None = None
-    """FFmpeg's encoder for text subtitles that can't be copied; None where there are none."""
+    audio_encoder: str | None = None
+    """FFmpeg's encoder for audio that can't be copied; None if the container has no audio."""
+    subtitle_encoder: str | None = None
+    """FFmpeg's encoder for text subtitles that can't be copied; None if the container has none."""
     covers: Literal["none", "track", "attachment", "atom"] = "none"
-    """How a cover is stored: as a track of one picture, an attached file, or in the finished index."""
+    """How cover art is stored: as a one-frame track, as an attachment, or as an atom added afterwards."""
     side_data: tuple[str, ...] = ()
-    """What can be said of the pictures besides their colours."""
+    """The kinds of side data that it can store."""
 
 
 _SIDE_DATA = ("levels of HDR10", "360°", "3D")
@@ -64,8 +63,8 @@ _MP4_FILE = ContainerFormat(
     "h264",
     None,
     exact_end=True,
-    sound="aac",
-    text="mov_text",
+    audio_encoder="aac",
+    subtitle_encoder="mov_text",
     covers="track",
     side_data=_SIDE_DATA,
 )
@@ -78,13 +77,19 @@ CONTAINERS = (
         "matroska",
         "h264",
         Fraction(1, 1000),
-        sound="aac",
-        text="subrip",
+        audio_encoder="aac",
+        subtitle_encoder="subrip",
         covers="attachment",
         side_data=_SIDE_DATA,
     ),
     ContainerFormat(
-        ".webm", "webm", "vp9", Fraction(1, 1000), sound="libopus", text="webvtt", side_data=_SIDE_DATA
+        ".webm",
+        "webm",
+        "vp9",
+        Fraction(1, 1000),
+        audio_encoder="libopus",
+        subtitle_encoder="webvtt",
+        side_data=_SIDE_DATA,
     ),
     ContainerFormat(".gif", "gif", "gif", Fraction(1, 100), from_zero=True),
     ContainerFormat(".apng", "apng", "apng", Fraction(1, 1000), from_zero=True),
@@ -92,7 +97,7 @@ CONTAINERS = (
 
 
 def container_for(output: Path) -> ContainerFormat:
-    """The container that the suffix of `output` names; raises OutputError that lists the known ones."""
+    """The container for the suffix of `output`; raises an OutputError that lists the supported ones."""
     suffix = output.suffix.lower()
     for container in CONTAINERS:
         if container.suffix == suffix:
@@ -109,25 +114,21 @@ _HDR = [name for name, codec in CODECS.items() if codec.depths[-1] > 8]
 
 
 def codec_for(container: ContainerFormat, codec: str | None, hdr: bool = False) -> str:
-    """`codec`, or the container's default for None; raises OutputError where the two don't fit.
-
-    Args:
-        hdr: the result is HDR.
-    """
+    """Return `codec`, or the default for None; raises OutputError if the container can't store it or HDR."""
     if hdr and codec not in {None, *_HDR}:
         raise OutputError(f"{codec} can't store HDR: choose {' or '.join(_HDR[:2])}, or omit --hdr")
     if codec is None:
-        able = [name for name in _HDR if container.suffix in CODECS[name].suffixes]
-        if hdr and not able:
+        capable = [name for name in _HDR if container.suffix in CODECS[name].suffixes]
+        if hdr and not capable:
             raise OutputError(f"{container.suffix} can't store HDR: use .mp4 or .mkv, or omit --hdr")
-        return able[0] if hdr else container.codec
-    homes = ALL_CODECS[codec].suffixes if codec in ALL_CODECS else ()
-    if not homes:
+        return capable[0] if hdr else container.codec
+    suffixes = ALL_CODECS[codec].suffixes if codec in ALL_CODECS else ()
+    if not suffixes:
         known = ", ".join(sorted(name for name, other in ALL_CODECS.items() if other.suffixes))
         raise OutputError(f"'{codec}' is not a supported output codec; use one of {known}")
-    if container.suffix not in homes:
+    if container.suffix not in suffixes:
         raise OutputError(
-            f"{codec} can't be stored in {container.suffix}: name the output {' or '.join(homes)}"
+            f"{codec} can't be stored in {container.suffix}: name the output {' or '.join(suffixes)}"
         )
     return codec
 
@@ -141,36 +142,35 @@ def mux_options(
     plays: int = 0,
     spatial: bool = False,
 ) -> dict[str, str]:
-    """Options for FFmpeg's muxer so that timestamps and metadata stay as they are.
+    """Muxer options that preserve timestamps and metadata.
 
     Args:
-        container: what is written.
         time_base: of the video's timestamps, in seconds.
         offset_units: ticks per second of the other tracks that start later than zero.
-        metadata: names of what is to be stored.
-        plays: how often a moving picture is shown; 0 for ever.
+        metadata: names of the tags to store.
+        plays: how often an animated image plays; 0 loops for ever.
         index_first: the mov family's index comes before the data, so that a player needn't wait for it.
-        spatial: the picture is marked as 360° or 3D, for which FFmpeg wants to be asked in MP4.
+        spatial: the video is 360° or 3D, which FFmpeg writes to MP4 only in its unofficial mode.
     """
     if container.muxer in MATROSKA:
         # Otherwise a track that begins before zero (AAC priming) would push all others later.
-        # And the file would hold a random number, so that no two were the same.
+        # Without bitexact, the file contains a random ID and the output is not reproducible.
         return {"avoid_negative_ts": "disabled", "fflags": "+bitexact"}
     if container.muxer == "apng":
-        return {"plays": str(min(plays, _MOST_PLAYS))}
+        return {"plays": str(min(plays, _MAX_PLAYS))}
     if container.muxer == "gif":
-        again = min(plays, _MOST_PLAYS) - 1
-        return {"loop": str({-1: 0, 0: -1}.get(again, again))}  # 0 is for ever, -1 never
+        repeats = min(plays, _MAX_PLAYS) - 1
+        return {"loop": str({-1: 0, 0: -1}.get(repeats, repeats))}  # 0 is for ever, -1 never
     if not container.exact_end:
         return {}
     # An offset is stored as an empty edit, in units of the movie (1 ms by default).
     units = time_base.denominator
     for other in offset_units:
         common = math.lcm(units, other)
-        units = common if common <= _LARGEST else units
+        units = common if common <= _MAX_TIMESCALE else units
     flags = "+faststart" if index_first else ""
-    # The usual place for metadata is what most players look at, but it has no room for other names.
-    flags += "" if _USUAL.issuperset(map(str.lower, metadata)) else "+use_metadata_tags"
+    # Most players read only the standard metadata atoms, but those can't store other tags.
+    flags += "" if _MOV_TAGS.issuperset(map(str.lower, metadata)) else "+use_metadata_tags"
     options = {
         "video_track_timescale": str(time_base.denominator),
         "movie_timescale": str(units * max(1, math.ceil(1000 / units))),
@@ -180,10 +180,10 @@ def mux_options(
 
 
 def video_time_base(container: ContainerFormat, time_base: Fraction) -> Fraction:
-    """Unit in which frames are given to the encoder: the source's, if the container can count that fine."""
+    """The encoder's time base: that of the source, if the container can represent it."""
     if container.from_zero:
         assert container.tick is not None
         return container.tick
-    if time_base.denominator > _LARGEST or time_base <= 0:
+    if time_base.denominator > _MAX_TIMESCALE or time_base <= 0:
         return Fraction(1, 1_000_000)
     return time_base

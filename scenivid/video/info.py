@@ -1,4 +1,4 @@
-"""What a video file says about itself, as values that cross module borders."""
+"""Descriptions of a video file and its streams."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ class ColorInfo:
     primaries: str
     transfer: str
     tagged: bool
-    """Whether the file says so itself; if not, `matrix` and the rest are our guess."""
+    """Whether the file has colour tags; if not, the other fields are guessed."""
 
     remarks: tuple[str, ...] = ()
-    """What the user should know about the guess, in sentences."""
+    """Notes for the user about the guess."""
     kept: bool = False
     """Whether PQ or HLG is written as it is, without tone mapping."""
 
     @property
     def hdr(self) -> bool:
-        """True for PQ and HLG that becomes SDR."""
+        """Whether the source is PQ or HLG and needs tone mapping."""
         return self.transfer in {"smpte2084", "arib-std-b67"} and not self.kept
 
 
@@ -55,11 +55,11 @@ class VideoInfo:
     rotation: int
     """Degrees clockwise that the reader has applied: 0, 90, 180 or 270."""
     sample_aspect: Fraction
-    """Shape of one pixel, width/height, after rotation."""
+    """Pixel aspect ratio (width divided by height), after rotation."""
     rate_hz: Fraction
-    """Average frame rate (24 for a frame folder); a hint for display and codecs, timing comes from pts."""
+    """Average frame rate (24 for an image sequence); a hint for display and codecs, timing comes from pts."""
     frames: int | None
-    """Number of frames: counted in `open_video`, as the container announces in `probe`; None if unknown."""
+    """Number of frames: counted by `open_video`, or read from the header by `probe`; None if unknown."""
     duration: Fraction | None
     """Seconds from the first frame to the end of the last; None if unknown."""
     start: Fraction
@@ -72,7 +72,7 @@ class VideoInfo:
     """Stored chroma sampling: '420', '422', '444', '411', '440', 'rgb' or 'gray'."""
     codec: str
     container: str
-    """FFmpeg's name of the container, or 'frames' for a folder of images."""
+    """FFmpeg's name of the container, or 'frames' for still images and image sequences."""
     stream_index: int
     """Which stream of the container is read (the best one, not merely the first)."""
     color: ColorInfo
@@ -82,13 +82,13 @@ class VideoInfo:
     alpha: bool = False
     """Whether frames carry transparency: clips then have `alpha`."""
     plays: int = 0
-    """How often a moving picture (GIF, APNG, WebP) is shown; 0 for ever."""
+    """How often an animated image (GIF, APNG, WebP) plays; 0 for an endless loop."""
     names: tuple[str, ...] = ()
-    """File names of a frame folder, in reading order; empty for a video."""
+    """File names of an image sequence, in reading order; empty for a video."""
     profiles: bool = False
-    """Whether stills come in the colours of their own profiles, which the result must then have."""
+    """Whether images stay in the colour space of their ICC profile, which the output must then embed."""
     side_data: SideData = SideData()
-    """What else the stream says of its pictures: brightness of HDR10, 360°, 3D."""
+    """HDR10, 360° and 3D metadata."""
 
     @property
     def shape(self) -> tuple[int, int, Fraction]:
@@ -97,6 +97,6 @@ class VideoInfo:
 
     @property
     def square_size(self) -> tuple[int, int]:
-        """Width and height of a picture of a frame, whose pixels are square: never fewer of them."""
-        shape = self.sample_aspect
-        return round(self.width * max(shape, Fraction(1))), round(self.height / min(shape, Fraction(1)))
+        """Width and height after stretching the frame to square pixels; neither side shrinks."""
+        aspect = self.sample_aspect
+        return round(self.width * max(aspect, Fraction(1))), round(self.height / min(aspect, Fraction(1)))

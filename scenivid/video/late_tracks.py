@@ -1,8 +1,8 @@
-"""Finds tracks that begin late: FFmpeg looks for tracks in the first seconds of a file, and misses these.
+"""Finding tracks that start too late for FFmpeg, which probes only the first seconds of a file.
 
-Program streams and FLV have no list of their tracks, transport streams one without rates and sizes. So we
-find where each track begins, and show FFmpeg these places right after the file's head. Once it knows all
-tracks, it reads the real file from the beginning, so nothing in between has to be kept in memory.
+Program streams and FLV have no track list, and that of transport streams lacks sample rates and sizes. So we
+find the start of each track and let FFmpeg probe excerpts from there. It then reads the real file from the
+beginning, so nothing in between has to be kept in memory.
 """
 
 from __future__ import annotations
@@ -17,29 +17,27 @@ from av.audio.stream import AudioStream
 from av.container import InputContainer
 from av.video.stream import VideoStream
 
-_MOST = 64
-"""Places that FFmpeg is shown, at most: broadcasts have fewer tracks."""
-_CHUNK = 2**22
-"""Bytes read at a time."""
-_CODE, _PACK, _PRIVATE, _MARK = b"\0\0\1", 0xBA, 0xBD, 0x47
-_LONGEST_HEADER = 16
-"""Bytes that must lie ahead so that the next header can be read."""
-_TRACKS = frozenset((_PRIVATE, 0xFD, *range(0xC0, 0xF0)))
-"""Streams of sound, pictures and others in a program stream (ISO/IEC 13818-1, table 2-22)."""
+_MAX_TRACKS = 64
+"""Broadcasts have fewer tracks than this."""
+_CHUNK_BYTES = 2**22
+_START_CODE, _PACK, _PRIVATE, _SYNC_BYTE = b"\0\0\1", 0xBA, 0xBD, 0x47
+_MAX_HEADER_BYTES = 16
+_MEDIA_STREAM_IDS = frozenset((_PRIVATE, 0xFD, *range(0xC0, 0xF0)))
+"""Audio, video and private streams of a program stream (ISO/IEC 13818-1, table 2-22)."""
 
 
 def missed_track_offsets(container: InputContainer, path: Path) -> tuple[int, ...] | None:
-    """Where tracks of `path` begin, in bytes, if `container` doesn't know them all; None if it does."""
+    """The byte offsets at which the tracks start, if `container` has missed any; otherwise None."""
     kind, streams = container.format.name, container.streams
-    if kind not in _WALKS or (kind == "mpegts" and all(map(_is_known, streams))):
+    if kind not in _SCANNERS or (kind == "mpegts" and all(map(_has_parameters, streams))):
         return None
-    about = path.stat()
-    found = _places(path, kind, about.st_size, about.st_mtime_ns)
-    known = sum(map(_is_known, (*streams.video, *streams.audio, *streams.subtitles)))
-    return found if len(found) > known else None
+    stat = path.stat()
+    offsets = _track_offsets(path, kind, stat.st_size, stat.st_mtime_ns)
+    known = sum(map(_has_parameters, (*streams.video, *streams.audio, *streams.subtitles)))
+    return offsets if len(offsets) > known else None
 
 
-def _is_known(stream: object) -> bool:
+def _has_parameters(stream: object) -> bool:
     if isinstance(stream, AudioStream) and stream.codec_context is not None:
         return bool(stream.codec_context.sample_rate and stream.codec_context.channels)
     return (
@@ -48,68 +46,69 @@ def _is_known(stream: object) -> bool:
 
 
 @lru_cache(maxsize=64)
-def _places(path: Path, kind: str, size: int, changed: int) -> tuple[int, ...]:
+def _track_offsets(path: Path, kind: str, size: int, mtime_ns: int) -> tuple[int, ...]:
     first: dict[int, int] = {}
     with path.open("rb") as file:
-        for track, place in _WALKS[kind](file):
-            first.setdefault(track, place)
-    return tuple(sorted(first.values()))[:_MOST]
+        for track, offset in _SCANNERS[kind](file):
+            first.setdefault(track, offset)
+    return tuple(sorted(first.values()))[:_MAX_TRACKS]
 
 
-def _program(file: BinaryIO) -> Iterator[tuple[int, int]]:
-    """Track and place of every packet of a program stream (ISO/IEC 13818-1, 2.5.3)."""
-    data, begin, at = b"", 0, 0
+def _scan_program_stream(file: BinaryIO) -> Iterator[tuple[int, int]]:
+    """Yield the track and offset of every packet (ISO/IEC 13818-1, 2.5.3)."""
+    data, begin, pos = b"", 0, 0
     while True:
-        if at + _LONGEST_HEADER > len(data):
-            begin, at = begin + at, 0
+        if pos + _MAX_HEADER_BYTES > len(data):
+            begin, pos = begin + pos, 0
             file.seek(begin)
-            data = file.read(_CHUNK)
-            if len(data) < _LONGEST_HEADER:
+            data = file.read(_CHUNK_BYTES)
+            if len(data) < _MAX_HEADER_BYTES:
                 return
-        if data[at : at + 3] != _CODE:  # damaged: go on at the next packet
-            found = data.find(_CODE, at)
-            at = found if found >= 0 else len(data) - 2
+        if data[pos : pos + 3] != _START_CODE:  # damaged: resume at the next packet
+            next_start = data.find(_START_CODE, pos)
+            pos = next_start if next_start >= 0 else len(data) - 2
             continue
-        code = data[at + 3]
+        code = data[pos + 3]
         if code == _PACK:
-            at += 14 + (data[at + 13] & 7) if data[at + 4] & 0xC0 == 0x40 else 12
+            pos += 14 + (data[pos + 13] & 7) if data[pos + 4] & 0xC0 == 0x40 else 12
             continue
-        if code in _TRACKS:
-            within = data[at + 9 + data[at + 8]] if code == _PRIVATE and at + 265 < len(data) else 0
-            yield code << 8 | within, begin + at
-        at += 6 + int.from_bytes(data[at + 4 : at + 6], "big") if code > _PACK else 4
+        if code in _MEDIA_STREAM_IDS:
+            substream = data[pos + 9 + data[pos + 8]] if code == _PRIVATE and pos + 265 < len(data) else 0
+            yield code << 8 | substream, begin + pos
+        pos += 6 + int.from_bytes(data[pos + 4 : pos + 6], "big") if code > _PACK else 4
 
 
-def _transport(file: BinaryIO) -> Iterator[tuple[int, int]]:
-    """Track and place of the first packet in each chunk of a transport stream that begins a frame."""
+def _scan_transport_stream(file: BinaryIO) -> Iterator[tuple[int, int]]:
+    """Yield, for each chunk and track, the PID and offset of the first packet that starts a frame."""
     head = file.read(4 * 204)
-    sizes = ((size, at) for size in (188, 192, 204) for at in range(size))
-    size, skip = next((one for one in sizes if set(head[one[1] :: one[0]][:3]) == {_MARK}), (188, 0))
+    layouts = ((size, pos) for size in (188, 192, 204) for pos in range(size))
+    synced = ((size, pos) for size, pos in layouts if set(head[pos::size][:3]) == {_SYNC_BYTE})
+    size, skip = next(synced, (188, 0))
     file.seek(skip)
     begin = skip
-    while rows := file.read(size * (_CHUNK // size)):
-        packets = np.frombuffer(rows, np.uint8)[: len(rows) // size * size].reshape(-1, size)
-        begins = np.flatnonzero((packets[:, 0] == _MARK) & (packets[:, 1] & 0x40 > 0))
+    while chunk := file.read(size * (_CHUNK_BYTES // size)):
+        packets = np.frombuffer(chunk, np.uint8)[: len(chunk) // size * size].reshape(-1, size)
+        begins = np.flatnonzero((packets[:, 0] == _SYNC_BYTE) & (packets[:, 1] & 0x40 > 0))
         tracks = (packets[begins, 1].astype(np.int32) & 0x1F) << 8 | packets[begins, 2]
         for track, index in zip(*np.unique(tracks, return_index=True), strict=True):
-            place = int(begins[index])
-            packet = packets[place].tobytes()
+            packet_index = int(begins[index])
+            packet = packets[packet_index].tobytes()
             payload = 4 + (1 + packet[4] if packet[3] & 0x20 else 0)
-            if packet[payload : payload + 3] == _CODE:  # else it is a table
-                yield int(track), begin + place * size
-        begin += len(rows)
+            if packet[payload : payload + 3] == _START_CODE:  # otherwise it is a PSI table
+                yield int(track), begin + packet_index * size
+        begin += len(chunk)
 
 
-def _flv(file: BinaryIO) -> Iterator[tuple[int, int]]:
-    """Kind and place of every tag."""
-    at = int.from_bytes(file.read(9)[5:], "big") + 4
-    file.seek(at)
+def _scan_flv(file: BinaryIO) -> Iterator[tuple[int, int]]:
+    """Yield the type and offset of every audio and video tag."""
+    pos = int.from_bytes(file.read(9)[5:], "big") + 4
+    file.seek(pos)
     while len(tag := file.read(11)) == 11:
-        if tag[0] & 0x1F in (8, 9):  # sound and pictures
-            yield tag[0] & 0x1F, at
-        at += 11 + int.from_bytes(tag[1:4], "big") + 4
-        file.seek(at)
+        if tag[0] & 0x1F in (8, 9):  # audio and video
+            yield tag[0] & 0x1F, pos
+        pos += 11 + int.from_bytes(tag[1:4], "big") + 4
+        file.seek(pos)
 
 
-_WALKS = {"mpeg": _program, "mpegts": _transport, "flv": _flv}
-"""How to walk through each format, by FFmpeg's name of it."""
+_SCANNERS = {"mpeg": _scan_program_stream, "mpegts": _scan_transport_stream, "flv": _scan_flv}
+"""By FFmpeg's name of the format."""

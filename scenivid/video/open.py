@@ -1,4 +1,4 @@
-"""Open any source of frames: which reader, and why."""
+"""Opening any source of frames with the appropriate reader."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ from scenivid.video.reading.timestamps.read import read_timeline
 from scenivid.video.reading.timestamps.timeline import Timeline
 
 DECODERS = ("auto", "decord", "pyav")
-"""What `open_video` accepts."""
+"""The values of `--decoder`."""
 
 
 def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
-    """What a video file, a folder of frames or a still image says about itself.
+    """Describe a video file, an image sequence or a still image.
 
     Raises:
         InputError: it can't be read.
@@ -50,16 +50,16 @@ def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
         raise InputError(f"{path}: a pipe can't be inspected without consuming it")
     if is_animated_webp(path):
         return describe_webp(path, how)[0]
-    if _is_frames(path):
+    if _is_image_source(path):
         return stills.describe_frames(path, how)
-    if path.is_file() and is_grid(path):
+    if is_grid(path):
         return describe_grid(path, how)
     return _probe(path, how)[0]
 
 
 @dataclass(frozen=True)
 class VideoScan:
-    """What a pass over a whole video file, without decoding, has found."""
+    """The result of one pass over a video file's packets."""
 
     info: VideoInfo
     timeline: Timeline
@@ -67,17 +67,15 @@ class VideoScan:
     """State of the file before it was read."""
 
 
-def scan_video(path: Path, how: ReadSettings | None = None) -> VideoScan | None:
-    """Read a whole video file once, without decoding, for `open_scanned`.
-
-    None for what isn't such a file: pictures and pipes.
+def scan_video(path: Path, settings: ReadSettings | None = None) -> VideoScan | None:
+    """Scan a video file once, so that `open_scanned` can open it cheaply; None for images and pipes.
 
     Raises:
         InputError: it can't be read.
     """
-    if _is_frames(path) or is_pipe(path) or is_animated_webp(path) or (path.is_file() and is_grid(path)):
+    if _is_image_source(path) or is_pipe(path) or is_animated_webp(path) or is_grid(path):
         return None
-    return _look(path, how or ReadSettings())
+    return _scan(path, settings or ReadSettings())
 
 
 def open_video(
@@ -90,7 +88,7 @@ def open_video(
     *,
     batches: bool = False,
 ) -> VideoReader:
-    """Open a video file, a folder of frames or a still image for reading.
+    """Open a video file, an image sequence or a still image for reading.
 
     Args:
         path: the source.
@@ -98,12 +96,11 @@ def open_video(
         start: skip the frames that begin earlier than this many seconds after the first.
         duration: end this many seconds after `start`.
         how: limits, and what to do about damage and interlacing; None for the defaults.
-        at: time of a frame, exactly as in a clip: earlier frames may be left out. Where seeking there isn't
-            exact, they are read all the same.
-        batches: RGB is wanted in batches, for a GPU: 'auto' takes decord where it gives what PyAV does.
+        at: a frame's presentation time. Earlier frames are skipped if the source supports exact seeking.
+        batches: the frames go to a GPU in RGB batches; 'auto' then uses decord if it agrees with PyAV.
 
     Raises:
-        InputError: it can't be read, ends too early, or holds no frame in the part asked for.
+        InputError: it can't be read, ends too early, or has no frame in the requested range.
         ConfigError: no such decoder, a negative start, an empty duration.
     """
     path, how = Path(path), how or ReadSettings()
@@ -113,7 +110,7 @@ def open_video(
         raise ConfigError(f"start must not be negative, got {float(start)} s")
     if duration is not None and duration <= 0:
         raise ConfigError(f"duration must be positive, got {float(duration)} s")
-    if _is_frames(path):
+    if _is_image_source(path):
         info = stills.describe_frames(path, how)
         frames = _image_window(info, start, duration)
         if at is not None:
@@ -127,104 +124,104 @@ def open_video(
         raise ConfigError(f"{path} has its own timestamps: --fps applies only to image sequences")
     if is_animated_webp(path):
         return webp_reader(path, start, duration, how)
-    if path.is_file() and is_grid(path):
-        photograph = grid_reader(path, how)
+    if is_grid(path):
+        reader = grid_reader(path, how)
         if start:
-            raise _empty(photograph.info, start)
-        return photograph
-    looked = _look(path, how)
-    if decoder == "auto" and batches and decord_supports(looked.info, looked.timeline):
+            raise _empty_range_error(reader.info, start)
+        return reader
+    scan = _scan(path, how)
+    if decoder == "auto" and batches and decord_supports(scan.info, scan.timeline):
         decoder = "checked decord"
-    return _opened(looked, decoder, start, duration, how, at)
+    return _open_reader(scan, decoder, start, duration, how, at)
 
 
 def open_scanned(
-    looked: VideoScan,
+    scan: VideoScan,
     start: Fraction | None = None,
     at: Fraction | None = None,
-    how: ReadSettings | None = None,
+    settings: ReadSettings | None = None,
 ) -> VideoReader:
-    """`open_video` for a file that `scan_video` has read, without reading all of it again.
+    """Like `open_video`, but reuse the result of `scan_video` instead of scanning the file again.
 
     Raises:
         InputError: it can't be read, or has ended at `start`.
     """
-    return _opened(looked, "auto", start, None, how or ReadSettings(), at)
+    return _open_reader(scan, "auto", start, None, settings or ReadSettings(), at)
 
 
-def _opened(
-    looked: VideoScan,
+def _open_reader(
+    scan: VideoScan,
     decoder: str,
     start: Fraction | None,
     duration: Fraction | None,
-    how: ReadSettings,
+    settings: ReadSettings,
     at: Fraction | None,
 ) -> VideoReader:
-    info, timeline, path = looked.info, looked.timeline, looked.info.path
+    info, timeline, path = scan.info, scan.timeline, scan.info.path
     window = timeline.window(start, duration)
-    findings = ReadDiagnostics(path, how.strict)
-    read = len(timeline) if window.stop == len(timeline) else None
+    diagnostics = ReadDiagnostics(path, settings.strict)
+    frames_read = len(timeline) if window.stop == len(timeline) else None
 
-    def ended(found: ReadDiagnostics) -> None:
-        report_changes(path, looked.state, read, lambda: len(_look(path, how).timeline), found)
+    def check_changes(current: ReadDiagnostics) -> None:
+        report_changes(path, scan.state, frames_read, lambda: len(_scan(path, settings).timeline), current)
 
     for remark in info.color.remarks:
-        findings.note(remark)
-    report_damage(info, timeline, window, start, duration, how, findings)
+        diagnostics.note(remark)
+    report_damage(info, timeline, window, start, duration, settings, diagnostics)
     if not window:
-        raise _empty(info, start)
-    seeks = not timeline.counted and not timeline.clock.breaks
+        raise _empty_range_error(info, start)
+    seeks = not timeline.from_decoding and not timeline.clock.discontinuities
     if at is not None and seeks and decoder != "decord":
         first = bisect_right(timeline.pts, floor(at / timeline.time_base)) - 1
         window = range(min(max(window.start, first), window.stop - 1), window.stop)
 
     profile = read_profile(path) if info.codec in ANIMATED_CODECS or len(timeline) == 1 else b""
-    if profile and how.keep_profiles and len(timeline) == 1:
+    if profile and settings.keep_profiles and len(timeline) == 1:
         info, profile = replace(info, profiles=True), b""
 
-    def instead(batch: int, found: ReadDiagnostics, frames: range) -> Generator[Clip, None, None]:
-        return pyav_clips(info, timeline, frames, how, batch, found)
+    def fallback(batch: int, current: ReadDiagnostics, frames: range) -> Generator[Clip, None, None]:
+        return pyav_clips(info, timeline, frames, settings, batch, current)
 
     if decoder == "decord":
-        reader = decord_reader(info, timeline, window, findings, instead)
+        reader = decord_reader(info, timeline, window, diagnostics, fallback)
     elif decoder == "checked decord":
-        reader = checked_decord_reader(info, timeline, window, findings, instead, seeks)
+        reader = checked_decord_reader(info, timeline, window, diagnostics, fallback, seeks)
     else:
         reason = "asked for" if decoder == "pyav" else "auto"
-        reader = pyav_reader(info, timeline, window, how, reason, findings, seeks)
-    reader.ended, reader.profile = ended, profile
+        reader = pyav_reader(info, timeline, window, settings, reason, diagnostics, seeks)
+    reader.ended, reader.profile = check_changes, profile
     reader.seconds = np.subtract(timeline.pts, timeline.pts[0]) * float(timeline.time_base)
     return reader
 
 
-def _is_frames(path: Path) -> bool:
+def _is_image_source(path: Path) -> bool:
     if path.is_dir() or is_pattern(path):
         return True
     still = path.suffix.lower() in stills.SUFFIXES and path.is_file()
     return still and not stills.is_animated(path)
 
 
-def _look(path: Path, how: ReadSettings) -> VideoScan:
+def _scan(path: Path, settings: ReadSettings) -> VideoScan:
     state = FileState.of(path)
-    info, frame = _probe(path, how)
+    info, frame = _probe(path, settings)
     timeline = read_timeline(path, info.stream_index, frame, info.rate_hz)
-    return VideoScan(_timed(info, timeline), timeline, state)
+    return VideoScan(_with_timing(info, timeline), timeline, state)
 
 
-def _probe(path: Path, how: ReadSettings) -> tuple[VideoInfo, VideoFrame]:
-    with open_container(path, max_pixels=how.max_pixels, known=True) as container:
+def _probe(path: Path, settings: ReadSettings) -> tuple[VideoInfo, VideoFrame]:
+    with open_container(path, max_pixels=settings.max_pixels, skip_decode=True) as container:
         stream = video_stream(container, path)
-        check_size(stream, path, how.max_pixels)
+        check_size(stream, path, settings.max_pixels)
         frame = first_frame(container, stream, path)
         info = describe(container, stream, frame, path)
         return (replace(info, plays=read_play_count(path)) if info.codec in ANIMATED_CODECS else info), frame
 
 
-def _timed(info: VideoInfo, timeline: Timeline) -> VideoInfo:
-    """`info` with what the packets say about time, where containers may be vague or wrong."""
-    between = timeline.seconds(len(timeline) - 1)
-    rate = (len(timeline) - 1) / between if between else info.rate_hz
-    if abs(rate / info.rate_hz - 1) < Fraction(1, 50):  # the container's own is rounder
+def _with_timing(info: VideoInfo, timeline: Timeline) -> VideoInfo:
+    """Correct `info` with the timing of the packets, since container headers may be vague or wrong."""
+    span_s = timeline.seconds(len(timeline) - 1)
+    rate = (len(timeline) - 1) / span_s if span_s else info.rate_hz
+    if abs(rate / info.rate_hz - 1) < Fraction(1, 50):  # prefer the container's nominal rate
         rate = info.rate_hz
     rate = rate.limit_denominator(1001)
     return replace(
@@ -232,7 +229,7 @@ def _timed(info: VideoInfo, timeline: Timeline) -> VideoInfo:
         frames=len(timeline),
         start=timeline.pts[0] * timeline.time_base,
         rate_hz=rate,
-        duration=between + (timeline.durations[-1] * timeline.time_base or 1 / rate),
+        duration=span_s + (timeline.durations[-1] * timeline.time_base or 1 / rate),
     )
 
 
@@ -242,11 +239,11 @@ def _image_window(info: VideoInfo, start: Fraction | None, duration: Fraction | 
     first = min(count, ceil(begin * info.rate_hz))
     last = count if duration is None else min(count, ceil((begin + duration) * info.rate_hz))
     if first >= last:
-        raise _empty(info, start)
+        raise _empty_range_error(info, start)
     return range(first, last)
 
 
-def _empty(info: VideoInfo, start: Fraction | None) -> InputError:
+def _empty_range_error(info: VideoInfo, start: Fraction | None) -> InputError:
     length = f"{float(info.duration):.3f} s" if info.duration is not None else "unknown"
     return InputError(
         f"{info.path}: there is no frame in the requested range (start {float(start or 0):.3f} s, length of "

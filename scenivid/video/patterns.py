@@ -1,4 +1,4 @@
-"""Names that stand for many frames, as ffmpeg and shells have them: `frames/%04d.png`, `frames/*.png`."""
+"""File name patterns for image sequences, as in FFmpeg and shells: `frames/%04d.png`, `frames/*.png`."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ _NUMBER = re.compile(r"%0?(\d*)d")
 
 
 def is_pattern(path: Path) -> bool:
-    """Whether `path` is a pattern for several files; one that exists under that very name is no pattern."""
-    named = _NUMBER.search(path.name) or any(char in path.name for char in "*?[")
-    return bool(named) and not path.exists() and path.parent.is_dir()
+    """Whether `path` is a pattern; the name of an existing file never is."""
+    has_wildcard = _NUMBER.search(path.name) or any(char in path.name for char in "*?[")
+    return bool(has_wildcard) and not path.exists() and path.parent.is_dir()
 
 
 def match_pattern(pattern: Path, names: list[str]) -> list[str]:
@@ -35,22 +35,22 @@ def is_numbered(output: Path) -> bool:
 
 
 def numbered_name(output: Path, number: int) -> str:
-    """The name of the still with this number."""
-    return _NUMBER.sub(lambda found: str(number).zfill(int(found[1] or 0)), output.name)
+    """The file name that the pattern `output` gives the frame with this number."""
+    return _NUMBER.sub(lambda match: str(number).zfill(int(match[1] or 0)), output.name)
 
 
 def check_output(output: Path, source: Path, overwrite: bool) -> Path:
-    """`atomic.check_output`, where both may be patterns.
+    """Run `atomic.check_output` on an output and a source, either of which may be a pattern.
 
     Returns:
-        Where the result is made: of numbered frames, their folder.
+        The path to write; for a pattern, its folder.
 
     Raises:
-        OutputError: see there.
+        OutputError: the output can't be written, or would replace the source.
     """
     if is_numbered(output):
         output = output.parent if output.parent.name else output.parent.resolve()
-    if is_pattern(source):  # it stands for its folder, or for the one frame that would be replaced
+    if is_pattern(source):  # check its folder, or the one frame that would be replaced
         folder = source.parent
         if output.is_dir():
             source = folder

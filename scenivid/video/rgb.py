@@ -1,4 +1,4 @@
-"""Decoded frames turned into full-range RGB."""
+"""Converting decoded frames to full-range RGB."""
 
 from __future__ import annotations
 
@@ -44,52 +44,52 @@ class RgbConverter:
         self._matrix = next(code for code, name in MATRIX_TAGS.items() if name == color.matrix)
         self._full = color.full_range
         self._scaler = VideoReformatter()
-        self._sited = left_siting_filter()
+        self._site_left = left_siting_filter()
 
     def planes(self, frame: VideoFrame, size: tuple[int, ...] | None = None) -> list[Plane]:
-        """The planes of `frame`, each [H, W], uint8, or uint16 where it has more than 8 bits.
+        """Convert `frame` to planes [H, W] of uint8, or of uint16 if it has more than 8 bits.
 
-        They are R, G, B and, where the format has one, the opacity. Colour is not multiplied by it, but black
-        where it is 0. They are scaled to `size`, a height and a width, if it is given.
+        They are R, G, B and, if the format has it, straight alpha; fully transparent pixels are black. If
+        `size` (height, width) is given, they are scaled to it.
         """
-        layout = frame.format
-        depth = component_bits(layout)
-        alpha = has_alpha(layout)
+        pix_fmt = frame.format
+        depth = component_bits(pix_fmt)
+        alpha = has_alpha(pix_fmt)
         # The stream's own tags may be wrong or missing: what `color` says holds for every frame.
-        if not (layout.is_rgb or layout.has_palette):
+        if not (pix_fmt.is_rgb or pix_fmt.has_palette):
             frame.colorspace = self._matrix
             frame.color_range = FULL if self._full else LIMITED
-        if _is_422(layout):
-            frame = self._sited(frame)
+        if _is_422(pix_fmt):
+            frame = self._site_left(frame)
         name = ("gbrap" if alpha else "gbrp") + ("16le" if depth > 8 else "")
         height, width = size or (None, None)
         try:
-            picture = self._scaler.reformat(
+            converted = self._scaler.reformat(
                 frame, width, height, name, interpolation=_EXACT, dst_color_range=FULL
             )
         except (FFmpegError, ValueError) as exc:
-            raise InputError(f"the pixel format {layout.name} can't be converted to RGB ({exc})") from exc
+            raise InputError(f"the pixel format {pix_fmt.name} can't be converted to RGB ({exc})") from exc
         dtype = np.uint16 if depth > 8 else np.uint8
-        green, blue, red, *rest = (plane_view(plane, dtype) for plane in picture.planes)
+        green, blue, red, *rest = (plane_view(plane, dtype) for plane in converted.planes)
         planes = [red, green, blue]
-        gray = layout.name.startswith(("gray", "ya"))  # never expanded by swscale
+        gray = pix_fmt.name.startswith(("gray", "ya"))  # never expanded by swscale
         if gray and not self._full:
-            table = _expansion(depth)
+            table = _range_expansion_table(depth)
             planes = [np.take(table, plane) for plane in planes]
         elif depth > 8:
-            table = _to_full_scale(depth, self._full or layout.is_rgb)
+            table = _full_scale_table(depth, self._full or pix_fmt.is_rgb)
             planes = [np.take(table, plane) for plane in planes]
         if rest:
-            opacity = np.take(_to_full_scale(depth, True), rest[0]) if depth > 8 else rest[0]
-            hidden = opacity == 0
-            planes = [*(np.where(hidden, 0, plane).astype(dtype) for plane in planes), opacity]
+            opacity = np.take(_full_scale_table(depth, True), rest[0]) if depth > 8 else rest[0]
+            transparent = opacity == 0
+            planes = [*(np.where(transparent, 0, plane).astype(dtype) for plane in planes), opacity]
         return planes
 
 
-def _is_422(layout: VideoFormat) -> bool:
-    """4:2:2 other than JPEG's, which lies on even columns in all standards: FFmpeg doesn't say so of HEVC."""
-    halved = not layout.is_rgb and layout.chroma_width(4) == 2 and layout.chroma_height(4) == 4
-    return halved and not layout.name.startswith("yuvj")
+def _is_422(pix_fmt: VideoFormat) -> bool:
+    """Whether the format is non-JPEG 4:2:2, which is always left-sited, though FFmpeg omits that for HEVC."""
+    subsampled = not pix_fmt.is_rgb and pix_fmt.chroma_width(4) == 2 and pix_fmt.chroma_height(4) == 4
+    return subsampled and not pix_fmt.name.startswith("yuvj")
 
 
 def plane_view(plane: VideoPlane, dtype: type[np.generic] = np.uint8) -> Plane:
@@ -99,7 +99,7 @@ def plane_view(plane: VideoPlane, dtype: type[np.generic] = np.uint8) -> Plane:
 
 
 @lru_cache
-def _to_full_scale(depth: int, full_range: bool) -> npt.NDArray[np.uint16]:
+def _full_scale_table(depth: int, full_range: bool) -> npt.NDArray[np.uint16]:
     """Table that stretches swscale's 16-bit white to 65535.
 
     swscale shifts: white becomes 255·256 from limited range, (2^b - 1)·2^(16-b) from full range.
@@ -110,7 +110,7 @@ def _to_full_scale(depth: int, full_range: bool) -> npt.NDArray[np.uint16]:
 
 
 @lru_cache
-def _expansion(depth: int) -> npt.NDArray[Any]:
+def _range_expansion_table(depth: int) -> npt.NDArray[Any]:
     """Table from limited to full range, for grey as swscale leaves it: 8 bits, or shifted to 16."""
     count, dtype = (65536, np.uint16) if depth > 8 else (256, np.uint8)
     unit = count // 256
@@ -120,7 +120,7 @@ def _expansion(depth: int) -> npt.NDArray[Any]:
 
 
 def over_black(plane: Plane, alpha: Plane) -> Plane:
-    """One colour of a picture laid on black: plane·alpha, rounded, of the same dtype and shape."""
+    """Composite colour over black: plane·alpha, rounded, with the same dtype and shape."""
     white = int(np.iinfo(plane.dtype).max)
     product = plane.astype(np.uint32) * alpha
     composite: Plane = ((product + white // 2) // white).astype(plane.dtype)

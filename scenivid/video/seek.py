@@ -1,4 +1,4 @@
-"""One frame of a long video, quickly: by seeking, without reading the whole file."""
+"""Reading one frame of a long video quickly, by seeking instead of scanning the whole file."""
 
 from __future__ import annotations
 
@@ -20,23 +20,20 @@ from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.settings import MAX_PIXELS
 
 _INDEXED = ("mov", "matroska")
-"""Containers that store the exact time of each frame and the places of key frames."""
+"""Containers that store the exact time of each frame and the positions of keyframes."""
 _DISPOSABLE = ("h264", "mpeg2video", "mpeg4")
-"""Codecs that mark frames on which no other depends, without exception."""
+"""Codecs that reliably mark non-reference frames."""
 
 
 def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
-    """The first frame that begins `at` seconds or later after the first, as `open_video` reads it.
+    """Read the first frame at least `at` seconds into the video, exactly as `open_video` would.
 
-    None where seeking isn't enough: other containers, interlaced or damaged pictures, the end. Use
-    `open_video` then.
-
-    Args:
-        info: as `probe` found it.
+    `info` comes from `probe`. Returns None if seeking is not reliable (other containers, interlaced or
+    damaged frames, the end of the video); use `open_video` then.
     """
     if info.names or info.frames == 1 or not info.container.startswith(_INDEXED) or is_grid(info.path):
         return None
-    wanted = round(info.start / info.time_base) + ceil(at / info.time_base)
+    target_pts = round(info.start / info.time_base) + ceil(at / info.time_base)
     try:
         with open_container(info.path) as container:
             stream = container.streams[info.stream_index]
@@ -44,8 +41,8 @@ def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
             stream.codec_context.thread_type = "AUTO"
             stream.codec_context.options = decoder_options(stream, MAX_PIXELS)
             if at > 0:
-                container.seek(wanted, stream=stream)
-            frame = _first_from(wanted, _decoded(container, stream, wanted))
+                container.seek(target_pts, stream=stream)
+            frame = _first_frame_from(target_pts, _decode_towards(container, stream, target_pts))
     except (av.FFmpegError, OSError):
         return None
     if frame is None:
@@ -53,26 +50,26 @@ def seek_frame(info: VideoInfo, at: Fraction) -> Clip | None:
     return next(frames_to_clips(iter((frame,)), info, 1, ReadDiagnostics(info.path)))
 
 
-def _first_from(wanted: int, frames: Iterator[VideoFrame]) -> VideoFrame | None:
-    """The first frame at `wanted` or later, if what was decoded begins at it or before."""
-    begun = False
+def _first_frame_from(target_pts: int, frames: Iterator[VideoFrame]) -> VideoFrame | None:
+    """The first frame at or after `target_pts`; None if decoding started after that time."""
+    saw_earlier = False
     for frame in frames:
         if frame.pts is None or frame.is_corrupt or frame.interlaced_frame:
             return None
-        if frame.pts >= wanted:
-            return frame if begun or frame.pts == wanted else None
-        begun = True
+        if frame.pts >= target_pts:
+            return frame if saw_earlier or frame.pts == target_pts else None
+        saw_earlier = True
     return None
 
 
-def _decoded(container: InputContainer, stream: VideoStream, wanted: int) -> Iterator[VideoFrame]:
-    """Frames from where the container stands, but for some before `wanted` on which no other depends."""
+def _decode_towards(container: InputContainer, stream: VideoStream, target_pts: int) -> Iterator[VideoFrame]:
+    """Decode from the current position, skipping non-reference frames before `target_pts`."""
     decoder = decoder_of(stream)
-    skips = decoder.name in _DISPOSABLE
+    can_skip = decoder.name in _DISPOSABLE
     for packet in packets_of(container, stream):
         if not packet.size and packet.pts is not None:
             continue  # an empty sample; the decoder would take it for the end
-        if skips:
-            early = packet.pts is not None and packet.pts < wanted
+        if can_skip:
+            early = packet.pts is not None and packet.pts < target_pts
             decoder.skip_frame = "NONREF" if early else "DEFAULT"
         yield from decoder.decode(packet)

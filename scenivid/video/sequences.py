@@ -1,6 +1,7 @@
-"""Tells the image sequences in a folder apart by their file names.
+"""Separating the image sequences in a folder by their file names.
 
-Programs write results beside edge maps, masks and previews. Sorted by name they would alternate in one video.
+Programs write edge maps, masks and previews next to their results. Sorted by name, these would alternate in
+one video.
 """
 
 from __future__ import annotations
@@ -14,18 +15,18 @@ from pathlib import Path
 from scenivid.errors import InputError, count_noun, join_names
 
 _DIGITS = re.compile(r"([0-9]+)")
-_MOST_VARIANTS = 6
-"""Values of a second number up to which it names a camera or a render pass, not a second or a scene."""
-_NAMED = 4
-"""Sequences listed in a message."""
+_MAX_VARIANTS = 6
+"""A second number with at most this many values names a camera or render pass, not a time or scene."""
+_MAX_LISTED = 4
+"""Sequences that a message lists."""
 
 
 def find_sequences(names: Sequence[str]) -> list[list[str]]:
     """The sequences among file names, each in the given order; none if most names belong to no sequence."""
-    alike = _grouped(names, lambda name: tuple(_parts(name)[::2]))
-    found = [one for group in alike for typed in _by_format(group) for one in _by_variant(typed)]
-    found = [one for one in found if len(one) > 1]
-    return found if 2 * sum(map(len, found)) > len(names) else []
+    groups = _group_by(names, lambda name: tuple(_parts(name)[::2]))
+    groups = [part for group in groups for part in _split_by_format(group)]
+    sequences = [part for group in groups for part in _split_by_variant(group) if len(part) > 1]
+    return sequences if 2 * sum(map(len, sequences)) > len(names) else []
 
 
 def select_sequence(folder: Path, names: Sequence[str]) -> list[str]:
@@ -34,16 +35,16 @@ def select_sequence(folder: Path, names: Sequence[str]) -> list[str]:
     Raises:
         InputError: it holds several sequences.
     """
-    found = find_sequences(names)
-    if len(found) > 1:
+    sequences = find_sequences(names)
+    if len(sequences) > 1:
         raise InputError(
-            f"{folder} holds {describe_sequences(found)}: name one of them, "
-            f'as in "{folder / _pattern(found[0])}", or move the others away'
+            f"{folder} holds {describe_sequences(sequences)}: name one of them, "
+            f'as in "{folder / _pattern(sequences[0])}", or move the others away'
         )
-    if not found:
+    if not sequences:
         return list(names)
-    members = set(found[0])
-    prefix, taken = _parts(found[0][0])[0], {_numbers(name)[:1] for name in members}
+    members = set(sequences[0])
+    prefix, taken = _parts(sequences[0][0])[0], {_numbers(name)[:1] for name in members}
 
     def fills_a_gap(name: str) -> bool:  # a retouched frame, saved as 0005_fixed.png
         number = _numbers(name)[:1]
@@ -53,13 +54,13 @@ def select_sequence(folder: Path, names: Sequence[str]) -> list[str]:
 
 
 def describe_sequences(sequences: Sequence[Sequence[str]]) -> str:
-    """Several sequences in words, each by a pattern that selects it."""
-    names = [f"{_pattern(one)} ({count_noun(len(one), 'image')})" for one in sequences]
-    return f"{len(sequences)} image sequences, {join_names(names, _NAMED)}"
+    """Describe several sequences for a message, each by a pattern that selects it."""
+    names = [f"{_pattern(sequence)} ({count_noun(len(sequence), 'image')})" for sequence in sequences]
+    return f"{len(sequences)} image sequences, {join_names(names, _MAX_LISTED)}"
 
 
 def _parts(name: str) -> list[str]:
-    """Text and numbers in turns, beginning with text; without the suffix."""
+    """Split a name without its suffix into alternating text and numbers, starting with text."""
     return _DIGITS.split(name.rpartition(".")[0].lower())
 
 
@@ -67,27 +68,27 @@ def _numbers(name: str) -> tuple[int, ...]:
     return tuple(int(part) for part in _parts(name)[1::2])
 
 
-def _grouped(names: Sequence[str], key: Callable[[str], Hashable]) -> list[list[str]]:
+def _group_by(names: Sequence[str], key: Callable[[str], Hashable]) -> list[list[str]]:
     groups = defaultdict[Hashable, list[str]](list)
     for name in names:
         groups[key(name)].append(name)
     return list(groups.values())
 
 
-def _by_format(names: list[str]) -> list[list[str]]:
+def _split_by_format(names: list[str]) -> list[list[str]]:
     """Frames may change their format, but the same number twice (0001.png, 0001.jpg) is another sequence."""
     if len({_numbers(name) for name in names}) == len(names):
         return [names]
-    return _grouped(names, lambda name: name.rpartition(".")[2].lower())
+    return _group_by(names, lambda name: name.rpartition(".")[2].lower())
 
 
-def _by_variant(names: list[str]) -> list[list[str]]:
+def _split_by_variant(names: list[str]) -> list[list[str]]:
     """Split by a number with few values, for each of which the frames are counted again: cam1_0001.png."""
     numbers = {name: _numbers(name) for name in names}
     for index in range(len(numbers[names[0]])):
-        groups = _grouped(names, partial(lambda index, name: numbers[name][index], index))
+        groups = _group_by(names, partial(lambda index, name: numbers[name][index], index))
         counters = {each[:index] + each[index + 1 :] for each in numbers.values()}
-        if 1 < len(groups) <= min(_MOST_VARIANTS, len(counters)) and 1.5 * len(counters) <= len(names):
+        if 1 < len(groups) <= min(_MAX_VARIANTS, len(counters)) and 1.5 * len(counters) <= len(names):
             return groups
     return [names]
 
@@ -95,10 +96,10 @@ def _by_variant(names: list[str]) -> list[list[str]]:
 def _pattern(names: Sequence[str]) -> str:
     """A pattern for these names, as `patterns.match_pattern` reads it."""
     first = _DIGITS.split(names[0])
-    others = [parts for parts in map(_DIGITS.split, names) if len(parts) == len(first)]
+    split_names = [parts for parts in map(_DIGITS.split, names) if len(parts) == len(first)]
     for index in range(1, len(first), 2):
-        seen = {parts[index] for parts in others}
-        if len(seen) > 1:
-            width = min(map(len, seen))
+        values = {parts[index] for parts in split_names}
+        if len(values) > 1:
+            width = min(map(len, values))
             first[index] = f"%0{width}d" if width > 1 else "%d"
     return "".join(first)

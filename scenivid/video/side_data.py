@@ -1,6 +1,6 @@
-"""What a stream says of its pictures beside their colours: the brightness of HDR10, 360°, 3D.
+"""Side data of a video stream: HDR10 levels, 360° projection and 3D layout.
 
-FFmpeg gives these as C structs beside the first frame (libavutil/mastering_display_metadata.h, spherical.h,
+FFmpeg gives these as C structs with the first frame (libavutil/mastering_display_metadata.h, spherical.h,
 stereo3d.h).
 """
 
@@ -27,12 +27,12 @@ _DYNAMIC = {
     Type.DOVI_METADATA: "Dolby Vision",
     Type.DOVI_RPU_BUFFER: "Dolby Vision",
 }
-"""Instructions for displays that change from scene to scene."""
+"""Kinds of dynamic HDR metadata, which changes from scene to scene."""
 
 
 @dataclass(frozen=True)
 class HdrLevels:
-    """For what brightness HDR was graded, so that displays needn't guess (SMPTE ST 2086, CTA-861.3)."""
+    """Static HDR metadata: the mastering display and content light levels (SMPTE ST 2086, CTA-861.3)."""
 
     primaries: tuple[float, ...] = ()
     """x and y of red, green, blue and white of the display on which it was graded; empty where unknown."""
@@ -42,41 +42,41 @@ class HdrLevels:
     """Brightest pixel and brightest mean of a frame (MaxCLL, MaxFALL), in cd/m²; 0 where unknown."""
 
     def up_to(self, peak: float) -> HdrLevels:
-        """Those of the same picture with no light above `peak` cd/m²."""
+        """The levels of the same video after limiting it to `peak` cd/m²."""
         darkest, brightest = self.luminance
-        most, mean = (min(value, round(peak)) for value in self.content)
-        return replace(self, luminance=(darkest, min(brightest, peak)), content=(most, mean))
+        max_cll, max_fall = (min(value, round(peak)) for value in self.content)
+        return replace(self, luminance=(darkest, min(brightest, peak)), content=(max_cll, max_fall))
 
 
 @dataclass(frozen=True)
 class SphericalMapping:
-    """How a picture lies around its viewer."""
+    """The projection of a 360° video."""
 
     projection: str
     """One of `PROJECTIONS`."""
     turned: tuple[float, float, float] = (0.0, 0.0, 0.0)
     """Yaw, pitch and roll in degrees."""
     bounds: tuple[int, int, int, int] = (0, 0, 0, 0)
-    """Shares that are missing at left, top, right and bottom, in units of 2⁻³²."""
+    """The cropped fractions of the sphere at left, top, right and bottom, in units of 2⁻³²."""
     padding: int = 0
     """Pixels around each face of a cube."""
 
 
 @dataclass(frozen=True)
 class SideData:
-    """All that is known; None for what the stream doesn't say."""
+    """The side data of a stream; fields that it lacks are None or empty."""
 
     levels: HdrLevels | None = None
     sphere: SphericalMapping | None = None
     stereo: tuple[str, bool] | None = None
     """One of `LAYOUTS`, and whether the right eye comes first."""
     dynamic: tuple[str, ...] = ()
-    """Names of what changes from scene to scene, such as HDR10+."""
+    """Names of the dynamic HDR metadata, such as HDR10+."""
     captions: bool = False
-    """Whether there is room for closed captions beside the frames; they may be empty."""
+    """Whether the frames carry closed caption data, which may be empty."""
 
     def without(self, kept: SideData) -> list[str]:
-        """Names of those that `kept` lacks."""
+        """The names, for messages, of the side data that `kept` lacks."""
         return [
             *(["levels of HDR10"] if self.levels and not kept.levels else []),
             *([f"360° ({self.sphere.projection})"] if self.sphere and not kept.sphere else []),
@@ -86,28 +86,30 @@ class SideData:
 
 
 def read_side_data(frame: VideoFrame) -> SideData:
-    """The marks of a decoded frame, which has those of its container too."""
+    """Read the side data of a decoded frame, which includes that of its container."""
     try:
-        found = {kind: bytes(data) for kind, data in cast(Mapping[Type, Any], frame.side_data).items()}
-    except ValueError:  # PyAV 18.0 knows not every kind, and then gives none
+        by_type = {kind: bytes(data) for kind, data in cast(Mapping[Type, Any], frame.side_data).items()}
+    except ValueError:  # PyAV 18.0 returns no side data if it doesn't know one of the types
         return SideData()
     levels = None
-    if Type.MASTERING_DISPLAY_METADATA in found or Type.CONTENT_LIGHT_LEVEL in found:
-        levels = _levels(found.get(Type.MASTERING_DISPLAY_METADATA), found.get(Type.CONTENT_LIGHT_LEVEL))
+    if Type.MASTERING_DISPLAY_METADATA in by_type or Type.CONTENT_LIGHT_LEVEL in by_type:
+        levels = _parse_levels(
+            by_type.get(Type.MASTERING_DISPLAY_METADATA), by_type.get(Type.CONTENT_LIGHT_LEVEL)
+        )
     return SideData(
         levels,
-        _sphere(found[Type.SPHERICAL]) if Type.SPHERICAL in found else None,
-        _stereo(found[Type.STEREO3D]) if Type.STEREO3D in found else None,
-        tuple(dict.fromkeys(name for kind, name in _DYNAMIC.items() if kind in found)),
-        Type.A53_CC in found,
+        _parse_sphere(by_type[Type.SPHERICAL]) if Type.SPHERICAL in by_type else None,
+        _parse_stereo(by_type[Type.STEREO3D]) if Type.STEREO3D in by_type else None,
+        tuple(dict.fromkeys(name for kind, name in _DYNAMIC.items() if kind in by_type)),
+        Type.A53_CC in by_type,
     )
 
 
-def _levels(display: bytes | None, content: bytes | None) -> HdrLevels:
+def _parse_levels(display: bytes | None, content: bytes | None) -> HdrLevels:
     levels = HdrLevels()
     if display is not None:
         *pairs, has_primaries, has_luminance = struct.unpack_from("=22i", display)
-        values = [over / under if under else 0.0 for over, under in zip(pairs[::2], pairs[1::2], strict=True)]
+        values = [num / den if den else 0.0 for num, den in zip(pairs[::2], pairs[1::2], strict=True)]
         if has_primaries:
             levels = replace(levels, primaries=tuple(values[:8]))
         if has_luminance:
@@ -117,7 +119,7 @@ def _levels(display: bytes | None, content: bytes | None) -> HdrLevels:
     return levels
 
 
-def _sphere(data: bytes) -> SphericalMapping:
+def _parse_sphere(data: bytes) -> SphericalMapping:
     projection, yaw, pitch, roll, *bounds, padding = struct.unpack_from("=4i5I", data)
     name = PROJECTIONS[projection] if 0 <= projection < len(PROJECTIONS) else "unknown"
     left, top, right, bottom = bounds
@@ -126,7 +128,7 @@ def _sphere(data: bytes) -> SphericalMapping:
     )
 
 
-def _stereo(data: bytes) -> tuple[str, bool] | None:
+def _parse_stereo(data: bytes) -> tuple[str, bool] | None:
     layout, flags = struct.unpack_from("=2i", data)
     if layout == 0:
         return None

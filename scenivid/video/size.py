@@ -11,12 +11,12 @@ from scenivid.errors import ConfigError
 
 _NAMED = {"source": "100%", "4k": "2160p", "8k": "4320p"}
 _FORMS = re.compile(r"(\d{1,5})p?|(\d{1,5}) ?[x×] ?(\d{1,5})|(\d{1,4}(?:\.\d{1,6})?) ?%", re.ASCII)
-_SMALLEST = 16
-"""Pixels of a side that is asked for: anything less is a typing error, such as 2 for 200%."""
+_MIN_SIDE = 16
+"""In pixels. A smaller value is a typing error, such as 2 for 200%."""
 
 
 class FrameShape(NamedTuple):
-    """The size of upright frames, as in `VideoInfo`."""
+    """The frame size after rotation and the pixel aspect ratio, as in `VideoInfo`."""
 
     width: int
     height: int
@@ -40,17 +40,17 @@ class OutputSize:
             ConfigError: it is none of these.
         """
         word = str(text).strip().lower()
-        if found := _FORMS.fullmatch(_NAMED.get(word, word)):
-            side, width, height, percent = found.groups()
-            if side and int(side) >= _SMALLEST:
+        if match := _FORMS.fullmatch(_NAMED.get(word, word)):
+            side, width, height, percent = match.groups()
+            if side and int(side) >= _MIN_SIDE:
                 return cls(short_side=int(side))
-            if width and min(int(width), int(height)) >= _SMALLEST:
+            if width and min(int(width), int(height)) >= _MIN_SIDE:
                 return cls(box=(int(width), int(height)))
             if percent and Fraction(percent) >= 1:
                 return cls(scale=Fraction(percent) / 100)
         raise ConfigError(
             f"size must be a shorter side (720p), a bounding box (1280x720), a percentage (50%) or source,"
-            f" and at least {_SMALLEST} pixels or 1%; got {text!r}"
+            f" and at least {_MIN_SIDE} pixels or 1%; got {text!r}"
         )
 
     def apply_to(self, source: FrameShape, even: bool = True) -> FrameShape:

@@ -1,12 +1,12 @@
-"""HDR (PQ or HLG) to SDR and back: light in, light out, BT.709 between.
+"""Tone mapping from HDR (PQ or HLG) to BT.709 SDR, and its inverse.
 
 Display light in cd/m² → BT.2390 roll-off from 1000 cd/m² to an SDR white of 203 cd/m² → gamut of
-BT.709 → BT.1886 gamma. The curve is fixed, so a picture never flickers with its brightest pixel.
+BT.709 → BT.1886 gamma. The curve is fixed, so brightness never flickers with the content.
 203 cd/m² is the HDR reference white of ITU-R BT.2408. What is darker than 88 cd/m² keeps its light
 exactly; what is brighter is rolled off instead of clipped, so that diffuse white ends at 90 % signal.
 
-The way back (`restore_hdr`) inverts the curve, but makes nothing brighter than the source is nearby: white
-paint on a dark source doesn't start to glow.
+`restore_hdr` inverts the curve, but makes nothing brighter than the source is nearby, so that white areas
+that a style adds to a dark source don't glow.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ _CHROMATICITIES = {
 """x, y of red, green and blue, all with white D65."""
 _D65 = (0.3127, 0.3290)
 _CELL = 16
-"""Side, in pixels, of the cells over which the source's brightness is gathered."""
+"""Side, in pixels, of the cells in which the maximum gain is recorded."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -56,8 +56,8 @@ class HdrResidual:
 
     gain: npt.NDArray[np.float32]
     """Largest factor by which light was reduced around each cell of 16 x 16 pixels, 1 or more."""
-    colour: npt.NDArray[np.uint16]
-    """Share of each pixel's distance from grey that is left, in 65535ths, [H, W]."""
+    saturation: npt.NDArray[np.uint16]
+    """The fraction of each pixel's distance from grey that remains, scaled to 65535, [H, W]."""
 
 
 def tonemap(clip: Clip, info: VideoInfo) -> Clip:
@@ -74,34 +74,32 @@ def tonemap(clip: Clip, info: VideoInfo) -> Clip:
     Raises:
         ValueError: `info` is not HDR.
     """
-    return _mapped(clip, info, False)[0]
+    return _tonemap_clip(clip, info, False)[0]
 
 
 def as_sdr(clip: Clip, info: VideoInfo) -> Clip:
-    """A clip as any screen shows it: HDR is tone-mapped, SDR comes as it is."""
+    """Tone-map a clip if it is HDR; return an SDR clip unchanged."""
     return tonemap(clip, info) if info.color.hdr else clip
 
 
 def tonemap_reversibly(clip: Clip, info: VideoInfo) -> tuple[Clip, list[HdrResidual]]:
-    """`tonemap` to uint16, and what it removed from each frame, for `restore_hdr`."""
-    return _mapped(clip, info, True)
+    """Tone-map to uint16, and return each frame's residual for `restore_hdr`."""
+    return _tonemap_clip(clip, info, True)
 
 
-def restore_hdr(clip: Clip, lights: list[HdrResidual], info: VideoInfo) -> Clip:
-    """Turn SDR frames, painted or not, into HDR with the brightness and the colours of their source.
+def restore_hdr(clip: Clip, residuals: list[HdrResidual], info: VideoInfo) -> Clip:
+    """Convert SDR frames, stylized or not, to HDR with the brightness and colours of their source.
 
     Args:
         clip: BT.709 as from `tonemap_reversibly`, uint8 or uint16.
-        lights: of each frame.
-        info: of the source.
 
     Returns:
         uint16 R'G'B' with the source's transfer curve and primaries.
     """
     matrix = np.linalg.inv(_to_bt709(info.color.primaries)).astype(np.float32)
     frames = [
-        _restored(frame, light, info.color.transfer, matrix)
-        for frame, light in zip(clip.array, lights, strict=True)
+        _restore_frame(frame, residual, info.color.transfer, matrix)
+        for frame, residual in zip(clip.array, residuals, strict=True)
     ]
     return Clip(np.stack(frames), clip.pts, clip.durations, clip.opacity)
 
@@ -150,31 +148,34 @@ def roll_off(light: Array) -> Array:
     return np.where(signal < knee, light, pq_to_light(spline * peak))
 
 
-def _mapped(clip: Clip, info: VideoInfo, keep: bool) -> tuple[Clip, list[HdrResidual]]:
+def _tonemap_clip(clip: Clip, info: VideoInfo, reversible: bool) -> tuple[Clip, list[HdrResidual]]:
     if not info.color.hdr:
         raise ValueError(f"{info.color.transfer} is not HDR")
     matrix = _to_bt709(info.color.primaries)
-    frames, lights = [], []
+    frames, residuals = [], []
     for frame in clip.array:
         linear, ratio = _sdr_light(frame, info.color.transfer)
-        linear = _times(matrix, linear)
-        linear, left = _into_gamut(linear)
-        frames.append(_integers(_power(linear, 1 / _SDR_GAMMA), keep))
-        if keep:
-            lights.append(HdrResidual(_highest(1 / ratio), np.rint(left * 65535).astype(np.uint16)))
-    opacity = None if clip.opacity is None else convert_depth(clip.opacity, np.uint16 if keep else np.uint8)
-    return Clip(np.stack(frames), clip.pts, clip.durations, opacity), lights
+        linear = _apply_matrix(matrix, linear)
+        linear, saturation = _compress_gamut(linear)
+        frames.append(_quantize(_power(linear, 1 / _SDR_GAMMA), reversible))
+        if reversible:
+            saturation = np.rint(saturation * 65535).astype(np.uint16)
+            residuals.append(HdrResidual(_local_max_gain(1 / ratio), saturation))
+    opacity = (
+        None if clip.opacity is None else convert_depth(clip.opacity, np.uint16 if reversible else np.uint8)
+    )
+    return Clip(np.stack(frames), clip.pts, clip.durations, opacity), residuals
 
 
 def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
-    """Light of [3, H, W] integers relative to SDR white, rolled off, and [H, W] by what it was multiplied."""
-    deep = codes.dtype == np.uint16
+    """Rolled-off linear light relative to SDR white, [3, H, W], and the roll-off ratio, [H, W]."""
+    is_16bit = codes.dtype == np.uint16
     if transfer == "smpte2084":
-        light, curve = _pq_tables(deep)
+        light, curve = _pq_tables(is_16bit)
         # The brightest component is rolled off and the others keep their ratio to it: hue stays.
         ratio = np.take(curve, codes.max(axis=0))
         return np.take(light, codes) * ratio, ratio
-    scene = np.take(_hlg_table(deep), codes)
+    scene = np.take(_hlg_table(is_16bit), codes)
     brightness = np.tensordot(_LUMA_2020, scene, 1)
     display = PEAK * _power(brightness, _HLG_GAMMA - 1) * scene  # BT.2100 OOTF
     # The table is in steps of the square root of light, as fine for dark as the eye is.
@@ -183,25 +184,25 @@ def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
     return display / REFERENCE_WHITE * ratio, ratio
 
 
-def _restored(codes: Array, light: HdrResidual, transfer: str, matrix: Array) -> Array:
-    """One [3, H, W] SDR picture as HDR, uint16."""
+def _restore_frame(codes: Array, residual: HdrResidual, transfer: str, matrix: Array) -> Array:
+    """Convert one SDR frame, [3, H, W], to uint16 HDR."""
     linear = np.take(_sdr_table(codes.dtype == np.uint16), codes)
     grey = np.tensordot(_LUMA_709, linear, 1)
-    left = np.maximum(light.colour, 1).astype(np.float32) / 65535
-    source = np.maximum(_times(matrix, grey + (linear - grey) / left), 0)
+    saturation = np.maximum(residual.saturation, 1).astype(np.float32) / 65535
+    source = np.maximum(_apply_matrix(matrix, grey + (linear - grey) / saturation), 0)
     brightest = np.sqrt(source.max(axis=0).clip(0, 1))
     height, width = brightest.shape
-    around = cv2.resize(light.gain, (width, height), interpolation=cv2.INTER_LINEAR)
-    gain = np.minimum(np.take(_gain_table(), (brightest * 65535).astype(np.uint16)), around)
+    local_gain = cv2.resize(residual.gain, (width, height), interpolation=cv2.INTER_LINEAR)
+    gain = np.minimum(np.take(_gain_table(), (brightest * 65535).astype(np.uint16)), local_gain)
     source *= gain * REFERENCE_WHITE
     if transfer == "smpte2084":
-        return _integers(np.take(_pq_codes(), _fourth_root(source / 10000)), True)
+        return _quantize(np.take(_pq_codes(), _fourth_root_index(source / 10000)), True)
     brightness = np.tensordot(_LUMA_2020, source, 1) / PEAK
     scene = source / PEAK * _power(np.maximum(brightness, 1e-9), 1 / _HLG_GAMMA - 1)
-    return _integers(np.take(_hlg_codes(), _fourth_root(scene)), True)
+    return _quantize(np.take(_hlg_codes(), _fourth_root_index(scene)), True)
 
 
-def _into_gamut(linear: Array) -> tuple[Array, Array]:
+def _compress_gamut(linear: Array) -> tuple[Array, Array]:
     """Pull colours outside [0, 1] towards the grey of their own luminance, just far enough.
 
     Returns:
@@ -211,31 +212,31 @@ def _into_gamut(linear: Array) -> tuple[Array, Array]:
     low, high = linear.min(axis=0), linear.max(axis=0)
     below = np.where(low < 0, luma / np.maximum(luma - low, 1e-9), 1)
     above = np.where(high > 1, (1 - luma) / np.maximum(high - luma, 1e-9), 1)
-    left = np.minimum(below, above)
-    return (luma + (linear - luma) * left).clip(0, 1), left
+    saturation = np.minimum(below, above)
+    return (luma + (linear - luma) * saturation).clip(0, 1), saturation
 
 
-def _highest(gain: Array) -> npt.NDArray[np.float32]:
-    """The largest gain around each cell, so smooth that between cells nothing is below its own."""
+def _local_max_gain(gain: Array) -> npt.NDArray[np.float32]:
+    """The maximum gain around each cell, dilated so that interpolation never falls below a cell's own."""
     height, width = gain.shape
     rows, columns = -(-height // _CELL), -(-width // _CELL)
     padded = np.pad(gain, ((0, rows * _CELL - height), (0, columns * _CELL - width)), "edge")
     cells = padded.reshape(rows, _CELL, columns, _CELL).max(axis=(1, 3)).astype(np.float32)
-    around = cv2.dilate(cells, np.ones((5, 5), np.uint8))
-    smooth: Array = cv2.blur(around, (3, 3), borderType=cv2.BORDER_REPLICATE)
+    local_gain = cv2.dilate(cells, np.ones((5, 5), np.uint8))
+    smooth: Array = cv2.blur(local_gain, (3, 3), borderType=cv2.BORDER_REPLICATE)
     return smooth
 
 
-def _times(matrix: Array, colours: Array) -> Array:
-    """A matrix [3, 3] times the colours [3, H, W]."""
+def _apply_matrix(matrix: Array, colours: Array) -> Array:
+    """Multiply colours, [3, H, W], by a 3 × 3 matrix."""
     product: Array = (matrix @ colours.reshape(3, -1)).reshape(colours.shape)
     return product
 
 
-def _integers(values: Array, deep: bool) -> Array:
+def _quantize(values: Array, is_16bit: bool) -> Array:
     """[0, 1] to uint8, or uint16."""
-    scaled = np.rint(values * np.float32(65535 if deep else 255))
-    return scaled.clip(0, 65535 if deep else 255).astype(np.uint16 if deep else np.uint8)
+    scaled = np.rint(values * np.float32(65535 if is_16bit else 255))
+    return scaled.clip(0, 65535 if is_16bit else 255).astype(np.uint16 if is_16bit else np.uint8)
 
 
 def _power(values: Array, exponent: float) -> Array:
@@ -244,43 +245,43 @@ def _power(values: Array, exponent: float) -> Array:
     return raised
 
 
-def _fourth_root(values: Array) -> npt.NDArray[np.uint16]:
-    """Places in tables that are as fine for dark light as HDR's codes are."""
-    places: npt.NDArray[np.uint16] = np.rint(np.sqrt(np.sqrt(values.clip(0, 1))) * 65535).astype(np.uint16)
-    return places
+def _fourth_root_index(values: Array) -> npt.NDArray[np.uint16]:
+    """Indices into tables spaced by the fourth root, which resolves dark values as finely as HDR codes do."""
+    indices: npt.NDArray[np.uint16] = np.rint(np.sqrt(np.sqrt(values.clip(0, 1))) * 65535).astype(np.uint16)
+    return indices
 
 
-def _ratio(light: Array) -> Array:
-    """What light of this brightness is multiplied with."""
+def _roll_off_ratio(light: Array) -> Array:
+    """The factor by which the roll-off scales light of this brightness."""
     return np.where(light > 1e-4, roll_off(light) / np.maximum(light, 1e-4), 1)
 
 
 @lru_cache
-def _pq_tables(deep: bool) -> tuple[Array, Array]:
+def _pq_tables(is_16bit: bool) -> tuple[Array, Array]:
     """For each code: light relative to SDR white, and the ratio of the roll-off."""
-    light = pq_to_light(_codes(deep))
-    return (light / REFERENCE_WHITE).astype(np.float32), _ratio(light).astype(np.float32)
+    light = pq_to_light(_codes(is_16bit))
+    return (light / REFERENCE_WHITE).astype(np.float32), _roll_off_ratio(light).astype(np.float32)
 
 
 @lru_cache
-def _hlg_table(deep: bool) -> Array:
-    return hlg_to_scene(_codes(deep)).astype(np.float32)
+def _hlg_table(is_16bit: bool) -> Array:
+    return hlg_to_scene(_codes(is_16bit)).astype(np.float32)
 
 
 @lru_cache
 def _hlg_ratio() -> Array:
-    return _ratio(_codes(True) ** 2 * PEAK).astype(np.float32)
+    return _roll_off_ratio(_codes(True) ** 2 * PEAK).astype(np.float32)
 
 
 @lru_cache
-def _sdr_table(deep: bool) -> Array:
+def _sdr_table(is_16bit: bool) -> Array:
     """Light of each code relative to SDR white."""
-    return (_codes(deep) ** _SDR_GAMMA).astype(np.float32)
+    return (_codes(is_16bit) ** _SDR_GAMMA).astype(np.float32)
 
 
 @lru_cache
 def _gain_table() -> Array:
-    """By what rolled-off light is multiplied to be itself again, in steps of its square root."""
+    """The gain that inverts the roll-off, indexed by the square root of the rolled-off light."""
     light = np.concatenate([[0], np.geomspace(1e-3, PEAK, 20_000)])
     rolled = _codes(True) ** 2 * REFERENCE_WHITE
     before = np.interp(rolled, roll_off(light), light)
@@ -297,8 +298,8 @@ def _hlg_codes() -> Array:
     return scene_to_hlg(_codes(True) ** 4).astype(np.float32)
 
 
-def _codes(deep: bool) -> Array:
-    levels = 65535 if deep else 255
+def _codes(is_16bit: bool) -> Array:
+    levels = 65535 if is_16bit else 255
     return np.arange(levels + 1) / levels
 
 

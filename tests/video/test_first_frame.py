@@ -22,13 +22,13 @@ from scenivid.video.container import open_container, video_stream
 
 def _taken(path: Path) -> tuple[VideoFrame, Packet[VideoStream]]:
     """The first frame, and the packet after those that it was made from."""
-    with open_container(path, known=True) as container:
+    with open_container(path, skip_decode=True) as container:
         stream = video_stream(container, path)
         return first.first_frame(container, stream, path), next(container.demux(stream))
 
 
 def _second(path: Path) -> Packet[VideoStream]:
-    with open_container(path, known=True) as container:
+    with open_container(path, skip_decode=True) as container:
         return list(container.demux(container.streams.video[0]))[1]
 
 
@@ -91,7 +91,7 @@ def test_what_an_mp4_says_of_itself_needs_no_decoding_on_opening(
     found = opening.probe(path)
 
     def decoding(path: Path, **how: object) -> InputContainer:
-        return open_container(path, known=False)
+        return open_container(path, skip_decode=False)
 
     monkeypatch.setattr(opening, "open_container", decoding)
     assert opening.probe(path) == found

@@ -1,1 +1,1 @@
-"""File formats read or written byte by byte, where FFmpeg has no way."""
+"""Parsing and patching of file headers, for what FFmpeg doesn't expose."""

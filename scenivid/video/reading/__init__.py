@@ -1,1 +1,1 @@
-"""Sources of frames behind one protocol."""
+"""Readers for video files, pipes and images."""

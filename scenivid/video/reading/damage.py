@@ -1,4 +1,4 @@
-"""Damage that shows in a file before any frame is decoded."""
+"""Reporting damage that is known before decoding, and changes to a file while it is read."""
 
 from __future__ import annotations
 
@@ -18,11 +18,16 @@ from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.reading.timestamps.presentation import find_gaps
 from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
-_HOLDING = ("mov,", "gif", "apng", "webp", "jpegxl", "matroska,", "nut", "flv")
-"""Containers in which a frame may be held for longer: a gap in their times proves nothing alone."""
+try:
+    import fcntl
+except ImportError:  # Windows
+    fcntl = None  # type: ignore[assignment]
 
-_NEARLY = Fraction(1, 5)
-"""Share of a frame by which its end may be off, since times are rounded."""
+_VARIABLE_DURATION = ("mov,", "gif", "apng", "webp", "jpegxl", "matroska,", "nut", "flv")
+"""Containers that can hold a frame for longer, so that a timestamp gap alone doesn't prove a loss."""
+
+_ROUNDING_FRAMES = Fraction(1, 5)
+"""The fraction of a frame by which rounding may shift the end time."""
 
 
 def report_damage(
@@ -31,168 +36,161 @@ def report_damage(
     window: range,
     start: Fraction | None,
     duration: Fraction | None,
-    how: ReadSettings,
-    findings: ReadDiagnostics,
+    settings: ReadSettings,
+    diagnostics: ReadDiagnostics,
 ) -> None:
-    """Report to `findings` what is damaged or missing in the part that will be read.
+    """Report damaged or missing data in the frames `window`.
 
     Raises:
-        InputError: the data end early or a packet can't be decoded, and `how` doesn't pass over it; or any
-            damage where `how` is strict.
+        InputError: the file is truncated or a packet can't be decoded, and `on_error` is 'stop'; or there is
+            any damage in strict mode.
     """
     end = timeline.seconds(len(timeline))
     to_the_end = duration is None or (start or 0) + duration > end
-    texts = []
+    messages = []
     if timeline.incomplete and to_the_end:
-        texts.append(_cut_short(info, timeline, end, how))
+        messages.append(_truncation_message(info, timeline, end, settings))
     failed = [index for index in timeline.failures if index >= window.start]
     if not to_the_end:
         failed = [index for index in failed if index < window.stop]
     if failed:
-        texts.append(_failing(info, timeline, failed, how))
+        messages.append(_failure_message(info, timeline, failed, settings))
     if not window:
         return
     first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
-    marked = sum(first <= time <= last for time in timeline.marked)
+    corrupt = sum(first <= time <= last for time in timeline.corrupt)
     kind = info.container.partition(",")[0]
-    if marked:
-        texts.append(f"data are missing in {marked} packet{'s' if marked > 1 else ''}")
-    if timeline.wild:
-        texts.append(f"{timeline.wild} timestamps are invalid and were regenerated")
-    if not timeline.structure.whole:
-        texts.append(f"the structure of the {kind} file is broken")
-    elif not timeline.structure.closed and not timeline.incomplete and to_the_end:
-        texts.append(f"the {kind} file is truncated")
-    lost = max(len(failed), (timeline.structure.listed or 0) - len(timeline) if to_the_end else 0)
+    if corrupt:
+        messages.append(f"data are missing in {corrupt} packet{'s' if corrupt > 1 else ''}")
+    if timeline.invalid_timestamps:
+        messages.append(f"{timeline.invalid_timestamps} timestamps are invalid and were regenerated")
+    if not timeline.integrity.intact:
+        messages.append(f"the structure of the {kind} file is broken")
+    elif not timeline.integrity.closed and not timeline.incomplete and to_the_end:
+        messages.append(f"the {kind} file is truncated")
+    lost = max(len(failed), (timeline.integrity.indexed_frames or 0) - len(timeline) if to_the_end else 0)
     if timeline.announced and to_the_end:
         lost = max(lost, timeline.announced - len(timeline))
         if not timeline.incomplete and timeline.announced > len(timeline) + len(failed):
-            texts.append(f"{len(timeline)} of the {timeline.announced} frames announced are there")
-    if texts or not info.container.startswith(_HOLDING):
-        lost = max(
-            lost, _missing(timeline, window, texts) + (_tail(info, timeline) if texts and to_the_end else 0)
-        )
-    for text in texts:
-        findings.damage(text, lost)
+            messages.append(f"{len(timeline)} of the {timeline.announced} frames announced are there")
+    if messages or not info.container.startswith(_VARIABLE_DURATION):
+        in_gaps = _count_gap_frames(timeline, window, messages)
+        lost = max(lost, in_gaps + (_count_missing_tail(info, timeline) if messages and to_the_end else 0))
+    for message in messages:
+        diagnostics.damage(message, lost)
         lost = 0
 
 
-def _missing(timeline: Timeline, window: range, texts: list[str]) -> int:
-    """Frames that have room in gaps of the times, which are added to `texts`."""
-    found = find_gaps(timeline.pts[window.start : window.stop], timeline.time_base)
-    lost = sum(gap.frames for gap in found)
+def _count_gap_frames(timeline: Timeline, window: range, messages: list[str]) -> int:
+    """Count the frames that fit into timestamp gaps, and describe the gaps in `messages`."""
+    gaps = find_gaps(timeline.pts[window.start : window.stop], timeline.time_base)
+    lost = sum(gap.frames for gap in gaps)
     if lost:
-        at = format_seconds(timeline.seconds(window.start + found[0].index - 1))
-        places = "a gap" if len(found) == 1 else f"{len(found)} gaps"
+        at = format_seconds(timeline.seconds(window.start + gaps[0].index - 1))
+        gap_count = "a gap" if len(gaps) == 1 else f"{len(gaps)} gaps"
         frames = "1 frame" if lost == 1 else f"{lost} frames"
-        texts.append(f"{places} in the timestamps, the first after {at} s: {frames} missing")
+        messages.append(f"{gap_count} in the timestamps, the first after {at} s: {frames} missing")
     return lost
 
 
-def _tail(info: VideoInfo, timeline: Timeline) -> int:
+def _count_missing_tail(info: VideoInfo, timeline: Timeline) -> int:
     """Frames between the last one and the end that the header announces."""
     if timeline.announced_end is None:
         return 0
     missing = (timeline.announced_end - timeline.seconds(len(timeline))) * info.rate_hz
-    return max(0, floor(missing + _NEARLY))  # the sound may end a little later than the picture
+    return max(0, floor(missing + _ROUNDING_FRAMES))  # the audio may end a little after the video
 
 
-def _cut_short(info: VideoInfo, timeline: Timeline, end: Fraction, how: ReadSettings) -> str:
+def _truncation_message(info: VideoInfo, timeline: Timeline, end: Fraction, settings: ReadSettings) -> str:
     announced = f" of the {timeline.announced} frames announced" if timeline.announced else " frames"
-    text = f"the data end after {len(timeline)}{announced}"
-    if how.on_error == "stop":
+    message = f"the data end after {len(timeline)}{announced}"
+    if settings.on_error == "stop":
         raise InputError(
-            f"{info.path}: incomplete: {text};"
+            f"{info.path}: incomplete: {message};"
             f" add --duration {format_seconds(end)} (or --on-error skip) to use what there is"
         )
-    return text
+    return message
 
 
-def _failing(info: VideoInfo, timeline: Timeline, failed: list[int], how: ReadSettings) -> str:
+def _failure_message(info: VideoInfo, timeline: Timeline, failed: list[int], settings: ReadSettings) -> str:
     at = format_seconds(timeline.seconds(min(failed[0], len(timeline))))
     packets = "a packet" if len(failed) == 1 else f"{len(failed)} packets"
-    text = f"{packets} can't be decoded, the first at {at} s"
-    if how.on_error == "stop":
+    message = f"{packets} can't be decoded, the first at {at} s"
+    if settings.on_error == "stop":
         before = f"add --duration {at}, or " if failed[0] else ""
         raise InputError(
-            f"{info.path}: damaged: {text}; {before}pass over what is damaged with --on-error skip"
+            f"{info.path}: damaged: {message}; {before}pass over what is damaged with --on-error skip"
         )
-    return text
+    return message
 
 
-try:
-    import fcntl
-except ImportError:  # Windows
-    fcntl = None  # type: ignore[assignment]
-
-_PATIENCE = 5.0
+_WRITE_TIMEOUT_S = 5.0
 """Seconds within which a running recorder must have written again: most write every second or two."""
 
 
 @dataclass(frozen=True)
 class FileState:
-    """What changes when a file does."""
+    """The file attributes that reveal a modification."""
 
     size: int
-    changed_ns: int
-    number: int
-    """Inode of the file: differs if another file has taken its name."""
+    mtime_ns: int
+    inode: int
+    """Differs if another file has taken the name."""
 
     @classmethod
     def of(cls, path: Path) -> FileState | None:
         """The state of the file at `path`; None if it is gone."""
         try:
-            about = path.stat()
+            stat = path.stat()
         except OSError:
             return None
-        return cls(about.st_size, about.st_mtime_ns, about.st_ino)
+        return cls(stat.st_size, stat.st_mtime_ns, stat.st_ino)
 
 
 def report_changes(
     path: Path,
     before: FileState | None,
     frames: int | None,
-    count: Callable[[], int],
-    findings: ReadDiagnostics,
+    count_frames: Callable[[], int],
+    diagnostics: ReadDiagnostics,
 ) -> None:
-    """Report to `findings` if a file has changed since it was opened.
+    """Report a file that has changed since it was opened, such as a running recording or download.
 
     Args:
-        path: the file.
-        before: its state then.
-        frames: how many it held then; None where it wasn't read to its end: what came since is no loss.
-        count: counts the frames that it holds now.
+        before: its state when it was opened.
+        frames: its frame count at that time; None if it wasn't read to the end, so that growth is no loss.
+        count_frames: counts the frames that it has now.
 
     Raises:
-        InputError: it has changed, and losses are errors.
+        InputError: it has changed, in strict mode.
     """
     now = FileState.of(path)
-    if now == before and frames is not None and _is_written(path):  # in larger pieces than were waited for
-        end = time.monotonic() + _PATIENCE
+    if now == before and frames is not None and _is_open_for_writing(path):  # wait for its next write
+        end = time.monotonic() + _WRITE_TIMEOUT_S
         while now == before and time.monotonic() < end:
             time.sleep(0.05)
             now = FileState.of(path)
     if now is None or before is None or now == before:
         return
-    if now.number != before.number or now.size <= before.size:
-        done = "replaced" if now.number != before.number else "changed"
-        findings.loss(
-            f"the file was {done} while it was being read, so the result may mix both versions: run again"
+    if now.inode != before.inode or now.size <= before.size:
+        verb = "replaced" if now.inode != before.inode else "changed"
+        diagnostics.loss(
+            f"the file was {verb} while it was being read, so the result may mix both versions: run again"
         )
     elif frames is not None:
         try:
-            more = count() - frames
+            added = count_frames() - frames
         except InputError:  # it is being written
-            more = 1
-        if more > 0:
-            held = "1 more frame is" if more == 1 else f"{more} more frames are"
-            findings.loss(f"the file grew while it was being read: {held} in it now; run again", more)
+            added = 1
+        if added > 0:
+            amount = "1 more frame is" if added == 1 else f"{added} more frames are"
+            diagnostics.loss(f"the file grew while it was being read: {amount} in it now; run again", added)
 
 
-def _is_written(path: Path) -> bool:
-    """Whether a program has the file open for writing, where the system can tell.
+def _is_open_for_writing(path: Path) -> bool:
+    """Whether another program has the file open for writing; False where that can't be detected.
 
-    Linux refuses a lease for reading then (fcntl(2), F_SETLEASE).
+    Linux refuses a read lease on such a file (fcntl(2), F_SETLEASE).
     """
     if not hasattr(fcntl, "F_SETLEASE"):
         return False
@@ -201,7 +199,7 @@ def _is_written(path: Path) -> bool:
     except OSError:
         return False
     try:
-        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # ignored; the usual one would end this program
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # ignored; the default SIGIO would be fatal
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
     except BlockingIOError:

@@ -1,4 +1,4 @@
-"""Packets to frames, past damage."""
+"""Decoding packets to frames, skipping damaged ones."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from scenivid.machine.cores import available_cores
 from scenivid.video.container import decoder_of, is_pipe, packets_of
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous
 
-_MOST_THREADS = 6
+_MAX_THREADS = 6
 _log = logging.getLogger(__name__)
 
 
 def decoder_threads() -> int:
     """Threads of a decoder. FFmpeg would start up to 16, which hold 20 MB each at 2160p and mostly wait."""
-    return min(max(2, available_cores()), _MOST_THREADS)
+    return min(max(2, available_cores()), _MAX_THREADS)
 
 
 def decode(
@@ -32,29 +32,27 @@ def decode(
     clock: StreamClock | None = None,
     failed: Callable[[], None] | None = None,
 ) -> Iterator[VideoFrame]:
-    """Decode from where the container stands.
+    """Decode frames from the container's current position.
 
     Args:
-        container: opened on `path`.
-        stream: one of its streams.
         path: for messages.
-        clock: of the file.
-        failed: called for each packet after the first key frame that can't be decoded. Without it such
-            packets are passed over: the caller notices the missing frame.
+        clock: corrects the file's timestamp discontinuities.
+        failed: called for each packet after the first keyframe that can't be decoded. Such packets are
+            skipped either way.
 
     Raises:
-        InputError: the data end in an error, and there is nothing to call.
+        InputError: demuxing fails before the first keyframe, or without `failed`.
     """
     packets = make_continuous(packets_of(container, stream), clock or StreamClock())
     decoder = decoder_of(stream)
-    began = decoder.codec.intra_only  # then no packet needs one that was cut off
+    started = decoder.codec.intra_only  # every packet is then decodable by itself
     while True:
         try:
             packet = next(packets, None)
         except (av.FFmpegError, OSError) as exc:
-            if failed is not None and began:
+            if failed is not None and started:
                 failed()
-                yield from decoder.decode(None)  # what it still holds
+                yield from decoder.decode(None)  # flush
                 return
             hint = "; an MP4 with its index at the end can't be piped: save it first" if is_pipe(path) else ""
             raise InputError(f"{path}: can't be read to its end ({exc.strerror}){hint}") from exc
@@ -66,8 +64,8 @@ def decode(
             frames = decoder.decode(packet)
         except av.FFmpegError as exc:
             _log.debug("%s: the packet at pts %s can't be decoded: %s", path, packet.pts, exc.strerror)
-            if began and failed is not None:  # before a key frame: a recording that begins mid-way
+            if started and failed is not None:  # before a keyframe: the recording starts mid-GOP
                 failed()
             continue
-        began = began or packet.is_keyframe or bool(frames)
+        started = started or packet.is_keyframe or bool(frames)
         yield from frames

@@ -1,4 +1,4 @@
-"""What is found while a source is read: notes, and the number of frames lost to damage."""
+"""Notes for the user and the count of lost frames, collected while a source is read."""
 
 from __future__ import annotations
 
@@ -8,29 +8,24 @@ from scenivid.errors import InputError
 
 
 class ReadDiagnostics:
-    """Notes and a count, filled by the reader's thread and asked by the consumer's."""
+    """Written by the reader's thread and read by the consumer's."""
 
-    def __init__(self, path: Path, strict: bool = False, before: ReadDiagnostics | None = None) -> None:
-        """
-        Args:
-            path: the source, for messages.
-            strict: damage is an error.
-            before: what was known already.
-        """
+    def __init__(self, path: Path, strict: bool = False, initial: ReadDiagnostics | None = None) -> None:
+        """Start with a copy of the notes and the lost frames of `initial`; `path` is for messages."""
         self._path = path
         self.strict = strict
         """Whether damage is an error."""
-        self._notes: list[str] = list(before.notes) if before is not None else []
-        self.frames_lost: int = before.frames_lost if before is not None else 0
-        """Frames that damage took, as far as the source tells."""
-        self.chained = False
-        """Whether frames so far depend on more than a decoder would know after seeking to them."""
+        self._notes: list[str] = list(initial.notes) if initial is not None else []
+        self.frames_lost: int = initial.frames_lost if initial is not None else 0
+        """Frames lost to damage, as far as that is known."""
+        self.stateful = False
+        """Whether frames depend on earlier ones through the deinterlacer, so that seeking changes them."""
         self.resized = False
-        """Whether a change of size has been told of."""
+        """Whether a change of frame size has been noted."""
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """Sentences, each once, in the order in which they were found."""
+        """The distinct notes, in order of discovery."""
         return tuple(self._notes)
 
     def note(self, text: str) -> None:
@@ -39,19 +34,11 @@ class ReadDiagnostics:
             self._notes.append(text)
 
     def damage(self, text: str, lost: int = 0) -> None:
-        """Report damage that could be repaired or skipped, and the number of frames lost.
-
-        Raises:
-            InputError: `strict` was asked for.
-        """
+        """Report repaired or skipped damage and the frames lost to it; raises InputError in strict mode."""
         self.loss(f"damaged: {text}", lost)
 
     def loss(self, text: str, lost: int = 0) -> None:
-        """Like `damage`, but the cause isn't the file itself.
-
-        Raises:
-            InputError: `strict` was asked for.
-        """
+        """Like `damage`, but the cause isn't the file itself."""
         if self.strict:
             raise InputError(f"{self._path}: {text} (without --strict, this is only a warning)")
         self.frames_lost += lost

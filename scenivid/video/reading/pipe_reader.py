@@ -1,4 +1,4 @@
-"""Pipes: read once, from their beginning, and no further than asked for."""
+"""Reading from pipes, which can be read only once and only from the start."""
 
 from __future__ import annotations
 
@@ -24,92 +24,90 @@ from scenivid.video.reading.pyav_reader import reader_from_frames, report_concea
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
-_PICTURES = "_pipe"
-"""How FFmpeg's names of streams of pictures end, which carry no times."""
+_IMAGE_FORMAT_SUFFIX = "_pipe"
+"""FFmpeg's names for streams of concatenated images end with this."""
 
 
 def pipe_reader(
-    path: Path, start: Fraction | None, duration: Fraction | None, how: ReadSettings
+    path: Path, start: Fraction | None, duration: Fraction | None, settings: ReadSettings
 ) -> VideoReader:
-    """Read a pipe, once; what it holds is only known as it arrives. `-` is the standard input.
+    """Read a pipe, where `-` is the standard input. Its length is unknown until it ends.
 
-    Pictures one after the other (PNG, JPEG, PPM, …) come 24 a second, or as many as `how` says.
+    A stream of images (PNG, JPEG, PPM, …) gets the frame rate in `settings`, or 24 fps.
 
     Args:
-        path: of the pipe.
-        start: pass over the frames that begin earlier than this many seconds after the first.
+        start: skip the frames that begin earlier than this many seconds after the first.
         duration: end this many seconds after `start`, and read no further.
-        how: limits, and what to do about damage and interlacing.
 
     Raises:
-        InputError: no video comes out of it.
-        ConfigError: a frame rate for a video that has its own.
+        InputError: it delivers no video.
+        ConfigError: a frame rate is given for a video with timestamps.
     """
-    with ExitStack() as undo:
-        rate = how.rate_hz or RATE_HZ
-        container = undo.enter_context(
-            open_container(path, undo.enter_context(open_pipe(path)), pictures_rate=rate)
+    with ExitStack() as cleanup:
+        rate = settings.rate_hz or RATE_HZ
+        container = cleanup.enter_context(
+            open_container(path, cleanup.enter_context(open_pipe(path)), image_rate_hz=rate)
         )
-        pictures = _without_times(container)
-        if how.rate_hz is not None and not pictures:
+        is_images = _is_image_stream(container)
+        if settings.rate_hz is not None and not is_images:
             raise ConfigError(f"{path} has its own timestamps: --fps applies only to images")
         stream = video_stream(container, path)
-        check_size(stream, path, how.max_pixels)
-        # A live stream shall not wait for other frames.
-        stream.codec_context.thread_type = "SLICE" if pictures else "AUTO"
+        check_size(stream, path, settings.max_pixels)
+        # Frame threading would add latency to a live stream of images.
+        stream.codec_context.thread_type = "SLICE" if is_images else "AUTO"
         stream.codec_context.thread_count = decoder_threads()
-        missed: list[int] = []
-        frames = decode(container, stream, path, failed=lambda: missed.append(1))
+        failures: list[int] = []
+        frames = decode(container, stream, path, failed=lambda: failures.append(1))
         head = next(frames, None)
         if head is None:
             raise InputError(f"{path}: no frame was received from this pipe")
         info = replace(describe(container, stream, head, path), frames=None, duration=None)
         first = [head]
-        if pictures:
+        if is_images:
             first += itertools.islice(frames, 1)
             single = 1 if len(first) == 1 else None
             info = replace(info, frames=single, rate_hz=rate, time_base=1 / rate, start=Fraction(0))
-        opened = undo.pop_all()
-    times = _counted if pictures else _timed
-    left = [_window(times(itertools.chain(first, frames), info), info, start, duration)]
+        opened = cleanup.pop_all()
+    assign_timestamps = _number_frames if is_images else _repair_timestamps
+    unread = [_trim(assign_timestamps(itertools.chain(first, frames), info), info, start, duration)]
 
-    def whole(findings: ReadDiagnostics) -> Iterator[VideoFrame]:
-        if not left:
+    def read_frames(diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
+        if not unread:
             raise InputError(f"{path}: a pipe can be read only once")
         with opened:
-            came = 0
+            count = 0
             for frame in deinterlace_frames(
-                report_concealed(left.pop(), info, findings), findings, how.deinterlace == "auto"
+                report_concealed(unread.pop(), info, diagnostics), diagnostics, settings.deinterlace == "auto"
             ):
-                came += 1
+                count += 1
                 yield frame
-            if missed:
-                text = f"{len(missed)} packets can't be decoded"
-                if how.on_error == "stop":
+            if failures:
+                text = f"{len(failures)} packets can't be decoded"
+                if settings.on_error == "stop":
                     raise InputError(f"{path}: damaged: {text}; pass over them with --on-error skip")
-                findings.damage(text, len(missed))
-            if not came:
+                diagnostics.damage(text, len(failures))
+            if not count:
                 raise InputError(
                     f"{path}: there is no frame in the requested range (start {float(start or 0):.3f} s)"
                 )
 
-    return reader_from_frames(whole, info, "pyav (a pipe)", None, None, how.strict)
+    return reader_from_frames(read_frames, info, "pyav (a pipe)", None, None, settings.strict)
 
 
-def _without_times(container: InputContainer) -> bool:
-    """Whether FFmpeg makes up the times, as for pictures one after the other."""
-    return container.format.name.endswith(_PICTURES) or container.format.name == "mjpeg"
+def _is_image_stream(container: InputContainer) -> bool:
+    """Whether the input consists of concatenated images, which have no timestamps."""
+    return container.format.name.endswith(_IMAGE_FORMAT_SUFFIX) or container.format.name == "mjpeg"
 
 
-def _counted(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterator[VideoFrame]:
-    """Frames with their numbers as pts."""
+def _number_frames(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterator[VideoFrame]:
+    """Set each frame's pts to its index."""
     for number, frame in enumerate(frames):
         frame.pts, frame.duration = number, 1
         yield frame
 
 
-def _timed(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterator[VideoFrame]:
-    """Frames with increasing pts, filled in from the frame rate where a raw stream has none."""
+def _repair_timestamps(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterator[VideoFrame]:
+    """Make pts strictly increasing, filling them in from the frame rate where they are missing."""
     step = max(1, round(1 / (info.rate_hz * info.time_base)))
     last: int | None = None
     for frame in frames:
@@ -119,7 +117,7 @@ def _timed(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterator[VideoFrame
         yield frame
 
 
-def _window(
+def _trim(
     frames: Iterator[VideoFrame], info: VideoInfo, start: Fraction | None, duration: Fraction | None
 ) -> Iterator[VideoFrame]:
     """The frames that begin in [start, start + duration), seconds after the first."""

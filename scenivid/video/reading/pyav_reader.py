@@ -1,4 +1,4 @@
-"""Reading through PyAV: every format, depth and matrix, exact times."""
+"""Reading through PyAV, which supports every format, bit depth and matrix, with exact timestamps."""
 
 from __future__ import annotations
 
@@ -27,27 +27,23 @@ def pyav_reader(
     info: VideoInfo,
     timeline: Timeline,
     window: range,
-    how: ReadSettings,
+    settings: ReadSettings,
     reason: str,
-    known: ReadDiagnostics | None = None,
+    initial: ReadDiagnostics | None = None,
     seeks: bool = False,
 ) -> VideoReader:
-    """Read `info.path`.
+    """Read the frames `window` of `info.path`.
 
     Args:
-        info: what the container says.
-        timeline: its frame times.
-        window: indices of the frames wanted.
-        how: what to do about damage and interlacing.
-        reason: why PyAV, for `decoder`.
-        known: what was found on opening.
-        seeks: whether the window may begin anywhere.
+        reason: why PyAV was chosen, for `VideoReader.decoder`.
+        initial: the diagnostics from opening the file.
+        seeks: whether the source supports exact seeking.
     """
 
-    def frames(findings: ReadDiagnostics) -> Iterator[VideoFrame]:
-        return _whole(info, timeline, window, how, findings)
+    def frames(diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
+        return _deinterlaced_frames(info, timeline, window, settings, diagnostics)
 
-    return reader_from_frames(frames, info, f"pyav ({reason})", len(window), known, how.strict, seeks)
+    return reader_from_frames(frames, info, f"pyav ({reason})", len(window), initial, settings.strict, seeks)
 
 
 def reader_from_frames(
@@ -55,20 +51,20 @@ def reader_from_frames(
     info: VideoInfo,
     decoder: str,
     count: int | None,
-    known: ReadDiagnostics | None,
+    initial: ReadDiagnostics | None,
     strict: bool,
     seeks: bool = False,
 ) -> VideoReader:
-    """The reader of decoded frames; for the other arguments see `VideoReader`."""
+    """Wrap a source of decoded frames in a `VideoReader`, which describes the other arguments."""
 
-    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
-        return frames_to_clips(frames(findings), info, batch, findings, reader.size)
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        return frames_to_clips(frames(diagnostics), info, batch, diagnostics, reader.size)
 
-    def produce_stored(batch: int, findings: ReadDiagnostics) -> Generator[StoredClip, None, None]:
-        return frames_to_stored_clips(frames(findings), info, batch, findings)
+    def produce_stored(batch: int, diagnostics: ReadDiagnostics) -> Generator[StoredClip, None, None]:
+        return frames_to_stored_clips(frames(diagnostics), info, batch, diagnostics)
 
     stored = produce_stored if supports_stored_clips(info) else None
-    reader = VideoReader(info, decoder, count, produce, known, strict, stored, seeks)
+    reader = VideoReader(info, decoder, count, produce, initial, strict, stored, seeks)
     return reader
 
 
@@ -76,106 +72,114 @@ def pyav_clips(
     info: VideoInfo,
     timeline: Timeline,
     window: range,
-    how: ReadSettings,
+    settings: ReadSettings,
     batch: int,
-    findings: ReadDiagnostics,
+    diagnostics: ReadDiagnostics,
 ) -> Generator[Clip, None, None]:
     """Open `info.path`, yield its clips, close it; for the arguments see `pyav_reader`."""
-    yield from frames_to_clips(_whole(info, timeline, window, how, findings), info, batch, findings)
+    yield from frames_to_clips(
+        _deinterlaced_frames(info, timeline, window, settings, diagnostics), info, batch, diagnostics
+    )
 
 
-def _whole(
-    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, findings: ReadDiagnostics
+def _deinterlaced_frames(
+    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings, diagnostics: ReadDiagnostics
 ) -> Iterator[VideoFrame]:
-    frames = report_concealed(_frames(info, timeline, window, how, findings), info, findings)
-    return deinterlace_frames(frames, findings, how.deinterlace == "auto")
+    frames = report_concealed(_timed_frames(info, timeline, window, settings, diagnostics), info, diagnostics)
+    return deinterlace_frames(frames, diagnostics, settings.deinterlace == "auto")
 
 
 def report_concealed(
-    frames: Iterator[VideoFrame], info: VideoInfo, findings: ReadDiagnostics
+    frames: Iterator[VideoFrame], info: VideoInfo, diagnostics: ReadDiagnostics
 ) -> Iterator[VideoFrame]:
-    """The frames; those that the decoder patched are counted, once a key frame has come."""
-    patched, first, keyed = 0, 0.0, False
+    """Pass frames through, and report those after the first keyframe in which errors were concealed."""
+    concealed, first, saw_keyframe = 0, 0.0, False
     for frame in frames:
-        keyed = keyed or frame.key_frame
-        if keyed and frame.is_corrupt:
-            patched += 1
-            if patched == 1:
+        saw_keyframe = saw_keyframe or frame.key_frame
+        if saw_keyframe and frame.is_corrupt:
+            concealed += 1
+            if concealed == 1:
                 first = float((frame.pts or 0) * info.time_base - info.start)
-                if findings.strict:
+                if diagnostics.strict:
                     break
         yield frame
-    if patched:
-        frames_were = "frame was" if patched == 1 else "frames were"
-        findings.damage(
-            f"{patched} damaged {frames_were} concealed by the decoder, the first at {first:.3f} s"
+    if concealed:
+        frames_were = "frame was" if concealed == 1 else "frames were"
+        diagnostics.damage(
+            f"{concealed} damaged {frames_were} concealed by the decoder, the first at {first:.3f} s"
         )
 
 
-def _frames(
-    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings, findings: ReadDiagnostics
+def _timed_frames(
+    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings, diagnostics: ReadDiagnostics
 ) -> Iterator[VideoFrame]:
     """The frames of the window, in order, with their times."""
     index = window.start
-    if not timeline.counted:
-        index = yield from _matched(info, timeline, window, how)
+    if not timeline.from_decoding:
+        index = yield from _decode_by_pts(info, timeline, window, settings)
         if index >= window.stop:
             return
-        # A frame didn't come. Decoding everything tells whether it is lost or its packet's time was wrong.
-        truth = decode_timeline(info.path, info.stream_index, info.rate_hz, timeline.clock)
-        if len(truth) == len(timeline):
-            yield from _counted(info, timeline, range(index, window.stop), how)
+        # A frame is missing. A full decode shows whether it is lost or only had a wrong timestamp.
+        actual = decode_timeline(info.path, info.stream_index, info.rate_hz, timeline.clock)
+        if len(actual) == len(timeline):
+            yield from _decode_by_index(info, timeline, range(index, window.stop), settings)
             return
-        lost = max(1, len(timeline) - len(truth))
+        lost = max(1, len(timeline) - len(actual))
         at = format_seconds(timeline.seconds(index))
         text = f"frame {index + 1} of {len(timeline)} (at {at} s) can't be decoded"
-        _lost(info, text, index, at, lost, how, findings)
-        first = bisect_right(truth.pts, timeline.pts[index - 1]) if index > window.start else window.start
-        last = bisect_right(truth.pts, timeline.pts[window.stop - 1])
-        yield from _counted(info, truth, range(first, last), how)
+        _report_lost(info, text, index, at, lost, settings, diagnostics)
+        first = bisect_right(actual.pts, timeline.pts[index - 1]) if index > window.start else window.start
+        last = bisect_right(actual.pts, timeline.pts[window.stop - 1])
+        yield from _decode_by_index(info, actual, range(first, last), settings)
         return
-    given = 0
-    for frame in _counted(info, timeline, window, how):
-        given += 1
+    count = 0
+    for frame in _decode_by_index(info, timeline, window, settings):
+        count += 1
         yield frame
-    if given < len(window):
-        at = format_seconds(timeline.seconds(window.start + given))
-        text = f"frame {window.start + given + 1} of {len(timeline)} (at {at} s) can't be decoded"
-        _lost(info, text, window.start + given, at, len(window) - given, how, findings)
+    if count < len(window):
+        at = format_seconds(timeline.seconds(window.start + count))
+        text = f"frame {window.start + count + 1} of {len(timeline)} (at {at} s) can't be decoded"
+        _report_lost(info, text, window.start + count, at, len(window) - count, settings, diagnostics)
 
 
-def _lost(
-    info: VideoInfo, text: str, index: int, at: str, lost: int, how: ReadSettings, findings: ReadDiagnostics
+def _report_lost(
+    info: VideoInfo,
+    text: str,
+    index: int,
+    at: str,
+    lost: int,
+    settings: ReadSettings,
+    diagnostics: ReadDiagnostics,
 ) -> None:
-    if how.on_error == "stop":
+    if settings.on_error == "stop":
         raise InputError(
             f"{info.path}: damaged: {text}; the {index} before it can"
             f" (add --duration {at}, or pass over it with --on-error skip)"
         )
-    findings.damage(text + (f", and {lost - 1} more" if lost > 1 else ""), lost)
+    diagnostics.damage(text + (f", and {lost - 1} more" if lost > 1 else ""), lost)
 
 
-def _matched(
-    info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings
+def _decode_by_pts(
+    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings
 ) -> Generator[VideoFrame, None, int]:
-    """Frames that come at the times of their packets; returns the first that doesn't, or the window's end."""
+    """Yield frames while they match the timeline; return the index of the first missing one, or the end."""
     first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
-    known = set(timeline.pts)
-    seek = len(timeline.keys_before(first)) > 1 and not timeline.clock.breaks
+    packet_times = set(timeline.pts)
+    seek = len(timeline.keys_before(first)) > 1 and not timeline.clock.discontinuities
     index = window.start if seek else 0
-    with open_container(info.path, known=True) as container:
-        stream = _stream(container, info, how)
+    with open_container(info.path, skip_decode=True) as container:
+        stream = _prepare_stream(container, info, settings)
         if len(window) == 1:
             stream.codec_context.thread_type = "SLICE"  # frame threads would decode those after it too
         if seek:
-            decoded = _decoded_from(container, stream, info, timeline, first)
+            decoded = _seek_and_decode(container, stream, info, timeline, first)
         else:
             decoded = decode(container, stream, info.path, timeline.clock, lambda: None)
         for frame in decoded:
             if frame.pts is None or frame.pts < first:
                 continue
             index = max(index, window.start)
-            if frame.pts > timeline.pts[index] and frame.pts in known:
+            if frame.pts > timeline.pts[index] and frame.pts in packet_times:
                 return index  # one before it was lost
             frame.pts = timeline.pts[index]
             yield frame
@@ -185,12 +189,14 @@ def _matched(
     return max(index, window.start)
 
 
-def _counted(info: VideoInfo, timeline: Timeline, window: range, how: ReadSettings) -> Iterator[VideoFrame]:
-    """Frames known by their number, decoded from the beginning."""
+def _decode_by_index(
+    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings
+) -> Iterator[VideoFrame]:
+    """Decode from the start, and give each frame the timestamp of its index in the timeline."""
     if not window:
         return
     with open_container(info.path) as container:
-        stream = _stream(container, info, how)
+        stream = _prepare_stream(container, info, settings)
         # The same packets fail as when they were counted.
         decoded = decode(container, stream, info.path, timeline.clock, lambda: None)
         for index, frame in enumerate(decoded):
@@ -203,21 +209,21 @@ def _counted(info: VideoInfo, timeline: Timeline, window: range, how: ReadSettin
                 return
 
 
-def _stream(container: InputContainer, info: VideoInfo, how: ReadSettings) -> VideoStream:
+def _prepare_stream(container: InputContainer, info: VideoInfo, settings: ReadSettings) -> VideoStream:
     stream = container.streams[info.stream_index]
     assert isinstance(stream, VideoStream)
     stream.codec_context.thread_type = "AUTO"
     stream.codec_context.thread_count = decoder_threads()
-    stream.codec_context.options = decoder_options(stream, how.max_pixels)
+    stream.codec_context.options = decoder_options(stream, settings.max_pixels)
     return stream
 
 
-def _decoded_from(
+def _seek_and_decode(
     container: InputContainer, stream: VideoStream, info: VideoInfo, timeline: Timeline, first: int
 ) -> Iterator[VideoFrame]:
-    """Decode from a key frame that lets `first` be decoded."""
+    """Decode from a keyframe at or before the timestamp `first`."""
     keys = timeline.keys_before(first)
-    # Demuxers seek by dts, which may lead into the group after the one meant: then start earlier.
+    # Demuxers seek by dts, which may lead into the next GOP: then start earlier.
     for key in (keys[-1], keys[max(0, len(keys) - 4)], keys[0]):
         container.seek(key, stream=stream)
         frames = decode(container, stream, info.path, timeline.clock, lambda: None)

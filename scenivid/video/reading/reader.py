@@ -1,4 +1,4 @@
-"""The reader of every source: a generator of clips, run ahead in a bounded thread."""
+"""`VideoReader`, which reads clips from any source in a background thread."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from scenivid.video.reading.resize import AnyClip, Resizer
 from scenivid.video.tonemap import as_sdr
 
 _CLIPS_AHEAD = 1
-"""Clips decoded in advance: one overlaps with other work, and the decoder's threads are ahead of that."""
+"""Clips decoded in advance. One is enough to overlap with other work, since the decoder buffers too."""
 
 
 class VideoReader:
@@ -41,46 +41,43 @@ class VideoReader:
     ) -> None:
         """
         Args:
-            info: of the source.
-            decoder: who decodes, and why.
-            frames: how many will come, where known.
-            produce: opens the source, yields its clips in order, and closes it; told the batch, and where
-                to say what it finds.
-            known: what was found on opening.
+            produce: takes the batch size and the diagnostics to fill; opens the source, yields its clips in
+                order, and closes it.
+            known: the diagnostics from opening the source.
             strict: damage is an error.
-            produce_stored: the same for clips as the file stores them, where that can be had.
-            seeks: whether `open_video` heeds `at` for this source.
+            produce_stored: like `produce`, but for 4:2:0 clips; None if the source doesn't support them.
+            seeks: whether `open_video` honours `at` for this source.
         """
         self.info = info
-        """What the source says about itself."""
+        """The description of the source."""
         self.decoder = decoder
         """'decord', 'pyav' or 'images', with the reason it was chosen: 'pyav (10 bits)'."""
         self.frames = frames
-        """Number of frames that `clips` will yield, for progress; None if only reading can tell."""
+        """Number of frames that `clips` will yield, for progress; None if unknown in advance."""
         self._produce = produce
         self._produce_stored = produce_stored
         self._known = known or ReadDiagnostics(info.path)
         self._strict, self._seeks = strict, seeks
         self.ended: Callable[[ReadDiagnostics], None] | None = None
-        """Looks at the source again after the last clip; may raise InputError."""
+        """Checks the source for changes after the last clip; may raise InputError."""
         self.profile = b""
-        """ICC, of the colours that are read: clips get them as sRGB."""
+        """The source's ICC profile, from which clips are converted to sRGB; empty for none."""
         self.seconds: npt.NDArray[np.float64] | None = None
-        """Start of every frame of the source, in seconds after the first; None if only reading can tell."""
+        """Start of every frame of the source, in seconds after the first; None if unknown in advance."""
         self.size: tuple[int, int] | None = None
         """Height and width to which frames are scaled, if it is set before reading."""
-        self._findings = self._known
+        self._diagnostics = self._known
         self._ahead: ReadAhead[Any] | None = None
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """What the user should know about the source, in sentences; complete once `clips` has ended."""
-        return self._findings.notes
+        """Notes for the user about the source; complete once `clips` has ended."""
+        return self._diagnostics.notes
 
     @property
     def frames_lost(self) -> int:
         """Frames lost to damage, as far as that can be known; complete once `clips` has ended."""
-        return self._findings.frames_lost
+        return self._diagnostics.frames_lost
 
     def clips(self, batch: int) -> Iterator[Clip]:
         """Yield clips of `batch` frames, the last one maybe shorter; a second call ends the first.
@@ -88,11 +85,11 @@ class VideoReader:
         Raises:
             InputError: damaged data, or fewer frames decoded than the container holds.
         """
-        findings = self._begin(batch)
-        yield from self._read_ahead(self._in_srgb(self._produce(batch, findings)), findings)
+        diagnostics = self._begin(batch)
+        yield from self._read_ahead(self._in_srgb(self._produce(batch, diagnostics)), diagnostics)
 
     def sdr_clips(self, batch: int) -> Iterator[Clip]:
-        """`clips` as any screen shows them: HDR is tone-mapped to 8 bits of BT.709."""
+        """Like `clips`, but HDR is tone-mapped to 8-bit BT.709."""
         return (as_sdr(clip, self.info) for clip in self.clips(batch))
 
     @property
@@ -101,17 +98,17 @@ class VideoReader:
         return self._produce_stored is not None and not self.profile
 
     def stored_clips(self, batch: int) -> Iterator[StoredClip]:
-        """`clips` as the file stores them, where that is 8 bits of 4:2:0."""
+        """Like `clips`, but yield the 8-bit 4:2:0 planes without converting them to RGB."""
         if self._produce_stored is None:
             raise ValueError(f"{self.info.path} can't be read in its stored pixel format")
-        findings = self._begin(batch)
-        yield from self._read_ahead(self._produce_stored(batch, findings), findings)
+        diagnostics = self._begin(batch)
+        yield from self._read_ahead(self._produce_stored(batch, diagnostics), diagnostics)
 
     @property
     def seeks(self) -> bool:
-        """Whether another reader may begin after the frames that came so far, and give the same ones."""
-        found = self._findings
-        return self._seeks and not found.chained and not found.frames_lost
+        """Whether a new reader that seeks to the current position would yield the same frames."""
+        diagnostics = self._diagnostics
+        return self._seeks and not diagnostics.stateful and not diagnostics.frames_lost
 
     def close(self) -> None:
         """Stop and join the thread; safe to call twice."""
@@ -128,15 +125,15 @@ class VideoReader:
                 yield clip_to_srgb(clip, self.profile)
 
     def _read_ahead(
-        self, clips: Generator[AnyClip, None, None], findings: ReadDiagnostics
+        self, clips: Generator[AnyClip, None, None], diagnostics: ReadDiagnostics
     ) -> Iterator[AnyClip]:
-        def whole() -> Generator[AnyClip, None, None]:
+        def finished_clips() -> Generator[AnyClip, None, None]:
             with closing(clips):
                 yield from clips if self.size is None else map(Resizer(self.size), clips)
             if self.ended is not None:
-                self.ended(findings)
+                self.ended(diagnostics)
 
-        ahead = ReadAhead(whole(), _CLIPS_AHEAD, "decode")
+        ahead = ReadAhead(finished_clips(), _CLIPS_AHEAD, "decode")
         self._ahead = ahead
         try:
             yield from ahead
@@ -147,8 +144,8 @@ class VideoReader:
         if batch < 1:
             raise ValueError(f"batch must be at least 1, got {batch}")
         self.close()
-        self._findings = ReadDiagnostics(self.info.path, self._strict, self._known)
-        return self._findings
+        self._diagnostics = ReadDiagnostics(self.info.path, self._strict, self._known)
+        return self._diagnostics
 
     def __enter__(self) -> Self:
         return self

@@ -19,25 +19,25 @@ class Resizer:
     """Bicubic scaling with a low-pass filter, by swscale: OpenCV's aliases, and its area filter is slow."""
 
     def __init__(self, size: tuple[int, int]) -> None:
-        """`size`: height and width; even for a `StoredClip`."""
+        """`size` is (height, width), and must be even for a `StoredClip`."""
         self._size = size
         self._scalers = VideoReformatter(), VideoReformatter()  # each keeps the filter of one size
 
     def __call__(self, clip: AnyClip) -> AnyClip:
-        """The clip at the new size; itself if it has that already."""
+        """Resize a clip, unless it already has the target size."""
         size = self._size
         if isinstance(clip, StoredClip):
-            chroma = _scaled(clip.chroma, (size[0] // 2, size[1] // 2), self._scalers[1])
-            return replace(clip, luma=_scaled(clip.luma, size, self._scalers[0]), chroma=chroma)
+            chroma = _scale_planes(clip.chroma, (size[0] // 2, size[1] // 2), self._scalers[1])
+            return replace(clip, luma=_scale_planes(clip.luma, size, self._scalers[0]), chroma=chroma)
         if clip.array.shape[2:] == size:
             return clip
         if clip.opacity is None:
-            return Clip(_scaled(clip.array, size, self._scalers[0]), clip.pts, clip.durations)
-        pixels, opacity = _with_alpha(clip.array, clip.opacity, size)
+            return Clip(_scale_planes(clip.array, size, self._scalers[0]), clip.pts, clip.durations)
+        pixels, opacity = _scale_with_alpha(clip.array, clip.opacity, size)
         return Clip(pixels, clip.pts, clip.durations, opacity)
 
 
-def _scaled(planes: Pixels, size: tuple[int, int], scaler: VideoReformatter) -> Pixels:
+def _scale_planes(planes: Pixels, size: tuple[int, int], scaler: VideoReformatter) -> Pixels:
     """Scale the last two axes."""
     height, width = size
     result = np.empty((*planes.shape[:-2], *size), planes.dtype)
@@ -47,7 +47,7 @@ def _scaled(planes: Pixels, size: tuple[int, int], scaler: VideoReformatter) -> 
         if plane.shape == (2 * height, 2 * width):  # an exact half takes OpenCV a tenth of the time
             cv2.resize(plane, (width, height), result[index], interpolation=cv2.INTER_AREA)
             continue
-        # PyAV can't see that one pixel a row lies in order
+        # PyAV doesn't recognise an array with a single row or column as contiguous
         wrap = VideoFrame.from_ndarray if 1 in plane.shape else VideoFrame.from_numpy_buffer
         frame = scaler.reformat(
             wrap(plane, name), width, height, interpolation=Interpolation.BICUBIC, threads=1
@@ -56,15 +56,15 @@ def _scaled(planes: Pixels, size: tuple[int, int], scaler: VideoReformatter) -> 
     return result
 
 
-def _with_alpha(pixels: Pixels, opacity: Pixels, size: tuple[int, int]) -> tuple[Pixels, Pixels]:
+def _scale_with_alpha(pixels: Pixels, opacity: Pixels, size: tuple[int, int]) -> tuple[Pixels, Pixels]:
     """Scale premultiplied colours, so that the black of transparent pixels doesn't darken edges."""
-    how = cv2.INTER_AREA if size[0] * size[1] < pixels[0, 0].size else cv2.INTER_CUBIC
+    interpolation = cv2.INTER_AREA if size[0] * size[1] < pixels[0, 0].size else cv2.INTER_CUBIC
     white = np.iinfo(pixels.dtype).max
     result = np.empty((len(pixels), 4, *size), pixels.dtype)
     for colour, (alpha,), out in zip(pixels, opacity.astype(np.float32), result, strict=True):
-        weight = cv2.resize(alpha, size[::-1], interpolation=how)
+        weight = cv2.resize(alpha, size[::-1], interpolation=interpolation)
         out[3] = np.rint(weight.clip(0, white))
         for plane, target in zip(colour, out, strict=False):
-            total = cv2.resize(plane * alpha, size[::-1], interpolation=how)
+            total = cv2.resize(plane * alpha, size[::-1], interpolation=interpolation)
             target[:] = np.rint((total / weight.clip(0.5)).clip(0, white)) * (out[3] > 0)
     return result[:, :3], result[:, 3:]

@@ -1,4 +1,4 @@
-"""How a source is read, besides which part of it."""
+"""Options for reading a source."""
 
 from __future__ import annotations
 
@@ -8,8 +8,7 @@ from fractions import Fraction
 from scenivid.errors import ConfigError
 
 MAX_PIXELS = 200_000_000
-"""Pixels of the largest picture that is decoded unless the user allows more: beyond any camera's, and a
-few gigabytes of work already."""
+"""The default limit on a frame's pixels. It exceeds any camera, and already needs gigabytes of memory."""
 DEINTERLACE = ("auto", "off")
 ON_ERROR = ("stop", "skip", "keep")
 
@@ -19,17 +18,17 @@ class ReadSettings:
     """The user's choices for reading."""
 
     max_pixels: int = MAX_PIXELS
-    """Largest width x height that is decoded; more is refused by what the header says, before any work."""
+    """Frames with more pixels than this are rejected from their header, before decoding."""
     deinterlace: str = "auto"
     """'auto' deinterlaces frames that are marked as interlaced; 'off' leaves them as they are."""
     on_error: str = "stop"
-    """'stop' ends at a frame that can't be decoded; 'skip' and 'keep' pass over it and count it."""
+    """'stop' raises at a frame that can't be decoded; 'skip' and 'keep' skip and count it."""
     strict: bool = False
-    """Any damage is an error, also what could be patched or passed over."""
+    """Treat any damage as an error, even if it could be concealed or skipped."""
     rate_hz: Fraction | None = None
-    """Frames a second of a folder of frames, which carries none itself; None for 24."""
+    """Frame rate of an image sequence; None for 24."""
     keep_profiles: bool = False
-    """Leave stills in the colours of their own profiles (ICC), for a writer that keeps those; else: sRGB."""
+    """Don't convert images from their ICC profile to sRGB, because the writer embeds the profile."""
 
     def __post_init__(self) -> None:
         if self.max_pixels < 1:

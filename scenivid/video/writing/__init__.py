@@ -1,1 +1,1 @@
-"""Encoders and everything that is copied along."""
+"""Writers for video files, images and pipes."""

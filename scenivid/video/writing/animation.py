@@ -1,4 +1,4 @@
-"""Drops the frames of GIF, APNG and WebP animations that would be too short for browsers.
+"""Writing animated images: the frame rate limit for GIF, APNG and WebP, and the WebP writer.
 
 Browsers, and FFmpeg for GIF, show a frame of 10 ms or less for 100 ms, so a fast video would play in slow
 motion.
@@ -23,38 +23,37 @@ from scenivid.video.writing.interface import VideoWriter
 from scenivid.video.writing.video_track.track import TickCounter
 
 _TOO_SHORT = Fraction(1, 100)
-"""Seconds of a frame that browsers don't honour."""
+"""Browsers don't honour frame durations of this many seconds or fewer."""
 _JITTER = Fraction(9, 10)
-"""Share of the shortest duration that still counts as a whole one: the times of phone videos vary."""
+"""This fraction of the minimum duration is accepted too, since phone videos have uneven timestamps."""
 
 
 class AnimationWriter(VideoWriter):
-    """Passes on the frames that last long enough; each is shown until the next, the last until the end."""
+    """Wraps a writer and drops frames that would be too short; the others are extended to fill the gaps."""
 
     def __init__(self, writer: VideoWriter, suffix: str, tick: Fraction, rate_hz: Fraction) -> None:
-        """`tick`: the unit of time of the format, in seconds; `rate_hz`: of the source."""
+        """`tick` is the format's time base in seconds, and `rate_hz` is the source's frame rate."""
         self.encoder, self.notes, self.depth = writer.encoder, writer.notes, writer.depth
         self._writer, self._suffix, self._tick = writer, suffix, tick
         self._shortest = _TOO_SHORT + tick
-        self._usual = 1 / rate_hz if rate_hz > 0 else self._shortest
-        self._held: list[Clip] = []
+        self._default_duration = 1 / rate_hz if rate_hz > 0 else self._shortest
+        self._pending: list[Clip] = []
         """The last two frames that were chosen: the very last may turn out too short."""
         self._first = self._end = Fraction(0)
-        self._given = self._written = 0
+        self._received = self._written = 0
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip):
             raise ValueError("expected RGB")
         for index, pts in enumerate(clip.pts):
-            if not self._given:
+            if not self._received:
                 self._first = pts
-            self._given += 1
-            self._end = pts + ((clip.durations[index] if clip.durations else None) or self._usual)
-            if not self._held or self._lasts(self._held[-1].pts[0], pts):
-                self._held.append(clip.part(index, index + 1))
-            if len(self._held) > 2:
-                self._pass_on(self._held[1].pts[0])
+            self._received += 1
+            self._end = pts + ((clip.durations[index] if clip.durations else None) or self._default_duration)
+            if not self._pending or self._is_long_enough(self._pending[-1].pts[0], pts):
+                self._pending.append(clip.part(index, index + 1))
+            if len(self._pending) > 2:
+                self._write_oldest(self._pending[1].pts[0])
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         if kind is not None:
@@ -62,54 +61,48 @@ class AnimationWriter(VideoWriter):
             return
         with contextlib.ExitStack() as stack:
             stack.push(self._writer)
-            if len(self._held) == 2 and not self._lasts(self._held[1].pts[0], self._end):
-                self._held.pop()
-            if len(self._held) == 2:
-                self._pass_on(self._held[1].pts[0])
-            if self._held:
-                self._pass_on(self._end)
-        if self._written < self._given:
+            if len(self._pending) == 2 and not self._is_long_enough(self._pending[1].pts[0], self._end):
+                self._pending.pop()
+            if len(self._pending) == 2:
+                self._write_oldest(self._pending[1].pts[0])
+            if self._pending:
+                self._write_oldest(self._end)
+        if self._written < self._received:
             self.notes.append(
-                f"{self._given - self._written} of {self._given} frames omitted to keep the speed: "
+                f"{self._received - self._written} of {self._received} frames omitted to keep the speed: "
                 f"browsers slow down {self._suffix} frames shorter than {self._shortest * 1000} ms"
             )
 
-    def _ticks(self, begin: Fraction, end: Fraction) -> Fraction:
+    def _stored_duration(self, begin: Fraction, end: Fraction) -> Fraction:
         """Seconds between two times as the file stores them."""
-        return (
-            round((end - self._first) / self._tick) - round((begin - self._first) / self._tick)
-        ) * self._tick
+        ticks = round((end - self._first) / self._tick) - round((begin - self._first) / self._tick)
+        return ticks * self._tick
 
-    def _lasts(self, begin: Fraction, end: Fraction) -> bool:
-        return self._ticks(begin, end) >= self._shortest and end - begin >= _JITTER * self._shortest
+    def _is_long_enough(self, begin: Fraction, end: Fraction) -> bool:
+        return self._stored_duration(begin, end) >= self._shortest and end - begin >= _JITTER * self._shortest
 
-    def _pass_on(self, until: Fraction) -> None:
-        frame = self._held.pop(0)
-        duration = max(self._ticks(frame.pts[0], until), self._shortest)
+    def _write_oldest(self, until: Fraction) -> None:
+        frame = self._pending.pop(0)
+        duration = max(self._stored_duration(frame.pts[0], until), self._shortest)
         self._writer.write(Clip(frame.array, frame.pts, (duration,), frame.opacity))
         self._written += 1
 
 
 MILLISECOND = Fraction(1, 1000)
-_CRF = 10.0
+_DEFAULT_CRF = 10.0
 """Default quality, as 100 minus the quality of libwebp."""
-_LARGEST = 2**32 - 2
-"""Bytes of a file, at most: its size is stored in 32 bits."""
+_MAX_FILE_BYTES = 2**32 - 2
+"""The file size is stored in 32 bits."""
 
 
 class WebpWriter(VideoWriter):
-    """Writes frames with their transparency and their times, in milliseconds; see `VideoWriter`."""
+    """Writes an animated WebP. Each frame is encoded and written by itself, so memory stays bounded."""
 
     def __init__(self, target: Path, info: VideoInfo, crf: float | None, overwrite: bool) -> None:
-        """
-        Args:
-            target: the file.
-            info: of the source.
-            crf: 0 is lossless, 100 the smallest; None for 10.
-            overwrite: replace what is there.
+        """`crf` ranges from 0 (lossless) to 100 (smallest), and is 10 if None.
 
         Raises:
-            OutputError: the picture is too large for WebP, or the place refuses.
+            OutputError: the frames are too large for WebP, or the file can't be created.
         """
         if max(info.width, info.height) > webp.MAX_SIDE:
             raise OutputError(
@@ -120,15 +113,15 @@ class WebpWriter(VideoWriter):
             raise ConfigError(f"--crf {crf:g} is outside 0..100, the range of webp")
         self.depth = np.uint8
         self.encoder = "webp"
-        self.notes = frames_only_notes(info, ".webp stores only an animated image") + pixel_aspect_notes(
-            info, ".webp"
-        )
+        self.notes = frames_only_notes(info, ".webp stores only an animated image")
+        self.notes += pixel_aspect_notes(info, ".webp")
         if info.bit_depth > 8 and not info.color.hdr:
             self.notes.append(".webp stores 8 bits")
         self._target, self._info, self._overwrite = target, info, overwrite
-        self._quality = 101 if crf == 0 else round(100 - (_CRF if crf is None else crf))  # 101 is lossless
+        crf = _DEFAULT_CRF if crf is None else crf
+        self._quality = 101 if crf == 0 else round(100 - crf)  # 101 is lossless
         self._ticks = TickCounter(MILLISECOND, None, Fraction(0), info.rate_hz)
-        self._held: tuple[bytes, int] | None = None
+        self._pending: tuple[bytes, int] | None = None
         self._part = atomic.create_temp_file(target)
         try:
             with atomic.output_errors(target):
@@ -139,15 +132,14 @@ class WebpWriter(VideoWriter):
             raise
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth:
             raise ValueError("expected RGB of uint8")
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
-        lengths = clip.durations or (None,) * len(clip)
-        for pixels, alpha, pts, length in zip(clip.array, opacity, clip.pts, lengths, strict=True):
-            tick = self._ticks.add(pts, length)
+        durations = clip.durations or (None,) * len(clip)
+        for pixels, alpha, pts, duration in zip(clip.array, opacity, clip.pts, durations, strict=True):
+            tick = self._ticks.add(pts, duration)
             self._flush()
-            self._held = encode_image(pixels, alpha, ".webp", self._quality), tick
+            self._pending = encode_image(pixels, alpha, ".webp", self._quality), tick
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
@@ -164,20 +156,20 @@ class WebpWriter(VideoWriter):
         if not self._ticks.exact:
             self.notes.append(".webp has a time base of 1 ms: timestamps are rounded to it")
         with atomic.output_errors(self._target):
-            length = self._file.seek(0, os.SEEK_END)
+            file_bytes = self._file.seek(0, os.SEEK_END)
             self._file.seek(4)
-            self._file.write(webp.size_field(length))
+            self._file.write(webp.size_field(file_bytes))
             self._file.close()
         atomic.publish(self._part, self._target, self._overwrite)
 
     def _flush(self) -> None:
-        """Write the frame that is held back: its length is known once the next one has come."""
-        if self._held is None:
+        """Write the pending frame, whose duration is known once the next one has arrived."""
+        if self._pending is None:
             return
-        still, tick = self._held
-        self._held = None
+        still, tick = self._pending
+        self._pending = None
         data = webp.animation_frame(still, self._info.width, self._info.height, self._ticks.take_length(tick))
         with atomic.output_errors(self._target):
             self._file.write(data)
-            if self._file.tell() > _LARGEST:
+            if self._file.tell() > _MAX_FILE_BYTES:
                 raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")

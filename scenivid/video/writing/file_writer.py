@@ -1,4 +1,4 @@
-"""One video file: the picture encoded in pieces, then put together with the source's other tracks."""
+"""Writing a video file: frames are encoded in segments, then muxed with the source's other tracks."""
 
 from __future__ import annotations
 
@@ -42,11 +42,11 @@ from scenivid.video.writing.video_track.stream_side_data import (
 from scenivid.video.writing.video_track.track import DirectTrack, SegmentedTrack, TickCounter
 
 _PRIMING = Fraction(1, 10)
-"""Seconds by which sound may begin before zero: encoders' delay, which players cut off."""
+"""Seconds by which audio may start before zero because of encoder delay, which players trim."""
 
 
 class FileWriter(VideoWriter):
-    """Encodes frames and brings the source's other tracks along; see `VideoWriter` and `open_writer`."""
+    """Encodes frames and copies the source's other tracks; `open_writer` describes the arguments."""
 
     def __init__(
         self,
@@ -60,19 +60,14 @@ class FileWriter(VideoWriter):
         work: WorkDirectory | None = None,
         strip_location: bool = False,
     ) -> None:
-        """
-        Args:
-            work: where to keep what is encoded, and what is there already; None for a place of its own.
-            strip_location: see `WriterSettings`.
-        """
         unit = video_time_base(container, info.time_base)
         tags = output_tags(info.color, encoding.pix_fmt, encoding.codec.full_range)
         self.encoder = encoding.encoder
         self.notes = list(encoding.notes)
         self._target, self._info, self._container, self._overwrite = target, info, container, overwrite
         self._trimmed, self._duration, self._unit = bool(start), duration, unit
-        self._whole = work is None or work.whole
-        self._frames, self._tags = FrameConverter(encoding, tags, info.alpha), tags
+        self._finishes_output = work is None or work.whole
+        self._convert, self._tags = FrameConverter(encoding, tags, info.alpha), tags
         self.depth = encoding.depth
         self.stored = stored_layout(encoding, tags)
         self._palette = (
@@ -90,90 +85,90 @@ class FileWriter(VideoWriter):
             window = TrimRange(begin, end, Fraction(0) if origin is None else first - origin)
 
             encoder = partial(
-                _add_picture, info=info, container=container, encoding=encoding, tags=tags, unit=unit
+                _add_video_stream, info=info, container=container, encoding=encoding, tags=tags, unit=unit
             )
-            marks = supported_side_data(info.side_data, container) if encoding.restartable else SideData()
+            side_data = supported_side_data(info.side_data, container) if encoding.restartable else SideData()
             if not container.from_zero:  # else the tracks' notes name them
-                self.notes += omitted_side_data_notes(info.side_data, marks, container)
+                self.notes += omitted_side_data_notes(info.side_data, side_data, container)
 
-            def add_picture(output: OutputContainer) -> VideoStream:
+            def add_video(output: OutputContainer) -> VideoStream:
                 idle = partial(encoder, idle=encoding.restartable)
-                stream = add_stream_with_side_data(output, idle, encoding.codec, marks)
+                stream = add_stream_with_side_data(output, idle, encoding.codec, side_data)
                 metadata = tracks.video_metadata(start or Fraction(0))
                 stream.metadata.update(metadata)
                 if container.muxer in MATROSKA and info.sample_aspect != 1:
                     stream.metadata["title"] = stream.metadata.get("title", "") + NAME_PADDING
                 return stream
 
-            self._own = None if work is not None else atomic.create_temp_folder(target)
-            place = work or WorkDirectory(self._own or target.parent)
+            self._temporary_folder = None if work is not None else atomic.create_temp_folder(target)
+            directory = work or WorkDirectory(self._temporary_folder or target.parent)
             try:
-                self._muxer = Muxer(target, info, container, unit, tracks, window, add_picture, place.folder)
+                self._muxer = Muxer(
+                    target, info, container, unit, tracks, window, add_video, directory.folder
+                )
             except BaseException:
-                self._tidy()
+                self._remove_temporary()
                 raise
         except BaseException:
             tracks.close()
             raise
-        picture = self._muxer.picture
-        self._pieces = self._direct = None
+        video_stream = self._muxer.video_stream
+        self._segments = self._direct = None
         self.restartable = encoding.restartable
         if self.restartable:
-            self._pieces = SegmentedTrack(place.folder, place.pieces, encoder, container.muxer, unit, ticks)
+            self._segments = SegmentedTrack(
+                directory.folder, directory.pieces, encoder, container.muxer, unit, ticks
+            )
         else:
-            self._direct = DirectTrack(picture, ticks, unit, container.exact_end)
-        self._picture, self._ticks = picture, ticks
+            self._direct = DirectTrack(video_stream, ticks, unit, container.exact_end)
+        self._video_stream, self._ticks = video_stream, ticks
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames; see `VideoWriter.write`."""
-        picture = clip.luma if isinstance(clip, StoredClip) else clip.array
-        size = (picture.shape[-1], picture.shape[-2])
-        wanted = self.stored if isinstance(clip, StoredClip) else np.dtype(self.depth)
-        fits = clip.layout == self.stored if isinstance(clip, StoredClip) else picture.dtype == self.depth
+        pixels = clip.luma if isinstance(clip, StoredClip) else clip.array
+        size = (pixels.shape[-1], pixels.shape[-2])
+        expected = self.stored if isinstance(clip, StoredClip) else np.dtype(self.depth)
+        fits = clip.layout == self.stored if isinstance(clip, StoredClip) else pixels.dtype == self.depth
         if not fits or size != (self._info.width, self._info.height):
             raise ValueError(
-                f"expected {wanted} {self._info.width}x{self._info.height}, "
-                f"got {clip.layout if isinstance(clip, StoredClip) else picture.dtype} {size[0]}x{size[1]}"
+                f"expected {expected} {self._info.width}x{self._info.height}, "
+                f"got {clip.layout if isinstance(clip, StoredClip) else pixels.dtype} {size[0]}x{size[1]}"
             )
         if isinstance(clip, StoredClip):
             frames = stored_frames(clip, self._tags)
         else:
-            frames = self._frames(clip.array, clip.opacity)
-        lengths = clip.durations or (None,) * len(clip)
-        for frame, pts, length in zip(frames, clip.pts, lengths, strict=True):
-            if self._pieces is not None:
+            frames = self._convert(clip.array, clip.opacity)
+        durations = clip.durations or (None,) * len(clip)
+        for frame, pts, duration in zip(frames, clip.pts, durations, strict=True):
+            if self._segments is not None:
                 with atomic.output_errors(self._target):
-                    self._pieces.encode(frame, pts, length)
+                    self._segments.encode(frame, pts, duration)
                 continue
             assert self._direct is not None
             if self._ticks.first is None:
                 self._muxer.begin(pts if self._trimmed else None)
             with atomic.output_errors(self._target):
-                shown = frame if self._palette is None else self._palette(frame)
-                self._muxer.mux(self._direct.encode(shown, pts, length))
+                converted = frame if self._palette is None else self._palette(frame)
+                self._muxer.mux(self._direct.encode(converted, pts, duration))
             self._muxer.copy(pts, self._window())
 
     @property
     def ticks(self) -> dict[str, Any]:
-        """See `VideoWriter.ticks`."""
         return self._ticks.state()
 
     def skip(self, clip: Clip | StoredClip) -> None:
-        """Pass over frames that somebody else encodes; see `VideoWriter.skip`."""
-        assert self._pieces is not None
-        for pts, length in zip(clip.pts, clip.durations or (None,) * len(clip), strict=True):
-            self._pieces.skip(pts, length)
+        assert self._segments is not None
+        for pts, duration in zip(clip.pts, clip.durations or (None,) * len(clip), strict=True):
+            self._segments.skip(pts, duration)
 
     def end_piece(self) -> Segment | None:
-        """Finish a piece; see `VideoWriter.end_piece`."""
-        if self._pieces is None:
+        if self._segments is None:
             return None
         with atomic.output_errors(self._target):
-            return self._pieces.end_piece()
+            return self._segments.end_segment()
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
-            if kind is not None or not self._whole:
+            if kind is not None or not self._finishes_output:
                 self._muxer.abandon()
                 return
             try:
@@ -182,21 +177,21 @@ class FileWriter(VideoWriter):
                 self._muxer.abandon()
                 raise
         finally:
-            if self._pieces is not None:
-                self._pieces.abandon()
-            self._tidy()
+            if self._segments is not None:
+                self._segments.abandon()
+            self._remove_temporary()
 
-    def _tidy(self) -> None:
-        if self._own is not None:
-            atomic.discard(self._own)
+    def _remove_temporary(self) -> None:
+        if self._temporary_folder is not None:
+            atomic.discard(self._temporary_folder)
 
     def _finish(self) -> None:
         ticks = self._ticks
         if ticks.first is None:
             raise OutputError(f"{self._target} can't be written: the source has no frames")
-        if self._pieces is not None:
+        if self._segments is not None:
             self.end_piece()
-            self._join(self._pieces, ticks.first)
+            self._join(self._segments, ticks.first)
         else:
             assert self._direct is not None
             self._muxer.mux(self._direct.finish())
@@ -210,15 +205,15 @@ class FileWriter(VideoWriter):
         self._muxer.finish(ticks.count, self._overwrite)
         self.notes += self._muxer.notes
 
-    def _join(self, pieces: SegmentedTrack, first: Fraction) -> None:
-        """Write the packets of all pieces, and the other tracks beside them."""
+    def _join(self, segments: SegmentedTrack, first: Fraction) -> None:
+        """Mux the packets of all segments, interleaved with the other tracks."""
         self._muxer.begin(first if self._trimmed else None)
         window = self._window()
-        for packet in pieces.packets(self._picture, self._container.exact_end):
+        for packet in segments.packets(self._video_stream, self._container.exact_end):
             assert packet.dts is not None
-            decoded = packet.dts * self._unit + self._ticks.shift
+            decode_time = packet.dts * self._unit + self._ticks.shift
             self._muxer.mux([packet])
-            self._muxer.copy(max(first, decoded), window)
+            self._muxer.copy(max(first, decode_time), window)
 
     def _origin(self, tracks: SourceTracks) -> Fraction | None:
         """When the first frame is shown in the output, in seconds; None to leave all times as they are."""
@@ -241,7 +236,7 @@ class FileWriter(VideoWriter):
         return start - earliest
 
     def _window(self) -> TrimRange:
-        """The part that is written, by the time of the first frame."""
+        """The range of the source that is written, measured from the actual first frame."""
         first, shift = self._ticks.first, self._ticks.shift
         assert first is not None
         origin = first if self._trimmed else self._info.start
@@ -249,7 +244,7 @@ class FileWriter(VideoWriter):
         return TrimRange(first if self._trimmed else None, end, shift)
 
 
-def _add_picture(
+def _add_video_stream(
     output: OutputContainer,
     info: VideoInfo,
     container: ContainerFormat,
@@ -258,10 +253,10 @@ def _add_picture(
     unit: Fraction,
     idle: bool = False,
 ) -> VideoStream:
-    """The picture's track with its encoder open.
+    """Add the video stream to `output` and open its encoder.
 
     Args:
-        idle: it encodes nothing, and only says what the track's header has to.
+        idle: the encoder only supplies the stream header, and encodes no frames.
     """
     rate = info.rate_hz if info.rate_hz > 0 else Fraction(25)
     stream = output.add_stream(encoding.encoder, rate=rate, options=encoding.options, time_base=unit)

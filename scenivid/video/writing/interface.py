@@ -1,4 +1,4 @@
-"""What all writers share: by itself, one whose output is made in one go."""
+"""The interface of all writers. Its defaults suit outputs that are not written in segments."""
 
 from __future__ import annotations
 
@@ -15,34 +15,34 @@ class VideoWriter(HasBitDepth, ABC):
     encoder: str
     """FFmpeg's name of the encoder, or 'png'."""
     notes: list[str]
-    """What could not be kept, in sentences; complete once `with` is left."""
+    """Notes for the user about anything that could not be preserved; complete once `with` is left."""
     stored: Layout | None = None
-    """How frames lie in the file, if that is 8 bits of 4:2:0: `write` then takes such clips too."""
+    """The output's matrix and range if it is 8-bit 4:2:0; `write` then also accepts a `StoredClip`."""
     restartable = False
-    """Whether the output is made of pieces, so that it can be resumed and made in parts."""
+    """Whether the output is written in segments, so that it can be resumed or split among workers."""
 
     @property
     def ticks(self) -> dict[str, Any]:
-        """Position in the output's time, as plain values: see `WorkPlace.ticks`."""
+        """The JSON-serializable timestamp state, for `WorkDirectory.ticks`."""
         return {}
 
     def skip(self, clip: Clip | StoredClip) -> None:
-        """Pass over frames that somebody else writes."""
+        """Advance past frames that another writer encodes."""
 
     def end_piece(self) -> Segment | None:
-        """Finish what was written since the last piece, so that it survives whatever happens.
+        """Finish the current segment and flush it to disk.
 
-        None where there is nothing, or where the format can't be taken up again.
+        Returns None if it has no frames, or if the writer is not restartable.
         """
         return None
 
     @abstractmethod
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames of the size that `open_writer` was told, with pixels of `depth` or as `stored`.
+        """Append frames of the size given to `open_writer`, of `depth` or in the layout `stored`.
 
         Raises:
             OutputError: the disk is full, or the encoder or the container refuses.
-            InputError: the source's sound or subtitles, which are read along, are damaged.
+            InputError: the source's audio or subtitles, which are copied at the same time, are damaged.
         """
 
     def __enter__(self) -> Self:

@@ -33,9 +33,9 @@ _POSITION = re.compile(
     re.IGNORECASE,
 )
 _TRACK_FILES = (".gpx", ".kml", ".kmz", ".nmea", ".fit", ".tcx", ".geojson", ".xmp")
-_PACKETS = 50
+_PACKETS_SEARCHED = 50
 """Subtitles that are searched for a position; telemetry has the field in every one."""
-_MAY_NAME_PLACES = (ExifTags.Base.MakerNote, ExifTags.Base.IPTCNAA)
+_VENDOR_BLOCKS = (ExifTags.Base.MakerNote, ExifTags.Base.IPTCNAA)
 """EXIF blocks in vendors' own formats, where some cameras store coordinates or a town's name."""
 
 
@@ -57,27 +57,24 @@ def is_gps_log(path: Path, stream: Stream) -> bool:
         return stream.metadata.get("filename", "").lower().endswith(_TRACK_FILES)
     if stream.type != "subtitle":
         return False
-    with open_container(path, known=True) as source, contextlib.suppress(FFmpegError, OSError):
-        packets = islice(packets_of(source, [source.streams[stream.index]]), _PACKETS)
+    with open_container(path, skip_decode=True) as source, contextlib.suppress(FFmpegError, OSError):
+        packets = islice(packets_of(source, [source.streams[stream.index]]), _PACKETS_SEARCHED)
         return any(_POSITION.search(bytes(packet).decode(errors="replace")) for packet in packets)
     return False
 
 
-def is_geotagged(picture: bytes) -> bool:
+def is_geotagged(data: bytes) -> bool:
     """Whether the bytes of an image file hold a position, as EXIF or XMP."""
     unreadable = OSError, ValueError, SyntaxError, Image.DecompressionBombError
-    with contextlib.suppress(*unreadable), Image.open(io.BytesIO(picture)) as image:
-        return b"GPSLatitude" in picture or has_position(image.getexif())
+    with contextlib.suppress(*unreadable), Image.open(io.BytesIO(data)) as image:
+        return b"GPSLatitude" in data or has_position(image.getexif())
     return False
 
 
 def has_position(exif: Image.Exif) -> bool:
     """Whether EXIF data hold coordinates; cameras without a GPS fix write the block with a version only."""
-    return (
-        not exif.get_ifd(ExifTags.IFD.GPSInfo)
-        .keys()
-        .isdisjoint((ExifTags.GPS.GPSLatitude, ExifTags.GPS.GPSDestLatitude))
-    )
+    gps = exif.get_ifd(ExifTags.IFD.GPSInfo)
+    return ExifTags.GPS.GPSLatitude in gps or ExifTags.GPS.GPSDestLatitude in gps
 
 
 def remove_position(exif: Image.Exif) -> None:
@@ -88,5 +85,5 @@ def remove_position(exif: Image.Exif) -> None:
     for block in (exif, exif.get_ifd(ExifTags.IFD.Exif)) if ExifTags.IFD.Exif in exif else (exif,):
         for tag, value in list(block.items()):
             text = value.decode(errors="replace") if isinstance(value, bytes) else str(value)
-            if tag in _MAY_NAME_PLACES or _POSITION.search(text):
+            if tag in _VENDOR_BLOCKS or _POSITION.search(text):
                 del block[tag]

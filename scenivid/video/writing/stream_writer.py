@@ -1,4 +1,4 @@
-"""Frames as a plain stream, for pipes: Y4M (which may also be a file), or pictures one after the other."""
+"""Writing frames as a byte stream, to a pipe or a file: Y4M, or concatenated images."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ from scenivid.video.writing.images.image_writer import encode_image, frames_only
 from scenivid.video.writing.interface import VideoWriter
 
 STREAMS = ("y4m", "png", "ppm", "jpeg")
-"""What can be written to a pipe."""
-_DEEP = {"png", "ppm"}
-_Y4M = {"420": "420mpeg2", "422": "422", "444": "444"}
-_LIMIT = Fraction(1, 2)
-"""Share of a frame's duration by which frames may be off their rate before the user is told."""
+"""The values of `--stream`."""
+_SUPPORTS_16BIT = {"png", "ppm"}
+_Y4M_CHROMA = {"420": "420mpeg2", "422": "422", "444": "444"}
+_MAX_DRIFT_FRAMES = Fraction(1, 2)
+"""The user gets a note if a frame is further than this from its time at a constant frame rate."""
 
 
 Bytes = bytes | memoryview
 
 
 class FileSink:
-    """A file, which gets its name when it is complete."""
+    """Writes a file under a temporary name, and renames it in `finish`."""
 
     def __init__(self, target: Path, overwrite: bool) -> None:
-        """Raises OutputError where it can't be made."""
+        """Raises OutputError if the file can't be created."""
         self.name = str(target)
         self._target, self._overwrite = target, overwrite
         self._part = atomic.create_temp_file(target)
@@ -46,28 +46,26 @@ class FileSink:
             self._file = self._part.open("wb")
 
     def write(self, data: Bytes) -> None:
-        """Append; see `Sink.write`."""
         with atomic.output_errors(self._target):
             self._file.write(data)
 
     def flush(self) -> None:
-        """A file is complete at its end."""
+        """Do nothing: the file is not read before it is finished."""
 
     def finish(self) -> None:
-        """Give the file its name."""
         with atomic.output_errors(self._target):
             self._file.close()
         atomic.publish(self._part, self._target, self._overwrite)
 
     def abandon(self) -> None:
         """Remove the file, unless it is finished."""
-        with suppress(OSError):  # a full disk, of which `write` has told
+        with suppress(OSError):  # a full disk, which `write` has reported
             self._file.close()
         atomic.discard(self._part)
 
 
 class StandardOutput:
-    """The standard output; what was written is gone."""
+    """Writes to the standard output; raises BrokenPipeError when its reader has gone."""
 
     name = "the standard output"
 
@@ -80,21 +78,18 @@ class StandardOutput:
         self._file: IO[bytes] = sys.stdout.buffer
 
     def write(self, data: Bytes) -> None:
-        """Append; see `Sink.write`."""
-        self._guarded(data)
+        self._write_or_flush(data)
 
     def flush(self) -> None:
-        """Hand over what was written, so that whoever reads can show it."""
-        self._guarded(None)
+        self._write_or_flush(None)
 
     def finish(self) -> None:
-        """Hand over the rest."""
-        self._guarded(None)
+        self._write_or_flush(None)
 
     def abandon(self) -> None:
         """Do nothing: what was written can't be taken back."""
 
-    def _guarded(self, data: Bytes | None) -> None:
+    def _write_or_flush(self, data: Bytes | None) -> None:
         try:
             if data is not None:
                 self._file.write(data)
@@ -109,22 +104,22 @@ class StandardOutput:
 Sink = FileSink | StandardOutput
 
 
-class _Streamed(VideoWriter):
-    """What writers of streams share."""
+class _StreamWriter(VideoWriter):
+    """The base class of writers to a `Sink`."""
 
-    def __init__(self, sink: Sink, info: VideoInfo, why: str) -> None:
+    def __init__(self, sink: Sink, info: VideoInfo, reason: str) -> None:
         self._sink, self._info = sink, info
-        self.notes = frames_only_notes(info, why)
-        self._count, self._uneven = 0, False
+        self.notes = frames_only_notes(info, reason)
+        self._count, self._variable_rate = 0, False
         self._first = info.start
 
-    def _see(self, clip: Clip | StoredClip) -> None:
-        """Notice frames that don't come at the rate that the stream gives them."""
+    def _check_timing(self, clip: Clip | StoredClip) -> None:
+        """Count the frames, and detect a variable frame rate, which a stream can't represent."""
         for pts in clip.pts:
             if self._count == 0:
                 self._first = pts
-            off = pts - self._first - self._count / self._info.rate_hz
-            self._uneven = self._uneven or abs(off) * self._info.rate_hz > _LIMIT
+            drift = pts - self._first - self._count / self._info.rate_hz
+            self._variable_rate = self._variable_rate or abs(drift) * self._info.rate_hz > _MAX_DRIFT_FRAMES
             self._count += 1
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
@@ -134,7 +129,7 @@ class _Streamed(VideoWriter):
             if not self._count:
                 raise OutputError(f"{self._sink.name} can't be written: the source has no frames")
             self._sink.finish()
-            if self._uneven:
+            if self._variable_rate:
                 rate = f"{float(self._info.rate_hz):g}"
                 self.notes.append(
                     f"the source has a variable frame rate: the stream is written at a constant {rate} "
@@ -144,36 +139,34 @@ class _Streamed(VideoWriter):
             self._sink.abandon()
 
 
-class Y4mWriter(_Streamed):
-    """YUV4MPEG2: uncompressed, in the source's own matrix, which has no place in it; see `VideoWriter`."""
+class Y4mWriter(_StreamWriter):
+    """Writes uncompressed YUV4MPEG2. It uses the source's colour matrix, which the format can't record."""
 
     encoder = "y4m"
 
     def __init__(self, sink: Sink, info: VideoInfo, encoding: Encoding) -> None:
-        """`encoding`: what is stored, 'y4m' of `encoding_for`."""
         super().__init__(sink, info, "Y4M stores only video")
         self.notes += encoding.notes
         tags = output_tags(replace(info.color, tagged=True), encoding.pix_fmt)
         self.depth = encoding.depth
         self.stored = stored_layout(encoding, tags)
-        self._frames, self._tags = FrameConverter(encoding, tags), tags
+        self._convert, self._tags = FrameConverter(encoding, tags), tags
         rate, aspect = info.rate_hz.limit_denominator(2**31 - 1), info.sample_aspect
-        layout = VideoFormat(encoding.pix_fmt)
-        depth = component_bits(layout)
-        chroma = _Y4M[encoding.pix_fmt[3:6]] if depth == 8 else f"{encoding.pix_fmt[3:6]}p{depth}"
-        full = "FULL" if tags.color_range == 2 else "LIMITED"
+        pixel_format = VideoFormat(encoding.pix_fmt)
+        depth = component_bits(pixel_format)
+        chroma = _Y4M_CHROMA[encoding.pix_fmt[3:6]] if depth == 8 else f"{encoding.pix_fmt[3:6]}p{depth}"
+        color_range = "FULL" if tags.color_range == 2 else "LIMITED"
         sink.write(
             f"YUV4MPEG2 W{info.width} H{info.height} F{rate.numerator}:{rate.denominator} Ip"
-            f" A{aspect.numerator}:{aspect.denominator} C{chroma} XCOLORRANGE={full}\n".encode()
+            f" A{aspect.numerator}:{aspect.denominator} C{chroma} XCOLORRANGE={color_range}\n".encode()
         )
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip):
             frames = stored_frames(clip, self._tags)
         else:
-            frames = self._frames(clip.array, clip.opacity)
-        self._see(clip)
+            frames = self._convert(clip.array, clip.opacity)
+        self._check_timing(clip)
         for frame in frames:
             self._sink.write(b"FRAME\n")
             for plane in frame.planes:
@@ -182,13 +175,12 @@ class Y4mWriter(_Streamed):
             self._sink.flush()
 
 
-class ImageStreamWriter(_Streamed):
-    """PNG, PPM or JPEG files one after the other, as `ffmpeg -f image2pipe` takes them; see `VideoWriter`."""
+class ImageStreamWriter(_StreamWriter):
+    """Writes concatenated PNG, PPM or JPEG files, as `ffmpeg -f image2pipe` reads them."""
 
     def __init__(self, sink: Sink, info: VideoInfo, kind: str) -> None:
-        """`kind`: 'png', 'ppm' or 'jpeg'."""
         super().__init__(sink, info, "an image stream stores only images")
-        deep = info.bit_depth > 8 and not info.color.hdr and kind in _DEEP
+        deep = info.bit_depth > 8 and not info.color.hdr and kind in _SUPPORTS_16BIT
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = kind
         if info.bit_depth > 8 and not deep and not info.color.hdr:
@@ -198,18 +190,17 @@ class ImageStreamWriter(_Streamed):
             self.notes.append(f"{kind} can't store transparency: the frames were composited over black")
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth:
             raise ValueError(f"expected RGB of {self.depth.__name__}")
-        self._see(clip)
+        self._check_timing(clip)
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
         for pixels, alpha in zip(clip.array, opacity, strict=True):
-            self._sink.write(encode_image(pixels, alpha, f".{self.encoder}", shape=self._info.sample_aspect))
+            self._sink.write(encode_image(pixels, alpha, f".{self.encoder}", aspect=self._info.sample_aspect))
             self._sink.flush()
 
 
 def check_stream(kind: str | None) -> str:
-    """The kind of stream, by default Y4M; raises ConfigError that lists those there are."""
+    """Validate `--stream`, which defaults to Y4M; raises a ConfigError that lists the choices."""
     if kind is None:
         return STREAMS[0]
     if kind not in STREAMS:

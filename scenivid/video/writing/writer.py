@@ -1,5 +1,4 @@
-"""Writes videos: the picture is encoded, other tracks are carried over, and the file appears when
-complete."""
+"""Opening the right writer for an output: a video file, an image, an image sequence or a pipe."""
 
 from __future__ import annotations
 
@@ -39,15 +38,15 @@ class WriterSettings:
     overwrite: bool = False
     """Replace an output that exists."""
     device: str = "cpu"
-    """That frames are painted on: 'cpu', 'cuda', 'cuda:N', 'mps', 'xpu'."""
+    """The device that runs the model: 'cpu', 'cuda', 'cuda:N', 'mps' or 'xpu'."""
     preset: str | None = None
-    """How hard the encoder tries, by x264's names; None for the codec's own."""
+    """The encoder's speed preset, by x264's names; None for the codec's default."""
     pixel_format: str | None = None
-    """What is stored, by FFmpeg's name (yuv420p10, yuv422p, …); None for what players can show."""
+    """FFmpeg's name of the pixel format (yuv420p10, yuv422p, …); None for the most compatible one."""
     stream: str | None = None
-    """What the standard output gets: 'y4m', 'png', 'ppm' or 'jpeg'; None for Y4M."""
+    """The format for the standard output: 'y4m', 'png', 'ppm' or 'jpeg'; None for Y4M."""
     encoder: str = "auto"
-    """'auto' encodes on a card that is `device` where it can, 'gpu' on any that is here, 'cpu' on none."""
+    """'auto' uses the hardware encoder of `device` if it works, 'gpu' any hardware encoder, 'cpu' none."""
     strip_location: bool = False
     """Leave out the metadata that say where the source was recorded; otherwise a note says that they stay."""
 
@@ -61,46 +60,44 @@ def open_writer(
     duration: Fraction | None = None,
     work: WorkDirectory | None = None,
 ) -> VideoWriter:
-    """Prepare to write `output`: a video file by its suffix, a folder of PNGs if it has none.
+    """Prepare to write `output`: a video in the container of its suffix, or without one a folder of PNGs.
 
-    One picture (a still image as the source) may also become an image file, a moving picture .png or .webp.
+    A still image may also be written as an image file, and an animation as .png or .webp. `-` is the standard
+    output, in the format `settings.stream`.
 
-    `-` is the standard output, which gets what `settings.stream` says.
-
-    Everything that can be checked is checked here, before any work: that the output may be written,
-    that suffix and codec fit, that the encoder opens. Use the result in `with`.
+    Everything possible is checked before any work is done: that the output may be written, that the container
+    supports the codec, and that the encoder opens. Use the result in `with`.
 
     Args:
         output: where the result goes; a link is followed.
         info: of the source. Its size, times, colours and other tracks carry over.
         settings: the user's choices.
         start: where the source was trimmed, in seconds after its first frame. The first frame written
-            then gets the source's own start time, and sound, subtitles and chapters move with it.
+            then gets the source's own start time, and audio, subtitles and chapters move with it.
         duration: how much of the source was kept, in seconds.
-        work: where to keep what is finished, and what is there already; None for a place of its own that
-            goes with the writer.
+        work: a directory for finished segments, with those that exist already; None for a temporary one.
 
     Raises:
-        OutputError: one line that says what is in the way.
+        OutputError: the output can't be written.
         ConfigError: settings that make no sense together.
     """
     output = Path(output)
     if is_standard_output(output) or output.suffix.lower() == ".y4m":
         return _open_stream(output, info, settings)
-    _no_stream_wanted(output, settings)
+    _reject_stream_option(output, settings)
     folder = output.is_dir() or not output.suffix or is_numbered(output)
     suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
     apng = not folder and suffix == ".png" and info.frames != 1 and info.codec in ANIMATED_CODECS
     still = not folder and not webp and not apng and suffix in SUFFIXES
     if info.color.kept and (folder or still or webp or apng):
-        raise _no_hdr(output)
-    asked = (settings.codec, settings.crf, settings.preset, settings.pixel_format)
-    if (folder or still) and any(value is not None for value in asked):
+        raise _no_hdr_error(output)
+    codec_options = (settings.codec, settings.crf, settings.preset, settings.pixel_format)
+    if (folder or still) and any(value is not None for value in codec_options):
         raise ConfigError(
             f"{output} is not a video file: --codec, --crf, --preset and --pixel-format don't apply to it"
         )
-    if webp and asked != (None, settings.crf, None, None):
+    if webp and codec_options != (None, settings.crf, None, None):
         raise ConfigError(f"{output}: --codec, --preset and --pixel-format don't apply to WebP")
     if not folder and not still and not webp:
         container = container_for(output.with_suffix(".apng") if apng else output)
@@ -117,7 +114,7 @@ def open_writer(
         writer = WebpWriter(target, info, settings.crf, settings.overwrite)
         return AnimationWriter(writer, suffix, MILLISECOND, info.rate_hz)
 
-    def made(encoder: str) -> FileWriter:
+    def open_file_writer(encoder: str) -> FileWriter:
         encoding = choose_encoding(
             codec,
             info,
@@ -141,13 +138,13 @@ def open_writer(
 
     if container.from_zero:
         assert container.tick is not None
-        return AnimationWriter(made(settings.encoder), suffix, container.tick, info.rate_hz)
+        return AnimationWriter(open_file_writer(settings.encoder), suffix, container.tick, info.rate_hz)
     try:
-        return made(settings.encoder)
+        return open_file_writer(settings.encoder)
     except OutputError as refused:
         if settings.device == "cpu" and settings.encoder != "gpu":
             raise
-        on_cpu = made("cpu")  # which says it again, if it wasn't the card
+        on_cpu = open_file_writer("cpu")  # raises again if the GPU wasn't the cause
         on_cpu.notes.append(f"encoding on the CPU: {refused}")
         return on_cpu
 
@@ -157,21 +154,21 @@ def is_standard_output(output: Path) -> bool:
     return str(output) == "-"
 
 
-def _no_stream_wanted(output: Path, settings: WriterSettings) -> None:
+def _reject_stream_option(output: Path, settings: WriterSettings) -> None:
     if settings.stream is not None:
         raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
 
 
-def _no_hdr(output: Path) -> ConfigError:
+def _no_hdr_error(output: Path) -> ConfigError:
     return ConfigError(f"{output} can't store HDR: name a video (.mp4, .mov, .mkv), or omit --hdr")
 
 
 def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> VideoWriter:
     if info.color.kept:
-        raise _no_hdr(output)
+        raise _no_hdr_error(output)
     piped = is_standard_output(output)
     if not piped:
-        _no_stream_wanted(output, settings)
+        _reject_stream_option(output, settings)
     kind = check_stream(settings.stream) if piped else "y4m"
     if settings.codec is not None or settings.crf is not None or settings.preset is not None:
         raise ConfigError(f"--codec, --crf and --preset don't apply to a stream of {kind}")

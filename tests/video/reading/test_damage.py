@@ -36,7 +36,7 @@ KINDS: dict[str, tuple[str, ...]] = {
 
 
 @pytest.fixture(scope="module", params=KINDS)
-def whole(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+def intact(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return encoded(tmp_path_factory.mktemp("whole") / request.param, *KINDS[request.param])
 
 
@@ -65,13 +65,13 @@ def read(path: Path, how: ReadSettings | None = None) -> tuple[int, tuple[str, .
         return count, reader.notes, reader.frames_lost
 
 
-def test_a_whole_file_is_not_suspected(whole: Path) -> None:
-    assert read(whole, ReadSettings(strict=True)) == (FRAMES, (), 0)
+def test_a_whole_file_is_not_suspected(intact: Path) -> None:
+    assert read(intact, ReadSettings(strict=True)) == (FRAMES, (), 0)
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_frames_are_never_lost_in_silence(whole: Path, tmp_path: Path, seed: int) -> None:
-    path = damaged(whole, tmp_path / f"x{whole.suffix}", seed)
+def test_frames_are_never_lost_in_silence(intact: Path, tmp_path: Path, seed: int) -> None:
+    path = damaged(intact, tmp_path / f"x{intact.suffix}", seed)
     for on_error in ("stop", "skip"):
         try:
             count, notes, _ = read(path, ReadSettings(on_error=on_error))
@@ -152,15 +152,15 @@ def test_a_file_cut_short_can_be_used_as_far_as_it_goes(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["h264.mkv", "plain.gif", "h264.flv", "theora.ogv", "moving.apng"])
 def test_a_skeleton_tells_whole_from_broken(tmp_path: Path, name: str) -> None:
     path = encoded(tmp_path / name, *KINDS[name])
-    structure = check_integrity(path)
-    assert (structure.whole, structure.complete, structure.closed) == (True, True, True)
+    integrity = check_integrity(path)
+    assert (integrity.intact, integrity.complete, integrity.closed) == (True, True, True)
     data = path.read_bytes()
     path.write_bytes(data[: len(data) // 2])
     cut = check_integrity(path)
     assert not (cut.complete and cut.closed)
     path.write_bytes(data[: len(data) // 2] + bytes(3000) + data[len(data) // 2 + 3000 :])
     broken = check_integrity(path)
-    assert not (broken.whole and broken.complete and broken.closed)
+    assert not (broken.intact and broken.complete and broken.closed)
 
 
 def test_a_held_frame_is_no_gap(tmp_path: Path) -> None:

@@ -208,8 +208,8 @@ def test_what_the_skeleton_lost_is_said(tmp_path: Path, name: str) -> None:
 
 @pytest.mark.parametrize("name", ["a.avi", "a.mp4", "a.mov", "a.ts", "a.m2ts", "a.wmv", "a.mkv", "a.mpg"])
 def test_a_sound_file_with_sound_has_a_sound_skeleton(tmp_path: Path, name: str) -> None:
-    structure = check_integrity(encoded(tmp_path / name, *SOUND, *MPEG4))
-    assert (structure.whole, structure.complete, structure.closed, structure.listed) == (
+    integrity = check_integrity(encoded(tmp_path / name, *SOUND, *MPEG4))
+    assert (integrity.intact, integrity.complete, integrity.closed, integrity.indexed_frames) == (
         True,
         True,
         True,
@@ -220,14 +220,16 @@ def test_a_sound_file_with_sound_has_a_sound_skeleton(tmp_path: Path, name: str)
 def test_frames_of_a_codec_that_is_not_described_are_damage(tmp_path: Path) -> None:
     path = encoded(tmp_path / "a.mp4", *MPEG4)
     spoil(path, path.read_bytes().index(b"stsc") + 20, b"\0\0\0\x80")
-    assert not check_integrity(path).whole
+    assert not check_integrity(path).intact
 
 
 def test_pieces_and_edits_of_an_mp4_are_no_damage(tmp_path: Path) -> None:
     pieces = encoded(tmp_path / "a.mp4", *H264, "-movflags", "frag_keyframe+empty_moov")
     assert read(pieces, strict=True) == (FRAMES, (), 0)
-    whole = encoded(tmp_path / "b.mp4", *H264)
-    cut = encoded(tmp_path / "c.mp4", "-c", "copy", scene=("-ss", "0.6", "-i", str(whole)))  # by an edit list
+    intact = encoded(tmp_path / "b.mp4", *H264)
+    cut = encoded(
+        tmp_path / "c.mp4", "-c", "copy", scene=("-ss", "0.6", "-i", str(intact))
+    )  # by an edit list
     count, notes, lost = read(cut, strict=True)
     assert 10 <= count < FRAMES and not notes and not lost
 
@@ -238,14 +240,14 @@ def test_an_avi_written_to_a_pipe_is_no_damage(tmp_path: Path) -> None:
     data = path.read_bytes()
     spoil(path, 4, bytes(4))
     spoil(path, data.index(b"movi") - 4, bytes(4))
-    assert check_integrity(path).whole
+    assert check_integrity(path).intact
     assert check_integrity(path).frames == FRAMES
 
 
 def wild(path: Path, frame: int, seconds: int, words: tuple[str, ...] = H264) -> Path:
     """A file in which one packet's time is many seconds off."""
-    whole = encoded(path.with_name("whole.mp4"), *words)
-    with av.open(str(whole)) as source, av.open(str(path), "w") as target:
+    intact = encoded(path.with_name("whole.mp4"), *words)
+    with av.open(str(intact)) as source, av.open(str(path), "w") as target:
         stream = target.add_stream_from_template(source.streams.video[0], opaque=True)
         for number, packet in enumerate(source.demux(video=0)):
             if packet.size:

@@ -252,7 +252,7 @@ def test_an_mp4_that_is_known_gives_the_same_packets_though_nothing_is_decoded_o
     path = shelf.take(make, ".mp4").path
     found = []
     for known in (False, True):
-        with open_container(path, known=known) as container:
+        with open_container(path, skip_decode=known) as container:
             assert (container.streams.video[0].codec_context.pix_fmt is None) == known
             found.append([(p.pts, p.dts, p.duration, p.is_keyframe, bytes(p)) for p in container.demux()])
     assert found[0] == found[1]

@@ -191,7 +191,7 @@ def test_sound_that_can_not_be_read_on_ends_early_with_a_note(
             raise FFmpegError(5, "Input/output error")
 
     opened = tracks.open_container
-    monkeypatch.setattr(tracks, "open_container", lambda path, known: Broken(opened(path)))
+    monkeypatch.setattr(tracks, "open_container", lambda path, skip_decode: Broken(opened(path)))
     notes = copy(made.path, tmp_path / "out.mp4")
     assert any("in.mp4: audio and subtitles end early" in note for note in notes)
     assert len(read(tmp_path / "out.mp4")) == make_clips.FRAMES
@@ -236,7 +236,7 @@ def test_what_follows_a_part_is_not_read_to_the_end(tmp_path: Path, monkeypatch:
                 yield packet
 
     opened = tracks.open_container
-    monkeypatch.setattr(tracks, "open_container", lambda path, known: Counted(opened(path)))
+    monkeypatch.setattr(tracks, "open_container", lambda path, skip_decode: Counted(opened(path)))
     copy(source, tmp_path / "out.mp4", duration=Fraction(3))
     (before,), (after,) = packets(source, "audio"), packets(tmp_path / "out.mp4", "audio")
     assert next(taken) < len(before) / 2

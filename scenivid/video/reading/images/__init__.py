@@ -1,1 +1,1 @@
-"""Pictures as sources: folders of frames, single images, moving WebP, photographs in tiles."""
+"""Images as sources: image sequences, still images, animated WebP and tiled HEIF."""

@@ -1,4 +1,4 @@
-"""Photographs that are stored as a grid of tiles, put together."""
+"""Reading HEIC and AVIF images that are stored as a grid of tiles."""
 
 from __future__ import annotations
 
@@ -27,96 +27,88 @@ from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
 
-def describe_grid(path: Path, how: ReadSettings) -> VideoInfo:
-    """What a photograph made of tiles is like as a whole.
-
-    Raises:
-        InputError: it is damaged or too large.
-    """
-    return _described(path, how)[1]
+def describe_grid(path: Path, settings: ReadSettings) -> VideoInfo:
+    """Describe the assembled image; raises InputError if it is damaged or too large."""
+    return _read_layout(path, settings)[1]
 
 
-def grid_reader(path: Path, how: ReadSettings) -> VideoReader:
-    """Read a photograph made of tiles: one frame.
-
-    Raises:
-        InputError: it is damaged or too large.
-    """
-    grid, info, tile = _described(path, how)
+def grid_reader(path: Path, settings: ReadSettings) -> VideoReader:
+    """Read the assembled image as one frame; raises InputError if it is damaged or too large."""
+    grid, info, tile = _read_layout(path, settings)
     profile = read_profile(path)
-    if how.keep_profiles and profile:
+    if settings.keep_profiles and profile:
         info, profile = replace(info, profiles=True), b""
 
-    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
-        whole: Pixels | None = None
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        image: Pixels | None = None
         with open_container(path) as container:
-            for place, frame in _tiles(container, grid, path, how):
-                clip = next(frames_to_clips(iter([frame]), tile, 1, findings))
-                whole = np.zeros((3, grid.height, grid.width), clip.array.dtype) if whole is None else whole
-                _paste(whole, clip.array[0], place, grid)
-        assert whole is not None  # a grid has a tile
-        yield Clip(np.ascontiguousarray(_turned(whole, grid))[None], (Fraction(0),), (None,))
+            for index, frame in _decode_tiles(container, grid, path, settings):
+                clip = next(frames_to_clips(iter([frame]), tile, 1, diagnostics))
+                image = np.zeros((3, grid.height, grid.width), clip.array.dtype) if image is None else image
+                _paste(image, clip.array[0], index, grid)
+        assert image is not None  # a grid has a tile
+        yield Clip(np.ascontiguousarray(_orient(image, grid))[None], (Fraction(0),), (None,))
 
-    reader = VideoReader(info, "pyav (a grid of tiles)", 1, produce, strict=how.strict)
+    reader = VideoReader(info, "pyav (a grid of tiles)", 1, produce, strict=settings.strict)
     reader.profile = profile
     return reader
 
 
-def _described(path: Path, how: ReadSettings) -> tuple[HeifGrid, VideoInfo, VideoInfo]:
-    """The grid, the whole picture, and one tile of it."""
+def _read_layout(path: Path, settings: ReadSettings) -> tuple[HeifGrid, VideoInfo, VideoInfo]:
+    """The grid, and descriptions of the whole image and of one tile."""
     grid = read_grid(path)
     if grid is None:
         raise InputError(
             f"{path}: a photograph stored as a grid of tiles, of which only one would be read:"
             " save it as PNG or JPEG first"
         )
-    if grid.width * grid.height > how.max_pixels:
-        raise too_large_error(path, grid.width, grid.height, how.max_pixels)
+    if grid.width * grid.height > settings.max_pixels:
+        raise too_large_error(path, grid.width, grid.height, settings.max_pixels)
     with open_container(path) as container:
-        _, frame = next(_tiles(container, grid, path, how))
+        _, frame = next(_decode_tiles(container, grid, path, settings))
         stream = next(stream for stream in container.streams.video if stream.id == grid.tiles[0])
         tile = replace(describe(container, stream, frame, path), rotation=0, alpha=False)
     if tile.width * grid.columns < grid.width or tile.height * grid.rows < grid.height:
         raise InputError(f"{path}: damaged: its tiles don't cover the image")
-    quarters = sum(count for what, count in grid.turns if what == "turn")
+    quarters = sum(count for kind, count in grid.transforms if kind == "turn")
     size = (grid.width, grid.height) if quarters % 2 == 0 else (grid.height, grid.width)
     info = replace(tile, width=size[0], height=size[1], frames=1, duration=None, start=Fraction(0))
     return grid, info, tile
 
 
-def _tiles(
-    container: InputContainer, grid: HeifGrid, path: Path, how: ReadSettings
+def _decode_tiles(
+    container: InputContainer, grid: HeifGrid, path: Path, settings: ReadSettings
 ) -> Generator[tuple[int, VideoFrame], None, None]:
-    """Each tile with its place in the grid, the first one first."""
+    """Yield each tile with its index in the grid, in order."""
     streams = {stream.id: stream for stream in container.streams.video}
     packets: dict[int, Packet[Any]] = {}
-    for number in grid.tiles:
-        if number not in streams:
+    for item_id in grid.tiles:
+        if item_id not in streams:
             raise InputError(f"{path}: damaged: a tile of the image is missing")
-        check_size(streams[number], path, how.max_pixels)
+        check_size(streams[item_id], path, settings.max_pixels)
     try:
         for packet in container.demux(list(streams.values())):
             if packet.size:
                 packets.setdefault(packet.stream.id, packet)
-        for place, number in enumerate(grid.tiles):
-            context, held = streams[number].codec_context, packets.get(number)
-            frames = [] if held is None else [*context.decode(held), *context.decode(None)]
+        for index, item_id in enumerate(grid.tiles):
+            context, tile_packet = streams[item_id].codec_context, packets.get(item_id)
+            frames = [] if tile_packet is None else [*context.decode(tile_packet), *context.decode(None)]
             if not frames:
-                raise InputError(f"{path}: damaged: tile {place + 1} of {len(grid.tiles)} can't be decoded")
-            yield place, frames[0]
+                raise InputError(f"{path}: damaged: tile {index + 1} of {len(grid.tiles)} can't be decoded")
+            yield index, frames[0]
     except (av.FFmpegError, OSError) as exc:
         raise InputError(f"{path}: damaged: a tile can't be decoded ({exc.strerror})") from exc
 
 
-def _paste(whole: Pixels, tile: Pixels, place: int, grid: HeifGrid) -> None:
+def _paste(image: Pixels, tile: Pixels, index: int, grid: HeifGrid) -> None:
     height, width = tile.shape[1:]
-    y, x = place // grid.columns * height, place % grid.columns * width
+    y, x = index // grid.columns * height, index % grid.columns * width
     rows, columns = min(height, grid.height - y), min(width, grid.width - x)
     if rows > 0 and columns > 0:
-        whole[:, y : y + rows, x : x + columns] = tile[:, :rows, :columns]
+        image[:, y : y + rows, x : x + columns] = tile[:, :rows, :columns]
 
 
-def _turned(whole: Pixels, grid: HeifGrid) -> Pixels:
-    for what, how in grid.turns:
-        whole = np.rot90(whole, how, (1, 2)) if what == "turn" else np.flip(whole, 1 + how)
-    return whole
+def _orient(image: Pixels, grid: HeifGrid) -> Pixels:
+    for kind, amount in grid.transforms:
+        image = np.rot90(image, amount, (1, 2)) if kind == "turn" else np.flip(image, 1 + amount)
+    return image

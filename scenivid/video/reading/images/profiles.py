@@ -1,4 +1,4 @@
-"""Colour profiles of pictures (ICC): the same colours in sRGB, as videos have them."""
+"""ICC colour profiles of images, and conversion to sRGB."""
 
 from __future__ import annotations
 
@@ -17,24 +17,24 @@ from PIL import Image, ImageCms, UnidentifiedImageError
 from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.headers.heif import heif_profile
 
-_SAME = 2
-"""Difference to sRGB, in levels of 255, up to which a profile counts as sRGB: its numbers are rounded."""
+_SRGB_TOLERANCE = 2
+"""A profile within this many 8-bit levels of sRGB counts as sRGB, since its values are rounded."""
 
 
 class _Conversion(NamedTuple):
     """From a profile to sRGB."""
 
     transform: ImageCms.ImageCmsTransform
-    """For 8 bits."""
+    """Used for 8-bit images."""
     curves: npt.NDArray[np.float32] | None
-    """Light of each 16-bit value, [3, 65536]; None for a profile that is no matrix."""
+    """Linear light for each 16-bit value, [3, 65536]; None unless it is a matrix/TRC profile."""
     matrix: npt.NDArray[np.float32]
-    """From that light to sRGB's, [3, 3]."""
+    """From the profile's linear RGB to linear sRGB, [3, 3]."""
 
 
 @contextmanager
 def quiet_open(path: Path | io.BytesIO) -> Iterator[Image.Image]:
-    """A picture's header by Pillow, which warns of large ones: their size is checked where they are read."""
+    """Open an image with Pillow, without its warning about large images: we check sizes ourselves."""
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         with Image.open(path) as image:
@@ -42,7 +42,7 @@ def quiet_open(path: Path | io.BytesIO) -> Iterator[Image.Image]:
 
 
 def read_profile(path: Path) -> bytes:
-    """The profile of a picture file; empty where it has none, or one of other colours than RGB."""
+    """The ICC profile of an image file; empty if it has none, or if it is not for RGB."""
     try:
         with quiet_open(path) as header:
             profile = header.info.get("icc_profile") or b""
@@ -60,38 +60,37 @@ def clip_to_srgb(clip: Clip, profile: bytes) -> Clip:
 
 
 def to_srgb(image: Pixels, profile: bytes) -> Pixels:
-    """The picture as sRGB; itself where its profile is sRGB, none, or damaged.
+    """Convert an image to sRGB; it is returned unchanged if the ICC profile is sRGB, empty or damaged.
 
     Args:
         image: RGB or RGBA, [H, W, 3 or 4], uint8 or uint16.
-        profile: ICC.
     """
     conversion = _conversion(profile) if profile else None
     if conversion is None:
         return image
     colour = image[..., :3]
     if image.dtype == np.uint8:
-        converted = _eight_bits(conversion, colour)
+        converted = _convert_8bit(conversion, colour)
     elif conversion.curves is None:
-        converted = _eight_bits(conversion, (colour >> 8).astype(np.uint8)).astype(np.uint16) * 257
+        converted = _convert_8bit(conversion, (colour >> 8).astype(np.uint8)).astype(np.uint16) * 257
     else:
         light = np.stack(
             [np.take(conversion.curves[plane], colour[..., plane]) for plane in range(3)], axis=-1
         )
         linear = np.rint((light @ conversion.matrix.T).clip(0, 1) * 65535).astype(np.uint16)
-        converted = np.take(_encoded(), linear)
+        converted = np.take(_srgb_encoding_table(), linear)
     return converted if image.shape[2] == 3 else np.concatenate([converted, image[..., 3:]], axis=2)
 
 
-def _eight_bits(conversion: _Conversion, colour: Pixels) -> Pixels:
-    picture = Image.fromarray(np.ascontiguousarray(colour))
-    converted = ImageCms.applyTransform(picture, conversion.transform)
+def _convert_8bit(conversion: _Conversion, colour: Pixels) -> Pixels:
+    image = Image.fromarray(np.ascontiguousarray(colour))
+    converted = ImageCms.applyTransform(image, conversion.transform)
     return np.asarray(converted)
 
 
 @lru_cache(maxsize=8)
 def _conversion(profile: bytes) -> _Conversion | None:
-    """None where nothing is to be done, or can be."""
+    """Build the conversion to sRGB; None if it is unnecessary or the profile is invalid."""
     try:
         source, srgb = ImageCms.ImageCmsProfile(io.BytesIO(profile)), ImageCms.createProfile("sRGB")
         transform = ImageCms.buildTransform(source, srgb, "RGB", "RGB")
@@ -99,31 +98,31 @@ def _conversion(profile: bytes) -> _Conversion | None:
         return None
     steps = np.linspace(0, 255, 9).astype(np.uint8)
     colours = np.stack(np.meshgrid(steps, steps, steps), axis=-1).reshape(1, -1, 3)
-    found = _Conversion(transform, None, np.eye(3, dtype=np.float32))
-    if np.abs(_eight_bits(found, colours).astype(int) - colours).max() <= _SAME:
+    conversion = _Conversion(transform, None, np.eye(3, dtype=np.float32))
+    if np.abs(_convert_8bit(conversion, colours).astype(int) - colours).max() <= _SRGB_TOLERANCE:
         return None
     try:
         with np.errstate(all="ignore"):
-            curves = [_curve(_tag(profile, name)) for name in (b"rTRC", b"gTRC", b"bTRC")]
-    except ValueError:  # shorter than they say
-        return found
+            curves = [_sample_curve(_read_tag(profile, name)) for name in (b"rTRC", b"gTRC", b"bTRC")]
+    except ValueError:  # a truncated curve
+        return conversion
     if any(curve is None for curve in curves) or not source.profile.is_matrix_shaper:
-        return found
+        return conversion
     matrix = (np.linalg.inv(_colorants(srgb)) @ _colorants(source.profile)).astype(np.float32)
     return _Conversion(transform, np.stack([curve for curve in curves if curve is not None]), matrix)
 
 
 def _colorants(profile: Any) -> npt.NDArray[np.float32]:
-    """XYZ of full red, green and blue, one a column."""
+    """The XYZ coordinates of the red, green and blue primaries, as columns."""
     colours = (profile.red_colorant, profile.green_colorant, profile.blue_colorant)
     return np.array([xyz for xyz, _ in colours], np.float32).T
 
 
-def _tag(profile: bytes, name: bytes) -> bytes:
+def _read_tag(profile: bytes, name: bytes) -> bytes:
     """The data of a tag (ICC.1, 7.3); empty where there is none."""
-    for at in range(132, 132 + 12 * min(100, int.from_bytes(profile[128:132], "big")), 12):
-        if profile[at : at + 4] == name:
-            begin, size = (int.from_bytes(profile[at + skip : at + skip + 4], "big") for skip in (4, 8))
+    for pos in range(132, 132 + 12 * min(100, int.from_bytes(profile[128:132], "big")), 12):
+        if profile[pos : pos + 4] == name:
+            begin, size = (int.from_bytes(profile[pos + skip : pos + skip + 4], "big") for skip in (4, 8))
             return profile[begin : begin + size]
     return b""
 
@@ -138,8 +137,8 @@ _PARAMETRIC: tuple[Callable[..., Any], ...] = (
 """ICC.1, table 68, by the number of the function."""
 
 
-def _curve(tag: bytes) -> npt.NDArray[np.float32] | None:
-    """Light of each 16-bit value by a curve of a profile (ICC.1, 10.6 and 10.18)."""
+def _sample_curve(tag: bytes) -> npt.NDArray[np.float32] | None:
+    """Evaluate a tone curve at every 16-bit value (ICC.1, 10.6 and 10.18)."""
     values = np.arange(65536) / 65535
     if tag[:4] == b"para" and tag[8:9] == b"\0" and tag[9] < len(_PARAMETRIC):
         function = _PARAMETRIC[tag[9]]
@@ -153,13 +152,13 @@ def _curve(tag: bytes) -> npt.NDArray[np.float32] | None:
             light = np.interp(values, np.linspace(0, 1, len(points)), points / 65535)
     else:
         return None
-    found: npt.NDArray[np.float32] = np.nan_to_num(light).clip(0, 1).astype(np.float32)
-    return found
+    table: npt.NDArray[np.float32] = np.nan_to_num(light).clip(0, 1).astype(np.float32)
+    return table
 
 
 @lru_cache(maxsize=1)
-def _encoded() -> npt.NDArray[np.uint16]:
-    """sRGB's 16-bit value of each light (IEC 61966-2-1)."""
+def _srgb_encoding_table() -> npt.NDArray[np.uint16]:
+    """The 16-bit sRGB value for each 16-bit linear value (IEC 61966-2-1)."""
     light = np.arange(65536) / 65535
     value = np.where(light <= 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)
     table: npt.NDArray[np.uint16] = np.rint(value * 65535).astype(np.uint16)

@@ -1,4 +1,4 @@
-"""Frame folders: a directory of still images read as a video of 24 frames a second, or as many as asked."""
+"""Reading still images, and image sequences as videos."""
 
 from __future__ import annotations
 
@@ -31,14 +31,13 @@ from scenivid.video.rgb import over_black
 from scenivid.video.sequences import describe_sequences, find_sequences, select_sequence
 
 SUFFIXES = STILL_SUFFIXES
-"""Suffixes taken for frames, lower case."""
 
 
-_NAMED = 5
-"""Files listed in a message."""
+_MAX_LISTED = 5
+"""Files that a message lists."""
 
 RATE_HZ = Fraction(24)
-"""Frame rate of a folder, which carries none itself."""
+"""The default frame rate of an image sequence."""
 
 
 SRGB = ColorInfo(matrix="gbr", full_range=True, primaries="bt709", transfer="iec61966-2-1", tagged=True)
@@ -51,7 +50,7 @@ def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
 
 
 def frame_paths(folder: Path) -> list[Path]:
-    """Images in `folder`, or those that it names (one, or several by a pattern), in natural order.
+    """The images in a folder, those that match a pattern, or a single file, in natural order.
 
     Raises:
         InputError: it can't be read or holds no image.
@@ -60,44 +59,44 @@ def frame_paths(folder: Path) -> list[Path]:
         return [folder]
     pattern = folder if is_pattern(folder) else None
     try:
-        inside = (folder if pattern is None else folder.parent).iterdir()
-        found = [path for path in inside if path.suffix.lower() in SUFFIXES and path.is_file()]
+        entries = (folder if pattern is None else folder.parent).iterdir()
+        paths = [path for path in entries if path.suffix.lower() in SUFFIXES and path.is_file()]
     except FileNotFoundError as exc:
         raise InputError(f"{folder}: no such folder") from exc
     except PermissionError as exc:
         raise InputError(f"{folder}: no permission to read it") from exc
-    found = [path for path in found if not path.name.startswith(".")]
+    paths = [path for path in paths if not path.name.startswith(".")]
     if pattern is not None:
-        meant = set(match_pattern(pattern, [path.name for path in found]))
-        found = [path for path in found if path.name in meant]
-    if not found:
+        matches = set(match_pattern(pattern, [path.name for path in paths]))
+        paths = [path for path in paths if path.name in matches]
+    if not paths:
         raise InputError(f"{folder}: contains no frames (looked for {', '.join(SUFFIXES)})")
-    return sorted(found, key=lambda path: (natural_key(path.name), path.name))
+    return sorted(paths, key=lambda path: (natural_key(path.name), path.name))
 
 
-def _sequence(folder: Path) -> list[Path]:
+def _sequence_paths(folder: Path) -> list[Path]:
     """The frames of a folder's one image sequence, or all that a pattern matches."""
-    place, pattern = (folder, None) if folder.is_dir() else (folder.parent, folder)
+    directory, pattern = (folder, None) if folder.is_dir() else (folder.parent, folder)
     if not folder.is_file():
-        absent = [name for name in cloud.undownloaded_files(place) if name.lower().endswith(SUFFIXES)]
+        absent = [name for name in cloud.undownloaded_files(directory) if name.lower().endswith(SUFFIXES)]
         if absent := absent if pattern is None else match_pattern(pattern, absent):
-            raise InputError(f"{place}: {join_names(absent, _NAMED)}: {cloud.NOT_DOWNLOADED}")
+            raise InputError(f"{directory}: {join_names(absent, _MAX_LISTED)}: {cloud.NOT_DOWNLOADED}")
     paths = frame_paths(folder)
     if pattern is not None:
         return paths
     return [folder / name for name in select_sequence(folder, [path.name for path in paths])]
 
 
-def describe_frames(folder: Path, how: ReadSettings) -> VideoInfo:
-    """What the folder's first frame says; pts are i/rate s.
+def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
+    """Describe an image sequence from its first frame; frame i is at i / rate seconds.
 
     Raises:
         InputError: no frames, or the first can't be read or is too large.
     """
-    paths = _sequence(folder)
-    first = decode_image(paths[0], how.max_pixels)
+    paths = _sequence_paths(folder)
+    first = decode_image(paths[0], settings.max_pixels)
     height, width = first.shape[:2]
-    rate = how.rate_hz or RATE_HZ
+    rate = settings.rate_hz or RATE_HZ
     return VideoInfo(
         path=folder,
         width=width,
@@ -119,72 +118,71 @@ def describe_frames(folder: Path, how: ReadSettings) -> VideoInfo:
         subtitles=0,
         alpha=first.shape[2] == 4,
         names=tuple(path.name for path in paths),
-        profiles=how.keep_profiles,
+        profiles=settings.keep_profiles,
     )
 
 
-def images_reader(info: VideoInfo, window: range, how: ReadSettings) -> VideoReader:
+def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> VideoReader:
     """Read the frames `window` of the folder (or single image) `info.path`."""
     folder = info.path if info.path.is_dir() else info.path.parent
-    known = ReadDiagnostics(info.path, how.strict)
+    initial = ReadDiagnostics(info.path, settings.strict)
     absent = missing_numbers([info.names[index] for index in window])
     if absent:
-        known.note(absent)
+        initial.note(absent)
     strays = sorted({path.name for path in frame_paths(info.path)} - set(info.names))
     if strays:
-        known.note(f"omitted, as not part of the image sequence: {join_names(strays, _NAMED)}")
-    if not info.path.is_dir() and len(several := find_sequences(info.names)) > 1:
-        known.note(
-            f"the pattern matches {describe_sequences(several)}: they are joined in the order of their names"
-        )
+        initial.note(f"omitted, as not part of the image sequence: {join_names(strays, _MAX_LISTED)}")
+    if not info.path.is_dir() and len(sequences := find_sequences(info.names)) > 1:
+        description = describe_sequences(sequences)
+        initial.note(f"the pattern matches {description}: they are joined in the order of their names")
 
-    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
-        held: list[tuple[int, npt.NDArray[Any]]] = []
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        pending: list[tuple[int, npt.NDArray[Any]]] = []
         for index in window:
             try:
-                held.append((index, _checked(folder / info.names[index], info, how.max_pixels)))
+                pending.append((index, _read_frame(folder / info.names[index], info, settings.max_pixels)))
             except InputError as exc:
-                if how.on_error == "stop":
+                if settings.on_error == "stop":
                     raise
-                findings.damage(str(exc), 1)
-            if len(held) == batch:
-                yield _clip(held, info)
-                held = []
-        if held:
-            yield _clip(held, info)
+                diagnostics.damage(str(exc), 1)
+            if len(pending) == batch:
+                yield _make_clip(pending, info)
+                pending = []
+        if pending:
+            yield _make_clip(pending, info)
 
-    def ended(findings: ReadDiagnostics) -> None:
-        """Say what has been added by a program that still writes frames."""
+    def report_added_frames(diagnostics: ReadDiagnostics) -> None:
+        """Report frames that another program has added in the meantime."""
         if window.stop < len(info.names) or info.path.is_file():
             return
-        more = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
-        if more:
-            frames = "1 frame was" if more == 1 else f"{more} frames were"
-            findings.loss(f"{frames} added to the folder while it was being read: run again", more)
+        added = len({path.name for path in frame_paths(info.path)} - {*info.names, *strays})
+        if added:
+            frames = "1 frame was" if added == 1 else f"{added} frames were"
+            diagnostics.loss(f"{frames} added to the folder while it was being read: run again", added)
 
-    reader = VideoReader(info, "images", len(window), produce, known, how.strict, seeks=True)
-    reader.ended = ended
+    reader = VideoReader(info, "images", len(window), produce, initial, settings.strict, seeks=True)
+    reader.ended = report_added_frames
     reader.seconds = np.arange(len(info.names)) / float(info.rate_hz)
     return reader
 
 
 def missing_numbers(names: Sequence[str]) -> str:
-    """A sentence about gaps in the numbers of `names` (in natural order); empty where there are none."""
+    """Describe the gaps in the numbering of `names`, which are in natural order; empty if there are none."""
     numbers = [re.findall(r"\d+", Path(name).stem) for name in names]
     if len(names) < 2 or not all(numbers):
         return ""
-    rests = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
-    indices = [int(found[-1]) for found in numbers]
+    stems = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
+    indices = [int(digits[-1]) for digits in numbers]
     jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(indices) if b - a > 1]
-    if len(rests) > 1 or not jumps or indices[-1] - indices[0] > 4 * len(names):
+    if len(stems) > 1 or not jumps or indices[-1] - indices[0] > 4 * len(names):
         return ""  # numbers that don't count frames
-    spans = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
+    gaps = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)
-    return f"{count_noun(total, 'number')} missing from the image sequence: {spans}"
+    return f"{count_noun(total, 'number')} missing from the image sequence: {gaps}"
 
 
 def is_animated(path: Path) -> bool:
-    """Whether a picture file is an animation, whatever its suffix: that is a video, not a frame."""
+    """Whether an image file is animated, whatever its suffix; it is then read as a video."""
     try:
         with path.open("rb") as file:
             head = file.read(4096)
@@ -198,19 +196,19 @@ def is_animated(path: Path) -> bool:
 
 
 def read_image_size(path: Path) -> tuple[int, int] | None:
-    """Width and height of a still as it is shown, by its header; None where that can't be read."""
+    """Width and height of an image after EXIF rotation, from its header; None if that is unreadable."""
     try:
         with quiet_open(path) as header:
             width, height = header.size
-            photograph = header.format in ("JPEG", "MPO")
-            turned = photograph and header.getexif().get(ExifTags.Base.Orientation, 1) in (5, 6, 7, 8)
+            is_jpeg = header.format in ("JPEG", "MPO")
+            rotated = is_jpeg and header.getexif().get(ExifTags.Base.Orientation, 1) in (5, 6, 7, 8)
     except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
         return None
-    return (height, width) if turned else (width, height)
+    return (height, width) if rotated else (width, height)
 
 
 def read_image(path: Path) -> npt.NDArray[Any]:
-    """One still as sRGB [H, W, 3], uint8 or uint16; grey is repeated, alpha composited over black.
+    """Read an image as sRGB [H, W, 3], uint8 or uint16; grey is expanded, alpha composited over black.
 
     Raises:
         InputError: missing, not permitted, or not an image.
@@ -220,9 +218,9 @@ def read_image(path: Path) -> npt.NDArray[Any]:
 
 
 def decode_image(path: Path, max_pixels: int = MAX_PIXELS) -> npt.NDArray[Any]:
-    """One still as RGB or RGBA by its own profile, [H, W, 3 or 4], uint8 or uint16; grey is repeated.
+    """Read an image without applying its colour profile: RGB(A) [H, W, 3 or 4], uint8 or uint16.
 
-    Colour is not multiplied by the opacity, but black where that is 0.
+    Grey is expanded to RGB. Alpha is straight, and fully transparent pixels are black.
 
     Raises:
         InputError: missing, not permitted, not an image, or larger than `max_pixels`.
@@ -250,13 +248,13 @@ def decode_image(path: Path, max_pixels: int = MAX_PIXELS) -> npt.NDArray[Any]:
 
 
 def _check_size(path: Path, max_pixels: int) -> None:
-    """Refuse a picture that is too large by what its header says."""
+    """Reject an image that is too large according to its header."""
     try:
         with quiet_open(path) as header:
             width, height = header.size
     except Image.DecompressionBombError as exc:
-        found = re.search(r"\((\d+) pixels\)", str(exc))
-        width, height = int(found[1]) if found else max_pixels + 1, 1
+        match = re.search(r"\((\d+) pixels\)", str(exc))
+        width, height = int(match[1]) if match else max_pixels + 1, 1
         if width > max_pixels:
             raise InputError(
                 f"{path}: an image of {width / 1e6:.0f} million pixels, more than the {max_pixels / 1e6:g} "
@@ -270,18 +268,18 @@ def _check_size(path: Path, max_pixels: int) -> None:
         raise too_large_error(path, width, height, max_pixels)
 
 
-def _clip(held: list[tuple[int, npt.NDArray[Any]]], info: VideoInfo) -> Clip:
-    frames = np.stack([np.moveaxis(image, 2, 0) for _, image in held])
-    pts = tuple(index / info.rate_hz for index, _ in held)
+def _make_clip(pending: list[tuple[int, npt.NDArray[Any]]], info: VideoInfo) -> Clip:
+    frames = np.stack([np.moveaxis(image, 2, 0) for _, image in pending])
+    pts = tuple(index / info.rate_hz for index, _ in pending)
     return Clip(frames[:, :3], pts, (1 / info.rate_hz,) * len(pts), frames[:, 3:] if info.alpha else None)
 
 
 def _decode(data: npt.NDArray[np.uint8]) -> npt.NDArray[Any] | None:
     if data[:4].tobytes() == b"\x89PNG" and b"IEND" not in data[-4096:].tobytes():
         return None  # libpng would complain on stderr
-    # Only with a colour flag does OpenCV turn a photograph as its EXIF data say; JPEG has no alpha to lose.
-    photograph = data[:2].tobytes() == b"\xff\xd8"
-    flags = cv2.IMREAD_COLOR | cv2.IMREAD_ANYDEPTH if photograph else cv2.IMREAD_UNCHANGED
+    # Only with a colour flag does OpenCV apply the EXIF orientation; JPEG has no alpha to lose.
+    is_jpeg = data[:2].tobytes() == b"\xff\xd8"
+    flags = cv2.IMREAD_COLOR | cv2.IMREAD_ANYDEPTH if is_jpeg else cv2.IMREAD_UNCHANGED
     level = cv2.utils.logging.getLogLevel()
     cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_SILENT)  # our own error reports a failure
     try:
@@ -296,18 +294,18 @@ def _decode(data: npt.NDArray[np.uint8]) -> npt.NDArray[Any] | None:
 
 
 def _tiff_colour(data: npt.NDArray[np.uint8], image: npt.NDArray[Any]) -> npt.NDArray[Any]:
-    """BGR or BGRA of a TIFF: libtiff multiplies colour by opacity, and makes up one where there is none."""
+    """A TIFF as BGR or straight BGRA: libtiff premultiplies alpha, and adds it where there is none."""
     try:
-        with quiet_open(io.BytesIO(data.tobytes())) as picture:
-            if not {"A", "a"} & set(picture.getbands()):
+        with quiet_open(io.BytesIO(data.tobytes())) as tiff:
+            if not {"A", "a"} & set(tiff.getbands()):
                 return image[..., :3]
-            plain = np.asarray(picture.convert("RGBA"))[..., [2, 1, 0, 3]]
+            straight = np.asarray(tiff.convert("RGBA"))[..., [2, 1, 0, 3]]
     except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
         return image  # of a kind that Pillow doesn't know
-    return plain if plain.shape == image.shape else image
+    return straight if straight.shape == image.shape else image
 
 
-def _checked(path: Path, info: VideoInfo, max_pixels: int) -> npt.NDArray[Any]:
+def _read_frame(path: Path, info: VideoInfo, max_pixels: int) -> npt.NDArray[Any]:
     image = decode_image(path, max_pixels)
     if not info.profiles:
         image = to_srgb(image, read_profile(path))

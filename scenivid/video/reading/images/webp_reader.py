@@ -1,4 +1,4 @@
-"""Moving WebP pictures, which FFmpeg doesn't decode: read by Pillow."""
+"""Reading animated WebP with Pillow, because FFmpeg doesn't decode it."""
 
 from __future__ import annotations
 
@@ -39,28 +39,28 @@ def is_animated_webp(path: Path) -> bool:
     return head[:4] == b"RIFF" and head[8:16] == b"WEBPVP8X" and bool(head[20] & 2)
 
 
-def describe_webp(path: Path, how: ReadSettings) -> tuple[VideoInfo, tuple[int, ...]]:
-    """What the file says, and how long each frame is shown, in milliseconds.
+def describe_webp(path: Path, settings: ReadSettings) -> tuple[VideoInfo, tuple[int, ...]]:
+    """Describe the file, and return the duration of each frame in milliseconds.
 
     Raises:
         InputError: it is damaged or too large.
     """
-    head = path.read_bytes()
-    width, height = (1 + int.from_bytes(head[at : at + 3], "little") for at in (24, 27))
-    if width * height > how.max_pixels:
-        raise too_large_error(path, width, height, how.max_pixels)
-    lengths = _lengths(head)
-    if not lengths:
+    data = path.read_bytes()
+    width, height = (1 + int.from_bytes(data[at : at + 3], "little") for at in (24, 27))
+    if width * height > settings.max_pixels:
+        raise too_large_error(path, width, height, settings.max_pixels)
+    durations_ms = _frame_durations_ms(data)
+    if not durations_ms:
         raise InputError(f"{path}: not a readable image (damaged or empty)")
-    total = sum(lengths) * _MILLISECOND
+    total = sum(durations_ms) * _MILLISECOND
     info = VideoInfo(
         path=path,
         width=width,
         height=height,
         rotation=0,
         sample_aspect=Fraction(1),
-        rate_hz=(len(lengths) / total).limit_denominator(1001),
-        frames=len(lengths),
+        rate_hz=(len(durations_ms) / total).limit_denominator(1001),
+        frames=len(durations_ms),
         duration=total,
         start=Fraction(0),
         time_base=_MILLISECOND,
@@ -72,77 +72,77 @@ def describe_webp(path: Path, how: ReadSettings) -> tuple[VideoInfo, tuple[int, 
         color=SRGB,
         audio=(),
         subtitles=0,
-        alpha=bool(head[20] & 16),
+        alpha=bool(data[20] & 16),
         plays=read_play_count(path),
     )
-    return info, lengths
+    return info, durations_ms
 
 
 def webp_reader(
-    path: Path, start: Fraction | None, duration: Fraction | None, how: ReadSettings
+    path: Path, start: Fraction | None, duration: Fraction | None, settings: ReadSettings
 ) -> VideoReader:
     """Read the frames of `path` that begin in [start, start + duration).
 
     Raises:
         InputError: damaged, too large, or no frame begins there.
     """
-    info, lengths = describe_webp(path, how)
-    times = [time * _MILLISECOND for time in itertools.accumulate(lengths[:-1], initial=0)]
+    info, durations_ms = describe_webp(path, settings)
+    times = [time * _MILLISECOND for time in itertools.accumulate(durations_ms[:-1], initial=0)]
     begin = start or Fraction(0)
     end = None if duration is None else begin + duration
-    wanted = [index for index, time in enumerate(times) if time >= begin and (end is None or time < end)]
-    if not wanted:
+    indices = [index for index, time in enumerate(times) if time >= begin and (end is None or time < end)]
+    if not indices:
         raise InputError(f"{path}: there is no frame in the requested range (start {float(begin):.3f} s)")
 
-    def produce(batch: int, findings: ReadDiagnostics) -> Generator[Clip, None, None]:
-        held: list[npt.NDArray[np.uint8]] = []
-        first = wanted[0]
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        pending: list[npt.NDArray[np.uint8]] = []
+        first = indices[0]
         try:
             with Image.open(path) as image:
-                for index in wanted:
+                for index in indices:
                     image.seek(index)
-                    held.append(np.asarray(image.convert("RGBA")))
-                    if len(held) == batch:
-                        yield _clip(held, first, info, times, lengths)
-                        held, first = [], index + 1
+                    pending.append(np.asarray(image.convert("RGBA")))
+                    if len(pending) == batch:
+                        yield _make_clip(pending, first, info, times, durations_ms)
+                        pending, first = [], index + 1
         except (EOFError, OSError, ValueError, SyntaxError, UnidentifiedImageError) as exc:
-            lost = wanted[-1] + 1 - first - len(held)
-            text = f"frame {first + len(held) + 1} of {len(lengths)} can't be decoded"
-            if how.on_error == "stop":
+            lost = indices[-1] + 1 - first - len(pending)
+            text = f"frame {first + len(pending) + 1} of {len(durations_ms)} can't be decoded"
+            if settings.on_error == "stop":
                 raise InputError(f"{path}: damaged: {text}; pass over it with --on-error skip") from exc
-            findings.damage(text, lost)
-        if held:
-            yield _clip(held, first, info, times, lengths)
+            diagnostics.damage(text, lost)
+        if pending:
+            yield _make_clip(pending, first, info, times, durations_ms)
 
-    reader = VideoReader(info, "pillow", len(wanted), produce, strict=how.strict)
+    reader = VideoReader(info, "pillow", len(indices), produce, strict=settings.strict)
     reader.profile = read_profile(path)
     reader.seconds = np.array(times, np.float64)
     return reader
 
 
-def _clip(
-    held: list[npt.NDArray[np.uint8]],
+def _make_clip(
+    pending: list[npt.NDArray[np.uint8]],
     first: int,
     info: VideoInfo,
     times: list[Fraction],
-    lengths: tuple[int, ...],
+    durations_ms: tuple[int, ...],
 ) -> Clip:
-    pictures = np.stack(held).transpose(0, 3, 1, 2)
-    colour, opacity = pictures[:, :3], pictures[:, 3:]
+    images = np.stack(pending).transpose(0, 3, 1, 2)
+    colour, opacity = images[:, :3], images[:, 3:]
     if info.alpha:
         colour = np.where(opacity == 0, 0, colour).astype(np.uint8)
     else:
         colour = over_black(colour, opacity)
-    span = range(first, first + len(held))
+    indices = range(first, first + len(pending))
     return Clip(
         np.ascontiguousarray(colour),
-        tuple(times[index] for index in span),
-        tuple(lengths[index] * _MILLISECOND for index in span),
+        tuple(times[index] for index in indices),
+        tuple(durations_ms[index] * _MILLISECOND for index in indices),
         np.ascontiguousarray(opacity) if info.alpha else None,
     )
 
 
-def _lengths(data: bytes) -> tuple[int, ...]:
-    """Milliseconds of each frame, as browsers show it."""
-    asked = (int.from_bytes(body[12:15], "little") for name, body in webp.chunks(data) if name == b"ANMF")
-    return tuple(BROWSER_DELAY_MS if length <= FAST_DELAY_MS else length for length in asked)
+def _frame_durations_ms(data: bytes) -> tuple[int, ...]:
+    """The duration for which browsers show each frame."""
+    stored = (int.from_bytes(body[12:15], "little") for name, body in webp.chunks(data) if name == b"ANMF")
+    return tuple(BROWSER_DELAY_MS if length <= FAST_DELAY_MS else length for length in stored)

@@ -1,1 +1,1 @@
-"""The structure of files around the frames, and whether it is intact."""
+"""Checks of container structure, which find damage that FFmpeg skips silently."""

@@ -1,4 +1,4 @@
-"""Whether a file's structure is intact, for formats in which FFmpeg silently skips damage."""
+"""The result of a container check."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class ContainerIntegrity:
-    """What was found."""
+    """What a check has found; the defaults mean that nothing is wrong."""
 
-    whole: bool = True
-    """Whether the structure is intact: no data between the frames is corrupted."""
+    intact: bool = True
+    """Whether the structure around the frames is free of corruption."""
     complete: bool = True
     """Whether there are as many bytes as the header announces."""
     closed: bool = True
     """Whether the data end at the end of an element, not in the middle of one."""
     frames: int | None = None
-    """Frames that the skeleton counts or its header announces, where it does."""
-    listed: int | None = None
-    """Frames that a broken index names; by an edit list, fewer may be meant to be shown."""
+    """The number of frames that were counted or that the header announces, if known."""
+    indexed_frames: int | None = None
+    """The number of frames in a damaged index; an edit list may hide some of them."""

@@ -1,1 +1,1 @@
-"""When frames are shown: clocks and presentation times."""
+"""Determining the presentation time of every frame."""

@@ -1,4 +1,4 @@
-"""The clock of a stream that starts again in the middle, as in transport streams joined end to end."""
+"""Timestamp discontinuities, as in transport streams that were concatenated."""
 
 from __future__ import annotations
 
@@ -16,93 +16,90 @@ from av.packet import Packet
 from scenivid.video.container import packets_of
 
 _RESTARTING = {"mpegts", "mpeg"}
-"""Containers whose clock may start again: those made for broadcasting and discs."""
-_BACK, _AHEAD = Fraction(1, 10), Fraction(10)
-"""Seconds by which a decoding time must go back or ahead to count as another clock (FFmpeg's values)."""
-_NEAR = Fraction(2)
-"""Seconds within which tracks of one clock lie at a join."""
+"""Containers whose clock may restart: those for broadcasts and discs."""
+_MAX_BACKWARD_S, _MAX_FORWARD_S = Fraction(1, 10), Fraction(10)
+"""A larger jump of the decoding time is a discontinuity (FFmpeg's values)."""
+_MAX_TRACK_SKEW_S = Fraction(2)
+"""Tracks that jump to times this close together belong to the same discontinuity."""
 
 
 @dataclass(frozen=True)
 class Discontinuity:
-    """A place where the clock changes."""
+    """A point at which the timestamps jump."""
 
     position: int
     """First byte of the first packet that follows the new clock."""
     offset: Fraction
-    """Seconds to add to its times, so that the video goes on where it was."""
+    """Seconds to add to the following timestamps, so that the video continues without a jump."""
 
 
 @dataclass(frozen=True)
 class StreamClock:
     """Turns the times of a file's packets into one continuous time."""
 
-    breaks: tuple[Discontinuity, ...] = ()
-    """Jumps of the clock by position; empty for nearly every file."""
+    discontinuities: tuple[Discontinuity, ...] = ()
+    """In file order; empty for nearly every file."""
 
     def offset_at(self, position: int | None) -> Fraction:
-        """Seconds to add to the times of what lies at `position`."""
-        if not self.breaks or position is None:
+        """Seconds to add to the timestamps of a packet at the byte offset `position`."""
+        if not self.discontinuities or position is None:
             return Fraction(0)
-        index = bisect_right([known.position for known in self.breaks], position)
-        return self.breaks[index - 1].offset if index else Fraction(0)
+        index = bisect_right([jump.position for jump in self.discontinuities], position)
+        return self.discontinuities[index - 1].offset if index else Fraction(0)
 
-    def near_break(self, position: int | None, reach: int) -> bool:
-        """Whether `position` lies within `reach` bytes of a change."""
-        return position is not None and any(abs(known.position - position) <= reach for known in self.breaks)
+    def near_discontinuity(self, position: int | None, reach: int) -> bool:
+        """Whether `position` is within `reach` bytes of a discontinuity."""
+        return position is not None and any(
+            abs(jump.position - position) <= reach for jump in self.discontinuities
+        )
 
 
 def may_restart(container: InputContainer) -> bool:
-    """Whether this kind of container can hold more than one clock."""
+    """Whether this container format allows discontinuities."""
     return container.format.name in _RESTARTING
 
 
 def read_clock(packets: Iterable[Packet[Any]], video_index: int) -> StreamClock:
-    """Find the changes of clock among all packets of a file.
+    """Find the discontinuities of a file.
 
     Args:
         packets: of all audio and video tracks, in the order of the file, times as stored.
-        video_index: the track that must go on evenly.
+        video_index: the track that must be continuous.
     """
-    breaks: list[Discontinuity] = []
+    discontinuities: list[Discontinuity] = []
     offset = Fraction(0)
-    ticks: dict[int, tuple[Fraction, int, int]] = {}  # of each track: seconds, and how many are another clock
-    due: dict[int, int] = {}  # when the next packet of each track is expected, by its own clock
-    strayed: dict[int, tuple[int, Fraction]] = {}  # position and time of tracks that jumped before the video
+    limits: dict[int, tuple[Fraction, int, int]] = {}  # time base and jump limits of each track
+    next_dts: dict[int, int] = {}  # when the next packet of each track is expected, by its own clock
+    jumped: dict[int, tuple[int, Fraction]] = {}  # position and time of tracks that jumped before the video
     for packet in packets:
         time, index = packet.dts, packet.stream_index
         if time is None or not packet.size:
             continue
-        if index not in ticks:
+        if index not in limits:
             unit = Fraction(packet.time_base)
-            ticks[index] = unit, -floor(_BACK / unit), floor(_AHEAD / unit)
-        unit, back, ahead = ticks[index]
-        expected = due.get(index, time)
+            limits[index] = unit, -floor(_MAX_BACKWARD_S / unit), floor(_MAX_FORWARD_S / unit)
+        unit, back, ahead = limits[index]
+        expected = next_dts.get(index, time)
         if not back <= time - expected <= ahead:
             if index != video_index:
-                strayed.setdefault(index, (packet.pos or 0, time * unit))
+                jumped.setdefault(index, (packet.pos or 0, time * unit))
             else:
                 offset += (expected - time) * unit
-                near = [at for at, when in strayed.values() if abs(when - time * unit) <= _NEAR]
+                near = [at for at, when in jumped.values() if abs(when - time * unit) <= _MAX_TRACK_SKEW_S]
                 position = min([packet.pos or 0, *near])
-                breaks.append(Discontinuity(position, offset))
-                strayed = {}
-                due = {}
-        due[index] = time + (packet.duration or 0)
-    return StreamClock(tuple(breaks))
+                discontinuities.append(Discontinuity(position, offset))
+                jumped = {}
+                next_dts = {}
+        next_dts[index] = time + (packet.duration or 0)
+    return StreamClock(tuple(discontinuities))
 
 
 def make_continuous(packets: Iterator[Packet[Any]], clock: StreamClock) -> Iterator[Packet[Any]]:
-    """The packets, their times moved so that they go on where the clock starts again.
-
-    Args:
-        packets: of any tracks, in the order of the file.
-        clock: of that file.
-    """
-    if not clock.breaks:
+    """Shift the timestamps of packets, given in file order, to remove the discontinuities."""
+    if not clock.discontinuities:
         yield from packets
         return
-    position: dict[int, int] = {}  # several packets may come out of one place: only the first tells it
+    position: dict[int, int] = {}  # only the first frame of a PES packet has a position
     for packet in packets:
         if packet.pos is not None and packet.pos >= 0:
             position[packet.stream_index] = packet.pos
@@ -115,11 +112,11 @@ def make_continuous(packets: Iterator[Packet[Any]], clock: StreamClock) -> Itera
 
 
 def scan_clock(container: InputContainer, video_index: int) -> StreamClock:
-    """Read all packets of `container`, if its clock may start again; it then stands at its end."""
+    """Find the discontinuities of `container` if its format allows any, which reads it to its end."""
     if not may_restart(container):
         return StreamClock()
     streams = [*container.streams.video, *container.streams.audio]
     try:
         return read_clock(packets_of(container, streams), video_index)
     except (av.FFmpegError, OSError):
-        return StreamClock()  # whoever reads the frames will say what is wrong
+        return StreamClock()  # the reader reports the error

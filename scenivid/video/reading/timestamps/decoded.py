@@ -1,4 +1,4 @@
-"""Frame times found by decoding everything, and the number of frames that should have been there."""
+"""Finding frame times by decoding a whole stream, and estimating how many frames are missing."""
 
 from __future__ import annotations
 
@@ -21,28 +21,26 @@ from scenivid.video.reading.timestamps.clock import StreamClock
 from scenivid.video.reading.timestamps.presentation import FrameTimestamps, count_outliers, presentation_times
 from scenivid.video.reading.timestamps.timeline import Timeline
 
-_PARSED, _STREAMS = {"mpeg1video", "mpeg2video"}, {"mpegts", "mpeg", "mpegvideo"}
-"""Codecs that FFmpeg splits into frames itself in containers without frames: there a packet is one frame."""
-_SEQUENCE = b"\0\0\1\xb3"
-"""First bytes of a frame that can be decoded alone."""
-_EMPTY_BELOW = 20
-"""Bytes below which an MPEG-4 packet may hold no frame: it stands for one that was packed with its
-neighbour."""
-_MOST_BEHIND = 50
-"""Frames that may be missing at the end of a transport stream, at most; more means that another clock
-counted."""
-_SLACK = Fraction(1)
-"""Seconds by which a time may be wrong without being called wild."""
-_NEVER_SILENT = {"theora", "wmv1", "wmv2", "msmpeg4v2", "msmpeg4v3", "h263", "flv1", "cinepak", "qtrle"}
-"""Codecs of other containers and times in which a packet without a frame is damage as well."""
+_PARSED, _MPEG_STREAMS = {"mpeg1video", "mpeg2video"}, {"mpegts", "mpeg", "mpegvideo"}
+"""In these containers FFmpeg's parser splits these codecs, so that each packet is one frame."""
+_SEQUENCE_HEADER = b"\0\0\1\xb3"
+"""The MPEG-1/2 start code that precedes an independently decodable frame."""
+_MIN_MPEG4_FRAME_BYTES = 20
+"""A smaller packet may be the placeholder of a frame that was packed with its neighbour."""
+_MAX_MISSING_AT_END = 50
+"""More missing frames at the end of a transport stream indicate a clock change instead."""
+_TOLERANCE_S = Fraction(1)
+"""Timestamp errors up to this are not counted as invalid."""
+_FRAME_PER_PACKET = {"theora", "wmv1", "wmv2", "msmpeg4v2", "msmpeg4v3", "h263", "flv1", "cinepak", "qtrle"}
+"""Further codecs for which a packet without a frame indicates damage."""
 
 
 def announced_end(container: InputContainer, stream: VideoStream) -> Fraction | None:
-    """How long the video is by what its header says; None where FFmpeg only estimates it."""
+    """The video's duration in seconds according to its header; None if FFmpeg only estimates it."""
     if not container.format.name.startswith(("matroska,", "flv", "avi", "asf")) or not container.duration:
         return None
     if container.format.name.startswith("avi") and stream.duration and stream.time_base:
-        return stream.duration * stream.time_base  # of the picture, not of the sound
+        return stream.duration * stream.time_base  # of the video, not of the audio
     length = Fraction(container.duration, av.time_base)
     if container.format.name.startswith("matroska,"):  # counts from zero, not from the first frame
         length -= max(Fraction(0), (stream.start_time or 0) * (stream.time_base or Fraction(0)))
@@ -50,90 +48,85 @@ def announced_end(container: InputContainer, stream: VideoStream) -> Fraction | 
 
 
 def max_duration(container: InputContainer, stream: VideoStream) -> Fraction | None:
-    """Seconds that the video can last by its header, where one says so."""
+    """An upper bound on the video's duration in seconds, if the header gives one."""
     if container.format.name.startswith("mov,"):  # of all that is stored: edit lists may show less
         return (stream.duration or 0) * (stream.time_base or Fraction(0)) or None
     return announced_end(container, stream)
 
 
 def count_missing_frames(
-    path: Path, stream_index: int, structure: ContainerIntegrity, timeline: Timeline
+    path: Path, stream_index: int, integrity: ContainerIntegrity, timeline: Timeline
 ) -> int:
-    """How many more frames there are, or should be by the file's index, than came.
-
-    Args:
-        path: a file.
-        stream_index: of its picture.
-        structure: of the file.
-        timeline: counted.
-    """
-    came = len(timeline) + len(timeline.failures)
+    """Count the frames that the packets or the index promise, but that `decode_timeline` didn't find."""
+    decoded = len(timeline) + len(timeline.failures)
     with open_container(path) as container:
         stream = container.streams[stream_index]
         kind, codec = container.format.name, stream.codec_context.codec.canonical_name
-        listed = structure.frames or 0
+        indexed = integrity.frames or 0
         if kind.startswith(("avi", "mov,")):
-            listed = max(listed, len(stream.index_entries))
-        silent = codec in _NEVER_SILENT
-        whole = codec in _PARSED and kind in _STREAMS and not timeline.clock.breaks
-        timed = kind.startswith("mov,")  # packed AVIs count pictures that share a packet
+            indexed = max(indexed, len(stream.index_entries))
+        frame_per_packet = codec in _FRAME_PER_PACKET
+        parsed = codec in _PARSED and kind in _MPEG_STREAMS and not timeline.clock.discontinuities
+        is_mov = kind.startswith("mov,")  # packed AVIs count frames that share a packet
         packed = codec == "mpeg4"
-        if not (listed or silent or timed or whole or packed):
+        if not (indexed or frame_per_packet or is_mov or parsed or packed):
             return 0
-        packets = filled = 0
+        packets = nonempty = 0
         times: list[tuple[int, int]] = []
-        cut: list[tuple[int, int]] = []
-        begun = None
+        discarded: list[tuple[int, int]] = []
+        first_key_pts = None
         try:
             for packet in packets_of(container, stream):
                 packets += packet.size > 0
-                if packed and (filled or packet.is_keyframe):
-                    filled += packet.size >= _EMPTY_BELOW
+                if packed and (nonempty or packet.is_keyframe):
+                    nonempty += packet.size >= _MIN_MPEG4_FRAME_BYTES
                 if packet.size and packet.pts is not None and packet.is_discard:
-                    cut.append((len(times), packet.pts))
+                    discarded.append((len(times), packet.pts))
                 elif packet.size and packet.pts is not None:
                     times.append((packet.pts, packet.duration or 0))
-                    if begun is None and (packet.is_keyframe or bytes(packet).startswith(_SEQUENCE)):
-                        begun = packet.pts
+                    if first_key_pts is None and (
+                        packet.is_keyframe or bytes(packet).startswith(_SEQUENCE_HEADER)
+                    ):
+                        first_key_pts = packet.pts
         except (av.FFmpegError, OSError):
             return 0
-        absent = max(0, listed - packets, _absent(times, stream.duration) if timed else 0)
-        if whole and times and kind == "mpegts":  # FFmpeg has looked at the last time stored there
-            behind = _absent(times, stream.duration)
-            absent = max(absent, behind if behind <= _MOST_BEHIND else 0)
-        if whole and begun is not None:
-            absent = max(absent, _unshown(times, begun, timeline))
-        if timed:
-            absent += count_wrongly_discarded(times, cut, ceil(1 / (stream.time_base or 1)))
-        if packed:  # a packet holds one picture or two, if it isn't empty
-            absent = max(absent, filled - came)
-        return absent + (max(0, packets - came) if silent else 0)
+        missing = max(0, indexed - packets, _count_missing_at_end(times, stream.duration) if is_mov else 0)
+        if parsed and times and kind == "mpegts":  # FFmpeg has looked at the last time stored there
+            at_end = _count_missing_at_end(times, stream.duration)
+            missing = max(missing, at_end if at_end <= _MAX_MISSING_AT_END else 0)
+        if parsed and first_key_pts is not None:
+            missing = max(missing, _count_undecoded(times, first_key_pts, timeline))
+        if is_mov:
+            missing += count_wrongly_discarded(times, discarded, ceil(1 / (stream.time_base or 1)))
+        if packed:  # a packet holds one frame or two, if it isn't empty
+            missing = max(missing, nonempty - decoded)
+        return missing + (max(0, packets - decoded) if frame_per_packet else 0)
 
 
 def count_wrongly_discarded(
-    times: Sequence[tuple[int, int]], cut: Sequence[tuple[int, int]], limit: int
+    times: Sequence[tuple[int, int]], discarded: Sequence[tuple[int, int]], limit: int
 ) -> int:
-    """Packets that an edit list cuts off only because their times are wild.
+    """Count the packets that an edit list discards only because their timestamps are corrupt.
 
     Args:
         times: presentation time and duration of each packet that is shown, in decoding order.
-        cut: of each that isn't, how many shown ones come before it in that order, and its time.
-        limit: by how much a time may lie behind the end.
+        discarded: for each discarded packet, the number of shown ones before it, and its timestamp.
+        limit: the ticks by which a valid timestamp may exceed the last shown one.
     """
     last = max((time for time, _ in times), default=0)
-    return sum(before < len(times) and time > last + limit for before, time in cut)
+    return sum(before < len(times) and time > last + limit for before, time in discarded)
 
 
-def _unshown(times: list[tuple[int, int]], begun: int, timeline: Timeline) -> int:
-    """Packets, from the first that can be decoded alone, whose frame didn't come and no error said so."""
-    shown = set(timeline.pts)
+def _count_undecoded(times: list[tuple[int, int]], first_key_pts: int, timeline: Timeline) -> int:
+    """Count the packets from the first keyframe on that produced neither a frame nor an error."""
+    decoded = set(timeline.pts)
     stored = {time for time, _ in times}
-    if not shown <= stored or len(stored) < len(times):  # the frames' times aren't their packets'
+    if not decoded <= stored or len(stored) < len(times):  # the frames' times aren't their packets'
         return 0
-    return max(0, sum(time >= begun for time in stored - shown) - len(timeline.failures))
+    return max(0, sum(time >= first_key_pts for time in stored - decoded) - len(timeline.failures))
 
 
-def _absent(times: list[tuple[int, int]], length: int | None) -> int:
+def _count_missing_at_end(times: list[tuple[int, int]], length: int | None) -> int:
     """Frames between the last one and the end of a track whose own header says how long it is.
 
     Args:
@@ -148,14 +141,14 @@ def _absent(times: list[tuple[int, int]], length: int | None) -> int:
 
 
 def decode_timeline(path: Path, stream_index: int, rate_hz: Fraction, clock: StreamClock) -> Timeline:
-    """Decode the whole stream to learn which frames come and when."""
-    about = path.stat()
-    return _counted(path, stream_index, rate_hz, clock, about.st_size, about.st_mtime_ns)
+    """Decode the whole stream to find its frames and their times."""
+    stat = path.stat()
+    return _decode_timeline_cached(path, stream_index, rate_hz, clock, stat.st_size, stat.st_mtime_ns)
 
 
 @lru_cache(maxsize=16)
-def _counted(
-    path: Path, stream_index: int, rate_hz: Fraction, clock: StreamClock, size: int, changed: int
+def _decode_timeline_cached(
+    path: Path, stream_index: int, rate_hz: Fraction, clock: StreamClock, size: int, mtime_ns: int
 ) -> Timeline:
     stamps: list[FrameTimestamps] = []
     failures: list[int] = []
@@ -164,8 +157,8 @@ def _counted(
         assert isinstance(stream, VideoStream)
         stream.codec_context.thread_type = "AUTO"
         time_base = Fraction(stream.time_base or Fraction(1, 1_000_000))
-        longest = max_duration(container, stream)
-        stream.codec_context.options = {"skip_loop_filter": "all"}  # pictures don't matter here
+        max_length = max_duration(container, stream)
+        stream.codec_context.options = {"skip_loop_filter": "all"}  # the pixels don't matter here
         frames = decode(container, stream, path, clock, lambda: failures.append(len(stamps)))
         for frame in frames:
             stamps.append(FrameTimestamps(frame.pts, frame.dts, frame.duration))
@@ -173,17 +166,17 @@ def _counted(
         raise InputError(f"{path}: damaged, no frame can be decoded")
     step = max(1, round(1 / (rate_hz * time_base)))
     times = presentation_times(
-        stamps, step, None if longest is None else ceil((longest + _SLACK) / time_base)
+        stamps, step, None if max_length is None else ceil((max_length + _TOLERANCE_S) / time_base)
     )
-    wild = count_outliers(stamps, times, max(8 * step, ceil(_SLACK / time_base)))
-    following = [after - before for before, after in itertools.pairwise(times)]
-    last = stamps[-1].duration or (following[-1] if following else step)
+    outliers = count_outliers(stamps, times, max(8 * step, ceil(_TOLERANCE_S / time_base)))
+    steps = [after - before for before, after in itertools.pairwise(times)]
+    last = stamps[-1].duration or (steps[-1] if steps else step)
     return Timeline(
         time_base=time_base,
         pts=tuple(times),
-        durations=(*following, last),
-        counted=True,
+        durations=(*steps, last),
+        from_decoding=True,
         clock=clock,
         failures=tuple(failures),
-        wild=wild,
+        invalid_timestamps=outliers,
     )

@@ -1,8 +1,8 @@
-"""When the frames of a stream are shown: the one place that decides, whatever the container says.
+"""Deriving strictly increasing presentation times from unreliable timestamps.
 
-Three sources of truth, tried in this order: the packets' presentation times, where every packet is one
-frame and they make sense; the times of decoded frames, where those grow; and what can be made of the
-rest, so that frames come in the decoder's order and evenly between the times that are known.
+Three sources are tried in order: the packets' timestamps, if each packet is one frame and they are plausible;
+the decoded frames' timestamps, if they increase; and interpolation between the usable timestamps, in the
+decoder's output order.
 """
 
 from __future__ import annotations
@@ -29,46 +29,49 @@ class FrameTimestamps:
 
 @dataclass(frozen=True)
 class TimestampGap:
-    """Time in which nothing is shown though the frame rate asks for frames."""
+    """A gap in the timestamps of a stream with a constant frame rate."""
 
     index: int
-    """Number of the frame before which the gap lies."""
+    """Index of the frame after the gap."""
     frames: int
     """Number of frames that fit into the gap."""
 
 
-def presentation_times(stamps: Sequence[FrameTimestamps], step: int, longest: int | None = None) -> list[int]:
+def presentation_times(
+    stamps: Sequence[FrameTimestamps], step: int, max_length: int | None = None
+) -> list[int]:
     """Strictly increasing presentation times of frames in the order in which the decoder gives them.
 
     Args:
-        stamps: of each frame.
-        step: usual time between two frames, at least 1, should they not tell.
-        longest: time that the video can last by its header, where known.
+        step: the default frame duration in ticks, at least 1.
+        max_length: the header's upper bound on the duration in ticks, if known.
     """
-    return _without_outlier(_times(stamps, step), longest)
+    return _remove_jump(_choose_times(stamps, step), max_length)
 
 
 def count_outliers(stamps: Sequence[FrameTimestamps], times: Sequence[int], limit: int) -> int:
-    """Count frames that are shown more than `limit` from where their packets say."""
-    apart = [stamp.pts - time for stamp, time in zip(stamps, times, strict=True) if stamp.pts is not None]
-    usual = median_low(apart) if apart else 0
-    return sum(abs(offset - usual) > limit for offset in apart)
+    """Count the frames that are further than `limit` from their packet's time, ignoring a common offset."""
+    offsets = [stamp.pts - time for stamp, time in zip(stamps, times, strict=True) if stamp.pts is not None]
+    median = median_low(offsets) if offsets else 0
+    return sum(abs(offset - median) > limit for offset in offsets)
 
 
-def _times(stamps: Sequence[FrameTimestamps], step: int) -> list[int]:
-    step = _usual([stamp.dts for stamp in stamps]) or _usual([stamp.pts for stamp in stamps]) or step
+def _choose_times(stamps: Sequence[FrameTimestamps], step: int) -> list[int]:
+    step = (
+        _median_step([stamp.dts for stamp in stamps]) or _median_step([stamp.pts for stamp in stamps]) or step
+    )
     presented = [stamp.pts for stamp in stamps]
-    if _growing(presented):
+    if _is_increasing(presented):
         return [time for time in presented if time is not None]
     # A container that knows decoding times only (AVI, ASF, VFW in Matroska) repeats them as presentation
     # times, out of order with B-frames. The decoder gives one frame a packet, so its time is the packet's.
-    decoded = _continued([stamp.dts for stamp in stamps], step)
-    if _growing(decoded):
+    decoded = _extrapolate_end([stamp.dts for stamp in stamps], step)
+    if _is_increasing(decoded):
         return [time for time in decoded if time is not None]
     known = [time for time in presented if time is not None]
-    if len(known) == len(stamps) == len(set(known)) and _even(sorted(known)):
+    if len(known) == len(stamps) == len(set(known)) and _is_regular(sorted(known)):
         return sorted(known)
-    return _between(_best(stamps), step)
+    return _interpolate(_best_effort(stamps), step)
 
 
 def find_gaps(times: Sequence[int], tick: Fraction) -> tuple[TimestampGap, ...]:
@@ -81,34 +84,34 @@ def find_gaps(times: Sequence[int], tick: Fraction) -> tuple[TimestampGap, ...]:
     steps = [after - before for before, after in itertools.pairwise(times)]
     if len(steps) < 3:
         return ()
-    usual = median_low(steps)
-    slack = max(1.01, usual * 0.1, float(Fraction(1, 1000) / tick) * 1.01)
-    found = []
+    median = median_low(steps)
+    tolerance = max(1.01, median * 0.1, float(Fraction(1, 1000) / tick) * 1.01)
+    gaps = []
     for index, step in enumerate(steps, 1):
-        if abs(step - usual) <= slack:
+        if abs(step - median) <= tolerance:
             continue
-        frames = round(step / usual) - 1
-        if frames < 1 or abs(step - (frames + 1) * usual) > slack + 0.3 * usual:
+        frames = round(step / median) - 1
+        if frames < 1 or abs(step - (frames + 1) * median) > tolerance + 0.3 * median:
             return ()  # no multiple of the rate: it varies
-        found.append(TimestampGap(index, frames))
-    return tuple(found) if len(found) <= max(2, len(steps) // 20) else ()
+        gaps.append(TimestampGap(index, frames))
+    return tuple(gaps) if len(gaps) <= max(2, len(steps) // 20) else ()
 
 
-def _without_outlier(times: list[int], longest: int | None) -> list[int]:
-    """`times` without one huge step that alone makes the video longer than it can be."""
+def _remove_jump(times: list[int], max_length: int | None) -> list[int]:
+    """Remove a single huge step that alone makes the video longer than `max_length`."""
     steps = [after - before for before, after in itertools.pairwise(times)]
-    if longest is None or len(steps) < 2:
+    if max_length is None or len(steps) < 2:
         return times
-    usual = median_low(steps)
-    excess = times[-1] - times[0] + usual - longest
+    median = median_low(steps)
+    excess = times[-1] - times[0] + median - max_length
     worst = max(range(len(steps)), key=steps.__getitem__)
-    spare = steps[worst] - usual
-    if excess <= 8 * usual or spare < excess:
+    jump = steps[worst] - median
+    if excess <= 8 * median or jump < excess:
         return times
-    return [time - spare if index > worst else time for index, time in enumerate(times)]
+    return [time - jump if index > worst else time for index, time in enumerate(times)]
 
 
-def _growing(times: Sequence[int | None]) -> bool:
+def _is_increasing(times: Sequence[int | None]) -> bool:
     last: int | None = None
     for time in times:
         if time is None or (last is not None and time <= last):
@@ -117,20 +120,20 @@ def _growing(times: Sequence[int | None]) -> bool:
     return bool(times)
 
 
-def _usual(times: Sequence[int | None]) -> int | None:
-    """Usual step between neighbours, where most are known and grow."""
+def _median_step(times: Sequence[int | None]) -> int | None:
+    """The median step between neighbours; None unless at least half the steps are known and positive."""
     steps = [b - a for a, b in itertools.pairwise(times) if a is not None and b is not None and b > a]
     return median_low(steps) if 2 * len(steps) >= len(times) else None
 
 
-def _even(times: list[int]) -> bool:
-    """Whether no step between sorted times is far from the usual one, as a wild time would make it."""
+def _is_regular(times: list[int]) -> bool:
+    """Whether no step between sorted times is far above the median, as a corrupt timestamp would cause."""
     steps = [after - before for before, after in itertools.pairwise(times)]
     return not steps or max(steps) <= 8 * median_low(steps)
 
 
-def _continued(times: list[int | None], step: int) -> list[int | None]:
-    """`times` with what is missing at its end, where the decoder was emptied, filled in."""
+def _extrapolate_end(times: list[int | None], step: int) -> list[int | None]:
+    """Fill in the missing times at the end, where the decoder was flushed."""
     filled = list(times)
     end = len(filled)
     while end and filled[end - 1] is None:
@@ -142,7 +145,7 @@ def _continued(times: list[int | None], step: int) -> list[int | None]:
     return filled
 
 
-def _best(stamps: Sequence[FrameTimestamps]) -> list[int | None]:
+def _best_effort(stamps: Sequence[FrameTimestamps]) -> list[int | None]:
     """FFmpeg's best effort: of presentation and decoding time, the one that went backwards less often."""
     best: list[int | None] = []
     faulty_pts = faulty_dts = 0
@@ -163,33 +166,35 @@ def _best(stamps: Sequence[FrameTimestamps]) -> list[int | None]:
     return best
 
 
-def _between(times: Sequence[int | None], step: int) -> list[int]:
-    """Keep the longest run of growing times that leaves each frame a tick; spread the others between."""
-    # A frame's time less its index never shrinks where each frame has a tick of its own.
-    kept = _longest_growing([None if time is None else time - index for index, time in enumerate(times)])
-    if not kept:
+def _interpolate(times: Sequence[int | None], step: int) -> list[int]:
+    """Keep the longest increasing subsequence with a tick for every frame, and interpolate the rest."""
+    # If each frame has its own tick, time minus index never decreases.
+    anchors = _earliest_longest_run(
+        [None if time is None else time - index for index, time in enumerate(times)]
+    )
+    if not anchors:
         return [index * step for index in range(len(times))]
-    spread = [0] * len(times)
-    first, last = kept[0], kept[-1]
+    result = [0] * len(times)
+    first, last = anchors[0], anchors[-1]
     for index in range(first + 1):
-        spread[index] = _known(times[first]) - (first - index) * step
-    for left, right in itertools.pairwise(kept):
-        begin, end = _known(times[left]), _known(times[right])
+        result[index] = _not_none(times[first]) - (first - index) * step
+    for left, right in itertools.pairwise(anchors):
+        begin, end = _not_none(times[left]), _not_none(times[right])
         for index in range(left + 1, right + 1):
-            spread[index] = begin + (end - begin) * (index - left) // (right - left)
+            result[index] = begin + (end - begin) * (index - left) // (right - left)
     for index in range(last + 1, len(times)):
-        spread[index] = _known(times[last]) + (index - last) * step
-    return spread
+        result[index] = _not_none(times[last]) + (index - last) * step
+    return result
 
 
-def _longest_growing(values: Sequence[int | None]) -> list[int]:
-    """Indices of a longest subsequence that never shrinks; the earliest of several."""
-    # From behind, with the sign turned: there, what comes later replaces what came before.
+def _earliest_longest_run(values: Sequence[int | None]) -> list[int]:
+    """Indices of the longest non-decreasing subsequence; the earliest one if there are several."""
+    # The search prefers later elements, so it runs on the reversed and negated values.
     backwards = [None if value is None else -value for value in reversed(values)]
-    return [len(values) - 1 - index for index in reversed(_latest_growing(backwards))]
+    return [len(values) - 1 - index for index in reversed(_longest_run(backwards))]
 
 
-def _latest_growing(values: Sequence[int | None]) -> list[int]:
+def _longest_run(values: Sequence[int | None]) -> list[int]:
     tails: list[int] = []
     ends: list[int] = []
     before: dict[int, int | None] = {}
@@ -208,6 +213,6 @@ def _latest_growing(values: Sequence[int | None]) -> list[int]:
     return chain[::-1]
 
 
-def _known(time: int | None) -> int:
+def _not_none(time: int | None) -> int:
     assert time is not None
     return time

@@ -1,4 +1,4 @@
-"""Read the frame times of a stream: from its packets where they tell, else by decoding."""
+"""Reading a stream's timeline from its packets if they are reliable, and otherwise by decoding."""
 
 from __future__ import annotations
 
@@ -46,21 +46,21 @@ _TRUSTED = (
     "jpegxl",
     "webp",
 )
-"""Containers that store presentation times and keep them right."""
-_NEAR_JOIN = 188 * 64
-"""Bytes around a change of clock in which damaged packets are normal."""
-_MOST_REORDERED = 40
-"""Places by which display order and decoding order may differ, at most; codecs allow 32."""
-_FIELDS = {"h264", "hevc", "vvc"}
+"""Containers with reliable presentation times."""
+_DISCONTINUITY_BYTES = 188 * 64
+"""Damaged packets are normal within this distance of a discontinuity."""
+_MAX_REORDERING = 40
+"""The most frames by which display order and decoding order may differ; codecs allow 32."""
+_FIELD_CODECS = {"h264", "hevc", "vvc"}
 """Codecs whose two fields may come in two packets."""
 
 
-def _has_reliable_packets(container: InputContainer, stream: VideoStream, head: VideoFrame) -> bool:
+def _has_reliable_packets(container: InputContainer, stream: VideoStream, first_frame: VideoFrame) -> bool:
     """Whether each packet is one frame and carries its time."""
     codec = stream.codec_context.codec.canonical_name
     if codec not in _ONE_TO_ONE or not container.format.name.startswith(_TRUSTED):
         return False
-    return not (head.interlaced_frame and codec in _FIELDS)
+    return not (first_frame.interlaced_frame and codec in _FIELD_CODECS)
 
 
 def _timeline_from_packets(
@@ -68,16 +68,16 @@ def _timeline_from_packets(
     stream: VideoStream,
     path: Path,
     clock: StreamClock,
-    structure: ContainerIntegrity,
+    integrity: ContainerIntegrity,
 ) -> Timeline | None:
-    """From the packets' times; None where they make no sense."""
+    """Build the timeline from the packets' timestamps; None if they are implausible."""
     shown: list[tuple[int, int]] = []
     keys: list[int] = []
-    marked: list[int] = []
+    corrupt: list[int] = []
     packets = 0
     hidden: list[tuple[int, int]] = []
     ordered = True
-    cut = open_groups = failed = False
+    truncated = open_gops = failed = False
     try:
         for packet in make_continuous(packets_of(container, stream), clock):
             if not packet.size:
@@ -85,13 +85,13 @@ def _timeline_from_packets(
             if packet.pts is None:
                 return None
             packets += 1
-            cut = packet.is_corrupt  # of the last one: its data stop short
-            if cut and not clock.near_break(packet.pos, _NEAR_JOIN):
-                marked.append(packet.pts)
+            truncated = packet.is_corrupt  # matters for the last packet only
+            if truncated and not clock.near_discontinuity(packet.pos, _DISCONTINUITY_BYTES):
+                corrupt.append(packet.pts)
             ordered = ordered and (not shown or packet.pts > shown[-1][0])
             if packet.is_keyframe:
                 keys.append(packet.pts)
-            open_groups = open_groups or (bool(keys) and packet.pts < keys[-1])
+            open_gops = open_gops or (bool(keys) and packet.pts < keys[-1])
             if packet.is_discard:
                 hidden.append((len(shown), packet.pts))
             else:
@@ -100,56 +100,56 @@ def _timeline_from_packets(
         if not shown:
             raise InputError(f"{path}: can't be read beyond packet {packets} ({exc.strerror})") from exc
         failed = True
-    if cut and shown:
+    if truncated and shown:
         shown.pop()
-        marked = marked[:-1]
+        corrupt = corrupt[:-1]
     # The index of an MP4 is known before the data are read.
-    entries = max(len(stream.index_entries), structure.frames or 0)
+    entries = max(len(stream.index_entries), integrity.frames or 0)
     tick = Fraction(stream.time_base or Fraction(1, 1_000_000))
-    longest = max_duration(container, stream)
-    limits = ceil(1 / tick), None if longest is None else ceil(longest / tick)
-    if shown and _wild([time for time, _ in shown], keys, *limits):
+    max_length = max_duration(container, stream)
+    limits = ceil(1 / tick), None if max_length is None else ceil(max_length / tick)
+    if shown and _has_implausible_times([time for time, _ in shown], keys, *limits):
         return None
     if not shown or (ordered and stream.codec_context.has_b_frames and len(shown) > 2):
-        return None  # in decoding order though pictures are reordered: these are no presentation times
+        return None  # increasing despite B-frames, so these are decoding times
     lost = count_wrongly_discarded(shown, hidden, limits[0])
     shown.sort()
-    if any(one[0] == other[0] for one, other in itertools.pairwise(shown)):
+    if any(first[0] == second[0] for first, second in itertools.pairwise(shown)):
         return None
     return Timeline(
         time_base=tick,
         pts=tuple(time for time, _ in shown),
         durations=tuple(length for _, length in shown),
         keys=tuple(sorted(keys)),
-        open_groups=open_groups,
-        incomplete=failed or cut or entries > packets or not structure.complete,
+        open_gops=open_gops,
+        incomplete=failed or truncated or entries > packets or not integrity.complete,
         announced=entries - len(hidden) + lost if entries > packets or lost else None,
         clock=clock,
-        structure=structure,
-        marked=tuple(marked),
+        integrity=integrity,
+        corrupt=tuple(corrupt),
     )
 
 
-def _wild(times: list[int], keys: list[int], limit: int, longest: int | None) -> bool:
-    """Whether a time can't be true: far from its neighbours in decoding order, or far beyond the end.
+def _has_implausible_times(times: list[int], keys: list[int], limit: int, max_length: int | None) -> bool:
+    """Whether a timestamp is far from its neighbours in decoding order, or far beyond the end.
 
     Args:
         times: of each packet, in decoding order.
-        keys: those of key frames, in that order.
-        limit: by how much a time may differ where nothing else speaks against it.
-        longest: how long the video can last.
+        keys: those of keyframes, in that order.
+        limit: the tolerance in ticks.
+        max_length: the upper bound on the duration in ticks, if known.
     """
-    if longest is not None and max(times) - min(times) > longest + limit:
+    if max_length is not None and max(times) - min(times) > max_length + limit:
         return True
     order = sorted(range(len(times)), key=times.__getitem__)
-    if any(abs(place - index) > _MOST_REORDERED for place, index in enumerate(order)):
+    if any(abs(rank - index) > _MAX_REORDERING for rank, index in enumerate(order)):
         return True
-    begun = iter([*keys, None])
-    key, due, last = None, next(begun), times[0]
+    remaining_keys = iter([*keys, None])
+    key, next_key, last = None, next(remaining_keys), times[0]
     for time in times:
-        if time == due:
-            key, due = time, next(begun)
-            if last > time + limit:  # a frame before a key frame is shown before it
+        if time == next_key:
+            key, next_key = time, next(remaining_keys)
+            if last > time + limit:  # a frame before a keyframe is shown before it
                 return True
         elif key is not None and time < key - limit:
             return True
@@ -158,9 +158,9 @@ def _wild(times: list[int], keys: list[int], limit: int, longest: int | None) ->
 
 
 def _drop_undecodable_start(timeline: Timeline, path: Path, stream_index: int) -> Timeline:
-    """Leave out what comes before the first key frame and can't be decoded without what was cut off.
+    """Drop the frames before the first keyframe that depend on data that was cut off.
 
-    Leading pictures may or may not refer to frames before their key frame: only decoding tells.
+    Leading pictures may or may not refer to frames before their keyframe: only decoding tells.
     """
     key = timeline.keys[0]
     with open_container(path) as container:
@@ -178,34 +178,31 @@ def _drop_undecodable_start(timeline: Timeline, path: Path, stream_index: int) -
     )
 
 
-def read_timeline(path: Path, stream_index: int, head: VideoFrame, rate_hz: Fraction) -> Timeline:
-    """Find out when each frame of a stream is shown.
+def read_timeline(path: Path, stream_index: int, first_frame: VideoFrame, rate_hz: Fraction) -> Timeline:
+    """Determine the presentation time of each frame of a stream.
 
     Args:
-        path: a file.
-        stream_index: of its picture.
-        head: the first frame.
-        rate_hz: usual frames a second, for frames about which nothing is known.
+        rate_hz: the nominal frame rate, for frames without timestamps.
 
     Raises:
         InputError: the data can't be read.
     """
-    with open_container(path, known=True) as container:
+    with open_container(path, skip_decode=True) as container:
         clock = scan_clock(container, stream_index)
-    structure = check_integrity(path)
-    with open_container(path, known=True) as container:
+    integrity = check_integrity(path)
+    with open_container(path, skip_decode=True) as container:
         stream = container.streams[stream_index]
         assert isinstance(stream, VideoStream)
         timeline = None
-        if _has_reliable_packets(container, stream, head):
-            timeline = _timeline_from_packets(container, stream, path, clock, structure)
+        if _has_reliable_packets(container, stream, first_frame):
+            timeline = _timeline_from_packets(container, stream, path, clock, integrity)
         end = announced_end(container, stream)
     if timeline is None:
         timeline = decode_timeline(path, stream_index, rate_hz, clock)
-        absent = count_missing_frames(path, stream_index, structure, timeline)
-        announced = len(timeline) + len(timeline.failures) + absent if absent else None
+        missing = count_missing_frames(path, stream_index, integrity, timeline)
+        announced = len(timeline) + len(timeline.failures) + missing if missing else None
         timeline = replace(
-            timeline, structure=structure, incomplete=not structure.complete, announced=announced
+            timeline, integrity=integrity, incomplete=not integrity.complete, announced=announced
         )
     if end is not None:
         timeline = replace(timeline, announced_end=end)

@@ -1,4 +1,4 @@
-"""The frame times of a stream, as a value that crosses module borders."""
+"""The frame times of a stream."""
 
 from __future__ import annotations
 
@@ -22,25 +22,23 @@ class Timeline:
     durations: tuple[int, ...]
     """Lengths in time-base units, one for each of `pts`; 0 where the container doesn't say."""
     keys: tuple[int, ...] = ()
-    """Presentation times of all key frames, shown or not, increasing; empty for a counted timeline."""
-    open_groups: bool = False
-    """Some frames are decoded after a key frame but shown before it: seeking there would lose them."""
+    """Increasing presentation times of all keyframes, shown or not; empty if `from_decoding`."""
+    open_gops: bool = False
+    """Some frames are decoded after a keyframe but shown before it: seeking there would lose them."""
     incomplete: bool = False
     """The data end before the container says they do."""
     announced: int | None = None
     """Frames that the container announces, where it announces more than there are."""
-    counted: bool = False
-    """Whether the times were found by decoding: the frame is known by its number, not by its own time."""
+    from_decoding: bool = False
+    """Whether the times were found by decoding; frames are then identified by index, not by timestamp."""
     clock: StreamClock = StreamClock()
-    """Clock of the file."""
-    structure: ContainerIntegrity = ContainerIntegrity()
-    """What is known of the file's structure."""
+    integrity: ContainerIntegrity = ContainerIntegrity()
     failures: tuple[int, ...] = ()
-    """In a counted timeline: the frame next to come when a packet couldn't be decoded."""
-    marked: tuple[int, ...] = ()
-    """Times of packets that the demuxer takes for damaged."""
-    wild: int = 0
-    """Frames whose packets' times make no sense: others were made for them."""
+    """If `from_decoding`: for each packet that couldn't be decoded, the index of the next frame."""
+    corrupt: tuple[int, ...] = ()
+    """Times of the packets that the demuxer flags as corrupt."""
+    invalid_timestamps: int = 0
+    """Number of frames whose timestamps were implausible and have been regenerated."""
     announced_end: Fraction | None = None
     """Seconds from the first frame to the end of the last, where the header says."""
 
@@ -48,7 +46,7 @@ class Timeline:
         return len(self.pts)
 
     def seconds(self, index: int) -> Fraction:
-        """When frame `index` begins, after the first; `len(self)` gives the end of the last."""
+        """The start of frame `index` in seconds after the first; `len(self)` gives the end of the last."""
         if index < len(self.pts):
             return (self.pts[index] - self.pts[0]) * self.time_base
         return (self.pts[-1] - self.pts[0] + self.durations[-1]) * self.time_base
@@ -64,7 +62,7 @@ class Timeline:
         return range(first, max(first, last))
 
     def keys_before(self, pts: int) -> tuple[int, ...]:
-        """Key frames at or before `pts`, increasing."""
+        """Keyframes at or before `pts`, increasing."""
         return self.keys[: bisect_right(self.keys, pts)]
 
 

@@ -1,1 +1,1 @@
-"""The file that a video becomes, and what FFmpeg has no way to write into it."""
+"""Muxing the output file, and patching in what FFmpeg can't write."""

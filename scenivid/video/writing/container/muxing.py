@@ -1,7 +1,4 @@
-"""The file that a result becomes: the picture's packets beside the other tracks, checked at the end.
-
-It takes packets, not frames: whether they come from an encoder or from pieces encoded before is all one.
-"""
+"""Muxing encoded video packets with the other tracks, and verifying the finished file."""
 
 from __future__ import annotations
 
@@ -29,7 +26,7 @@ from scenivid.video.writing.video_track.track import AddVideoStream
 
 
 class Muxer:
-    """One output file, written aside."""
+    """Writes one output file under a temporary name."""
 
     def __init__(
         self,
@@ -39,36 +36,32 @@ class Muxer:
         unit: Fraction,
         tracks: SourceTracks,
         window: TrimRange,
-        add_picture: AddVideoStream,
+        add_video: AddVideoStream,
         folder: Path,
     ) -> None:
         """Write the header.
 
         Args:
-            target: where the file goes.
-            info: of the source.
-            container: what is written.
-            unit: seconds a tick of the picture's packets.
-            tracks: what goes along; closed by `finish` and `abandon`.
+            unit: the time base of the video packets, in seconds.
+            tracks: the other tracks; `finish` and `abandon` close them.
             window: the part of the source that is written, as far as it is known before the first frame.
-            add_picture: adds the picture's track.
-            folder: where the file is until it is finished, on the same disk.
+            folder: for the temporary file; it must be on the same file system as `target`.
 
         Raises:
-            OutputError: the place, the container or the encoder refuses.
+            OutputError: the file can't be created, or the muxer or the encoder fails.
         """
         self._target, self._info, self._container, self._tracks = target, info, container, tracks
         self.notes: list[str] = []
         self._unit = unit
-        self._last_length: int | None = None
-        """Of the last packet, in ticks; None before the first."""
+        self._last_duration: int | None = None
+        """Duration of the last packet, in ticks; None before the first."""
         self._part = atomic.create_temp_file(folder / target.name)
-        last = tracks.cover is not None  # it is put into the index, which must then be free to grow
+        index_last = tracks.cover is not None  # the cover is added to the index, which must be able to grow
         self._spatial = spatial = container.muxer == "mp4" and bool(
             info.side_data.sphere or info.side_data.stereo
         )
         options = mux_options(
-            container, unit, tracks.offset_units, tracks.metadata, not last, info.plays, spatial
+            container, unit, tracks.offset_units, tracks.metadata, not index_last, info.plays, spatial
         )
         try:
             with atomic.output_errors(target):
@@ -77,7 +70,7 @@ class Muxer:
                     name, "w", format=container.muxer, container_options=options, **TEXT_ERRORS
                 )
                 tracks.add_before(self._output)
-                self.picture = add_picture(self._output)
+                self.video_stream = add_video(self._output)
                 tracks.add_after(self._output, window)
                 self._output.start_encoding()
         except BaseException:
@@ -96,26 +89,26 @@ class Muxer:
         """
         with atomic.output_errors(self._target):
             for packet in packets:
-                self._last_length = packet.duration or 0
+                self._last_duration = packet.duration or 0
                 self._output.mux(packet)
 
     def copy(self, until: Fraction | None, window: TrimRange) -> None:
-        """Write what the other tracks hold before `until` seconds of the source (None: all)."""
+        """Write the other tracks' packets up to `until` seconds of the source, or all of them for None."""
         self.mux(self._tracks.packets(until, window))
 
     def finish(self, frames: int, overwrite: bool) -> None:
-        """Close the file, make sure that it shows all its frames, and give it its name.
+        """Close the file, verify its frame count, and rename it to the target.
 
         Raises:
-            OutputError: the system refuses, or the file shows another number of frames.
+            OutputError: writing fails, or the file has the wrong number of frames.
         """
         with atomic.output_errors(self._target):
             self._output.close()
             if self._container.muxer == "apng":
-                set_last_apng_delay(self._part, round((self._last_length or 0) * self._unit * 1000))
+                set_last_apng_delay(self._part, round((self._last_duration or 0) * self._unit * 1000))
             if self._spatial:
                 remove_vexu_box(self._part)
-            self._mark_shape()
+            self._store_pixel_aspect()
             cover = self._tracks.cover
             if cover is not None and not add_cover(self._part, cover):
                 self.notes.append(f"1 cover image omitted: can't be stored in {self._container.suffix}")
@@ -127,24 +120,24 @@ class Muxer:
                 atomic.ffmpeg_url(self._part), options=skip_decode_options(self._part), **TEXT_ERRORS
             ) as finished,
         ):
-            shown = count_displayed_frames(finished)
-        if shown != frames:
+            displayed = count_displayed_frames(finished)
+        if displayed != frames:
             raise OutputError(
-                f"{self._target} was not written: it would show {shown} of {frames} frames "
+                f"{self._target} was not written: it would show {displayed} of {frames} frames "
                 f"({self._container.suffix} can't store their timestamps; try .mkv)"
             )
         atomic.publish(self._part, self._target, overwrite)
 
     def abandon(self) -> None:
         """Remove the unfinished file."""
-        if self._last_length is not None:
+        if self._last_duration is not None:
             atomic.discard(self._part)  # closing then has no file to rewrite for +faststart; Windows refuses
         with contextlib.suppress(OSError, FFmpegError):
             self._output.close()
         atomic.discard(self._part)
         self._tracks.close()
 
-    def _mark_shape(self) -> None:
+    def _store_pixel_aspect(self) -> None:
         aspect = self._info.sample_aspect
         if aspect == 1 or self._container.exact_end:  # the mov muxer takes it from the encoder
             return
@@ -156,7 +149,7 @@ class Muxer:
 
 
 def count_displayed_frames(container: av.container.InputContainer) -> int:
-    """Frames of the picture that a player shows: packets with data and times that no edit list cuts off."""
+    """Count the video packets that have data and a timestamp and that no edit list discards."""
     stream = container.streams.video[0]
     index = stream.index_entries
     if "mov" in container.format.name and len(index):  # complete, and read without the data

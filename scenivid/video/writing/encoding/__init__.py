@@ -1,1 +1,1 @@
-"""How the picture is compressed: codecs, encoders, pixel formats, and the frames that encoders take."""
+"""Video compression: codecs, encoders, pixel formats, and conversion of frames for the encoder."""

@@ -1,4 +1,4 @@
-"""Which encoder, pixel format and quality a result gets."""
+"""Choosing the encoder, pixel format and quality of an output."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ class Encoding:
     deep: bool
     """Whether more than 8 bits are stored."""
     notes: tuple[str, ...] = ()
-    """What differs from the source, in words."""
+    """Notes for the user about differences from the source."""
     threads: int = 0
-    """Of the encoder; 0 leaves them to it."""
+    """The encoder's thread count; 0 lets it choose."""
 
     @property
     def depth(self) -> Depth:
@@ -53,7 +53,7 @@ class Encoding:
 
     @property
     def restartable(self) -> bool:
-        """Whether pieces of several encoders make one track."""
+        """Whether segments from separate encoder instances can be joined into one track."""
         if self.codec.restorable == "opaque":
             return not has_alpha(VideoFormat(self.pix_fmt))
         return self.codec.restorable == "always"
@@ -78,12 +78,11 @@ def choose_encoding(
 
     Args:
         codec: a name in `ALL_CODECS`.
-        info: of the source.
         crf: constant quality, smaller is better; None for the codec's default.
-        device: that frames are painted on.
+        device: the device that runs the model.
         preset: one of PRESETS; None for the codec's default.
         pixel_format: FFmpeg's name of what to store instead: 'yuv422p', 'yuv420p10', …
-        encoder: 'auto' tries the encoder of a card that is `device`, 'gpu' every one in hardware, 'cpu' none.
+        encoder: 'auto' tries the hardware encoder of `device`, 'gpu' tries all of them, 'cpu' none.
 
     Raises:
         ConfigError: `crf`, `preset` or `pixel_format` is out of range or means nothing to this codec, or
@@ -93,56 +92,56 @@ def choose_encoding(
     if encoder not in ENCODERS:
         raise ConfigError(f"encoder must be one of {', '.join(ENCODERS)}, got {encoder!r}")
     entry = ALL_CODECS[codec]
-    quality = _quality(entry, crf)
-    effort = _preset(entry, preset)
+    quality = _resolve_crf(entry, crf)
+    resolved_preset = _resolve_preset(entry, preset)
     notes: list[str] = []
     if info.color.hdr:
         notes.append(
             f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits; use --hdr keep to "
             "preserve it"
         )
-    wanted = 8 if info.color.hdr else info.bit_depth
-    depth = next((count for count in entry.depths if count >= wanted), entry.depths[-1])
+    source_depth = 8 if info.color.hdr else info.bit_depth
+    depth = next((count for count in entry.depths if count >= source_depth), entry.depths[-1])
     chroma = _default_chroma(entry, info)
     if pixel_format is None:
         pix_fmt = _default_pixel_format(entry, info, chroma, depth)
-        notes += _loss_notes(entry, info, chroma, depth, wanted)
+        notes += _loss_notes(entry, info, chroma, depth, source_depth)
     else:
         pix_fmt = _check_pixel_format(pixel_format, entry, info)
         depth = component_bits(VideoFormat(pix_fmt))
-        wanted = max(wanted, depth)  # what is painted has more levels than the source
+        source_depth = max(source_depth, depth)  # stylized frames have more levels than the source
     if info.alpha and not has_alpha(VideoFormat(pix_fmt)):
         notes.append(f"{codec} as {pix_fmt} can't store transparency: the frames were composited over black")
     if info.alpha and codec == "gif":
         notes.append(
             "GIF has no partial transparency: semi-transparent pixels became fully transparent or opaque"
         )
-    deep = depth > 8 and wanted > 8
+    deep = depth > 8 and source_depth > 8
     if names := hardware.candidate_encoders(entry, device, encoder):
         assert quality is not None
-        found, refused = hardware.first_usable_encoder(
+        gpu, reasons = hardware.first_usable_encoder(
             names, entry, info, pix_fmt, quality, preset or "medium", device
         )
-        if found is not None:
-            return Encoding(entry, found.name, found.pix_fmt, found.options, deep, tuple(notes))
-        notes.append(f"{'; '.join(refused)}: encoding on the CPU")
+        if gpu is not None:
+            return Encoding(entry, gpu.name, gpu.pix_fmt, gpu.options, deep, tuple(notes))
+        notes.append(f"{'; '.join(reasons)}: encoding on the CPU")
     elif encoder == "gpu":
         notes.append(f"no GPU encoder supports {codec}: encoding on the CPU")
-    chosen = _software(entry)
-    options = _joined(
+    chosen = _software_encoder(entry)
+    options = _merge_options(
         chosen.options,
-        chosen.unasked if preset is None else {},
-        chosen.large if preset is None and info.width * info.height > _LARGE else {},
-        {} if effort is None else speed_options(chosen.speeds, effort),
+        chosen.default_options if preset is None else {},
+        chosen.large_frame_options if preset is None and info.width * info.height > _LARGE else {},
+        {} if resolved_preset is None else speed_options(chosen.speeds, resolved_preset),
         {} if quality is None else {"crf": f"{quality:g}"},
-        chosen.fitting(info, pix_fmt, quality or 0),
+        chosen.source_options(info, pix_fmt, quality or 0),
     )
-    least, most = chosen.threads
-    threads = max(least, min(most, round(info.height / 360)))
+    min_threads, max_threads = chosen.threads
+    threads = max(min_threads, min(max_threads, round(info.height / 360)))
     return Encoding(entry, chosen.name, pix_fmt, options, deep, tuple(notes), threads)
 
 
-def _quality(codec: Codec, crf: float | None) -> float | None:
+def _resolve_crf(codec: Codec, crf: float | None) -> float | None:
     if codec.crf is None:
         if crf is not None:
             raise ConfigError(f"--crf doesn't apply to {codec.name}, which has a fixed quality: omit it")
@@ -155,7 +154,7 @@ def _quality(codec: Codec, crf: float | None) -> float | None:
     return crf
 
 
-def _preset(codec: Codec, preset: str | None) -> str | None:
+def _resolve_preset(codec: Codec, preset: str | None) -> str | None:
     if preset is None:
         return codec.preset
     if preset not in PRESETS:
@@ -165,15 +164,15 @@ def _preset(codec: Codec, preset: str | None) -> str | None:
     return preset
 
 
-def _joined(*parts: Options) -> Options:
-    """All options; what an encoder takes in one string, as x264-params, is strung together."""
-    found: Options = {}
+def _merge_options(*parts: Options) -> Options:
+    """Merge options; values of list options such as x264-params are joined with colons."""
+    merged: Options = {}
     for name, value in ((name, value) for part in parts for name, value in part.items() if value):
-        found[name] = f"{found[name]}:{value}" if name.endswith("-params") and name in found else value
-    return found
+        merged[name] = f"{merged[name]}:{value}" if name.endswith("-params") and name in merged else value
+    return merged
 
 
-def _software(codec: Codec) -> SoftwareEncoder:
+def _software_encoder(codec: Codec) -> SoftwareEncoder:
     for encoder in codec.encoders:
         with contextlib.suppress(ValueError):  # PyAV's UnknownCodecError is one
             av.Codec(encoder.name, "w")
@@ -182,49 +181,48 @@ def _software(codec: Codec) -> SoftwareEncoder:
     raise OutputError(f"this build of PyAV has no encoder for {codec.name} ({names}): choose another")
 
 
-_ASKED = re.compile(r"(yuva?4(20|22|44)p|gbra?p)(\d\d)?(le)?|bgr0|bgra|rgba?|rgb24")
-"""Pixel formats that frames are made into."""
-_HELD_BY = {"411": "422", "440": "444"}
-"""Chroma sampling stored in place of one that codecs don't have: the next that loses nothing."""
+_SUPPORTED_FORMATS = re.compile(r"(yuva?4(20|22|44)p|gbra?p)(\d\d)?(le)?|bgr0|bgra|rgba?|rgb24")
+"""The pixel formats that we can convert frames to."""
+_CHROMA_SUBSTITUTES = {"411": "422", "440": "444"}
+"""For chroma formats that codecs don't support, the nearest one that loses nothing."""
 
 
 def _default_chroma(codec: Codec, info: VideoInfo) -> str:
-    """How finely colour is sampled: "420", "422", "444", "rgb" or "pal"."""
+    """Choose the chroma format: "420", "422", "444", "rgb" or "pal"."""
     if "420" in codec.chromas and _has_odd_size(info) and not codec.odd_420:
         return "444"
     if info.width % 2 and not codec.odd_422:
         return "444"
-    sampled = _HELD_BY.get(info.chroma, info.chroma)
-    if sampled in codec.chromas:
-        return sampled
+    source_chroma = _CHROMA_SUBSTITUTES.get(info.chroma, info.chroma)
+    if source_chroma in codec.chromas:
+        return source_chroma
     if info.chroma == "rgb" and "444" in codec.chromas:
         return "444"
     return codec.chromas[0]
 
 
 def _default_pixel_format(codec: Codec, info: VideoInfo, chroma: str, depth: int) -> str:
-    """The pixel format, by FFmpeg's name, where nobody asks for one."""
     formats = codec.alpha if info.alpha and codec.alpha is not None else codec.pixels
     if formats is not None:
         return formats[depth > 8]
     return f"yuv{chroma}p" if depth == 8 else f"yuv{chroma}p{depth}le"
 
 
-def _loss_notes(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: int) -> list[str]:
-    """Notes on what is lost for the sake of players, and how to keep it."""
-    sampled = _HELD_BY.get(info.chroma, info.chroma)
-    fewer = sampled in {"422", "444"} and chroma == "420"
-    shallower = depth < wanted
+def _loss_notes(codec: Codec, info: VideoInfo, chroma: str, depth: int, source_depth: int) -> list[str]:
+    """Notes on the chroma resolution and bit depth given up for compatibility, and how to keep them."""
+    source_chroma = _CHROMA_SUBSTITUTES.get(info.chroma, info.chroma)
+    loses_chroma = source_chroma in {"422", "444"} and chroma == "420"
+    loses_depth = depth < source_depth
     notes = []
-    if fewer or shallower:
-        kept = f"yuv{sampled if sampled in {'422', '444'} else '420'}p{'10' if wanted > 8 else ''}"
-        source = " ".join(
-            ([_colons(info.chroma)] if fewer else []) + ([f"{wanted} bits"] if shallower else [])
-        )
-        way = f"--pixel-format {kept} keeps more" if _has(codec, kept) else "ffv1 in .mkv keeps all"
+    if loses_chroma or loses_depth:
+        better = f"yuv{source_chroma if source_chroma in {'422', '444'} else '420'}p"
+        better += "10" if source_depth > 8 else ""
+        source = " ".join([_colons(info.chroma)] * loses_chroma + [f"{source_depth} bits"] * loses_depth)
+        supported = {better, f"{better}le"} & set(_encoder_formats(codec))
+        advice = f"--pixel-format {better} keeps more" if supported else "ffv1 in .mkv keeps all"
         notes.append(
             f"stored as {_colons(chroma)}, {depth} bits, for compatibility with players (source: {source}); "
-            f"{way}"
+            f"{advice}"
         )
     if _has_odd_size(info) and chroma == "444" and info.chroma != "444" and not codec.odd_420:
         notes.append(
@@ -235,27 +233,27 @@ def _loss_notes(codec: Codec, info: VideoInfo, chroma: str, depth: int, wanted: 
 
 
 def _check_pixel_format(name: str, codec: Codec, info: VideoInfo) -> str:
-    """The pixel format that the user named, by FFmpeg's full name."""
-    known = [each for each in _formats(codec) if _ASKED.fullmatch(each)]
-    found = next((each for each in (name, f"{name}le") if each in known), None)
-    if found is None:
+    """Validate `--pixel-format`, and return FFmpeg's full name for it."""
+    supported = [each for each in _encoder_formats(codec) if _SUPPORTED_FORMATS.fullmatch(each)]
+    full_name = next((each for each in (name, f"{name}le") if each in supported), None)
+    if full_name is None:
         raise ConfigError(
-            f"--pixel-format {name} can't be stored as {codec.name}; use one of {', '.join(known)}"
+            f"--pixel-format {name} can't be stored as {codec.name}; use one of {', '.join(supported)}"
         )
-    if "420" in found and _has_odd_size(info) and not codec.odd_420:
+    if "420" in full_name and _has_odd_size(info) and not codec.odd_420:
         raise ConfigError(
             f"--pixel-format {name}: {codec.name} with 4:2:0 needs even sizes, the source is "
             f"{info.width}x{info.height}; omit it"
         )
-    if "422" in found and info.width % 2 and not codec.odd_422:
+    if "422" in full_name and info.width % 2 and not codec.odd_422:
         raise ConfigError(
             f"--pixel-format {name}: {codec.name} with 4:2:2 needs an even width, the source is "
             f"{info.width}x{info.height}; omit it"
         )
-    return found
+    return full_name
 
 
-def _formats(codec: Codec) -> Sequence[str]:
+def _encoder_formats(codec: Codec) -> Sequence[str]:
     if codec.formats:
         return codec.formats
     for encoder in codec.encoders:
@@ -264,12 +262,7 @@ def _formats(codec: Codec) -> Sequence[str]:
     return []
 
 
-def _has(codec: Codec, name: str) -> bool:
-    return bool({name, f"{name}le"} & set(_formats(codec)))
-
-
 def _has_odd_size(info: VideoInfo) -> bool:
-    """Whether 4:2:0 would halve a side that has no half."""
     return bool(info.width % 2 or info.height % 2)
 
 

@@ -1,4 +1,4 @@
-"""RGB pixels turned into the frames and colour tags that an encoder wants."""
+"""Converting pixels to tagged frames in an encoder's pixel format."""
 
 from __future__ import annotations
 
@@ -34,25 +34,25 @@ class GifQuantizer:
     """FFmpeg's palettegen and paletteuse over single frames, so that memory stays bounded."""
 
     def __init__(self, width: int, height: int, time_base: Fraction, alpha: bool = False) -> None:
-        """`alpha`: one of the colours is transparent, for what is more than half so."""
+        """With `alpha`, one palette entry is reserved for pixels that are more than half transparent."""
         graph = Graph()
         source = graph.add_buffer(
             width=width, height=height, format=VideoFormat("rgba" if alpha else "rgb24"), time_base=time_base
         )
         split = graph.add("split")
-        make = graph.add("palettegen", f"stats_mode=single:reserve_transparent={int(alpha)}")
+        generate = graph.add("palettegen", f"stats_mode=single:reserve_transparent={int(alpha)}")
         use = graph.add("paletteuse", "new=1:dither=bayer:bayer_scale=4")
         sink = graph.add("buffersink")
         source.link_to(split)
         split.link_to(use, 0, 0)
-        split.link_to(make, 1, 0)
-        make.link_to(use, 0, 1)
+        split.link_to(generate, 1, 0)
+        generate.link_to(use, 0, 1)
         use.link_to(sink)
         graph.configure()
         self._graph = graph
 
     def __call__(self, frame: VideoFrame) -> VideoFrame:
-        """The rgb24 (with `alpha`, rgba) `frame` as pal8, without a time."""
+        """Convert an rgb24 or rgba frame to pal8, without a timestamp."""
         self._graph.push(frame)
         result = self._graph.pull()
         assert isinstance(result, VideoFrame)
@@ -73,21 +73,21 @@ class FrameConverter:
     """Turn [T, 3, H, W] pixels into frames of one pixel format, with an explicit matrix and range."""
 
     def __init__(self, encoding: Encoding, tags: ColourTags, alpha: bool = False) -> None:
-        """`alpha` tells whether a picture with a palette is to keep transparency."""
+        """`alpha` keeps transparency in palette formats."""
         self._format = encoding.pix_fmt
         if encoding.pix_fmt == "pal8":  # the palette is made later
             self._format = "rgba" if alpha else "rgb24"
         self._alpha = has_alpha(VideoFormat(self._format))
         self._tags = tags
         self._scaler = VideoReformatter()
-        self._sited = left_siting_filter()
+        self._site_left = left_siting_filter()
 
     def __call__(self, pixels: Pixels, alpha: Pixels | None = None) -> Iterator[VideoFrame]:
-        """Yield one frame for each picture of uint8 or uint16 `pixels`; they own their memory.
+        """Yield a frame for each image of uint8 or uint16 `pixels`; the frames own their memory.
 
         Args:
             pixels: [T, 3, H, W].
-            alpha: [T, 1, H, W] of the same dtype; where the format has no room for it, it lies on black.
+            alpha: [T, 1, H, W] of the same dtype; formats without alpha are composited over black.
         """
         if alpha is not None and not self._alpha:
             pixels = over_black(pixels, alpha)
@@ -99,21 +99,21 @@ class FrameConverter:
         name = ("rgba64le" if deep else "rgba") if self._alpha else ("rgb48le" if deep else "rgb24")
         rgb = self._tags.matrix == RGB or self._format == name
         for planes in pixels:
-            picture = interleave(planes)
+            image = interleave(planes)
             if deep and not rgb:
-                picture = np.concatenate([_to_swscale()[picture[..., :3]], picture[..., 3:]], axis=2)
+                image = np.concatenate([_to_swscale()[image[..., :3]], image[..., 3:]], axis=2)
             if self._format == name:
-                yield VideoFrame.from_ndarray(picture, name)
+                yield VideoFrame.from_ndarray(image, name)
                 continue
-            if picture.shape[1] == 1:  # PyAV can't see that one pixel a row lies in order
-                frame = VideoFrame.from_ndarray(picture, name)
+            if image.shape[1] == 1:  # PyAV doesn't recognise a single column as contiguous
+                frame = VideoFrame.from_ndarray(image, name)
             else:
-                frame = VideoFrame.from_numpy_buffer(picture, name)
+                frame = VideoFrame.from_numpy_buffer(image, name)
             if rgb:
                 frame = self._scaler.reformat(frame, format=self._format)
             else:
                 frame = self._scaler.reformat(
-                    self._sited(frame),
+                    self._site_left(frame),
                     format=self._format,
                     dst_colorspace=SWSCALE_MATRICES[MATRIX_TAGS[self._tags.matrix]],
                     src_color_range=ColorRange.JPEG,
@@ -125,14 +125,14 @@ class FrameConverter:
 
 
 def stored_layout(encoding: Encoding, tags: ColourTags) -> Layout | None:
-    """How frames lie in the file, if that is 8 bits of 4:2:0."""
+    """The output's matrix and range if it is 8-bit 4:2:0; otherwise None."""
     if encoding.pix_fmt not in ("yuv420p", "nv12"):
         return None
     return Layout(MATRIX_TAGS[tags.matrix], tags.color_range == FULL)
 
 
 def stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
-    """Yield the frames of a clip that lies as the file stores it; they own their memory.
+    """Yield the frames of a 4:2:0 clip; they own their memory.
 
     They are yuv420p: PyAV interleaves the chroma of encoders that take nv12.
     """
@@ -148,15 +148,15 @@ def stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
 @contextmanager
 def quiet_encoders() -> Iterator[None]:
     """Keep SVT-AV1, which ignores FFmpeg's log level, from writing to stderr while it opens."""
-    before = os.environ.get("SVT_LOG")
+    previous = os.environ.get("SVT_LOG")
     os.environ["SVT_LOG"] = "1"  # errors only
     try:
         yield
     finally:
-        if before is None:
+        if previous is None:
             del os.environ["SVT_LOG"]
         else:
-            os.environ["SVT_LOG"] = before
+            os.environ["SVT_LOG"] = previous
 
 
 @lru_cache

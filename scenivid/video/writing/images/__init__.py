@@ -1,1 +1,1 @@
-"""Pictures as results: folders of frames, single images, moving WebP."""
+"""Images as outputs: image sequences and still images."""

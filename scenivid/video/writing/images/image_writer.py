@@ -1,4 +1,4 @@
-"""Folders of PNG frames and single images, made aside and renamed when complete."""
+"""Writing image sequences and still images, under a temporary name until they are complete."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, 
 _COMPRESSION = 3  # zlib level; 9 takes many times as long for a few per cent
 _JPEG_QUALITY = 95
 """Quality of JPEG, 1 to 100; OpenCV's default, at which artefacts are hard to see."""
-_DEEP = {".png", ".tif", ".tiff"}
-_TRANSPARENT = {".png", ".webp", ".tif", ".tiff"}
+_SUPPORTS_16BIT = {".png", ".tif", ".tiff"}
+_SUPPORTS_ALPHA = {".png", ".webp", ".tif", ".tiff"}
 
 
 class SequenceWriter(VideoWriter):
-    """Writes 8- or 16-bit PNGs as deep as the source; see `VideoWriter`.
+    """Writes an image sequence, with 16 bits if the source has more than 8 and the format allows it.
 
-    Frames are named as in the source if that is a folder of frames (`a7.jpg` gives `a7.png`), else by
-    number: `000001.png`, `000002.png`, …
+    Frames keep their names if the source is an image sequence (`a7.jpg` gives `a7.png`), and are numbered
+    otherwise: `000001.png`, `000002.png`, …
     """
 
     restartable = True
@@ -52,20 +52,20 @@ class SequenceWriter(VideoWriter):
         """Raises OutputError where the folder can't be made, or holds something other than frames."""
         self._pattern, self._strip_location = names, strip_location
         self._suffix = ".png" if names is None else names.suffix.lower()
-        deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _DEEP
+        deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _SUPPORTS_16BIT
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = self._suffix.lstrip(".")
-        self.notes = _notes(info) + pixel_aspect_notes(info, self._suffix)
+        self.notes = _sequence_notes(info) + pixel_aspect_notes(info, self._suffix)
         self._target, self._info, self._overwrite = target, info, overwrite
-        self._names = _names(info)
+        self._names = _unique_stems(info)
         self._count = 0 if work is None else work.frames
         if target.is_dir():
-            _only_frames(target)
-        self._fresh: list[Path] = []
-        """Written, and perhaps not yet on the disk."""
-        self._own, self._kept = work is None, self._count
-        self._whole = work is None or work.whole
-        self._pieces = 0 if work is None else len(work.pieces)
+            _check_only_frames(target)
+        self._unsynced: list[Path] = []
+        """Files that may not have reached the disk yet."""
+        self._is_temporary, self._segment_start = work is None, self._count
+        self._finishes_output = work is None or work.whole
+        self._segment_count = 0 if work is None else len(work.pieces)
         if work is None:
             self._part = atomic.create_temp_folder(target)
         else:
@@ -74,23 +74,20 @@ class SequenceWriter(VideoWriter):
                 self._part.mkdir(exist_ok=True)
 
     def skip(self, clip: Clip | StoredClip) -> None:
-        """Pass over frames that somebody else writes; see `VideoWriter.skip`."""
         self._count += len(clip)
-        self._kept = self._count
+        self._segment_start = self._count
 
     def end_piece(self) -> Segment | None:
-        """Count what was written since the last piece; see `VideoWriter.end_piece`."""
         with atomic.output_errors(self._target):
-            for path in self._fresh:
+            for path in self._unsynced:
                 with path.open("rb+") as file:
                     sync(file)
-        self._fresh = []
-        frames, self._kept = self._count - self._kept, self._count
-        self._pieces += 1
-        return Segment(self._pieces - 1, frames) if frames else None
+        self._unsynced = []
+        frames, self._segment_start = self._count - self._segment_start, self._count
+        self._segment_count += 1
+        return Segment(self._segment_count - 1, frames) if frames else None
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth:
             raise ValueError(f"expected RGB of {self.depth.__name__}")
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
@@ -103,66 +100,65 @@ class SequenceWriter(VideoWriter):
                 name = self._names[index] if self._names else name
                 source = (source if source.is_dir() else source.parent) / self._info.names[index]
             name = f"{name}.png" if self._pattern is None else numbered_name(self._pattern, self._count)
-            self._fresh.append(self._part / name)
-            data = encode_image(pixels, alpha, self._suffix, shape=self._info.sample_aspect)
+            self._unsynced.append(self._part / name)
+            data = encode_image(pixels, alpha, self._suffix, aspect=self._info.sample_aspect)
             if self._info.container == "frames" or self._info.profiles:
-                tags = _tags_of(self._info, source, self._strip_location)
+                tags = _output_tags(self._info, source, self._strip_location)
                 tagged = add_tags(data, self._suffix, tags)
                 data = tagged or data
                 if tagged and tags.located and location.LOCATION_NOTE not in self.notes:
                     self.notes.append(location.LOCATION_NOTE)
             with atomic.output_errors(self._target):
-                self._fresh[-1].write_bytes(data)
+                self._unsynced[-1].write_bytes(data)
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
-            if kind is None and self._whole:
+            if kind is None and self._finishes_output:
                 if not self._count:
                     raise OutputError(f"{self._target} can't be written: the source has no frames")
                 atomic.publish(self._part, self._target, self._overwrite)
-                others = len(_visible(self._target)) - self._count
+                others = len(_visible_files(self._target)) - self._count
                 if others > 0:
                     self.notes.append(f"{count_noun(others, 'other file')} in {self._target} left unchanged")
         finally:
-            if self._own:
-                atomic.discard(self._part)  # there no more once published
+            if self._is_temporary:
+                atomic.discard(self._part)  # already gone if it was published
 
 
 class StillWriter(VideoWriter):
-    """Writes the one frame of a still image as an image; see `VideoWriter`."""
+    """Writes a source with a single frame as an image file."""
 
     def __init__(self, target: Path, info: VideoInfo, overwrite: bool, strip_location: bool = False) -> None:
-        """Raises OutputError where the source is more than one picture."""
+        """Raises OutputError if the source has more than one frame."""
         if info.frames != 1:
             raise OutputError(
                 f"{target} can store only one image, but the source has {info.frames or 'many'}: name a "
                 "video file, or a folder (without a suffix) for an image sequence"
             )
         self._suffix = target.suffix.lower()
-        deep = info.bit_depth > 8 and self._suffix in _DEEP
+        deep = info.bit_depth > 8 and self._suffix in _SUPPORTS_16BIT
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = self._suffix.lstrip(".")
         self.notes = [] if deep or info.bit_depth == 8 else [f"{self._suffix} stores 8 bits"]
-        self._tags = _tags_of(info, info.path, strip_location)
+        self._tags = _output_tags(info, info.path, strip_location)
         if self._tags != ImageTags() and add_tags(b"", self._suffix, self._tags) is None:
             self.notes.append("EXIF metadata omitted: it is kept only in .png, .jpg and .webp")
         elif self._tags.located:
             self.notes.append(location.LOCATION_NOTE)
-        if info.alpha and self._suffix not in _TRANSPARENT:
+        if info.alpha and self._suffix not in _SUPPORTS_ALPHA:
             self.notes.append(
                 f"{self._suffix} can't store transparency: the frames were composited over black"
             )
         self.notes += pixel_aspect_notes(info, self._suffix)
-        self._target, self._overwrite, self._shape = target, overwrite, info.sample_aspect
+        self._target, self._overwrite, self._aspect = target, overwrite, info.sample_aspect
         self._part = atomic.create_temp_file(target)
 
     def write(self, clip: Clip | StoredClip) -> None:
-        """Write the picture; see `VideoWriter.write`."""
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth or len(clip) != 1:
             raise ValueError(f"expected one image of {self.depth.__name__}, got {len(clip)}")
         with atomic.output_errors(self._target):
             alpha = None if clip.opacity is None else clip.opacity[0]
-            data = encode_image(clip.array[0], alpha, self._suffix, shape=self._shape)
+            data = encode_image(clip.array[0], alpha, self._suffix, aspect=self._aspect)
             self._part.write_bytes(add_tags(data, self._suffix, self._tags) or data)
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
@@ -180,18 +176,17 @@ def encode_image(
     alpha: Pixels | None,
     suffix: str,
     quality: int | None = None,
-    shape: Fraction = Fraction(1),
+    aspect: Fraction = Fraction(1),
 ) -> bytes:
-    """One picture as the bytes of an image file.
+    """Encode one image in the file format of `suffix`.
 
     Args:
         pixels: [3, H, W], uint8 or uint16.
-        alpha: [1, H, W] of the same dtype; where the format has no room for it, it lies on black.
-        suffix: of the format.
+        alpha: [1, H, W] of the same dtype; formats without alpha are composited over black.
         quality: of WebP, 1 to 100; lossless above, and by default.
-        shape: width over height of a pixel, written where the format has a place for it.
+        aspect: the pixel aspect ratio, which is stored if the format supports it.
     """
-    if alpha is not None and suffix not in _TRANSPARENT:
+    if alpha is not None and suffix not in _SUPPORTS_ALPHA:
         pixels, alpha = over_black(pixels, alpha), None
     planes = pixels[::-1] if alpha is None else np.concatenate([pixels[::-1], alpha])  # OpenCV wants B, G, R
     suffix = ".jpg" if suffix in JPEG else suffix
@@ -201,52 +196,51 @@ def encode_image(
     }
     if quality is not None:
         options[".webp"] = [cv2.IMWRITE_WEBP_QUALITY, quality]
-    if shape != 1:
-        options |= dict.fromkeys((".tif", ".tiff"), tiff_options(shape))
-    done, data = cv2.imencode(suffix, interleave(planes), options.get(suffix, []))
-    assert done
+    if aspect != 1:
+        options |= dict.fromkeys((".tif", ".tiff"), tiff_options(aspect))
+    ok, data = cv2.imencode(suffix, interleave(planes), options.get(suffix, []))
+    assert ok
     file: bytes = data.tobytes()
-    return file if shape == 1 else add_pixel_aspect(file, suffix, shape)
+    return file if aspect == 1 else add_pixel_aspect(file, suffix, aspect)
 
 
 def pixel_aspect_notes(info: VideoInfo, suffix: str) -> list[str]:
-    """A sentence about pixels that aren't square, if pictures of this kind can't say so."""
-    shape = info.sample_aspect
-    if shape == 1 or suffix in PIXEL_ASPECT_SUFFIXES:
+    """A note for the user if the pixels aren't square and this image format can't store that."""
+    aspect = info.sample_aspect
+    if aspect == 1 or suffix in PIXEL_ASPECT_SUFFIXES:
         return []
-    return [f"the pixel aspect ratio {shape.numerator}:{shape.denominator} can't be stored in {suffix}"]
+    return [f"the pixel aspect ratio {aspect.numerator}:{aspect.denominator} can't be stored in {suffix}"]
 
 
-def frames_only_notes(info: VideoInfo, why: str) -> list[str]:
-    """Sentences about what of a source can't be kept in pictures: HDR, sound, subtitles and so on."""
+def frames_only_notes(info: VideoInfo, reason: str) -> list[str]:
+    """Notes on what an output with only frames loses of the source: HDR, audio, subtitles and so on."""
     hdr = f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits"
-    return [hdr] * info.color.hdr + omitted_track_notes(info, why)
+    return [hdr] * info.color.hdr + omitted_track_notes(info, reason)
 
 
-def _tags_of(info: VideoInfo, source: Path, strip_location: bool) -> ImageTags:
-    """What the result of a still gets of it: its profile only if the colours are still those."""
+def _output_tags(info: VideoInfo, source: Path, strip_location: bool) -> ImageTags:
+    """The tags to copy from `source`; the profile is dropped if the colours were converted to sRGB."""
     tags = read_tags(source, strip_location) if source.is_file() else ImageTags()
     return tags if info.profiles else replace(tags, profile=b"")
 
 
-def _names(info: VideoInfo) -> tuple[str, ...]:
+def _unique_stems(info: VideoInfo) -> tuple[str, ...]:
     stems = tuple(Path(name).stem for name in info.names)
     return stems if len(set(stems)) == len(stems) else ()
 
 
-def _notes(info: VideoInfo) -> list[str]:
-    moving = info.container != "frames"
-    notes = ["an image sequence stores no timestamps or metadata"] if moving else []
+def _sequence_notes(info: VideoInfo) -> list[str]:
+    is_video = info.container != "frames"
+    notes = ["an image sequence stores no timestamps or metadata"] if is_video else []
     return notes + frames_only_notes(info, "an image sequence stores only frames")
 
 
-def _visible(folder: Path) -> list[Path]:
-    """What lies in a folder, but for hidden things and folders."""
+def _visible_files(folder: Path) -> list[Path]:
     return [path for path in folder.iterdir() if not path.name.startswith(".") and not path.is_dir()]
 
 
-def _only_frames(folder: Path) -> None:
-    for path in _visible(folder):
+def _check_only_frames(folder: Path) -> None:
+    for path in _visible_files(folder):
         if path.suffix.lower() not in SUFFIXES or not path.is_file():
             raise OutputError(
                 f"{folder} contains {path.name}, which is not a frame: choose another folder, or a new one"

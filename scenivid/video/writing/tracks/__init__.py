@@ -1,1 +1,1 @@
-"""What comes along with the picture: sound, subtitles, covers, chapters, timecode, metadata."""
+"""Everything that is copied from the source: audio, subtitles, covers, chapters, timecode and metadata."""

@@ -1,8 +1,7 @@
-"""Closed captions (CTA-608), which American films carry inside the picture's stream, as subtitles.
+"""Converting closed captions (CTA-608), which are embedded in the video stream, to subtitles.
 
-They lie beside the frames in user data: two bytes a frame for each of two fields (ATSC A/53, part 4, 6.2.3),
-or on DVDs those of a group at once. Each field becomes a track of its own: the second is mostly another
-language.
+They are stored as user data: two bytes per frame for each of two fields (ATSC A/53, part 4, 6.2.3), or a
+whole GOP at once on DVDs. Each field becomes its own track, since the second is usually another language.
 """
 
 from __future__ import annotations
@@ -24,76 +23,76 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous
 
 _CARRIERS = ("h264", "hevc", "av1", "mpeg2video")
-"""Codecs that have captions in use."""
+"""Codecs that carry captions in practice."""
 _BROADCAST = re.compile(rb"GA94\x03([\x40-\x7f\xc0-\xff])\xff")
 _DVD = re.compile(rb"\x00\x00\x01\xb2CC\x01\xf8(.)", re.DOTALL)
-_DIGITAL = 2
-"""In place of a field, for CTA-708, which says the same in more colours and which FFmpeg doesn't read."""
-_UNUSED = b"\x80\x80"
-"""Bytes of a frame in which nothing is said."""
-_TRIED = 300
-"""Frames after which a film whose first has no room for captions counts as without."""
+_CTA_708 = 2
+"""The field number that stands for CTA-708 captions, which FFmpeg can't decode."""
+_PADDING = b"\x80\x80"
+"""The bytes of a frame without caption data."""
+_PROBE_FRAMES = 300
+"""If the first frame has no caption side data, the search ends after this many frames without captions."""
 _TICK = Fraction(1, 90_000)
 _VALID = b"\xfc"
-"""Stands before each word; the second field has a mark of its own in the stream."""
+"""The marker that precedes each caption word; the second field has a different one in the stream."""
 _CLEAR = b"\xfc\x94\x2c"
-_ANOTHER = b"\xfc\x94\x20\xfc\x94\x70\xfc\xd8\x80\xfc\x94\x2f"
-"""The end of a caption, and one more: FFmpeg's decoder gives each only when it sees the next."""
+_DUMMY_CAPTION = b"\xfc\x94\x20\xfc\x94\x70\xfc\xd8\x80\xfc\x94\x2f"
+"""These clear the screen and start another caption: FFmpeg's decoder emits each only at the next."""
 
-Words = dict[int, bytes]
-"""What a field says at each time, in ticks: words of two bytes, each after one that marks it as valid."""
+CaptionWords = dict[int, bytes]
+"""The caption data of one field by time in ticks: two-byte words, each preceded by `_VALID`."""
 
 
 def extract_captions(info: VideoInfo, clock: StreamClock) -> list[InputContainer | None]:
-    """Files in memory (ASS) with the captions of each field that has any; None for those in CTA-708 alone."""
+    """An in-memory ASS file for each field with captions; [None] if there are only CTA-708 captions."""
     if info.codec not in _CARRIERS:
         return []
-    with open_container(info.path, known=True) as source:
+    with open_container(info.path, skip_decode=True) as source:
         stream = source.streams[info.stream_index]
         packets = make_continuous(packets_of(source, stream), clock)
-        found = _words(packets, None if info.side_data.captions else _TRIED)
+        fields = _collect_words(packets, None if info.side_data.captions else _PROBE_FRAMES)
     end = None if info.duration is None else info.start + info.duration
-    digital = found.pop(_DIGITAL, None)
-    files = [file for field in sorted(found) if (file := _as_file(found[field], end))]
-    return [*files] if files or digital is None else [None]
+    cta_708 = fields.pop(_CTA_708, None)
+    files = [file for field in sorted(fields) if (file := _to_ass(fields[field], end))]
+    return [*files] if files or cta_708 is None else [None]
 
 
-def _words(packets: Iterable[Packet[Any]], tried: int | None) -> dict[int, Words]:
-    """All that is said, by field (0, 1 or `_DIGITAL`)."""
-    found: dict[int, Words] = {}
+def _collect_words(packets: Iterable[Packet[Any]], probe_frames: int | None) -> dict[int, CaptionWords]:
+    """The caption data of each field: 0, 1 or `_CTA_708`."""
+    fields: dict[int, CaptionWords] = {}
     for number, packet in enumerate(packets):
-        if number == tried and not found:
+        if number == probe_frames and not fields:
             break
         if packet.pts is None:
             continue
         time = round(packet.pts * packet.time_base / _TICK)
-        for later, field, said in _said(bytes(packet)):
-            if said != _UNUSED:
-                words = found.setdefault(field, {})
-                words[time + later] = words.get(time + later, b"") + _VALID + said
-    return found
+        for delay, field, word in _parse_words(bytes(packet)):
+            if word != _PADDING:
+                words = fields.setdefault(field, {})
+                words[time + delay] = words.get(time + delay, b"") + _VALID + word
+    return fields
 
 
-def _said(data: bytes) -> Iterator[tuple[int, int, bytes]]:
+def _parse_words(data: bytes) -> Iterator[tuple[int, int, bytes]]:
     """Ticks after the frame, field and two bytes of each caption word in a packet."""
     for match in _BROADCAST.finditer(data):
         words = data[match.end() : match.end() + 3 * (match[1][0] & 31)]
-        for at in range(0, len(words) - 2, 3):
-            if words[at] & 0xFC == 0xFC:
-                yield 0, min(words[at] & 3, _DIGITAL), words[at + 1 : at + 3]
+        for pos in range(0, len(words) - 2, 3):
+            if words[pos] & 0xFC == 0xFC:
+                yield 0, min(words[pos] & 3, _CTA_708), words[pos + 1 : pos + 3]
     for match in _DVD.finditer(data):
         count = match[1][0] >> 1 & 31
         words = data[match.end() : match.end() + 6 * count]
-        for at in range(0, len(words) - 2, 3):
-            if words[at] & 0xFE == 0xFE:  # the first field has the lowest bit set
-                yield at // 6 * 3003, 1 - (words[at] & 1), words[at + 1 : at + 3]
+        for pos in range(0, len(words) - 2, 3):
+            if words[pos] & 0xFE == 0xFE:  # the first field has the lowest bit set
+                yield pos // 6 * 3003, 1 - (words[pos] & 1), words[pos + 1 : pos + 3]
 
 
-def _as_file(words: Words, end: Fraction | None) -> InputContainer | None:
-    """Captions as subtitles, the last one up to `end` seconds; None where the words say nothing."""
+def _to_ass(words: CaptionWords, end: Fraction | None) -> InputContainer | None:
+    """Convert captions to ASS subtitles, the last lasting until `end` seconds; None if they are empty."""
     after = max(max(words) + 1, round((end or 0) / _TICK))
-    words |= {after: _CLEAR, after + 1: _ANOTHER}
-    # FFmpeg's decoder knows times only of a track in a file, and QuickTime's is the only one that it writes.
+    words |= {after: _CLEAR, after + 1: _DUMMY_CAPTION}
+    # FFmpeg's decoder gets timestamps only from a container, and only MOV can store this codec.
     stored = io.BytesIO()
     with av.open(stored, "w", format="mov") as output:
         track = output.add_mux_stream("eia_608", time_base=_TICK)
@@ -106,7 +105,7 @@ def _as_file(words: Words, end: Fraction | None) -> InputContainer | None:
     with av.open(stored, "r") as source:
         decoder = source.streams.subtitles[0].codec_context
         assert isinstance(decoder, SubtitleCodecContext)
-        lines = list(_lines(source, decoder))
+        lines = list(_dialogue_lines(source, decoder))
         header = decoder.subtitle_header or b""
     if not lines:
         return None
@@ -115,19 +114,19 @@ def _as_file(words: Words, end: Fraction | None) -> InputContainer | None:
     return script
 
 
-def _lines(source: InputContainer, decoder: SubtitleCodecContext) -> Iterator[bytes]:
-    """What is shown, as lines of a script."""
+def _dialogue_lines(source: InputContainer, decoder: SubtitleCodecContext) -> Iterator[bytes]:
+    """Decode the captions to the dialogue lines of an ASS script."""
     for packet in source.demux():
-        shown = decoder.decode2(packet) if packet.size else None
-        if shown is None or shown.pts is None:
+        subtitle = decoder.decode2(packet) if packet.size else None
+        if subtitle is None or subtitle.pts is None:
             continue
-        begin, length = Fraction(shown.pts, av.time_base), Fraction(shown.end_display_time, 1000)
-        for line in (part.ass for part in shown if isinstance(part, AssSubtitle)):
+        begin, length = Fraction(subtitle.pts, av.time_base), Fraction(subtitle.end_display_time, 1000)
+        for line in (part.ass for part in subtitle if isinstance(part, AssSubtitle)):
             _, layer, rest = line.split(b",", 2)
-            yield b"Dialogue: " + b",".join([layer, _clock(begin), _clock(begin + length), rest])
+            yield b"Dialogue: " + b",".join([layer, _ass_time(begin), _ass_time(begin + length), rest])
 
 
-def _clock(seconds: Fraction) -> bytes:
+def _ass_time(seconds: Fraction) -> bytes:
     hundredths = round(seconds * 100)
     minutes, rest = divmod(hundredths, 6000)
     return b"%d:%02d:%05.2f" % (minutes // 60, minutes % 60, rest / 100)

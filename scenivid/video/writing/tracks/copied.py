@@ -1,4 +1,4 @@
-"""A track that is copied packet by packet, without re-encoding."""
+"""The base class of output tracks, and tracks that are copied without re-encoding."""
 
 from __future__ import annotations
 
@@ -27,17 +27,17 @@ _UNNAMED_LAYOUTS = {"1 channels": "mono", "2 channels": "stereo", "6 channels": 
 
 @dataclass(frozen=True)
 class TrimRange:
-    """A part of the source, in seconds of its clock."""
+    """The part of the source that is written, in source time, and its offset to output time."""
 
     begin: Fraction | None
     """First moment, in seconds; None for the beginning."""
     end: Fraction | None
     """Last moment, in seconds; None for the end."""
     shift: Fraction
-    """Taken off every time."""
+    """Seconds that are subtracted from every time."""
 
-    def holds(self, packet: Packet[Any]) -> bool:
-        """Whether the packet starts in here; a subtitle that reaches into it is shortened to do so."""
+    def clip_packet(self, packet: Packet[Any]) -> bool:
+        """Whether the packet starts in the range; a subtitle that overlaps its start is trimmed in place."""
         assert packet.pts is not None
         time = packet.pts * packet.time_base
         if self.end is not None and time >= self.end:
@@ -54,7 +54,7 @@ class TrimRange:
 
 
 def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
-    """Metadata without entries that the container writes itself or that aren't true of the result."""
+    """Remove the tags that the muxer writes itself or that would be wrong for the output."""
     kept = {
         key: value
         for key, value in metadata.items()
@@ -72,7 +72,7 @@ def named_layout(stream: AudioStream) -> str:
 
 
 def add_stream_copy(output: OutputContainer, stream: Stream) -> Stream:
-    """Add a track like `stream`; raises FFmpegError or ValueError where the container has no place for it."""
+    """Add a stream like `stream`; raises FFmpegError or ValueError if the container can't store it."""
     target = output.add_stream_from_template(stream, opaque=True)
     target.metadata.update(clean_metadata(stream.metadata))
     target.disposition = stream.disposition
@@ -82,14 +82,14 @@ def add_stream_copy(output: OutputContainer, stream: Stream) -> Stream:
 
 
 class OutputTrack(ABC):
-    """One track of the source on its way into the output."""
+    """Transfers one track of the source to the output."""
 
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
         """The track in the source."""
         self._label = f"{stream.type} track ({track_name(stream)})"  # the source may close before `notes`
         self.dropped = 0
-        """Damaged packets."""
+        """Number of damaged packets that were dropped."""
 
     @abstractmethod
     def add(self, output: OutputContainer) -> None:
@@ -104,22 +104,22 @@ class OutputTrack(ABC):
         return iter(())
 
     def notes(self) -> list[str]:
-        """What could not be kept."""
+        """Notes for the user about conversions and lost data."""
         return [f"{self._label}: {self.dropped} damaged packets dropped"] if self.dropped else []
 
     def close(self) -> None:  # noqa: B027
-        """Release what is open."""
+        """Release any resources."""
 
 
 class CopiedTrack(OutputTrack):
-    """A track of the source and its twin in the output.
+    """A track that is copied packet by packet.
 
-    Each packet is first muxed for trial into a file that goes nowhere: asking FFmpeg beats a table that
-    ages, and what it refuses is dropped there instead of ruining the output.
+    Each packet is first muxed into a null file, so that a packet that FFmpeg rejects is dropped instead of
+    ruining the output. Asking FFmpeg also avoids a compatibility table that would become outdated.
     """
 
     def __init__(self, stream: Stream, muxer: str) -> None:
-        """Raises FFmpegError or ValueError where the container has no place for the track."""
+        """Raises FFmpegError or ValueError if the container can't store the track."""
         super().__init__(stream)
         self.retimed = self.repeated = 0
         self._target: Stream | None = None
@@ -152,12 +152,10 @@ class CopiedTrack(OutputTrack):
         return True
 
     def add(self, output: OutputContainer) -> None:
-        """Add the twin."""
         self._target = add_stream_copy(output, self.stream)
 
     def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
-        """The packet, ready to be muxed, unless it lies outside or is bad."""
-        if window.holds(packet) and self._place(packet, window.shift):
+        if window.clip_packet(packet) and self._adjust_timestamps(packet, window.shift):
             packet.stream = self._trial_target
             try:
                 self._trial.mux(packet)
@@ -169,26 +167,26 @@ class CopiedTrack(OutputTrack):
             yield packet
 
     def notes(self) -> list[str]:
-        """What was wrong with the packets."""
         kinds = (
             (self.dropped, "damaged and dropped"),
             (self.repeated, "duplicated and dropped"),
             (self.retimed, "with non-increasing timestamps, shifted forward"),
         )
-        return [f"{self._label}: {count_noun(count, 'packet')} {what}" for count, what in kinds if count]
+        return [
+            f"{self._label}: {count_noun(count, 'packet')} {problem}" for count, problem in kinds if count
+        ]
 
     def close(self) -> None:
-        """Release the trial."""
-        self._sink.close()  # first: nobody needs its index
+        self._sink.close()  # first, because the trial file needs no index
         self._trial.close()
 
-    def _place(self, packet: Packet[Any], shift: Fraction) -> bool:
-        """Shift the packet's times; False for one that was there already."""
+    def _adjust_timestamps(self, packet: Packet[Any], shift: Fraction) -> bool:
+        """Shift the packet's timestamps and keep them increasing; False for a duplicate packet."""
         assert packet.pts is not None and packet.dts is not None
         ticks = round(shift / packet.time_base)
         packet.pts -= ticks
         packet.dts -= ticks
-        if self.stream.type == "audio":  # muxers refuse time that stands still; damaged sources have it
+        if self.stream.type == "audio":  # muxers reject the repeated timestamps of damaged sources
             data = bytes(packet)
             if self._last is not None and packet.dts <= self._last[0]:
                 if data == self._last[1]:
@@ -213,10 +211,10 @@ def track_name(stream: Stream) -> str:
 
 
 class _NullFile(io.RawIOBase):
-    """A file that takes everything and keeps nothing."""
+    """A seekable file that discards its data."""
 
     def __init__(self) -> None:
-        self._at = self._end = 0
+        self._position = self._end = 0
 
     def writable(self) -> bool:
         return True
@@ -225,13 +223,13 @@ class _NullFile(io.RawIOBase):
         return True
 
     def write(self, data: Any) -> int:
-        self._at += len(data)
-        self._end = max(self._end, self._at)
+        self._position += len(data)
+        self._end = max(self._end, self._position)
         return len(data)
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        self._at = offset + (0, self._at, self._end)[whence]
-        return self._at
+        self._position = offset + (0, self._position, self._end)[whence]
+        return self._position
 
     def tell(self) -> int:
-        return self._at
+        return self._position

@@ -1,4 +1,4 @@
-"""Decides how each of the source's tracks is written, by trial before anything is encoded."""
+"""Deciding by trial muxing how each of the source's tracks is written, and reporting omitted ones."""
 
 from __future__ import annotations
 
@@ -36,13 +36,13 @@ class TrackSelection:
     tracks: dict[int, OutputTrack] = field(default_factory=dict)
     """The tracks written, by their index in the source."""
     covers: list[tuple[Stream, bytes]] = field(default_factory=list)
-    """Each with its picture."""
+    """Each cover art stream with its image file."""
     timecode: str | None = None
     """Timecode of the source's first frame."""
     captions: list[tuple[OutputTrack, deque[Packet[Any]]]] = field(default_factory=list)
-    """Subtitle tracks made of captions inside the picture's stream, with all their packets."""
+    """Subtitle tracks converted from closed captions, with all their packets."""
     notes: list[str] = field(default_factory=list)
-    """What is left out, in sentences."""
+    """Notes for the user about omitted and converted tracks."""
 
 
 def select_tracks(
@@ -50,151 +50,153 @@ def select_tracks(
     info: VideoInfo,
     container: ContainerFormat,
     clock: StreamClock,
-    strip_location: bool = False,
+    strip_location: bool,
 ) -> TrackSelection:
-    """Decide for every track of `source` but the picture that is styled, and for what else it carries."""
+    """Decide how to write the closed captions and each track of `source` except the stylized video."""
     if container.from_zero:
         return TrackSelection(
             notes=omitted_track_notes(info, f"{container.suffix} stores only an animated image")
         )
-    choice = TrackSelection()
-    left_out: dict[str, list[str]] = {}
+    selection = TrackSelection()
+    omitted: dict[str, list[str]] = {}
     chapters = bool(source.chapters())
     first = _first_packets(info.path)
 
-    def stripped(stream: Stream, warning: str | None) -> bool:
-        """Whether a track is left out for its positions; `warning` is None for one that has none."""
+    def omit_for_location(stream: Stream, warning: str | None) -> bool:
+        """Whether to omit a track for its GPS data; `warning` is None if it has none."""
         if warning is not None and strip_location:
-            left_out.setdefault("location", []).append(track_name(stream))
-        elif warning is not None and warning not in choice.notes:
-            choice.notes.append(warning)
+            omitted.setdefault("location", []).append(track_name(stream))
+        elif warning is not None and warning not in selection.notes:
+            selection.notes.append(warning)
         return warning is not None and strip_location
 
     for stream in source.streams:
         if stream.index == info.stream_index:
             continue
-        if stream.disposition & Disposition.dependent:  # a tile of the picture
+        if stream.disposition & Disposition.dependent:  # a tile of the image
             continue
         if stream.disposition & Disposition.attached_pic:
-            data = _cover(info.path, stream.index)
+            data = _read_cover(info.path, stream.index)
             if data is None or container.covers == "none":
-                left_out.setdefault("cover", []).append(track_name(stream))
-            elif not stripped(stream, location.LOCATION_NOTE if location.is_geotagged(data) else None):
-                choice.covers.append((stream, data))
+                omitted.setdefault("cover", []).append(track_name(stream))
+            elif not omit_for_location(
+                stream, location.LOCATION_NOTE if location.is_geotagged(data) else None
+            ):
+                selection.covers.append((stream, data))
         elif isinstance(stream, VideoStream):
-            known = stream.codec_context is not None  # else it has no size either
-            size = f"{stream.codec_context.width}x{stream.codec_context.height}" if known else "unknown"
-            left_out.setdefault("other video", []).append(size)
+            has_codec = stream.codec_context is not None  # else it has no size either
+            size = f"{stream.codec_context.width}x{stream.codec_context.height}" if has_codec else "unknown"
+            omitted.setdefault("other video", []).append(size)
         elif stream.type == "data" and "timecode" in stream.metadata:
-            choice.timecode = stream.metadata["timecode"]
+            selection.timecode = stream.metadata["timecode"]
         elif stream.type == "data" and chapters and getattr(stream, "name", "") == "bin_data":
-            pass  # what the mov family keeps chapters in, which the muxer makes anew
+            pass  # the mov family's chapter track, which the muxer recreates
         elif stream.type == "attachment" and container.covers != "attachment":  # WebM's muxer drops them
-            left_out.setdefault("attachment", []).append(track_name(stream))
-        elif (track := _route(stream, first.get(stream.index), container)) is not None:
-            if stripped(stream, _location_note(info.path, stream)):
+            omitted.setdefault("attachment", []).append(track_name(stream))
+        elif (track := _make_track(stream, first.get(stream.index), container)) is not None:
+            if omit_for_location(stream, _location_note(info.path, stream)):
                 track.close()
             else:
-                choice.tracks[stream.index] = track
+                selection.tracks[stream.index] = track
         else:
             empty = isinstance(stream, AudioStream) and stream.index not in first
-            left_out.setdefault("empty audio" if empty else stream.type, []).append(track_name(stream))
+            omitted.setdefault("empty audio" if empty else stream.type, []).append(track_name(stream))
     for captions in extract_captions(info, clock):
         if captions is None:
-            left_out.setdefault("closed caption", []).append("CTA-708")
+            omitted.setdefault("closed caption", []).append("CTA-708")
             continue
         stream = captions.streams.subtitles[0]
-        if (track := _route(stream, None, container)) is not None:
-            choice.captions.append((track, deque(p for p in packets_of(captions, stream) if p.size)))
-            choice.notes.append(
+        if (track := _make_track(stream, None, container)) is not None:
+            selection.captions.append((track, deque(p for p in packets_of(captions, stream) if p.size)))
+            selection.notes.append(
                 "closed captions embedded in the video stream were converted to a subtitle track"
             )
         else:
-            left_out.setdefault("closed caption", []).append("CTA-608")
+            omitted.setdefault("closed caption", []).append("CTA-608")
     reasons = {
         "other video": "only one video track is stylized",
         "empty audio": "it contains no audio",
         "location": "--strip-location",
     }
-    for kind, names in left_out.items():
+    for kind, names in omitted.items():
         noun = kind if kind in {"attachment", "cover"} else f"{kind} track"
         tracks = f"{count_noun(len(names), noun)} ({', '.join(names)})"
-        why = reasons.get(kind, f"can't be stored in {container.suffix}")
-        choice.notes.append(f"{tracks} omitted: {why}")
-    return choice
+        reason = reasons.get(kind, f"can't be stored in {container.suffix}")
+        selection.notes.append(f"{tracks} omitted: {reason}")
+    return selection
 
 
-def omitted_track_notes(info: VideoInfo, why: str) -> list[str]:
-    """Sentences about all that the source carries beside its pictures, each with the reason."""
+def omitted_track_notes(info: VideoInfo, reason: str) -> list[str]:
+    """Notes on the tracks and metadata that an output with only frames (images, Y4M) omits."""
     notes = [
-        f"{count_noun(count, f'{kind} track')} omitted: {why}"
+        f"{count_noun(count, f'{kind} track')} omitted: {reason}"
         for count, kind in ((len(info.audio), "audio"), (info.subtitles, "subtitle"))
         if count
     ]
-    others = [count_noun(count, name) for name, count in _others(info).items()]
+    others = [count_noun(count, name) for name, count in _count_extras(info).items()]
     others += info.side_data.without(SideData())
-    return notes + ([f"{', '.join(others)} omitted: {why}"] if others else [])
+    return notes + ([f"{', '.join(others)} omitted: {reason}"] if others else [])
 
 
-def _others(info: VideoInfo) -> Counter[str]:
-    """How many there are of what else files hold."""
-    found: Counter[str] = Counter()
+def _count_extras(info: VideoInfo) -> Counter[str]:
+    """Count the source's covers, attachments, chapters, and tracks other than audio and subtitles."""
+    counts: Counter[str] = Counter()
     if info.container == "frames" or not info.path.is_file():
-        return found
-    with open_container(info.path, known=True) as source:
+        return counts
+    with open_container(info.path, skip_decode=True) as source:
         for stream in source.streams:
             if stream.disposition & Disposition.attached_pic:
-                found["cover"] += 1
+                counts["cover"] += 1
             elif stream.type == "attachment":
-                found["attachment"] += 1
+                counts["attachment"] += 1
             elif stream.type == "data" and "timecode" not in stream.metadata and stream.name != "bin_data":
-                found["data track"] += 1
+                counts["data track"] += 1
             elif stream.type == "video" and stream.index != info.stream_index:
-                found["other video track"] += not stream.disposition & Disposition.dependent
-        texts = [source.metadata, *(stream.metadata for stream in source.streams)]
-        found["timecode"] = int(any(name.lower() == "timecode" for text in texts for name in text))
-        found["chapter"] = len(source.chapters())
-    found["closed caption track"] = len(extract_captions(info, StreamClock()))
-    return +found
+                counts["other video track"] += not stream.disposition & Disposition.dependent
+        metadata = [source.metadata, *(stream.metadata for stream in source.streams)]
+        counts["timecode"] = int(any(name.lower() == "timecode" for tags in metadata for name in tags))
+        counts["chapter"] = len(source.chapters())
+    counts["closed caption track"] = len(extract_captions(info, StreamClock()))
+    return +counts
 
 
 def _location_note(path: Path, stream: Stream) -> str | None:
-    """What to say if the track is copied. Timed metadata have a format for each vendor, and aren't parsed."""
+    """The privacy note for copying this track, if any. Timed metadata is vendor-specific and not parsed."""
     if stream.type == "data":
         return location.TIMED_METADATA_NOTE
     return location.LOCATION_NOTE if location.is_gps_log(path, stream) else None
 
 
-def _route(stream: Stream, first: Packet[Any] | None, container: ContainerFormat) -> OutputTrack | None:
-    """As it is, in another codec, or (None) not at all."""
+def _make_track(stream: Stream, first: Packet[Any] | None, container: ContainerFormat) -> OutputTrack | None:
+    """Copy the track if the container accepts it, or else convert it; None if neither works."""
     with contextlib.suppress(FFmpegError, ValueError):
         if CopiedTrack.fits(stream, container.muxer, first):
             return CopiedTrack(stream, container.muxer)
-        if isinstance(stream, AudioStream) and container.sound and stream.codec_context:
-            return TranscodedAudio(stream, container.sound, container.suffix)
-        if isinstance(stream, SubtitleStream) and container.text and stream.codec_context:
-            return ConvertedSubtitles(stream, container.text, container.suffix)
+        if isinstance(stream, AudioStream) and container.audio_encoder and stream.codec_context:
+            return TranscodedAudio(stream, container.audio_encoder, container.suffix)
+        if isinstance(stream, SubtitleStream) and container.subtitle_encoder and stream.codec_context:
+            return ConvertedSubtitles(stream, container.subtitle_encoder, container.suffix)
     return None
 
 
 def _first_packets(path: Path) -> dict[int, Packet[Any]]:
     """The first packet of each audio track by index; none of a track without any."""
-    found: dict[int, Packet[Any]] = {}
-    with open_container(path, known=True) as source, contextlib.suppress(FFmpegError, OSError):
+    packets: dict[int, Packet[Any]] = {}
+    with open_container(path, skip_decode=True) as source, contextlib.suppress(FFmpegError, OSError):
         missing = {stream.index: stream for stream in source.streams.audio}
         while missing:  # most come at once; then the file is read on for those that begin late
             for packet in packets_of(source, list(missing.values())):
                 if packet.size:
-                    found[packet.stream.index] = packet
+                    packets[packet.stream.index] = packet
                     break
             else:
                 break
             del missing[packet.stream.index]
-    return found
+    return packets
 
 
-def _cover(path: Path, index: int) -> bytes | None:
-    """The picture in the track `index` of cover art; None where there is none."""
+def _read_cover(path: Path, index: int) -> bytes | None:
+    """The image file in the cover art stream `index`; None if it is empty."""
     with open_container(path) as source, contextlib.suppress(FFmpegError, OSError):
         for packet in source.demux(source.streams[index]):
             if packet.size:

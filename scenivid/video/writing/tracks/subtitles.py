@@ -17,7 +17,7 @@ from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, clean_metadata
 
 _MILLISECOND = Fraction(1, 1000)
-_PLAIN = b"""[Script Info]
+_DEFAULT_HEADER = b"""[Script Info]
 ScriptType: v4.00+
 PlayResX: 384
 PlayResY: 288
@@ -31,10 +31,10 @@ Style: Default,Arial,16,&Hffffff,&Hffffff,&H0,&H0,0,0,0,0,100,100,0,0,1,1,0,2,10
 [Events]
 Format: Layer, Start, End, Style, Name, MarginL, MarginR, MarginV, Effect, Text
 """
-"""Header of a script (ASS) with one style: encoders want one, and some sources bring none."""
+"""An ASS header with one style: encoders need one, and some sources have none."""
 _STYLED = {"ass", "ssa"}
-_UNTIL_THE_NEXT = 4000
-"""Milliseconds for which a subtitle without a duration is shown."""
+_DEFAULT_LENGTH_MS = 4000
+"""For subtitles without a duration."""
 
 
 class ConvertedSubtitles(OutputTrack):
@@ -43,12 +43,11 @@ class ConvertedSubtitles(OutputTrack):
     def __init__(self, stream: SubtitleStream, encoder: str, suffix: str) -> None:
         """
         Args:
-            stream: of the source.
             encoder: 'mov_text', 'subrip' or 'webvtt'.
             suffix: of the output, for the note.
 
         Raises:
-            FFmpegError, ValueError: the source's kind can't be decoded, or is made of pictures.
+            FFmpegError, ValueError: the subtitles can't be decoded, or are bitmaps.
         """
         if not stream.codec_context.codec.text_sub:
             raise ValueError("bitmap subtitles can't be converted to text")
@@ -64,7 +63,6 @@ class ConvertedSubtitles(OutputTrack):
         self._styled = stream.codec_context.name in _STYLED
 
     def add(self, output: OutputContainer) -> None:
-        """Add the track."""
         target = output.add_stream(self._encoder)
         assert isinstance(target, SubtitleStream)
         _prepare(target.codec_context, self._decoder)
@@ -74,27 +72,26 @@ class ConvertedSubtitles(OutputTrack):
         self._target = target
 
     def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
-        """The lines of the packet."""
-        length = round((packet.duration or 0) * packet.time_base / _MILLISECOND)
+        length_ms = round((packet.duration or 0) * packet.time_base / _MILLISECOND)
         time = packet.pts
         try:
-            found = self._decoder.decode2(packet)
+            decoded = self._decoder.decode2(packet)
         except FFmpegError:
             self.dropped += 1
             return
-        if found is None:
+        if decoded is None:
             return
-        length = length or min(found.end_display_time, _UNTIL_THE_NEXT) or _UNTIL_THE_NEXT
+        length_ms = length_ms or min(decoded.end_display_time, _DEFAULT_LENGTH_MS) or _DEFAULT_LENGTH_MS
         packet.pts, packet.dts = time, time
-        packet.duration = round(length * _MILLISECOND / packet.time_base)
-        if not window.holds(packet):
+        packet.duration = round(length_ms * _MILLISECOND / packet.time_base)
+        if not window.clip_packet(packet):
             return
         assert packet.pts is not None and self._target is not None
-        lines = [rect.ass for rect in found if isinstance(rect, AssSubtitle)]
-        text = _joined(lines)
+        lines = [rect.ass for rect in decoded if isinstance(rect, AssSubtitle)]
+        text = _merge_events(lines)
         if not text:
             return
-        event = SubtitleSet.create(text=text, start=0, end=length)
+        event = SubtitleSet.create(text=text, start=0, end=length_ms)
         try:
             subtitle = self._target.codec_context.encode_subtitle(event)
         except FFmpegError:
@@ -106,20 +103,19 @@ class ConvertedSubtitles(OutputTrack):
         yield subtitle
 
     def notes(self) -> list[str]:
-        """What has become of the track."""
         lost = ", without its styles" if self._styled else ""
-        turned = f"{self._label} was converted to {self._encoder}{lost}"
-        return [f"{turned}: {self._suffix} can't store {self._name}", *super().notes()]
+        note = f"{self._label} was converted to {self._encoder}{lost}"
+        return [f"{note}: {self._suffix} can't store {self._name}", *super().notes()]
 
 
 def _prepare(encoder: SubtitleCodecContext, decoder: SubtitleCodecContext) -> None:
     header = decoder.subtitle_header or b""
-    encoder.subtitle_header = header if b"Style:" in header else _PLAIN
+    encoder.subtitle_header = header if b"Style:" in header else _DEFAULT_HEADER
     encoder.time_base = _MILLISECOND
 
 
-def _joined(lines: list[bytes]) -> bytes:
-    """Several events shown at once as one: most containers show a single packet at a time."""
+def _merge_events(lines: list[bytes]) -> bytes:
+    """Merge simultaneous events, because most containers show only one packet at a time."""
     if len(lines) < 2:
         return lines[0] if lines else b""
     head = lines[0].split(b",", 8)[:8]

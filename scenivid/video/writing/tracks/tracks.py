@@ -1,4 +1,4 @@
-"""The source's other tracks, read in step while the picture is written."""
+"""Reading the source's other tracks in step with the video that is written."""
 
 from __future__ import annotations
 
@@ -28,58 +28,59 @@ from scenivid.video.writing.tracks.selection import TrackSelection, select_track
 if TYPE_CHECKING:  # exists in PyAV's stubs only
     from av.container.core import Chapter
 
-_FORM = re.compile(r"(\d\d):(\d\d):(\d\d)([:;.])(\d\d)")
-_ROUNDED = Fraction(1, 10)
-"""Frames by which the times of frames are off, at most, in containers that count milliseconds."""
+_TIMECODE = re.compile(r"(\d\d):(\d\d):(\d\d)([:;.])(\d\d)")
+_ROUNDING_FRAMES = Fraction(1, 10)
+"""The maximum error of frame times, in frames, in containers that count milliseconds."""
 
 
 def advance_timecode(timecode: str, seconds: Fraction, rate_hz: Fraction) -> str:
-    """The timecode of the first frame from `seconds` after that of `timecode` on, at `rate_hz` a second.
+    """The timecode of the first frame at least `seconds` after `timecode`.
 
-    A `;` before the frames marks drop-frame counting (SMPTE ST 12-1): the first two numbers of each
-    minute are passed over but for every tenth, four at 59.94 Hz. What is no timecode stays as it is.
+    A `;` before the frames marks drop-frame counting (SMPTE ST 12-1), which skips the first two numbers (four
+    at 59.94 Hz) of each minute except every tenth. An invalid timecode is returned unchanged.
     """
-    match = _FORM.fullmatch(timecode.strip())
-    count = round(rate_hz)
-    if match is None or not seconds or count <= 0:
+    match = _TIMECODE.fullmatch(timecode.strip())
+    nominal_rate = round(rate_hz)
+    if match is None or not seconds or nominal_rate <= 0:
         return timecode
-    hours, minutes, secs, mark, frames = match.groups()
-    dropped = 2 * (count // 30) if mark in ";." and count % 30 == 0 else 0
-    total = ((int(hours) * 60 + int(minutes)) * 60 + int(secs)) * count + int(frames)
-    passed = int(hours) * 60 + int(minutes)
-    total -= dropped * (passed - passed // 10)
-    total += ceil(seconds * rate_hz - _ROUNDED)
+    hours, minutes, secs, separator, frames = match.groups()
+    dropped = 2 * (nominal_rate // 30) if separator in ";." and nominal_rate % 30 == 0 else 0
+    total = ((int(hours) * 60 + int(minutes)) * 60 + int(secs)) * nominal_rate + int(frames)
+    total_minutes = int(hours) * 60 + int(minutes)
+    total -= dropped * (total_minutes - total_minutes // 10)
+    total += ceil(seconds * rate_hz - _ROUNDING_FRAMES)
     if dropped:
-        ten = 600 * count - 9 * dropped
-        tens, rest = divmod(total, ten)
+        frames_per_ten_minutes = 600 * nominal_rate - 9 * dropped
+        tens, rest = divmod(total, frames_per_ten_minutes)
         total += 9 * dropped * tens
-        if rest >= 60 * count:
-            total += dropped * (1 + (rest - 60 * count) // (60 * count - dropped))
-    total %= 24 * 3600 * count
-    rest, frame = divmod(total, count)
-    return f"{rest // 3600:02d}:{rest // 60 % 60:02d}:{rest % 60:02d}{mark}{frame:02d}"
+        if rest >= 60 * nominal_rate:
+            total += dropped * (1 + (rest - 60 * nominal_rate) // (60 * nominal_rate - dropped))
+    total %= 24 * 3600 * nominal_rate
+    rest, frame = divmod(total, nominal_rate)
+    return f"{rest // 3600:02d}:{rest // 60 % 60:02d}:{rest % 60:02d}{separator}{frame:02d}"
 
 
-_SEEK_AHEAD = 15
-"""Seconds before a trimmed start from which packets are looked at, for subtitles still on show."""
-_PAST_END, _IN_A_ROW = 10, 1000
-"""Seconds beyond a part's end, and packets, after which nothing of it follows: one wild time is no end."""
-_PATIENCE = 20
-"""Damaged places that are skipped before the source counts as ended."""
+_SEEK_MARGIN_S = 15
+"""Reading starts this long before a trimmed start, to find subtitles that are still displayed."""
+_PAST_END_S, _PAST_END_PACKETS = 10, 1000
+"""Reading stops after this many consecutive packets this far past the end, so that a single corrupt timestamp
+doesn't end it."""
+_MAX_ERRORS = 20
+"""Demuxing errors that are skipped before the source counts as ended."""
 
 
 class SourceTracks:
-    """The source's other tracks."""
+    """The source's audio, subtitles, covers, chapters and metadata."""
 
     def __init__(self, info: VideoInfo, container: ContainerFormat, strip_location: bool = False) -> None:
-        """Open the source a second time and decide how each track goes along, by trial.
+        """Open the source a second time and decide how each track is written.
 
         Raises:
             InputError: the source can't be opened.
         """
         self._info, self._container, self._strip_location = info, container, strip_location
         self._source: InputContainer | None = None
-        self._choice = TrackSelection()
+        self._selection = TrackSelection()
         self._cover_targets: list[tuple[Stream, bytes]] = []
         self._clock = StreamClock()
         self._packets: Iterator[Packet[Any]] = iter(())
@@ -87,28 +88,28 @@ class SourceTracks:
         if info.container == "frames":
             return
         if not info.path.is_file():
-            self._choice.notes.append(
+            self._selection.notes.append(
                 f"{info.path} can't be read twice: audio, subtitles and metadata are omitted"
             )
             return
-        self._source = open_container(info.path, known=True)
+        self._source = open_container(info.path, skip_decode=True)
         try:
             if may_restart(self._source):
-                with open_container(info.path) as again:
-                    self._clock = scan_clock(again, info.stream_index)
-            self._choice = select_tracks(self._source, info, container, self._clock, strip_location)
+                with open_container(info.path) as second_pass:
+                    self._clock = scan_clock(second_pass, info.stream_index)
+            self._selection = select_tracks(self._source, info, container, self._clock, strip_location)
         except BaseException:
             self.close()
             raise
 
     @property
     def _tracks(self) -> dict[int, OutputTrack]:
-        return self._choice.tracks
+        return self._selection.tracks
 
     @property
     def notes(self) -> list[str]:
-        """What could not be kept, in sentences."""
-        return self._choice.notes + [note for track in self._tracks.values() for note in track.notes()]
+        """Notes for the user about anything that could not be preserved."""
+        return self._selection.notes + [note for track in self._tracks.values() for note in track.notes()]
 
     @property
     def earliest(self) -> Fraction:
@@ -128,43 +129,44 @@ class SourceTracks:
 
     @property
     def cover(self) -> bytes | None:
-        """The picture that is to be put into the index of the finished file."""
+        """The cover image that must be added to the index of the finished file, if any."""
         atom = self._container.covers == "atom"
-        return next((data for _, data in self._choice.covers), None) if atom else None
+        return next((data for _, data in self._selection.covers), None) if atom else None
 
     @property
     def metadata(self) -> dict[str, str]:
-        """Metadata of the whole file: title and so on, but for the timecode, which is the picture's."""
-        kept = {} if self._source is None else _timeless(clean_metadata(self._source.metadata))[0]
+        """The file's tags, such as its title, except the timecode, which belongs to the video track."""
+        kept = {} if self._source is None else _split_timecode(clean_metadata(self._source.metadata))[0]
         return location.without_location(kept) if self._strip_location else kept
 
     def video_metadata(self, after: Fraction) -> dict[str, str]:
-        """Language, title and so on of the picture's track, its timecode `after` seconds later."""
+        """The video track's tags, with its timecode advanced by `after` seconds."""
         if self._source is None:
             return {}
-        kept, own = _timeless(clean_metadata(self._source.streams[self._info.stream_index].metadata))
-        timecode = own or self._choice.timecode or _timeless(self._source.metadata)[1]
+        stream = self._source.streams[self._info.stream_index]
+        kept, own_timecode = _split_timecode(clean_metadata(stream.metadata))
+        timecode = own_timecode or self._selection.timecode or _split_timecode(self._source.metadata)[1]
         if timecode is not None:
-            kept["timecode"] = begins = advance_timecode(timecode, after, self._info.rate_hz)
-            if self._choice.timecode is not None and not self._container.exact_end:
-                self._choice.notes.append(
+            kept["timecode"] = start_timecode = advance_timecode(timecode, after, self._info.rate_hz)
+            if self._selection.timecode is not None and not self._container.exact_end:
+                self._selection.notes.append(
                     f"timecode track omitted: {self._container.suffix} can't store it, so its start "
-                    f"{begins} is kept as a tag"
+                    f"{start_timecode} is kept as a tag"
                 )
         return kept
 
     def add_before(self, output: OutputContainer) -> None:
-        """Add the tracks that come before the picture, so that the order stays."""
+        """Add the tracks that come before the video, so that the order stays."""
         self._add(output, range(self._info.stream_index))
 
     def add_after(self, output: OutputContainer, window: TrimRange) -> None:
-        """Add the tracks that come after the picture, covers, chapters and metadata."""
+        """Add the tracks that come after the video, covers, chapters and metadata."""
         self._add(output, range(self._info.stream_index, 1 + max(self._tracks, default=0)))
-        for track, _ in self._choice.captions:
+        for track, _ in self._selection.captions:
             track.add(output)
         if self._source is None:
             return
-        for stream, data in self._choice.covers:
+        for stream, data in self._selection.covers:
             kind = {"mjpeg": "jpeg"}.get(stream.codec_context.name, stream.codec_context.name)
             if self._container.covers == "attachment":
                 name = plain_text(stream.metadata.get("filename", f"cover.{kind}"))
@@ -176,9 +178,9 @@ class SourceTracks:
             if self._strip_location:
                 for name in tags.keys() - location.without_location(tags).keys():
                     del tags[name]
-            elif location.has_location(tags) and location.LOCATION_NOTE not in self._choice.notes:
-                self._choice.notes.append(location.LOCATION_NOTE)
-        chapters = _chapters(self._source.chapters(), window)
+            elif location.has_location(tags) and location.LOCATION_NOTE not in self._selection.notes:
+                self._selection.notes.append(location.LOCATION_NOTE)
+        chapters = _trim_chapters(self._source.chapters(), window)
         if chapters:
             output.set_chapters(chapters)
 
@@ -186,7 +188,7 @@ class SourceTracks:
         """Start reading packets, `begin` seconds into the source's clock or at its beginning.
 
         Yields:
-            What is to be muxed before everything else.
+            The cover art packets, which must be muxed first.
         """
         for target, data in self._cover_targets:
             packet: Packet[Any] = Packet(data)
@@ -194,17 +196,17 @@ class SourceTracks:
             yield packet
         if self._source is None or not self._tracks:
             return
-        if begin is not None and not self._clock.breaks:  # else the same time may come twice
+        if begin is not None and not self._clock.discontinuities:  # else the same time may come twice
             with contextlib.suppress(FFmpegError, OSError):  # else all before it is read and dropped
-                begin = max(begin - _SEEK_AHEAD, self._info.start)
+                begin = max(begin - _SEEK_MARGIN_S, self._info.start)
                 self._source.seek(int(begin * av.time_base))
         streams = [track.stream for track in self._tracks.values()]
-        self._packets = self._demuxed(streams)
+        self._packets = self._demux(streams)
         self._waiting = next(self._packets, None)
 
     def packets(self, until: Fraction | None, window: TrimRange) -> Iterator[Packet[Any]]:
-        """Yield what is due before `until` seconds of the source (None: all), ready to be muxed."""
-        for track, waiting in self._choice.captions:
+        """Yield the packets up to `until` seconds of the source, or all for None, ready to be muxed."""
+        for track, waiting in self._selection.captions:
             while waiting and (until is None or (waiting[0].pts or 0) * waiting[0].time_base < until):
                 yield from track.packets(waiting.popleft(), window)
         past = 0
@@ -213,8 +215,8 @@ class SourceTracks:
             time = packet.dts * packet.time_base
             if until is not None and time >= until:
                 return
-            past = past + 1 if window.end is not None and time >= window.end + _PAST_END else 0
-            if past == _IN_A_ROW:
+            past = past + 1 if window.end is not None and time >= window.end + _PAST_END_S else 0
+            if past == _PAST_END_PACKETS:
                 break
             yield from self._tracks[packet.stream.index].packets(packet, window)
             self._waiting = next(self._packets, None)
@@ -226,41 +228,43 @@ class SourceTracks:
         """Release the source; safe to call twice."""
         self._packets = iter(())
         self._waiting = None
-        for track in (*self._tracks.values(), *(track for track, _ in self._choice.captions)):
+        for track in (*self._tracks.values(), *(track for track, _ in self._selection.captions)):
             track.close()
         if self._source is not None:
             self._source.close()
 
-    def _demuxed(self, streams: list[Stream]) -> Iterator[Packet[Any]]:
-        """Packets with times, in the order of the source; damaged places are passed over."""
+    def _demux(self, streams: list[Stream]) -> Iterator[Packet[Any]]:
+        """Yield the packets that have timestamps, in file order, skipping damaged data."""
         assert self._source is not None
         reading = make_continuous(packets_of(self._source, streams), self._clock)
         for failures in itertools.count():
             try:
                 for packet in reading:
-                    if packet.size and self._timed(packet):
+                    if packet.size and self._fill_timestamps(packet):
                         yield packet
                 break
             except (FFmpegError, OSError) as exc:
-                if failures == _PATIENCE:
+                if failures == _MAX_ERRORS:
                     reason = exc.strerror or exc
-                    self._choice.notes.append(f"{self._info.path}: audio and subtitles end early ({reason})")
+                    self._selection.notes.append(
+                        f"{self._info.path}: audio and subtitles end early ({reason})"
+                    )
                     return
                 reading = make_continuous(packets_of(self._source, streams), self._clock)
         if failures:
-            self._choice.notes.append(
+            self._selection.notes.append(
                 f"{self._info.path}: {count_noun(failures, 'error')} in the audio or subtitles"
             )
 
-    def _timed(self, packet: Packet[Any]) -> bool:
-        """Give the packet both its times; False for one without any."""
+    def _fill_timestamps(self, packet: Packet[Any]) -> bool:
+        """Fill in a missing pts or dts; False if the packet has neither, or is a subtitle gap."""
         if packet.dts is None:
             packet.dts = packet.pts
         if packet.dts is None:
             return False
         if packet.pts is None:
             packet.pts = packet.dts
-        return not _gap(packet)
+        return not _is_subtitle_gap(packet)
 
     def _add(self, output: OutputContainer, indices: range) -> None:
         for index in indices:
@@ -268,20 +272,20 @@ class SourceTracks:
                 self._tracks[index].add(output)
 
 
-def _timeless(metadata: dict[str, str]) -> tuple[dict[str, str], str | None]:
-    """Metadata without its timecode, and that; Matroska's tags are in capitals."""
+def _split_timecode(metadata: dict[str, str]) -> tuple[dict[str, str], str | None]:
+    """Split the timecode from the other tags, ignoring case because Matroska's tags are in capitals."""
     kept = dict(metadata)
-    found = [kept.pop(name) for name in metadata if name.lower() == "timecode"]
-    return kept, found[0] if found else None
+    timecodes = [kept.pop(name) for name in metadata if name.lower() == "timecode"]
+    return kept, timecodes[0] if timecodes else None
 
 
-def _gap(packet: Packet[Any]) -> bool:
-    """Whether it only says that no subtitle is shown: the mov muxer makes these itself, anew."""
+def _is_subtitle_gap(packet: Packet[Any]) -> bool:
+    """Whether this is an empty mov_text sample, which the mov muxer recreates itself."""
     return packet.size == 2 and packet.stream.type == "subtitle" and bytes(packet) == b"\0\0"
 
 
-def _chapters(chapters: list[Chapter], window: TrimRange) -> list[Chapter]:
-    """Chapters inside the window, moved with it."""
+def _trim_chapters(chapters: list[Chapter], window: TrimRange) -> list[Chapter]:
+    """Trim the chapters to `window`, and shift them to output time."""
     kept = []
     for chapter in chapters:
         unit = chapter["time_base"] or Fraction(1, av.time_base)

@@ -1,1 +1,1 @@
-"""The picture of a result: its encoders, pieces, times and packets."""
+"""The output's video track: its segments, timestamps and side data."""

@@ -1,7 +1,7 @@
-"""Encoded picture kept in pieces: closed groups of pictures in files of their own, each from a fresh encoder.
+"""Storing encoded video in segments, each from a fresh encoder, so that it consists of closed GOPs.
 
-A piece is `NNNNNN.data`, the packets' bytes one after the other, and `NNNNNN.json`, their sizes and times.
-The result is made of them at the end without encoding again; a run that was killed goes on after the last.
+A segment is `NNNNNN.data`, the concatenated packets, and `NNNNNN.json`, their sizes and timestamps. The
+output is muxed from them without re-encoding, and an interrupted run resumes after the last one.
 """
 
 from __future__ import annotations
@@ -22,44 +22,44 @@ from scenivid.errors import OutputError
 
 @dataclass(frozen=True)
 class Segment:
-    """One finished piece."""
+    """A finished segment."""
 
     number: int
     frames: int
     bytes: int = 0
     """Size of its data."""
     sha256: str = ""
-    """Checksum of its data; empty where each frame is a file of its own."""
+    """Checksum of its data; empty for image sequences."""
     place: str = ""
-    """Subfolder that it is in; empty for the folder of all pieces."""
+    """The subfolder of the work directory that contains it; empty for the directory itself."""
 
 
 @dataclass(frozen=True)
 class WorkDirectory:
-    """A folder for what is finished so far, and what it holds."""
+    """A directory for the finished segments of an output, and the progress stored in it."""
 
     folder: Path
     pieces: tuple[Segment, ...] = ()
     frames: int = 0
     """Number of frames that are done already."""
     ticks: Mapping[str, Any] | None = None
-    """`Ticks.state` after these frames; None at the beginning."""
+    """`VideoWriter.ticks` after these frames; None at the beginning."""
     frames_folder: Path | None = None
-    """Where the files of a folder of frames are kept; None for a folder in `folder`."""
+    """Where the files of an image sequence are written; None for a subfolder of `folder`."""
     whole: bool = True
-    """Leaving `with` finishes the output; else only pieces are made."""
+    """Whether the writer finishes the output when it is closed; otherwise it only writes segments."""
 
 
 class SegmentFileWriter:
-    """Writes one piece; nothing of it counts before `close`."""
+    """Writes the files of one segment, which is valid only after `close`."""
 
     def __init__(self, folder: Path, number: int) -> None:
         self._number = number
-        piece = Segment(number, 0)
-        self._data, self._index = _data(folder, piece), _index(folder, piece)
+        segment = Segment(number, 0)
+        self._data, self._index = _data_path(folder, segment), _index_path(folder, segment)
         self._file = self._data.open("wb")
         self._digest = hashlib.sha256()
-        self._rows: list[tuple[int, int, bool]] = []
+        self._entries: list[tuple[int, int, bool]] = []
 
     def add(self, packets: Iterable[Packet[Any]]) -> None:
         """Append packets in the order of decoding."""
@@ -68,10 +68,10 @@ class SegmentFileWriter:
             content = bytes(packet)
             self._digest.update(content)
             self._file.write(content)
-            self._rows.append((len(content), packet.pts, packet.is_keyframe))
+            self._entries.append((len(content), packet.pts, packet.is_keyframe))
 
     def close(self) -> Segment:
-        """Make sure that it is on the disk.
+        """Write the index and flush both files to disk.
 
         Raises:
             OSError: the disk is full, or the like.
@@ -80,73 +80,71 @@ class SegmentFileWriter:
         size = self._file.tell()
         self._file.close()
         with self._index.open("w", encoding="utf-8") as file:
-            json.dump(self._rows, file)
+            json.dump(self._entries, file)
             sync(file)
-        return Segment(self._number, len(self._rows), size, self._digest.hexdigest())
+        return Segment(self._number, len(self._entries), size, self._digest.hexdigest())
 
     def abandon(self) -> None:
-        """Let go of the file."""
-        with contextlib.suppress(OSError):  # what couldn't be written isn't wanted any more
+        """Close the file without finishing the segment."""
+        with contextlib.suppress(OSError):  # unwritten data is no longer needed
             self._file.close()
 
 
 @dataclass(frozen=True)
 class SegmentIndex:
-    """The packets of a piece without their data."""
+    """The size, pts and keyframe flag of each packet of a segment."""
 
     sizes: Sequence[int]
     pts: Sequence[int]
     keys: Sequence[bool]
 
 
-def read_index(folder: Path, piece: Segment) -> SegmentIndex:
-    """Sizes and times of a piece's packets.
-
-    Raises:
-        OutputError: it is damaged.
-    """
+def read_index(folder: Path, segment: Segment) -> SegmentIndex:
+    """Read and validate a segment's index; raises OutputError if it is damaged."""
     try:
-        rows = json.loads(_index(folder, piece).read_text(encoding="utf-8"))
-        sizes, pts, keys = zip(*rows, strict=True)
-        whole = sum(sizes) == piece.bytes == _data(folder, piece).stat().st_size
+        entries = json.loads(_index_path(folder, segment).read_text(encoding="utf-8"))
+        sizes, pts, keys = zip(*entries, strict=True)
+        complete = sum(sizes) == segment.bytes == _data_path(folder, segment).stat().st_size
     except (OSError, ValueError, TypeError) as exc:
-        raise _damaged(folder, exc) from exc
-    if not whole or len(rows) != piece.frames:
-        raise _damaged(folder, f"segment {piece.number} is incomplete")
+        raise _damage_error(folder, exc) from exc
+    if not complete or len(entries) != segment.frames:
+        raise _damage_error(folder, f"segment {segment.number} is incomplete")
     return SegmentIndex(sizes, pts, keys)
 
 
-def read_packets(folder: Path, piece: Segment) -> Iterator[Packet[Any]]:
-    """The packets of a piece with data, pts and key flag; everything is checked by the end.
+def read_packets(folder: Path, segment: Segment) -> Iterator[Packet[Any]]:
+    """Yield a segment's packets with pts and keyframe flag, and verify the checksum after the last.
 
     Raises:
         OutputError: it is damaged.
     """
-    stored, digest = read_index(folder, piece), hashlib.sha256()
-    with _data(folder, piece).open("rb") as file:
-        for size, pts, key in zip(stored.sizes, stored.pts, stored.keys, strict=True):
+    index, digest = read_index(folder, segment), hashlib.sha256()
+    with _data_path(folder, segment).open("rb") as file:
+        for size, pts, key in zip(index.sizes, index.pts, index.keys, strict=True):
             content = file.read(size)
             digest.update(content)
             packet: Packet[Any] = Packet(content)
             packet.pts, packet.is_keyframe = pts, key
             yield packet
-    if digest.hexdigest() != piece.sha256:
-        raise _damaged(folder, f"segment {piece.number} has changed")
+    if digest.hexdigest() != segment.sha256:
+        raise _damage_error(folder, f"segment {segment.number} has changed")
 
 
 def sync(file: IO[Any]) -> None:
-    """Put what was written to an open file on the disk."""
+    """Flush an open file to disk."""
     file.flush()
     os.fsync(file.fileno())
 
 
-def _data(folder: Path, piece: Segment) -> Path:
-    return folder / piece.place / f"{piece.number:06d}.data"
+def _data_path(folder: Path, segment: Segment) -> Path:
+    return folder / segment.place / f"{segment.number:06d}.data"
 
 
-def _index(folder: Path, piece: Segment) -> Path:
-    return folder / piece.place / f"{piece.number:06d}.json"
+def _index_path(folder: Path, segment: Segment) -> Path:
+    return folder / segment.place / f"{segment.number:06d}.json"
 
 
-def _damaged(folder: Path, why: object) -> OutputError:
-    return OutputError(f"the unfinished output in {folder} is damaged ({why}): begin again without --resume")
+def _damage_error(folder: Path, reason: object) -> OutputError:
+    return OutputError(
+        f"the unfinished output in {folder} is damaged ({reason}): begin again without --resume"
+    )

@@ -1,7 +1,7 @@
-"""The picture's track with marks of HDR10, 360° and 3D in the container's header.
+"""Writing HDR10, 360° and 3D side data to the header of the video track.
 
-FFmpeg's muxers take them from a place in the track that PyAV fills only when it copies a track of another
-file. So a header with these marks is written here, as Matroska has them (RFC 9559), and a track of it copied.
+FFmpeg's muxers take it from a stream field that PyAV fills only when it copies a stream from another file. So
+we build a minimal Matroska file with the side data (RFC 9559), and copy its stream.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from av.container import OutputContainer
 from av.video.stream import VideoStream
 
 from scenivid.video.formats import ContainerFormat
-from scenivid.video.headers.ebml import encode_element
+from scenivid.video.headers.ebml import element
 from scenivid.video.side_data import HdrLevels, SideData, SphericalMapping
 from scenivid.video.writing.encoding.codecs import Codec
 
@@ -25,31 +25,31 @@ _STEREO = {
     ("checkerboard", True): 4, ("checkerboard", False): 5, ("rows", True): 6, ("rows", False): 7,
     ("columns", True): 8, ("columns", False): 9, ("side by side", True): 11,
 }  # fmt: skip
-"""Matroska's numbers for how the two eyes' pictures lie in a frame, and whether the right one comes first."""
-_FULL, _CUBE = 1, 2
-"""Matroska's numbers of the projections that it knows."""
+"""Matroska's StereoMode for each layout and for whether the right eye comes first."""
+_EQUIRECTANGULAR, _CUBEMAP = 1, 2
+"""Matroska's ProjectionType values."""
 _COPIED = (
     "width", "height", "pix_fmt", "sample_aspect_ratio", "colorspace", "color_range", "color_primaries",
     "color_trc", "extradata", "codec_tag", "profile", "framerate",
 )  # fmt: skip
 
 
-def supported_side_data(marks: SideData, container: ContainerFormat) -> SideData:
-    """Those that have a place in a container."""
-    sphere, stereo = marks.sphere, marks.stereo
-    if "360°" not in container.side_data or (sphere is not None and _projection(sphere) is None):
+def supported_side_data(side_data: SideData, container: ContainerFormat) -> SideData:
+    """The part of `side_data` that the container can store."""
+    sphere, stereo = side_data.sphere, side_data.stereo
+    if "360°" not in container.side_data or (sphere is not None and _projection_elements(sphere) is None):
         sphere = None
     packed = container.muxer != "mp4" or (
         stereo is not None and stereo[0] in ("side by side", "top and bottom")
     )
     if "3D" not in container.side_data or stereo not in _STEREO or not packed:
         stereo = None
-    return SideData(marks.levels if "levels of HDR10" in container.side_data else None, sphere, stereo)
+    return SideData(side_data.levels if "levels of HDR10" in container.side_data else None, sphere, stereo)
 
 
-def omitted_side_data_notes(marks: SideData, kept: SideData, container: ContainerFormat) -> list[str]:
-    """A note about all that is left out."""
-    names = marks.without(kept)
+def omitted_side_data_notes(side_data: SideData, kept: SideData, container: ContainerFormat) -> list[str]:
+    """A note for the user about the side data that `kept` lacks, if any."""
+    names = side_data.without(kept)
     return [f"side data omitted: {', '.join(names)} can't be stored in {container.suffix}"] if names else []
 
 
@@ -57,14 +57,14 @@ def add_stream_with_side_data(
     output: OutputContainer,
     add_encoder: Callable[[OutputContainer], VideoStream],
     codec: Codec,
-    marks: SideData,
+    side_data: SideData,
 ) -> VideoStream:
-    """Add a track with `marks`; without any, it is the encoder's own."""
-    if marks == SideData():
+    """Add a video stream with `side_data`; if that is empty, add the encoder's own stream."""
+    if side_data == SideData():
         return add_encoder(output)
-    header = io.BytesIO(_header(codec, marks))
-    with av.open(os.devnull, "w", format=output.format.name) as elsewhere, av.open(header) as source:
-        encoder = add_encoder(elsewhere).codec_context
+    header = io.BytesIO(_matroska_template(codec, side_data))
+    with av.open(os.devnull, "w", format=output.format.name) as null_output, av.open(header) as source:
+        encoder = add_encoder(null_output).codec_context
         stream = output.add_stream_from_template(source.streams.video[0], opaque=True)
         assert isinstance(stream, VideoStream)
         for name in _COPIED:
@@ -74,54 +74,47 @@ def add_stream_with_side_data(
     return stream
 
 
-def _header(codec: Codec, marks: SideData) -> bytes:
-    """A Matroska file with one track and a place for packets, without which FFmpeg reads none."""
-    video = encode_element(0xB0, 16) + encode_element(0xBA, 16)
-    if marks.stereo is not None:
-        video += encode_element(0x53B8, _STEREO[marks.stereo])
-    if marks.levels is not None:
-        video += encode_element(0x55B0, _colour(marks.levels))
-    if marks.sphere is not None:
-        video += encode_element(0x7670, _projection(marks.sphere) or b"")
-    track = (
-        encode_element(0xD7, 1)
-        + encode_element(0x73C5, 1)
-        + encode_element(0x83, 1)
-        + encode_element(0x86, codec.matroska)
+def _matroska_template(codec: Codec, side_data: SideData) -> bytes:
+    """A Matroska file with one track and an empty cluster, without which FFmpeg doesn't open it."""
+    video = element(0xB0, 16) + element(0xBA, 16)
+    if side_data.stereo is not None:
+        video += element(0x53B8, _STEREO[side_data.stereo])
+    if side_data.levels is not None:
+        video += element(0x55B0, _colour_elements(side_data.levels))
+    if side_data.sphere is not None:
+        video += element(0x7670, _projection_elements(side_data.sphere) or b"")
+    track = element(0xD7, 1) + element(0x73C5, 1) + element(0x83, 1) + element(0x86, codec.matroska)
+    tracks = element(0x1549A966, element(0x2AD7B1, 10**6)) + element(
+        0x1654AE6B, element(0xAE, track + element(0xE0, video))
     )
-    tracks = encode_element(0x1549A966, encode_element(0x2AD7B1, 10**6)) + encode_element(
-        0x1654AE6B, encode_element(0xAE, track + encode_element(0xE0, video))
-    )
-    packets = encode_element(0x1F43B675, encode_element(0xE7, 0))
-    return encode_element(0x1A45DFA3, encode_element(0x4282, b"matroska")) + encode_element(
-        0x18538067, tracks + packets
-    )
+    packets = element(0x1F43B675, element(0xE7, 0))
+    return element(0x1A45DFA3, element(0x4282, b"matroska")) + element(0x18538067, tracks + packets)
 
 
-def _colour(levels: HdrLevels) -> bytes:
-    most, mean = levels.content
-    display = b"".join(_real(0x55D1 + place, value) for place, value in enumerate(levels.primaries))
+def _colour_elements(levels: HdrLevels) -> bytes:
+    max_cll, max_fall = levels.content
+    display = b"".join(_float_element(0x55D1 + index, value) for index, value in enumerate(levels.primaries))
     darkest, brightest = levels.luminance
     if brightest:
-        display += _real(0x55D9, brightest) + _real(0x55DA, darkest)
-    content = encode_element(0x55BC, most) + encode_element(0x55BD, mean) if most or mean else b""
-    return content + (encode_element(0x55D0, display) if display else b"")
+        display += _float_element(0x55D9, brightest) + _float_element(0x55DA, darkest)
+    content = element(0x55BC, max_cll) + element(0x55BD, max_fall) if max_cll or max_fall else b""
+    return content + (element(0x55D0, display) if display else b"")
 
 
-def _projection(sphere: SphericalMapping) -> bytes | None:
-    """Matroska's description of a sphere; None where it has none."""
+def _projection_elements(sphere: SphericalMapping) -> bytes | None:
+    """Matroska's description of a projection; None if it doesn't support this one."""
     left, top, right, bottom = sphere.bounds
     if sphere.projection == "half":  # the front half of a sphere
         left = right = 2**30
     if sphere.projection in ("equirectangular", "tile", "half"):
-        kind, private = _FULL, struct.pack(">5I", 0, top, bottom, left, right)
+        kind, private = _EQUIRECTANGULAR, struct.pack(">5I", 0, top, bottom, left, right)
     elif sphere.projection == "cubemap":
-        kind, private = _CUBE, struct.pack(">3I", 0, 0, sphere.padding)
+        kind, private = _CUBEMAP, struct.pack(">3I", 0, 0, sphere.padding)
     else:
         return None
-    turned = b"".join(_real(0x7673 + place, angle) for place, angle in enumerate(sphere.turned))
-    return encode_element(0x7671, kind) + encode_element(0x7672, private) + turned
+    pose = b"".join(_float_element(0x7673 + index, angle) for index, angle in enumerate(sphere.turned))
+    return element(0x7671, kind) + element(0x7672, private) + pose
 
 
-def _real(number: int, value: float) -> bytes:
-    return encode_element(number, struct.pack(">d", value))
+def _float_element(element_id: int, value: float) -> bytes:
+    return element(element_id, struct.pack(">d", value))

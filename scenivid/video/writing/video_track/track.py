@@ -1,4 +1,4 @@
-"""The picture's track in pieces: a fresh encoder for each, and all packets with final times at the end."""
+"""Encoding the video track, directly or in segments, and computing its timestamps."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ Times = NDArray[np.int64]
 
 
 class TickCounter:
-    """Turns each frame's time into ticks, and knows how long each frame is shown.
+    """Converts frame times to integer ticks of the output, and tracks each frame's duration.
 
     A frame is shown until the next one begins; the last one for as long as the source says, or else
     as long as the one before it.
     """
 
     def __init__(
-        self, unit: Fraction, stored: Fraction | None, origin: Fraction | None, rate_hz: Fraction
+        self, unit: Fraction, container_unit: Fraction | None, origin: Fraction | None, rate_hz: Fraction
     ) -> None:
         """
         Args:
-            unit: seconds a tick.
-            stored: seconds a tick of the container, where it can't count in `unit`.
+            unit: seconds per tick.
+            container_unit: the container's time base in seconds; None if it is `unit`.
             origin: time in seconds that the first frame gets; None leaves all times as they are.
-            rate_hz: for the length of a single frame about which nothing is known.
+            rate_hz: gives the duration of a single frame without one of its own.
         """
         self.exact = True
         """Whether the container can store every time so far as it is."""
@@ -47,14 +47,14 @@ class TickCounter:
         self.count = 0
         """Frames so far."""
         self.shift = Fraction(0)
-        """Seconds that are taken off every time."""
-        self._unit, self._stored, self._origin = unit, stored or unit, origin
+        """Seconds that are subtracted from every time."""
+        self._unit, self._container_unit, self._origin = unit, container_unit or unit, origin
         self._start = self._last = 0
         self.last_length = max(1, round(1 / (rate_hz * unit)) if rate_hz > 0 else 1)
         self._lengths: dict[int, int] = {}
 
     def add(self, pts: Fraction, duration: Fraction | None) -> int:
-        """The tick of the next frame, which begins at `pts` seconds; ticks always grow."""
+        """Register the next frame, at `pts` seconds, and return its tick; ticks strictly increase."""
         if self.first is None:
             self.first = pts
             self.shift = Fraction(0) if self._origin is None else pts - self._origin
@@ -67,7 +67,9 @@ class TickCounter:
             self.last_length = tick - self._last
             if self._last in self._lengths:
                 self._lengths[self._last] = self.last_length
-        self.exact = self.exact and (time / self._stored).denominator == 1 and tick * self._unit == time
+        self.exact = (
+            self.exact and (time / self._container_unit).denominator == 1 and tick * self._unit == time
+        )
         if duration is not None and duration > 0:
             self.last_length = max(1, round(duration / self._unit))
         self.count += 1
@@ -76,11 +78,11 @@ class TickCounter:
         return tick
 
     def take_length(self, tick: int) -> int:
-        """How many ticks the frame at `tick` is shown; asked once, after the next frame was added."""
+        """Return and forget the duration of the frame at `tick`; it is final once the next frame is added."""
         return self._lengths.pop(tick, self.last_length)
 
     def state(self) -> dict[str, Any]:
-        """The state, as plain values."""
+        """The JSON-serializable state."""
         return {
             "exact": self.exact,
             "first": None if self.first is None else str(self.first),
@@ -110,7 +112,7 @@ class PacketTiming:
 
 
 def packet_timing(groups: Sequence[Times], last_length: int, exact_end: bool) -> PacketTiming:
-    """Decoding times and durations.
+    """Compute the decoding times and durations of packets from their pts.
 
     With B-frames, packets are sent n frames ahead of their display. Packet i is decoded when frame i − n is
     shown; the first n packets, before the first frame, at the same distances earlier. x264 and FFmpeg do the
@@ -119,174 +121,157 @@ def packet_timing(groups: Sequence[Times], last_length: int, exact_end: bool) ->
     Args:
         groups: the pts of each closed group of pictures, in the order of decoding. The frames of a group are
             shown after those of the one before.
-        last_length: how long the last frame is shown.
-        exact_end: the last packet's duration shall make the sum of all durations right, as the mov family
-            wants, which adds them up in the order of decoding.
+        last_length: the duration of the last frame.
+        exact_end: adjust the last packet's duration so that the total is exact, because the mov family adds
+            up durations in decoding order.
     """
-    order = np.concatenate(groups)
-    shown = np.concatenate([np.sort(group) for group in groups])
-    depth = min(max(_ahead(group) for group in groups), len(order) - 1)
-    dts = np.empty_like(order)
-    dts[depth:] = shown[: len(order) - depth]
-    dts[:depth] = shown[:depth] - (shown[depth] - shown[0])
-    lengths = np.append(np.diff(shown), last_length)
-    durations = lengths[np.searchsorted(shown, order)]
+    decode_order = np.concatenate(groups)
+    display_order = np.concatenate([np.sort(group) for group in groups])
+    depth = min(max(_reorder_depth(group) for group in groups), len(decode_order) - 1)
+    dts = np.empty_like(decode_order)
+    dts[depth:] = display_order[: len(decode_order) - depth]
+    dts[:depth] = display_order[:depth] - (display_order[depth] - display_order[0])
+    lengths = np.append(np.diff(display_order), last_length)
+    durations = lengths[np.searchsorted(display_order, decode_order)]
     if exact_end:
-        total = shown[-1] + last_length - shown[0]
+        total = display_order[-1] + last_length - display_order[0]
         durations[-1] = max(1, total + dts[0] - dts[-1])
     return PacketTiming(dts, durations)
 
 
-def _ahead(group: Times) -> int:
-    """How many frames a packet of a group was sent ahead of its turn, at most."""
+def _reorder_depth(group: Times) -> int:
+    """The most positions by which a packet follows its display position in decoding order."""
     return int(np.max(np.arange(len(group)) - np.argsort(np.argsort(group))))
 
 
 class DirectTrack:
-    """Encodes frames; all it knows of the container is how that counts the last frame's duration.
+    """Encodes frames straight into the output's stream, for codecs that can't be stored in segments.
 
-    One packet is held back: its length is known once the next frame is, and the last one is special.
+    One packet is held back, because its duration depends on the next frame, and the last one is special.
     """
 
     def __init__(self, stream: VideoStream, ticks: TickCounter, unit: Fraction, exact_end: bool) -> None:
-        """
-        Args:
-            stream: an encoder's, open.
-            ticks: turns seconds into units.
-            unit: seconds a tick of frames and packets.
-            exact_end: the last packet's length must make the sum of all lengths right.
-        """
+        """`stream` has an open encoder and the time base `unit`; for `exact_end`, see `packet_timing`."""
         self.ticks = ticks
         self._stream, self._unit, self._exact_end = stream, unit, exact_end
-        self._held: Packet[Any] | None = None
+        self._pending: Packet[Any] | None = None
         self._first_dts: int | None = None
 
     def encode(self, frame: VideoFrame, pts: Fraction, length: Fraction | None) -> Iterator[Packet[Any]]:
         """Append a frame shown at `pts` seconds, for `length` seconds where that is known."""
         frame.pts, frame.time_base = self.ticks.add(pts, length), self._unit
-        yield from self._encoded(frame)
+        yield from self._encode_packets(frame)
 
     def finish(self) -> Iterator[Packet[Any]]:
-        """The packets that the encoder still holds.
+        """Flush the encoder and yield the remaining packets.
 
         Raises:
-            OutputError: it gave nothing at all.
+            OutputError: it has produced no data.
         """
-        yield from self._encoded(None)
-        packet, self._held = self._held, None
+        yield from self._encode_packets(None)
+        packet, self._pending = self._pending, None
         if packet is None or packet.pts is None:
             raise OutputError(f"{self._stream.codec_context.name} produced no data")
         if not self._exact_end:
-            yield self._measured(packet)
+            yield self._set_duration(packet)
             return
         # The mov family adds up durations in decoding order: the last one makes the sum right.
         assert packet.dts is not None and self._first_dts is not None
         packet.duration = max(1, self.ticks.total + self._first_dts - packet.dts)
         yield packet
 
-    def _encoded(self, frame: VideoFrame | None) -> Iterator[Packet[Any]]:
+    def _encode_packets(self, frame: VideoFrame | None) -> Iterator[Packet[Any]]:
         for packet in self._stream.encode(frame):
             if frame is None and self.ticks.count < 3:
                 packet.dts = packet.pts  # x265 gives garbage for so few frames, and none is reordered
             if self._first_dts is None:
                 self._first_dts = packet.dts
-            if self._held is not None:
-                yield self._measured(self._held)
-            self._held = packet
+            if self._pending is not None:
+                yield self._set_duration(self._pending)
+            self._pending = packet
 
-    def _measured(self, packet: Packet[Any]) -> Packet[Any]:
+    def _set_duration(self, packet: Packet[Any]) -> Packet[Any]:
         assert packet.pts is not None
         packet.duration = self.ticks.take_length(packet.pts)
         return packet
 
 
 AddVideoStream = Callable[[OutputContainer], VideoStream]
-"""Adds the picture's track, with its encoder open, to an output."""
+"""Adds the video stream to an output that has not been started, and opens its encoder."""
 
 
 class SegmentedTrack:
-    """Encodes frames into files; all it knows of the container is how that counts the last frame's duration.
+    """Encodes frames into segment files, with a fresh encoder for each.
 
-    Whether a run was stopped and taken up again between two pieces makes no difference to any byte.
+    The output is byte-identical whether or not a run was interrupted and resumed between two segments.
     """
 
     def __init__(
         self,
         folder: Path,
-        done: Sequence[Segment],
-        add_picture: AddVideoStream,
+        finished: Sequence[Segment],
+        add_video: AddVideoStream,
         muxer: str,
         unit: Fraction,
         ticks: TickCounter,
     ) -> None:
-        """
-        Args:
-            folder: for the pieces.
-            done: those that are there already, in order.
-            add_picture: opens an encoder.
-            muxer: FFmpeg's name of the container that the packets are for.
-            unit: seconds a tick of frames and packets.
-            ticks: turns seconds into units.
-        """
-        self.ticks, self.pieces = ticks, list(done)
-        self._folder, self._add_picture, self._muxer, self._unit = folder, add_picture, muxer, unit
-        self._encoder: _Encoder | None = None
+        """`finished` are the existing segments, and `muxer` is FFmpeg's name of the output container."""
+        self.ticks, self.segments = ticks, list(finished)
+        self._folder, self._add_video, self._muxer, self._unit = folder, add_video, muxer, unit
+        self._encoder: _SegmentEncoder | None = None
 
     def skip(self, pts: Fraction, length: Fraction | None) -> None:
-        """Pass over a frame that somebody else encodes."""
+        """Advance past a frame that another writer encodes."""
         self.ticks.take_length(self.ticks.add(pts, length))
 
     def encode(self, frame: VideoFrame, pts: Fraction, length: Fraction | None) -> None:
         """Append a frame shown at `pts` seconds, for `length` seconds where that is known."""
         if self._encoder is None:
-            writer = SegmentFileWriter(self._folder, len(self.pieces))
-            self._encoder = _Encoder(self._add_picture, self._muxer, writer)
+            writer = SegmentFileWriter(self._folder, len(self.segments))
+            self._encoder = _SegmentEncoder(self._add_video, self._muxer, writer)
         frame.pts, frame.time_base = self.ticks.add(pts, length), self._unit
         self.ticks.take_length(frame.pts)
         self._encoder.encode(frame)
 
-    def end_piece(self) -> Segment | None:
-        """Finish the piece that was begun; None if there is none."""
+    def end_segment(self) -> Segment | None:
+        """Finish the current segment; None if there is none."""
         if self._encoder is None:
             return None
-        self.pieces.append(self._encoder.finish())
+        self.segments.append(self._encoder.finish())
         self._encoder = None
-        return self.pieces[-1]
+        return self.segments[-1]
 
     def packets(self, stream: VideoStream, exact_end: bool) -> Iterator[Packet[Any]]:
-        """All packets of all pieces, ready for `stream`.
-
-        Args:
-            exact_end: see `packet_timing`.
+        """Yield the packets of all segments, ready for `stream`; see `packet_timing` for `exact_end`.
 
         Raises:
-            OutputError: a piece is damaged.
+            OutputError: a segment is damaged.
         """
-        groups = [np.array(read_index(self._folder, piece).pts, np.int64) for piece in self.pieces]
+        groups = [np.array(read_index(self._folder, segment).pts, np.int64) for segment in self.segments]
         times = packet_timing(groups, self.ticks.last_length, exact_end)
         number = 0
-        for piece in self.pieces:
-            for packet in read_packets(self._folder, piece):
+        for segment in self.segments:
+            for packet in read_packets(self._folder, segment):
                 packet.stream, packet.time_base = stream, self._unit
                 packet.dts, packet.duration = int(times.dts[number]), int(times.durations[number])
                 number += 1
                 yield packet
 
     def abandon(self) -> None:
-        """Let go of a piece that was begun."""
+        """Discard the current segment."""
         if self._encoder is not None:
             self._encoder.abandon()
             self._encoder = None
 
 
-class _Encoder:
-    """One encoder, opened as the result's own track is, and the file that its packets go to."""
+class _SegmentEncoder:
+    """The encoder and the file of one segment."""
 
-    def __init__(self, add_picture: AddVideoStream, muxer: str, writer: SegmentFileWriter) -> None:
+    def __init__(self, add_video: AddVideoStream, muxer: str, writer: SegmentFileWriter) -> None:
         self._writer = writer
-        # An output that is never begun: the encoder is set up as for the container, and nothing is written.
+        # This output is never started. It only configures the encoder as the real container would.
         self._output = av.open(os.devnull, "w", format=muxer)
-        self._stream = add_picture(self._output)
+        self._stream = add_video(self._output)
 
     def encode(self, frame: VideoFrame) -> None:
         self._writer.add(self._stream.encode(frame))
