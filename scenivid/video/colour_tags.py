@@ -82,22 +82,15 @@ RGB = 0
 """The identity matrix: the samples are RGB."""
 _BT709 = 1
 """BT.709 has this code as matrix, primaries and transfer function."""
-_PRIMARIES_OF = {
-    "gbr": "bt709",
-    "fcc": "bt470m",
-    "bt470bg": "bt470bg",
-    "smpte170m": "smpte170m",
-    "smpte240m": "smpte240m",
-    "bt2020nc": "bt2020",
+_IMPLIED_BY_MATRIX = {
+    "gbr": ("bt709", "iec61966-2-1"),
+    "fcc": ("bt470m", "gamma22"),
+    "bt470bg": ("bt470bg", "smpte170m"),
+    "smpte170m": ("smpte170m", "smpte170m"),
+    "smpte240m": ("smpte240m", "smpte240m"),
+    "bt2020nc": ("bt2020", "bt2020-10"),
 }
-_TRANSFER_OF = {
-    "gbr": "iec61966-2-1",
-    "fcc": "gamma22",
-    "bt470bg": "smpte170m",
-    "smpte170m": "smpte170m",
-    "smpte240m": "smpte240m",
-    "bt2020nc": "bt2020-10",
-}
+"""The primaries and the transfer function that are assumed for each matrix if they are untagged."""
 
 
 def color_info(
@@ -144,11 +137,12 @@ def color_info(
         )
     elif not tagged and primaries not in PRIMARIES_TAGS and width >= 3840 and component_bits(pix_fmt) > 8:
         remarks.append(f"no colour tags: assuming {name}, although 10-bit video of this size may be BT.2020")
+    implied_primaries, implied_transfer = _IMPLIED_BY_MATRIX.get(name, ("bt709", "bt709"))
     return ColorInfo(
         matrix=name,
         full_range=full_range,
-        primaries=PRIMARIES_TAGS.get(primaries) or _PRIMARIES_OF.get(name, "bt709"),
-        transfer=TRANSFER_TAGS.get(transfer) or _TRANSFER_OF.get(name, "bt709"),
+        primaries=PRIMARIES_TAGS.get(primaries) or implied_primaries,
+        transfer=TRANSFER_TAGS.get(transfer) or implied_transfer,
         tagged=tagged,
         remarks=tuple(remarks),
     )

@@ -23,7 +23,7 @@ from av.video.stream import VideoStream
 from scenivid.errors import InputError
 from scenivid.machine import cloud
 from scenivid.machine.atomic import ffmpeg_url
-from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, fast_delay_offsets
+from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, fast_delay_offsets, read_header
 from scenivid.video.late_tracks import missed_track_offsets
 
 DEMUXERS = (
@@ -196,10 +196,7 @@ def skip_decode_options(path: Path) -> dict[str, str]:
 
     That frame would take a sixteenth of a second at 3840×2160. Other formats get no options.
     """
-    with contextlib.suppress(OSError), path.open("rb") as file:
-        if file.read(8)[4:] == b"ftyp":
-            return {"skip_frame": "all"}
-    return {}
+    return {"skip_frame": "all"} if read_header(path, 8)[4:] == b"ftyp" else {}
 
 
 def too_large_error(path: Path, width: int, height: int, max_pixels: int) -> InputError:

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import struct
-from collections.abc import Mapping
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from typing import cast
 
 import av
-from av.buffer import Buffer
 from av.container import InputContainer
 from av.packet import Packet
 from av.sidedata.sidedata import Type
@@ -23,7 +20,7 @@ from scenivid.errors import InputError
 from scenivid.video.colour_tags import color_info, component_bits, has_alpha
 from scenivid.video.container import decoder_of, packets_of
 from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
-from scenivid.video.side_data import SideData, read_side_data
+from scenivid.video.side_data import SideData, frame_side_data, read_side_data
 
 _IDR_SYNTAX = {"h264": (4, 0, 31, 5), "hevc": (21, 1, 63, 20)}
 """How to recognise IDR frames without leading pictures. For each codec: the byte of the extradata that gives
@@ -166,11 +163,8 @@ def orientation(frame: VideoFrame, path: Path, codec: str) -> tuple[int, bool]:
     Raises:
         InputError: any other angle.
     """
-    if codec in _WITHOUT_SIDE_DATA:
-        return round(-frame.rotation) % 360 // 90 * 90, False
-    try:
-        side_data = cast(Mapping[Type, Buffer], frame.side_data)
-    except ValueError:  # PyAV returns no side data if it doesn't know one of the types
+    side_data = None if codec in _WITHOUT_SIDE_DATA else frame_side_data(frame)
+    if side_data is None:
         return round(-frame.rotation) % 360 // 90 * 90, False
     data = side_data.get(Type.DISPLAYMATRIX)
     if data is None:
@@ -207,11 +201,8 @@ def _is_dolby_vision_5(stream: VideoStream, frame: VideoFrame, color: ColorInfo)
     """Whether the samples are in Dolby's own colours (IPT), which have no tag."""
     if color.tagged or color.hdr:
         return False
-    try:
-        side_data = cast(Mapping[Type, Buffer], frame.side_data)
-        has_metadata = any(side_data.get(kind) for kind in (Type.DOVI_METADATA, Type.DOVI_RPU_BUFFER))
-    except ValueError:
-        has_metadata = False
+    side_data = frame_side_data(frame) or {}
+    has_metadata = any(side_data.get(kind) for kind in (Type.DOVI_METADATA, Type.DOVI_RPU_BUFFER))
     return has_metadata or stream.codec_context.codec_tag in {"dvh1", "dvhe", "dav1"}
 
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Generator
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import partial
 from math import ceil, floor
 from pathlib import Path
 
@@ -13,10 +13,9 @@ import numpy as np
 from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, InputError
-from scenivid.pixels import Clip
 from scenivid.video.container import check_size, is_pipe, open_container, video_stream
 from scenivid.video.describe import describe, first_frame
-from scenivid.video.formats import ANIMATED_CODECS
+from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES
 from scenivid.video.headers.animation import read_play_count
 from scenivid.video.headers.heif import is_grid
 from scenivid.video.info import VideoInfo
@@ -29,7 +28,7 @@ from scenivid.video.reading.images.grid_reader import describe_grid, grid_reader
 from scenivid.video.reading.images.profiles import read_profile
 from scenivid.video.reading.images.webp_reader import describe_webp, is_animated_webp, webp_reader
 from scenivid.video.reading.pipe_reader import pipe_reader
-from scenivid.video.reading.pyav_reader import pyav_clips, pyav_reader
+from scenivid.video.reading.pyav_reader import PyavSource, reader_from_frames
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.reading.timestamps.read import read_timeline
@@ -179,16 +178,15 @@ def _open_reader(
     if profile and settings.keep_profiles and len(timeline) == 1:
         info, profile = replace(info, profiles=True), b""
 
-    def fallback(batch: int, current: ReadDiagnostics, frames: range) -> Generator[Clip, None, None]:
-        return pyav_clips(info, timeline, frames, settings, batch, current)
-
+    source = PyavSource(info, timeline, settings)
     if decoder == "decord":
-        reader = decord_reader(info, timeline, window, diagnostics, fallback)
+        reader = decord_reader(source, window, diagnostics)
     elif decoder == "checked decord":
-        reader = checked_decord_reader(info, timeline, window, diagnostics, fallback, seeks)
+        reader = checked_decord_reader(source, window, diagnostics, seeks)
     else:
-        reason = "asked for" if decoder == "pyav" else "auto"
-        reader = pyav_reader(info, timeline, window, settings, reason, diagnostics, seeks)
+        name = "pyav (asked for)" if decoder == "pyav" else "pyav (auto)"
+        frames = partial(source.frames, window)
+        reader = reader_from_frames(frames, info, name, len(window), diagnostics, settings.strict, seeks)
     reader.ended, reader.profile = check_changes, profile
     reader.seconds = np.subtract(timeline.pts, timeline.pts[0]) * float(timeline.time_base)
     return reader
@@ -197,7 +195,7 @@ def _open_reader(
 def _is_image_source(path: Path) -> bool:
     if path.is_dir() or is_pattern(path):
         return True
-    still = path.suffix.lower() in stills.SUFFIXES and path.is_file()
+    still = path.suffix.lower() in STILL_SUFFIXES and path.is_file()
     return still and not stills.is_animated(path)
 
 

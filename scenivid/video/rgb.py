@@ -21,14 +21,10 @@ from scenivid.video.info import ColorInfo
 Plane = npt.NDArray[Any]
 """uint8 or uint16, [H, W]."""
 
-# Without these, swscale takes a shortcut that floors each term of the matrix (about -1, -1.5, -1 of
-# 255 in R, G, B) and repeats chroma samples instead of interpolating them.
-_EXACT = (
-    Interpolation.BICUBIC
-    | Interpolation.ACCURATE_RND
-    | Interpolation.FULL_CHR_H_INP
-    | Interpolation.FULL_CHR_H_INT
-)
+ACCURATE = Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INP | Interpolation.FULL_CHR_H_INT
+"""Without these flags, swscale floors each term of the matrix (about -1, -1.5, -1 of 255 in R, G, B), and
+repeats or drops chroma samples instead of filtering them."""
+_EXACT = Interpolation.BICUBIC | ACCURATE
 
 
 class RgbConverter:

@@ -85,12 +85,17 @@ class SideData:
         ]
 
 
+def frame_side_data(frame: VideoFrame) -> Mapping[Type, Any] | None:
+    """A frame's raw side data; None if PyAV doesn't know one of its types, and then returns none of them."""
+    try:
+        return cast(Mapping[Type, Any], frame.side_data)
+    except ValueError:
+        return None
+
+
 def read_side_data(frame: VideoFrame) -> SideData:
     """Read the side data of a decoded frame, which includes that of its container."""
-    try:
-        by_type = {kind: bytes(data) for kind, data in cast(Mapping[Type, Any], frame.side_data).items()}
-    except ValueError:  # PyAV 18.0 returns no side data if it doesn't know one of the types
-        return SideData()
+    by_type = {kind: bytes(data) for kind, data in (frame_side_data(frame) or {}).items()}
     levels = None
     if Type.MASTERING_DISPLAY_METADATA in by_type or Type.CONTENT_LIGHT_LEVEL in by_type:
         levels = _parse_levels(

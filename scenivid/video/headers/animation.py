@@ -3,12 +3,22 @@
 from __future__ import annotations
 
 import zlib
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO
 
 FAST_DELAY_MS, BROWSER_DELAY_MS = 10, 100
 """Browsers show frames with a delay of 10 ms or less for 100 ms."""
+
+
+def read_header(path: Path, size: int) -> bytes:
+    """The first `size` bytes of a file; empty if it can't be read, or is a pipe, which this would consume."""
+    with suppress(OSError):
+        if path.is_file():
+            with path.open("rb") as file:
+                return file.read(size)
+    return b""
 
 
 def fast_delay_offsets(path: Path) -> tuple[int, ...]:
@@ -54,11 +64,7 @@ _GIF_LOOP_EXTENSION = b"\x21\xff\x0bNETSCAPE2.0\x03\x01"
 
 def read_play_count(path: Path) -> int:
     """How often a GIF, APNG or animated WebP plays; 0 for an endless loop or an unreadable file."""
-    try:
-        with path.open("rb") as file:
-            head = file.read(_HEADER_BYTES)
-    except OSError:
-        return 0
+    head = read_header(path, _HEADER_BYTES)
     if head[:4] == b"GIF8":
         pos = head.find(_GIF_LOOP_EXTENSION)
         if pos < 0:

@@ -16,8 +16,7 @@ import json
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Generator
-from fractions import Fraction
+from collections.abc import Generator
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +28,7 @@ from scenivid.pixels import Clip, Pixels
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading import decord_child
 from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.pyav_reader import PyavSource
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
@@ -39,27 +39,20 @@ TIMEOUT_S = 120.0
 """Seconds after which decord counts as hung."""
 
 
-Fallback = Callable[[int, ReadDiagnostics, range], Generator[Clip, None, None]]
-"""Reads a range of frames without decord; takes the batch size, the diagnostics and the range."""
 _BLOCK_SIDE, _MAX_DIFFERENCE = 32, 1.0
 """Side of the blocks whose mean colours are compared with PyAV's, and the mean difference allowed, in 8-bit
 levels. Within blocks, chroma interpolation differs; a wrong matrix gives 1.3 or more."""
 
 
-def decord_reader(
-    info: VideoInfo,
-    timeline: Timeline,
-    window: range,
-    initial: ReadDiagnostics,
-    fallback: Fallback,
-) -> VideoReader:
-    """Read the frames `window` with decord, or with `fallback` if decord can't be loaded.
+def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -> VideoReader:
+    """Read the frames `window` with decord, or with PyAV if decord can't be loaded.
 
     Raises:
         InputError: the frames can't be addressed by index, which decord needs.
     """
-    losses = _unsupported_data(info)
-    if losses:
+    info, timeline = source.info, source.timeline
+    if info.alpha or info.bit_depth > 8:
+        losses = "transparency" if info.alpha else f"{info.bit_depth - 8} of {info.bit_depth} bits"
         initial.note(f"decord loses {losses}; --decoder pyav keeps it")
     if timeline.from_decoding:
         raise InputError(f"{info.path}: its timestamps are only available by decoding; use --decoder pyav")
@@ -70,7 +63,7 @@ def decord_reader(
                 yield from _read_clips(decord, info, timeline, window, batch)
         except DependencyError as exc:  # before the first frame
             diagnostics.note(f"{exc}: using PyAV instead")
-            yield from fallback(batch, diagnostics, window)
+            yield from source.clips(window, batch, diagnostics)
 
     return VideoReader(info, "decord (requested)", len(window), produce, initial, initial.strict)
 
@@ -83,28 +76,24 @@ def decord_supports(info: VideoInfo, timeline: Timeline) -> bool:
 
 
 def checked_decord_reader(
-    info: VideoInfo,
-    timeline: Timeline,
-    window: range,
-    initial: ReadDiagnostics,
-    fallback: Fallback,
-    seeks: bool,
+    source: PyavSource, window: range, initial: ReadDiagnostics, seeks: bool
 ) -> VideoReader:
-    """Read with decord, and continue with `fallback` as soon as decord fails or disagrees with it."""
+    """Read with decord, and continue with PyAV as soon as decord fails or disagrees with it."""
+    info, timeline = source.info, source.timeline
 
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         position = window.start
         with contextlib.suppress(DependencyError, InputError), _Decord() as decord:
             for clip in _read_clips(decord, info, timeline, window, batch):
                 if position == window.start:
-                    with contextlib.closing(fallback(1, diagnostics, range(position, position + 1))) as exact:
+                    with contextlib.closing(source.clips(window[:1], 1, diagnostics)) as exact:
                         _check_colours(clip, next(exact, None), info)
                     if diagnostics.stateful:
                         raise InputError(f"{info.path}: decord doesn't deinterlace")
                 yield clip
                 position += len(clip)
         if position < window.stop:
-            yield from fallback(batch, diagnostics, range(position, window.stop))
+            yield from source.clips(range(position, window.stop), batch, diagnostics)
 
     return VideoReader(info, "decord (auto)", len(window), produce, initial, initial.strict, seeks=seeks)
 
@@ -258,15 +247,6 @@ def _read(decord: _Decord, group: range, info: VideoInfo, timeline: Timeline) ->
     return pixels
 
 
-def _unsupported_data(info: VideoInfo) -> str:
-    """Name what decord would lose of this video; empty if nothing."""
-    return (
-        "transparency"
-        if info.alpha
-        else f"{info.bit_depth - 8} of {info.bit_depth} bits" * (info.bit_depth > 8)
-    )
-
-
 def _rounding_mode(info: VideoInfo) -> int:
     """Which channels swscale's fast conversion rounds down; see `decord_child`."""
     if info.chroma not in {"420", "422"} or (info.height if info.rotation in (0, 180) else info.width) % 2:
@@ -287,11 +267,7 @@ def _pop_frames(buffered: list[Pixels], count: int) -> Pixels:
 
 
 def _make_clip(pixels: Pixels, begin: int, info: VideoInfo, timeline: Timeline) -> Clip:
-    indices = range(begin, begin + len(pixels))
-    lengths = (timeline.durations[index] for index in indices)
-    durations: list[Fraction | None] = [length * info.time_base if length else None for length in lengths]
-    return Clip(
-        np.moveaxis(pixels, 3, 1),
-        tuple(timeline.pts[index] * info.time_base for index in indices),
-        tuple(durations),
-    )
+    frames = slice(begin, begin + len(pixels))
+    pts = tuple(time * info.time_base for time in timeline.pts[frames])
+    durations = tuple(length * info.time_base if length else None for length in timeline.durations[frames])
+    return Clip(np.moveaxis(pixels, 3, 1), pts, durations)

@@ -16,10 +16,9 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.video.container import check_size, open_container, open_pipe, video_stream
 from scenivid.video.describe import describe
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.decoding import decode, decoder_threads
+from scenivid.video.reading.decoding import decode, decoder_threads, deinterlace_frames
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.stills import RATE_HZ
-from scenivid.video.reading.interlace import deinterlace_frames
 from scenivid.video.reading.pyav_reader import reader_from_frames, report_concealed
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator
+from dataclasses import dataclass
 
 from av.container import InputContainer
 from av.video.frame import VideoFrame
@@ -14,36 +15,124 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.video.container import decoder_options, open_container
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.clips import frames_to_clips, frames_to_stored_clips, supports_stored_clips
-from scenivid.video.reading.decoding import decode, decoder_threads
+from scenivid.video.reading.decoding import decode, decoder_threads, deinterlace_frames
 from scenivid.video.reading.diagnostics import ReadDiagnostics
-from scenivid.video.reading.interlace import deinterlace_frames
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.reading.timestamps.decoded import decode_timeline
 from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
 
-def pyav_reader(
-    info: VideoInfo,
-    timeline: Timeline,
-    window: range,
-    settings: ReadSettings,
-    reason: str,
-    initial: ReadDiagnostics | None = None,
-    seeks: bool = False,
-) -> VideoReader:
-    """Read the frames `window` of `info.path`.
+@dataclass(frozen=True)
+class PyavSource:
+    """A video file with a known timeline, from which any range of frames can be decoded."""
 
-    Args:
-        reason: why PyAV was chosen, for `VideoReader.decoder`.
-        initial: the diagnostics from opening the file.
-        seeks: whether the source supports exact seeking.
-    """
+    info: VideoInfo
+    timeline: Timeline
+    settings: ReadSettings
 
-    def frames(diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
-        return _deinterlaced_frames(info, timeline, window, settings, diagnostics)
+    def frames(self, window: range, diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
+        """Decode the frames `window`, deinterlaced if the settings say so."""
+        frames = report_concealed(self._timed_frames(window, diagnostics), self.info, diagnostics)
+        return deinterlace_frames(frames, diagnostics, self.settings.deinterlace == "auto")
 
-    return reader_from_frames(frames, info, f"pyav ({reason})", len(window), initial, settings.strict, seeks)
+    def clips(self, window: range, batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        """The frames `window` as RGB clips."""
+        return frames_to_clips(self.frames(window, diagnostics), self.info, batch, diagnostics)
+
+    def _timed_frames(self, window: range, diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
+        """The frames of the window, in order, with their times."""
+        info, timeline, index = self.info, self.timeline, window.start
+        if timeline.from_decoding:
+            for frame in self._decode_by_index(timeline, window):
+                index += 1
+                yield frame
+            if index < window.stop:
+                self._report_lost(index, window.stop - index, diagnostics)
+            return
+        index = yield from self._decode_by_pts(window)
+        if index >= window.stop:
+            return
+        # A frame is missing. A full decode shows whether it is lost or only had a wrong timestamp.
+        actual = decode_timeline(info.path, info.stream_index, info.rate_hz, timeline.clock)
+        if len(actual) == len(timeline):
+            yield from self._decode_by_index(timeline, range(index, window.stop))
+            return
+        self._report_lost(index, max(1, len(timeline) - len(actual)), diagnostics)
+        first = bisect_right(actual.pts, timeline.pts[index - 1]) if index > window.start else window.start
+        last = bisect_right(actual.pts, timeline.pts[window.stop - 1])
+        yield from self._decode_by_index(actual, range(first, last))
+
+    def _report_lost(self, index: int, lost: int, diagnostics: ReadDiagnostics) -> None:
+        at = format_seconds(self.timeline.seconds(index))
+        text = f"frame {index + 1} of {len(self.timeline)} (at {at} s) can't be decoded"
+        if self.settings.on_error == "stop":
+            raise InputError(
+                f"{self.info.path}: damaged: {text}; the {index} before it can"
+                f" (add --duration {at}, or pass over it with --on-error skip)"
+            )
+        diagnostics.damage(text + (f", and {lost - 1} more" if lost > 1 else ""), lost)
+
+    def _decode_by_pts(self, window: range) -> Generator[VideoFrame, None, int]:
+        """Yield frames while they match the timeline; return the first missing index, or the window's end."""
+        timeline, index = self.timeline, window.start
+        first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
+        packet_times = set(timeline.pts)
+        seek = len(timeline.keys_before(first)) > 1 and not timeline.clock.discontinuities
+        with open_container(self.info.path, skip_decode=True) as container:
+            stream = self._prepare_stream(container)
+            if len(window) == 1:
+                stream.codec_context.thread_type = "SLICE"  # frame threads would decode those after it too
+            for frame in self._seek(container, stream, first) if seek else self._decode(container, stream):
+                if frame.pts is None or frame.pts < first:
+                    continue
+                if frame.pts > timeline.pts[index] and frame.pts in packet_times:
+                    return index  # one before it was lost
+                frame.pts = timeline.pts[index]
+                yield frame
+                index += 1
+                if index == window.stop or frame.pts >= last:
+                    return window.stop
+        return index
+
+    def _decode_by_index(self, timeline: Timeline, window: range) -> Iterator[VideoFrame]:
+        """Decode from the start, and give each frame the timestamp of its index in `timeline`."""
+        if not window:
+            return
+        with open_container(self.info.path) as container:
+            # The same packets fail as when they were counted.
+            for index, frame in enumerate(self._decode(container, self._prepare_stream(container))):
+                if index >= window.start:
+                    frame.pts = timeline.pts[index]
+                    if not frame.duration:
+                        frame.duration = timeline.durations[index]
+                    yield frame
+                if index + 1 >= window.stop:
+                    return
+
+    def _prepare_stream(self, container: InputContainer) -> VideoStream:
+        stream = container.streams[self.info.stream_index]
+        assert isinstance(stream, VideoStream)
+        stream.codec_context.thread_type = "AUTO"
+        stream.codec_context.thread_count = decoder_threads()
+        stream.codec_context.options = decoder_options(stream, self.settings.max_pixels)
+        return stream
+
+    def _decode(self, container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
+        return decode(container, stream, self.info.path, self.timeline.clock, lambda: None)
+
+    def _seek(self, container: InputContainer, stream: VideoStream, first: int) -> Iterator[VideoFrame]:
+        """Decode from a keyframe at or before the timestamp `first`."""
+        keys = self.timeline.keys_before(first)
+        # Demuxers seek by dts, which may lead into the next GOP: then start earlier.
+        for key in (keys[-1], keys[max(0, len(keys) - 4)], keys[0]):
+            container.seek(key, stream=stream)
+            frames = self._decode(container, stream)
+            head = next(frames, None)
+            if head is not None and head.pts is not None and head.pts <= first:
+                yield head
+                yield from frames
+                return
 
 
 def reader_from_frames(
@@ -68,27 +157,6 @@ def reader_from_frames(
     return reader
 
 
-def pyav_clips(
-    info: VideoInfo,
-    timeline: Timeline,
-    window: range,
-    settings: ReadSettings,
-    batch: int,
-    diagnostics: ReadDiagnostics,
-) -> Generator[Clip, None, None]:
-    """Open `info.path`, yield its clips, close it; for the arguments see `pyav_reader`."""
-    yield from frames_to_clips(
-        _deinterlaced_frames(info, timeline, window, settings, diagnostics), info, batch, diagnostics
-    )
-
-
-def _deinterlaced_frames(
-    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings, diagnostics: ReadDiagnostics
-) -> Iterator[VideoFrame]:
-    frames = report_concealed(_timed_frames(info, timeline, window, settings, diagnostics), info, diagnostics)
-    return deinterlace_frames(frames, diagnostics, settings.deinterlace == "auto")
-
-
 def report_concealed(
     frames: Iterator[VideoFrame], info: VideoInfo, diagnostics: ReadDiagnostics
 ) -> Iterator[VideoFrame]:
@@ -108,127 +176,3 @@ def report_concealed(
         diagnostics.damage(
             f"{concealed} damaged {frames_were} concealed by the decoder, the first at {first:.3f} s"
         )
-
-
-def _timed_frames(
-    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings, diagnostics: ReadDiagnostics
-) -> Iterator[VideoFrame]:
-    """The frames of the window, in order, with their times."""
-    index = window.start
-    if not timeline.from_decoding:
-        index = yield from _decode_by_pts(info, timeline, window, settings)
-        if index >= window.stop:
-            return
-        # A frame is missing. A full decode shows whether it is lost or only had a wrong timestamp.
-        actual = decode_timeline(info.path, info.stream_index, info.rate_hz, timeline.clock)
-        if len(actual) == len(timeline):
-            yield from _decode_by_index(info, timeline, range(index, window.stop), settings)
-            return
-        lost = max(1, len(timeline) - len(actual))
-        at = format_seconds(timeline.seconds(index))
-        text = f"frame {index + 1} of {len(timeline)} (at {at} s) can't be decoded"
-        _report_lost(info, text, index, at, lost, settings, diagnostics)
-        first = bisect_right(actual.pts, timeline.pts[index - 1]) if index > window.start else window.start
-        last = bisect_right(actual.pts, timeline.pts[window.stop - 1])
-        yield from _decode_by_index(info, actual, range(first, last), settings)
-        return
-    count = 0
-    for frame in _decode_by_index(info, timeline, window, settings):
-        count += 1
-        yield frame
-    if count < len(window):
-        at = format_seconds(timeline.seconds(window.start + count))
-        text = f"frame {window.start + count + 1} of {len(timeline)} (at {at} s) can't be decoded"
-        _report_lost(info, text, window.start + count, at, len(window) - count, settings, diagnostics)
-
-
-def _report_lost(
-    info: VideoInfo,
-    text: str,
-    index: int,
-    at: str,
-    lost: int,
-    settings: ReadSettings,
-    diagnostics: ReadDiagnostics,
-) -> None:
-    if settings.on_error == "stop":
-        raise InputError(
-            f"{info.path}: damaged: {text}; the {index} before it can"
-            f" (add --duration {at}, or pass over it with --on-error skip)"
-        )
-    diagnostics.damage(text + (f", and {lost - 1} more" if lost > 1 else ""), lost)
-
-
-def _decode_by_pts(
-    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings
-) -> Generator[VideoFrame, None, int]:
-    """Yield frames while they match the timeline; return the index of the first missing one, or the end."""
-    first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
-    packet_times = set(timeline.pts)
-    seek = len(timeline.keys_before(first)) > 1 and not timeline.clock.discontinuities
-    index = window.start if seek else 0
-    with open_container(info.path, skip_decode=True) as container:
-        stream = _prepare_stream(container, info, settings)
-        if len(window) == 1:
-            stream.codec_context.thread_type = "SLICE"  # frame threads would decode those after it too
-        if seek:
-            decoded = _seek_and_decode(container, stream, info, timeline, first)
-        else:
-            decoded = decode(container, stream, info.path, timeline.clock, lambda: None)
-        for frame in decoded:
-            if frame.pts is None or frame.pts < first:
-                continue
-            index = max(index, window.start)
-            if frame.pts > timeline.pts[index] and frame.pts in packet_times:
-                return index  # one before it was lost
-            frame.pts = timeline.pts[index]
-            yield frame
-            index += 1
-            if index == window.stop or frame.pts >= last:
-                return window.stop
-    return max(index, window.start)
-
-
-def _decode_by_index(
-    info: VideoInfo, timeline: Timeline, window: range, settings: ReadSettings
-) -> Iterator[VideoFrame]:
-    """Decode from the start, and give each frame the timestamp of its index in the timeline."""
-    if not window:
-        return
-    with open_container(info.path) as container:
-        stream = _prepare_stream(container, info, settings)
-        # The same packets fail as when they were counted.
-        decoded = decode(container, stream, info.path, timeline.clock, lambda: None)
-        for index, frame in enumerate(decoded):
-            if index >= window.start:
-                frame.pts = timeline.pts[index]
-                if not frame.duration:
-                    frame.duration = timeline.durations[index]
-                yield frame
-            if index + 1 >= window.stop:
-                return
-
-
-def _prepare_stream(container: InputContainer, info: VideoInfo, settings: ReadSettings) -> VideoStream:
-    stream = container.streams[info.stream_index]
-    assert isinstance(stream, VideoStream)
-    stream.codec_context.thread_type = "AUTO"
-    stream.codec_context.thread_count = decoder_threads()
-    stream.codec_context.options = decoder_options(stream, settings.max_pixels)
-    return stream
-
-
-def _seek_and_decode(
-    container: InputContainer, stream: VideoStream, info: VideoInfo, timeline: Timeline, first: int
-) -> Iterator[VideoFrame]:
-    """Decode from a keyframe at or before the timestamp `first`."""
-    keys = timeline.keys_before(first)
-    # Demuxers seek by dts, which may lead into the next GOP: then start earlier.
-    for key in (keys[-1], keys[max(0, len(keys) - 4)], keys[0]):
-        container.seek(key, stream=stream)
-        frames = decode(container, stream, info.path, timeline.clock, lambda: None)
-        head = next(frames, None)
-        if head is not None and head.pts is not None and head.pts <= first:
-            yield head
-            yield from frames
-            return

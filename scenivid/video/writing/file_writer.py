@@ -27,7 +27,6 @@ from scenivid.video.writing.encoding.frames import (
     FrameConverter,
     GifQuantizer,
     quiet_encoders,
-    stored_frames,
     stored_layout,
 )
 from scenivid.video.writing.interface import VideoWriter
@@ -67,7 +66,7 @@ class FileWriter(VideoWriter):
         self._target, self._info, self._container, self._overwrite = target, info, container, overwrite
         self._trimmed, self._duration, self._unit = bool(start), duration, unit
         self._finishes_output = work is None or work.whole
-        self._convert, self._tags = FrameConverter(encoding, tags, info.alpha), tags
+        self._convert = FrameConverter(encoding, tags, info.alpha)
         self.depth = encoding.depth
         self.stored = stored_layout(encoding, tags)
         self._palette = (
@@ -117,10 +116,10 @@ class FileWriter(VideoWriter):
         self.restartable = encoding.restartable
         if self.restartable:
             self._segments = SegmentedTrack(
-                directory.folder, directory.pieces, encoder, container.muxer, unit, ticks
+                directory.folder, directory.pieces, encoder, container.muxer, ticks
             )
         else:
-            self._direct = DirectTrack(video_stream, ticks, unit, container.exact_end)
+            self._direct = DirectTrack(video_stream, ticks, container.exact_end)
         self._video_stream, self._ticks = video_stream, ticks
 
     def write(self, clip: Clip | StoredClip) -> None:
@@ -133,10 +132,7 @@ class FileWriter(VideoWriter):
                 f"expected {expected} {self._info.width}x{self._info.height}, "
                 f"got {clip.layout if isinstance(clip, StoredClip) else pixels.dtype} {size[0]}x{size[1]}"
             )
-        if isinstance(clip, StoredClip):
-            frames = stored_frames(clip, self._tags)
-        else:
-            frames = self._convert(clip.array, clip.opacity)
+        frames = self._convert.clip_frames(clip)
         durations = clip.durations or (None,) * len(clip)
         for frame, pts, duration in zip(frames, clip.pts, durations, strict=True):
             if self._segments is not None:

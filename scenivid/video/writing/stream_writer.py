@@ -19,7 +19,7 @@ from scenivid.video.colour_tags import component_bits, output_tags
 from scenivid.video.info import VideoInfo
 from scenivid.video.rgb import plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
-from scenivid.video.writing.encoding.frames import FrameConverter, stored_frames, stored_layout
+from scenivid.video.writing.encoding.frames import FrameConverter, stored_layout
 from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
 from scenivid.video.writing.interface import VideoWriter
 
@@ -150,7 +150,7 @@ class Y4mWriter(_StreamWriter):
         tags = output_tags(replace(info.color, tagged=True), encoding.pix_fmt)
         self.depth = encoding.depth
         self.stored = stored_layout(encoding, tags)
-        self._convert, self._tags = FrameConverter(encoding, tags), tags
+        self._convert = FrameConverter(encoding, tags)
         rate, aspect = info.rate_hz.limit_denominator(2**31 - 1), info.sample_aspect
         pixel_format = VideoFormat(encoding.pix_fmt)
         depth = component_bits(pixel_format)
@@ -162,12 +162,8 @@ class Y4mWriter(_StreamWriter):
         )
 
     def write(self, clip: Clip | StoredClip) -> None:
-        if isinstance(clip, StoredClip):
-            frames = stored_frames(clip, self._tags)
-        else:
-            frames = self._convert(clip.array, clip.opacity)
         self._check_timing(clip)
-        for frame in frames:
+        for frame in self._convert.clip_frames(clip):
             self._sink.write(b"FRAME\n")
             for plane in frame.planes:
                 samples = plane_view(plane, np.uint16 if component_bits(frame.format) > 8 else np.uint8)

@@ -7,10 +7,9 @@ from fractions import Fraction
 from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
-from scenivid.video.formats import ANIMATED_CODECS, codec_for, container_for
+from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, codec_for, container_for
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
-from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.writing.animation import MILLISECOND, AnimationWriter, WebpWriter
 from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.file_writer import FileWriter
@@ -89,7 +88,7 @@ def open_writer(
     suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
     apng = not folder and suffix == ".png" and info.frames != 1 and info.codec in ANIMATED_CODECS
-    still = not folder and not webp and not apng and suffix in SUFFIXES
+    still = not folder and not webp and not apng and suffix in STILL_SUFFIXES
     if info.color.kept and (folder or still or webp or apng):
         raise _no_hdr_error(output)
     codec_options = (settings.codec, settings.crf, settings.preset, settings.pixel_format)

@@ -20,6 +20,7 @@ from scenivid.machine import cloud
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
 from scenivid.video.formats import STILL_SUFFIXES
+from scenivid.video.headers.animation import read_header
 from scenivid.video.headers.pixel_aspect import read_pixel_aspect
 from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
@@ -183,11 +184,7 @@ def missing_numbers(names: Sequence[str]) -> str:
 
 def is_animated(path: Path) -> bool:
     """Whether an image file is animated, whatever its suffix; it is then read as a video."""
-    try:
-        with path.open("rb") as file:
-            head = file.read(4096)
-    except OSError:
-        return False
+    head = read_header(path, 4096)
     if head[:4] == b"GIF8":
         return True
     if head[:4] == b"RIFF":

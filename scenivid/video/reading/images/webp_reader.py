@@ -15,7 +15,7 @@ from scenivid.errors import InputError
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
 from scenivid.video.headers import webp
-from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, read_play_count
+from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, read_header, read_play_count
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.profiles import read_profile
@@ -29,13 +29,7 @@ _MILLISECOND = Fraction(1, 1000)
 
 def is_animated_webp(path: Path) -> bool:
     """Whether `path` is a WebP of more than one frame, by its header."""
-    if not path.is_file():  # a pipe can be read only once
-        return False
-    try:
-        with path.open("rb") as file:
-            head = file.read(21)
-    except OSError:
-        return False
+    head = read_header(path, 21)
     return head[:4] == b"RIFF" and head[8:16] == b"WEBPVP8X" and bool(head[20] & 2)
 
 
@@ -94,6 +88,18 @@ def webp_reader(
     if not indices:
         raise InputError(f"{path}: there is no frame in the requested range (start {float(begin):.3f} s)")
 
+    def make_clip(images: list[npt.NDArray[np.uint8]], first: int) -> Clip:
+        planes = np.stack(images).transpose(0, 3, 1, 2)
+        colour, opacity = planes[:, :3], planes[:, 3:]
+        colour = np.where(opacity == 0, np.uint8(0), colour) if info.alpha else over_black(colour, opacity)
+        frames = slice(first, first + len(images))
+        return Clip(
+            np.ascontiguousarray(colour),
+            tuple(times[frames]),
+            tuple(length * _MILLISECOND for length in durations_ms[frames]),
+            np.ascontiguousarray(opacity) if info.alpha else None,
+        )
+
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         pending: list[npt.NDArray[np.uint8]] = []
         first = indices[0]
@@ -103,7 +109,7 @@ def webp_reader(
                     image.seek(index)
                     pending.append(np.asarray(image.convert("RGBA")))
                     if len(pending) == batch:
-                        yield _make_clip(pending, first, info, times, durations_ms)
+                        yield make_clip(pending, first)
                         pending, first = [], index + 1
         except (EOFError, OSError, ValueError, SyntaxError, UnidentifiedImageError) as exc:
             lost = indices[-1] + 1 - first - len(pending)
@@ -112,34 +118,12 @@ def webp_reader(
                 raise InputError(f"{path}: damaged: {text}; pass over it with --on-error skip") from exc
             diagnostics.damage(text, lost)
         if pending:
-            yield _make_clip(pending, first, info, times, durations_ms)
+            yield make_clip(pending, first)
 
     reader = VideoReader(info, "pillow", len(indices), produce, strict=settings.strict)
     reader.profile = read_profile(path)
     reader.seconds = np.array(times, np.float64)
     return reader
-
-
-def _make_clip(
-    pending: list[npt.NDArray[np.uint8]],
-    first: int,
-    info: VideoInfo,
-    times: list[Fraction],
-    durations_ms: tuple[int, ...],
-) -> Clip:
-    images = np.stack(pending).transpose(0, 3, 1, 2)
-    colour, opacity = images[:, :3], images[:, 3:]
-    if info.alpha:
-        colour = np.where(opacity == 0, 0, colour).astype(np.uint8)
-    else:
-        colour = over_black(colour, opacity)
-    indices = range(first, first + len(pending))
-    return Clip(
-        np.ascontiguousarray(colour),
-        tuple(times[index] for index in indices),
-        tuple(durations_ms[index] * _MILLISECOND for index in indices),
-        np.ascontiguousarray(opacity) if info.alpha else None,
-    )
 
 
 def _frame_durations_ms(data: bytes) -> tuple[int, ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
-from io import BytesIO
+from io import SEEK_END, BytesIO
 from typing import BinaryIO
 
 import numpy as np
@@ -39,19 +39,26 @@ class _Box:
 
 def check_mov(file: BinaryIO, length: int) -> ContainerIntegrity:
     """Check the index (moov box) of a file that FFmpeg was able to open."""
-    pos = 0
+    pos, size = find_moov(file)
+    if not 0 < size <= _MAX_MOOV_BYTES:
+        return ContainerIntegrity()
+    file.seek(pos + 8)
+    return _check_moov(file.read(size - 8))
+
+
+def find_moov(file: BinaryIO) -> tuple[int, int]:
+    """Offset and size of the index; (0, 0) if there is none."""
+    pos, length = 0, file.seek(0, SEEK_END)
     while pos + 8 <= length:
         file.seek(pos)
-        size, name = int.from_bytes(file.read(4), "big"), file.read(4)
-        if size == 1:
-            size = int.from_bytes(file.read(8), "big")
-        if name == b"moov" and size <= _MAX_MOOV_BYTES:
-            file.seek(pos + 8)
-            return _check_moov(file.read(size - 8))
+        head = file.read(16)
+        size = int.from_bytes(head[8:] if _uint32(head, 0) == 1 else head[:4], "big")
         if size < 8:
             break
+        if head[4:8] == b"moov":
+            return pos, size
         pos += size
-    return ContainerIntegrity()
+    return 0, 0
 
 
 def _check_moov(body: bytes) -> ContainerIntegrity:

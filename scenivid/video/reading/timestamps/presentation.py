@@ -57,10 +57,8 @@ def count_outliers(stamps: Sequence[FrameTimestamps], times: Sequence[int], limi
 
 
 def _choose_times(stamps: Sequence[FrameTimestamps], step: int) -> list[int]:
-    step = (
-        _median_step([stamp.dts for stamp in stamps]) or _median_step([stamp.pts for stamp in stamps]) or step
-    )
     presented = [stamp.pts for stamp in stamps]
+    step = _median_step([stamp.dts for stamp in stamps]) or _median_step(presented) or step
     if _is_increasing(presented):
         return [time for time in presented if time is not None]
     # A container that knows decoding times only (AVI, ASF, VFW in Matroska) repeats them as presentation
@@ -112,12 +110,8 @@ def _remove_jump(times: list[int], max_length: int | None) -> list[int]:
 
 
 def _is_increasing(times: Sequence[int | None]) -> bool:
-    last: int | None = None
-    for time in times:
-        if time is None or (last is not None and time <= last):
-            return False
-        last = time
-    return bool(times)
+    known = [time for time in times if time is not None]
+    return len(known) == len(times) > 0 and all(a < b for a, b in itertools.pairwise(known))
 
 
 def _median_step(times: Sequence[int | None]) -> int | None:
@@ -168,51 +162,36 @@ def _best_effort(stamps: Sequence[FrameTimestamps]) -> list[int | None]:
 
 def _interpolate(times: Sequence[int | None], step: int) -> list[int]:
     """Keep the longest increasing subsequence with a tick for every frame, and interpolate the rest."""
+    known = {index: time for index, time in enumerate(times) if time is not None}
     # If each frame has its own tick, time minus index never decreases.
-    anchors = _earliest_longest_run(
-        [None if time is None else time - index for index, time in enumerate(times)]
-    )
+    anchors = _longest_run({index: time - index for index, time in known.items()})
     if not anchors:
         return [index * step for index in range(len(times))]
     result = [0] * len(times)
     first, last = anchors[0], anchors[-1]
     for index in range(first + 1):
-        result[index] = _not_none(times[first]) - (first - index) * step
+        result[index] = known[first] - (first - index) * step
     for left, right in itertools.pairwise(anchors):
-        begin, end = _not_none(times[left]), _not_none(times[right])
+        begin, end = known[left], known[right]
         for index in range(left + 1, right + 1):
             result[index] = begin + (end - begin) * (index - left) // (right - left)
     for index in range(last + 1, len(times)):
-        result[index] = _not_none(times[last]) + (index - last) * step
+        result[index] = known[last] + (index - last) * step
     return result
 
 
-def _earliest_longest_run(values: Sequence[int | None]) -> list[int]:
-    """Indices of the longest non-decreasing subsequence; the earliest one if there are several."""
-    # The search prefers later elements, so it runs on the reversed and negated values.
-    backwards = [None if value is None else -value for value in reversed(values)]
-    return [len(values) - 1 - index for index in reversed(_longest_run(backwards))]
-
-
-def _longest_run(values: Sequence[int | None]) -> list[int]:
+def _longest_run(values: dict[int, int]) -> list[int]:
+    """The keys of the longest non-decreasing subsequence of the values; the earliest if there are several."""
     tails: list[int] = []
     ends: list[int] = []
-    before: dict[int, int | None] = {}
-    for index, value in enumerate(values):
-        if value is None:
-            continue
-        at = bisect_right(tails, value)
-        before[index] = ends[at - 1] if at else None
-        tails[at : at + 1] = [value]
-        ends[at : at + 1] = [index]
-    chain: list[int] = []
-    index_or_none = ends[-1] if ends else None
-    while index_or_none is not None:
-        chain.append(index_or_none)
-        index_or_none = before[index_or_none]
-    return chain[::-1]
-
-
-def _not_none(time: int | None) -> int:
-    assert time is not None
-    return time
+    successor: dict[int, int | None] = {}
+    # Patience sorting prefers later elements, so it runs on the reversed and negated values.
+    for key, value in reversed(values.items()):
+        length = bisect_right(tails, -value)
+        successor[key] = ends[length - 1] if length else None
+        tails[length : length + 1] = [-value]
+        ends[length : length + 1] = [key]
+    run = ends[-1:]
+    while run and (following := successor[run[-1]]) is not None:
+        run.append(following)
+    return run

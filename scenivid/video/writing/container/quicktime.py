@@ -9,7 +9,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import BinaryIO
+
+from scenivid.video.reading.integrity.mov import find_moov
 
 _PNG = b"\x89PNG"
 _JPEG_KIND, _PNG_KIND = 13, 14
@@ -28,7 +29,7 @@ def add_cover(path: Path, image: bytes) -> bool:
         OSError: the file can't be read or written.
     """
     with path.open("r+b") as file:
-        pos, size = _find_moov(file)
+        pos, size = find_moov(file)
         if not size or pos + size != path.stat().st_size:
             return False
         file.seek(pos)
@@ -45,26 +46,11 @@ def remove_vexu_box(path: Path) -> None:
         OSError: the file can't be read or written.
     """
     with path.open("r+b") as file:
-        pos, size = _find_moov(file)
+        pos, size = find_moov(file)
         file.seek(pos)
         if match := _VEXU.search(file.read(size)):
             file.seek(pos + match.start())
             file.write(b"free")
-
-
-def _find_moov(file: BinaryIO) -> tuple[int, int]:
-    """Offset and size of the index; (0, 0) if there is none."""
-    pos = 0
-    while True:
-        file.seek(pos)
-        head = file.read(16)
-        size, kind = int.from_bytes(head[:4], "big"), head[4:8]
-        size = int.from_bytes(head[8:16], "big") if size == 1 else size
-        if size < 8:
-            return 0, 0
-        if kind == b"moov":
-            return pos, size
-        pos += size
 
 
 def _with_cover(moov: bytes, image: bytes) -> bytes:

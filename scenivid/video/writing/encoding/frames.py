@@ -15,7 +15,7 @@ from av.video.format import VideoFormat
 from av.video.frame import VideoFrame
 from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
 
-from scenivid.pixels import Layout, Pixels, StoredClip, interleave
+from scenivid.pixels import Clip, Layout, Pixels, StoredClip, interleave
 from scenivid.video.colour_tags import (
     FULL,
     MATRIX_TAGS,
@@ -26,7 +26,7 @@ from scenivid.video.colour_tags import (
     has_alpha,
 )
 from scenivid.video.filters import left_siting_filter
-from scenivid.video.rgb import over_black, plane_view
+from scenivid.video.rgb import ACCURATE, over_black, plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
 
 
@@ -53,20 +53,11 @@ class GifQuantizer:
 
     def __call__(self, frame: VideoFrame) -> VideoFrame:
         """Convert an rgb24 or rgba frame to pal8, without a timestamp."""
-        self._graph.push(frame)
-        result = self._graph.pull()
-        assert isinstance(result, VideoFrame)
-        return result
+        self._graph.vpush(frame)
+        return self._graph.vpull()
 
 
-# Chroma is averaged over the pixels that share it; without the other flags, swscale rounds down and
-# takes every other sample instead.
-_EXACT = (
-    Interpolation.AREA
-    | Interpolation.ACCURATE_RND
-    | Interpolation.FULL_CHR_H_INP
-    | Interpolation.FULL_CHR_H_INT
-)
+_EXACT = Interpolation.AREA | ACCURATE  # chroma is averaged over the pixels that share it
 
 
 class FrameConverter:
@@ -81,6 +72,12 @@ class FrameConverter:
         self._tags = tags
         self._scaler = VideoReformatter()
         self._site_left = left_siting_filter()
+
+    def clip_frames(self, clip: Clip | StoredClip) -> Iterator[VideoFrame]:
+        """Yield the frames of an RGB or a 4:2:0 clip."""
+        if isinstance(clip, StoredClip):
+            return _stored_frames(clip, self._tags)
+        return self(clip.array, clip.opacity)
 
     def __call__(self, pixels: Pixels, alpha: Pixels | None = None) -> Iterator[VideoFrame]:
         """Yield a frame for each image of uint8 or uint16 `pixels`; the frames own their memory.
@@ -105,10 +102,9 @@ class FrameConverter:
             if self._format == name:
                 yield VideoFrame.from_ndarray(image, name)
                 continue
-            if image.shape[1] == 1:  # PyAV doesn't recognise a single column as contiguous
-                frame = VideoFrame.from_ndarray(image, name)
-            else:
-                frame = VideoFrame.from_numpy_buffer(image, name)
+            # PyAV doesn't recognise a single column as contiguous.
+            wrap = VideoFrame.from_ndarray if image.shape[1] == 1 else VideoFrame.from_numpy_buffer
+            frame = wrap(image, name)
             if rgb:
                 frame = self._scaler.reformat(frame, format=self._format)
             else:
@@ -131,7 +127,7 @@ def stored_layout(encoding: Encoding, tags: ColourTags) -> Layout | None:
     return Layout(MATRIX_TAGS[tags.matrix], tags.color_range == FULL)
 
 
-def stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
+def _stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
     """Yield the frames of a 4:2:0 clip; they own their memory.
 
     They are yuv420p: PyAV interleaves the chroma of encoders that take nv12.

@@ -12,11 +12,10 @@ import numpy as np
 from scenivid.errors import OutputError, count_noun
 from scenivid.machine import atomic
 from scenivid.pixels import Clip, Pixels, StoredClip, interleave
-from scenivid.video.formats import JPEG
+from scenivid.video.formats import JPEG, STILL_SUFFIXES
 from scenivid.video.headers.pixel_aspect import PIXEL_ASPECT_SUFFIXES, add_pixel_aspect, tiff_options
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import numbered_name
-from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.rgb import over_black
 from scenivid.video.writing import location
 from scenivid.video.writing.images.tags import ImageTags, add_tags, read_tags
@@ -241,7 +240,7 @@ def _visible_files(folder: Path) -> list[Path]:
 
 def _check_only_frames(folder: Path) -> None:
     for path in _visible_files(folder):
-        if path.suffix.lower() not in SUFFIXES or not path.is_file():
+        if path.suffix.lower() not in STILL_SUFFIXES or not path.is_file():
             raise OutputError(
                 f"{folder} contains {path.name}, which is not a frame: choose another folder, or a new one"
             )

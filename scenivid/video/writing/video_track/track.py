@@ -48,7 +48,7 @@ class TickCounter:
         """Frames so far."""
         self.shift = Fraction(0)
         """Seconds that are subtracted from every time."""
-        self._unit, self._container_unit, self._origin = unit, container_unit or unit, origin
+        self.unit, self._container_unit, self._origin = unit, container_unit or unit, origin
         self._start = self._last = 0
         self.last_length = max(1, round(1 / (rate_hz * unit)) if rate_hz > 0 else 1)
         self._lengths: dict[int, int] = {}
@@ -59,7 +59,7 @@ class TickCounter:
             self.first = pts
             self.shift = Fraction(0) if self._origin is None else pts - self._origin
         time = pts - self.shift
-        tick = round(time / self._unit)
+        tick = round(time / self.unit)
         if self.count == 0:
             self._start = tick
         else:
@@ -68,10 +68,10 @@ class TickCounter:
             if self._last in self._lengths:
                 self._lengths[self._last] = self.last_length
         self.exact = (
-            self.exact and (time / self._container_unit).denominator == 1 and tick * self._unit == time
+            self.exact and (time / self._container_unit).denominator == 1 and tick * self.unit == time
         )
         if duration is not None and duration > 0:
-            self.last_length = max(1, round(duration / self._unit))
+            self.last_length = max(1, round(duration / self.unit))
         self.count += 1
         self._last = tick
         self._lengths[tick] = self.last_length
@@ -150,16 +150,16 @@ class DirectTrack:
     One packet is held back, because its duration depends on the next frame, and the last one is special.
     """
 
-    def __init__(self, stream: VideoStream, ticks: TickCounter, unit: Fraction, exact_end: bool) -> None:
-        """`stream` has an open encoder and the time base `unit`; for `exact_end`, see `packet_timing`."""
+    def __init__(self, stream: VideoStream, ticks: TickCounter, exact_end: bool) -> None:
+        """`stream` has an open encoder; for `exact_end`, see `packet_timing`."""
         self.ticks = ticks
-        self._stream, self._unit, self._exact_end = stream, unit, exact_end
+        self._stream, self._exact_end = stream, exact_end
         self._pending: Packet[Any] | None = None
         self._first_dts: int | None = None
 
     def encode(self, frame: VideoFrame, pts: Fraction, length: Fraction | None) -> Iterator[Packet[Any]]:
         """Append a frame shown at `pts` seconds, for `length` seconds where that is known."""
-        frame.pts, frame.time_base = self.ticks.add(pts, length), self._unit
+        frame.pts, frame.time_base = self.ticks.add(pts, length), self.ticks.unit
         yield from self._encode_packets(frame)
 
     def finish(self) -> Iterator[Packet[Any]]:
@@ -212,12 +212,11 @@ class SegmentedTrack:
         finished: Sequence[Segment],
         add_video: AddVideoStream,
         muxer: str,
-        unit: Fraction,
         ticks: TickCounter,
     ) -> None:
         """`finished` are the existing segments, and `muxer` is FFmpeg's name of the output container."""
         self.ticks, self.segments = ticks, list(finished)
-        self._folder, self._add_video, self._muxer, self._unit = folder, add_video, muxer, unit
+        self._folder, self._add_video, self._muxer = folder, add_video, muxer
         self._encoder: _SegmentEncoder | None = None
 
     def skip(self, pts: Fraction, length: Fraction | None) -> None:
@@ -229,7 +228,7 @@ class SegmentedTrack:
         if self._encoder is None:
             writer = SegmentFileWriter(self._folder, len(self.segments))
             self._encoder = _SegmentEncoder(self._add_video, self._muxer, writer)
-        frame.pts, frame.time_base = self.ticks.add(pts, length), self._unit
+        frame.pts, frame.time_base = self.ticks.add(pts, length), self.ticks.unit
         self.ticks.take_length(frame.pts)
         self._encoder.encode(frame)
 
@@ -252,7 +251,7 @@ class SegmentedTrack:
         number = 0
         for segment in self.segments:
             for packet in read_packets(self._folder, segment):
-                packet.stream, packet.time_base = stream, self._unit
+                packet.stream, packet.time_base = stream, self.ticks.unit
                 packet.dts, packet.duration = int(times.dts[number]), int(times.durations[number])
                 number += 1
                 yield packet
