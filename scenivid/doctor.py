@@ -1,7 +1,6 @@
-"""Check an installation: what is there, what is missing or broken, and what to do about it.
+"""Checks the installation for `scenivid doctor`: what is installed, missing or broken, and how to fix it.
 
-Nothing is imported before its own check: a package that is missing or broken is named, and the rest is
-looked at all the same.
+Each check imports its own dependencies, so that one broken package doesn't prevent the other checks.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from importlib.util import find_spec
 from itertools import islice
 from pathlib import Path
 
-from scenivid.errors import count_noun
+from scenivid.errors import count_noun, first_line
 
 _IMPORT_NAMES = {
     "decord2": "decord",
@@ -27,43 +26,40 @@ _IMPORT_NAMES = {
     "open-clip-torch": "open_clip",
     "pillow": "PIL",
 }
-"""Names to import of the packages that are called otherwise."""
 _IMPORT_IN_SUBPROCESS = {"decord2"}
-"""Packages whose import can crash or change the process: they are tried in a process of their own."""
+"""Packages whose import can crash or alter the process."""
 _IMPORT_TIMEOUT_S = 120.0
-"""Seconds after which an import counts as broken: long, since the first one from a slow disk takes its
-time."""
+"""This is generous because the first import from a slow disk takes long."""
 _ALTERNATIVES = {"onnxruntime": ("onnxruntime-gpu", "onnxruntime-openvino", "onnxruntime-directml")}
-"""Packages that bring the same module: only one of them can be installed."""
+"""Packages that provide the same module; only one of them can be installed."""
 _ABSENT = "is not installed"
 _CONFLICTING = ("opencv-python", "opencv-contrib-python", "opencv-contrib-python-headless")
 """Packages that overwrite the files of opencv-python-headless: the one installed last wins."""
 _DEVELOPER_EXTRAS = {"dev", "docs"}
 _DAY_S = 24 * 3600.0
 _MAX_FOLDERS = 10_000
-"""Folders that are searched for leftovers, at most, so that naming a whole disk doesn't take for ever."""
+"""Limit on the folders searched for leftovers, so that searching a whole disk ends in reasonable time."""
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One thing that was checked."""
+    """The result of one check."""
 
     subject: str
-    """What was checked, in a word or two."""
     ok: bool
-    """Whether all is well; an optional part may be missing."""
+    """Whether nothing needs fixing; an optional part may still be missing."""
     text: str
-    """What is there, or what to do."""
+    """What was found, or how to fix the problem."""
     missing: bool = False
     """Whether an optional part is missing or incomplete."""
 
 
 def run_checks(folders: Sequence[Path] = (), thorough: bool = False) -> Iterator[Finding]:
-    """Check packages, devices, codecs, weights and folders, one after the other; never raises.
+    """Check packages, devices, codecs, weights and folders in turn. It never raises.
 
     Args:
-        folders: where to look for what killed runs have left, their subfolders included.
-        thorough: import torch and what the extras bring, too, which takes long.
+        folders: folders to search, recursively, for temporary files of killed runs.
+        thorough: also import torch and the packages of the extras, which is slow.
     """
     yield from _packages(thorough)
     checks: tuple[tuple[str, Callable[[], tuple[bool, str]]], ...] = (
@@ -79,45 +75,43 @@ def run_checks(folders: Sequence[Path] = (), thorough: bool = False) -> Iterator
     )
     for subject, check in checks:
         try:
-            good, text = check()
-        except Exception as exc:  # whatever is broken, it is named and the rest is looked at
-            good, text = False, f"can't be checked: {_reason(exc)}"
-        yield Finding(subject, good, text)
+            ok, text = check()
+        except Exception as exc:  # report any failure, and continue with the other checks
+            ok, text = False, f"can't be checked: {first_line(exc)}"
+        yield Finding(subject, ok, text)
 
 
 def _packages(thorough: bool) -> Iterator[Finding]:
-    """scenivid itself, what it needs, and what each extra adds."""
+    """Check scenivid itself, its dependencies, and the packages of each extra."""
     try:
-        own, wanted = metadata.version("scenivid"), metadata.requires("scenivid") or []
+        version, requirements = metadata.version("scenivid"), metadata.requires("scenivid") or []
     except metadata.PackageNotFoundError:
         yield Finding("scenivid", False, "not installed: run `pip install .` in its folder")
         return
-    yield Finding("scenivid", True, f"{own}, Python {platform.python_version()}")
+    yield Finding("scenivid", True, f"{version}, Python {platform.python_version()}")
     extras: dict[str, list[str]] = {}
-    for requirement in wanted:
+    for requirement in requirements:
         name = re.split(r"[^A-Za-z0-9._-]", requirement, maxsplit=1)[0]
         extra = re.search(r"extra == ['\"]([\w-]+)['\"]", requirement)
-        if "python_version" not in requirement or _is_installed(
-            name
-        ):  # those of old Pythons only where they are
+        if "python_version" not in requirement or _is_installed(name):  # skip backports that aren't installed
             extras.setdefault(extra[1] if extra else "", []).append(name)
-    sound = []
+    working = []
     for name in extras.pop("", []):
         reason = _import_problem(name)
         if reason is None:
-            sound.append(f"{name} {metadata.version(name)}")
+            working.append(f"{name} {metadata.version(name)}")
         else:
             yield Finding(name, False, f"{reason}: pip install --force-reinstall {name}")
-    yield Finding("packages", True, ", ".join(sound))
-    for rival in filter(_is_installed, _CONFLICTING):
-        advice = f"pip uninstall {rival}, then pip install --force-reinstall opencv-python-headless"
-        yield Finding(rival, False, f"overwrites files of opencv-python-headless: {advice}")
+    yield Finding("packages", True, ", ".join(working))
+    for conflict in filter(_is_installed, _CONFLICTING):
+        advice = f"pip uninstall {conflict}, then pip install --force-reinstall opencv-python-headless"
+        yield Finding(conflict, False, f"overwrites files of opencv-python-headless: {advice}")
     for group in sorted(extras.keys() - _DEVELOPER_EXTRAS):
         reasons = {name: _import_problem(name, thorough) for name in extras[group]}
-        bad = [f"{name} {why}" for name, why in reasons.items() if why]
-        text = f'{"; ".join(bad)}: pip install "scenivid[{group}]"' if bad else "installed"
-        good = all(why in (None, _ABSENT) for why in reasons.values())
-        yield Finding(f"extra {group}", good, text, missing=good and bool(bad))
+        problems = [f"{name} {why}" for name, why in reasons.items() if why]
+        text = f'{"; ".join(problems)}: pip install "scenivid[{group}]"' if problems else "installed"
+        ok = all(why in (None, _ABSENT) for why in reasons.values())
+        yield Finding(f"extra {group}", ok, text, missing=ok and bool(problems))
 
 
 def _is_installed(distribution: str) -> bool:
@@ -128,56 +122,57 @@ def _is_installed(distribution: str) -> bool:
     return True
 
 
-def _import_problem(distribution: str, tried: bool = True) -> str | None:
-    """Why it can't be used; None if it can. Unless it is `tried`, it is looked for, not imported."""
+def _import_problem(distribution: str, do_import: bool = True) -> str | None:
+    """Why a package can't be used, or None if it can. Without `do_import`, its module is only located."""
     if not any(map(_is_installed, (distribution, *_ALTERNATIVES.get(distribution, ())))):
         return _ABSENT
     name = distribution.lower().replace("_", "-")
     module = _IMPORT_NAMES.get(name, name.replace("-", "_"))
-    if not tried:
+    if not do_import:
         return None if find_spec(module) else f"is installed but broken (there is no module {module})"
     if name in _IMPORT_IN_SUBPROCESS:
         return _subprocess_import_problem(module)
     try:
         import_module(module)
-    except Exception as exc:  # what a broken package raises can be anything
-        return f"is installed but broken ({_reason(exc)})"
+    except Exception as exc:  # a broken package can raise anything
+        return f"is installed but broken ({first_line(exc)})"
     return None
 
 
 def _subprocess_import_problem(module: str) -> str | None:
-    """As `_import_problem`, found out in a process of its own."""
     command = [sys.executable, "-c", f"import {module}"]
     try:
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=_IMPORT_TIMEOUT_S)
+        process = subprocess.run(
+            command, capture_output=True, text=True, check=False, timeout=_IMPORT_TIMEOUT_S
+        )
     except subprocess.TimeoutExpired:
         return f"is installed but broken (importing it timed out after {_IMPORT_TIMEOUT_S:g} s)"
-    if done.returncode < 0:
-        return f"is installed but broken (importing it crashes with signal {-done.returncode})"
-    *_, last = done.stderr.strip().splitlines() or [f"importing it exits with status {done.returncode}"]
-    return f"is installed but broken ({last[:120]})" if done.returncode else None
+    if process.returncode < 0:
+        return f"is installed but broken (importing it crashes with signal {-process.returncode})"
+    *_, last = process.stderr.strip().splitlines() or [f"importing it exits with status {process.returncode}"]
+    return f"is installed but broken ({last[:120]})" if process.returncode else None
 
 
 def _cuda(thorough: bool) -> tuple[bool, str]:
     from scenivid.machine.nvidia import nvidia_gpus, torch_install_command
 
-    cards = nvidia_gpus()
+    gpus = nvidia_gpus()
     if find_spec("torch") is None:
-        here = f"{', '.join(cards.names)}: not used without torch" if cards else "no device"
-        return cards is None, f"{here}; install torch with {torch_install_command()}"
-    if cards is None and not thorough and "rocm" not in metadata.version("torch"):
-        return True, "no device: everything runs on the CPU"  # without the seconds that torch takes
+        summary = f"{', '.join(gpus.names)}: not used without torch" if gpus else "no device"
+        return gpus is None, f"{summary}; install torch with {torch_install_command()}"
+    if gpus is None and not thorough and "rocm" not in metadata.version("torch"):
+        return True, "no device: everything runs on the CPU"  # avoids the slow import of torch
     import torch
 
     if not torch.cuda.is_available():
-        if cards is not None and (reason := cards.why_unusable(torch.version.cuda)):
-            return False, f"{', '.join(cards.names)}: not used, because {reason}"
+        if gpus is not None and (reason := gpus.why_unusable(torch.version.cuda)):
+            return False, f"{', '.join(gpus.names)}: not used, because {reason}"
         return True, f"no device: everything runs on the CPU, {count_noun(torch.get_num_threads(), 'thread')}"
     from scenivid.machine.devices import why_unusable
 
-    seen = [(torch.cuda.get_device_name(i), why_unusable(i)) for i in range(torch.cuda.device_count())]
-    old = [f"{name}: not used, because {reason}" for name, reason in seen if reason]
-    return not old, "; ".join(old) or ", ".join(name for name, _ in seen)
+    devices = [(torch.cuda.get_device_name(i), why_unusable(i)) for i in range(torch.cuda.device_count())]
+    unusable = [f"{name}: not used, because {reason}" for name, reason in devices if reason]
+    return not unusable, "; ".join(unusable) or ", ".join(name for name, _ in devices)
 
 
 def _onnx_runtime() -> tuple[bool, str]:
@@ -189,8 +184,8 @@ def _onnx_runtime() -> tuple[bool, str]:
     older = tuple(map(int, version.split(".")[:2])) < (1, 27)
     if cuda is None or older == cuda.startswith("12."):
         return True, f"onnxruntime-gpu {version}"
-    wanted = onnxruntime_requirement(cuda)
-    return False, f"onnxruntime-gpu {version} can't use this torch's CUDA {cuda}: pip install {wanted}"
+    requirement = onnxruntime_requirement(cuda)
+    return False, f"onnxruntime-gpu {version} can't use this torch's CUDA {cuda}: pip install {requirement}"
 
 
 def _encoders() -> tuple[bool, str]:
@@ -209,9 +204,9 @@ def _gpu_encoders() -> tuple[bool, str]:
     from scenivid.video.writing.encoding.codecs import CODECS
     from scenivid.video.writing.encoding.hardware import opens
 
-    names = (f"{codec}_{kind}" for codec, table in CODECS.items() for kind in table.hardware_encoders)
-    found = [name for name in names if opens(name)]
-    return True, ", ".join(found) or "none is available: videos are encoded on the CPU"
+    names = (f"{codec}_{kind}" for codec, spec in CODECS.items() for kind in spec.hardware_encoders)
+    available = [name for name in names if opens(name)]
+    return True, ", ".join(available) or "none is available: videos are encoded on the CPU"
 
 
 def _styles() -> tuple[bool, str]:
@@ -228,13 +223,11 @@ def _raft() -> tuple[bool, str]:
         return True, "needs torch; optical flow uses DIS"
     from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
 
-    here = [weights.name for weights in (RAFT_LARGE, RAFT_SMALL) if weights.is_cached]
-    if here:
-        return True, f"published weights: {', '.join(here)}"
-    return (
-        True,
-        "no published weights: optical flow uses DIS; scenivid weights fetch raft-large downloads them",
-    )
+    cached = [weights.name for weights in (RAFT_LARGE, RAFT_SMALL) if weights.is_cached]
+    if cached:
+        return True, f"published weights: {', '.join(cached)}"
+    advice = "scenivid weights fetch raft-large downloads them"
+    return True, f"no published weights: optical flow uses DIS; {advice}"
 
 
 def _models_folder() -> tuple[bool, str]:
@@ -242,8 +235,8 @@ def _models_folder() -> tuple[bool, str]:
 
     path = models_dir()
     parent = next(folder for folder in (path, *path.parents) if folder.exists())
-    good = os.access(parent, os.W_OK)
-    return good, f"{path}" if good else f"{path} can't be written: set SCENIVID_HOME"
+    ok = os.access(parent, os.W_OK)
+    return ok, f"{path}" if ok else f"{path} can't be written: set SCENIVID_HOME"
 
 
 def _defaults() -> tuple[bool, str]:
@@ -264,13 +257,9 @@ def _leftovers(folders: Sequence[Path]) -> tuple[bool, str]:
     if absent:
         return False, f"no such folder: {', '.join(absent)}"
     walks = (os.walk(folder) for folder in (*folders, models_dir()))
-    places = islice((Path(place) for walk in walks for place, _, _ in walk), _MAX_FOLDERS)
-    found = sorted({path for place in places for path in find_leftovers(place, _DAY_S)})
-    if not found:
+    searched = islice((Path(directory) for walk in walks for directory, _, _ in walk), _MAX_FOLDERS)
+    leftovers = sorted({path for directory in searched for path in find_leftovers(directory, _DAY_S)})
+    if not leftovers:
         return True, "none older than a day"
-    names = ", ".join(str(path) for path in found[:5]) + (", …" if len(found) > 5 else "")
-    return True, f"{len(found)} left by killed runs, safe to delete: {names}"
-
-
-def _reason(exc: Exception) -> str:
-    return (str(exc).strip().splitlines() or [type(exc).__name__])[0][:120]
+    names = ", ".join(str(path) for path in leftovers[:5]) + (", …" if len(leftovers) > 5 else "")
+    return True, f"{len(leftovers)} left by killed runs, safe to delete: {names}"

@@ -1,15 +1,4 @@
-"""What can go wrong, as one tree. Everything here is for the user to fix: one line, what to do.
-
-ScenividError
-├── InputError        the source can't be read (missing, damaged, no video stream, unsupported)
-├── OutputError       the result can't be written (no permission, disk full, exists, unsupported)
-├── CheckpointError   a weights file is wrong, foreign, damaged or not available
-├── ConfigError       a recipe, an option or a combination of options makes no sense
-├── DataError         a training or evaluation data set is empty, damaged or too small
-├── DivergedError     a training run has collapsed; its last good checkpoint is kept
-├── DependencyError   an optional package is missing; the message names the extra to install
-└── Cancelled         somebody asked to stop (SIGTERM, SIGHUP); everything was closed
-"""
+"""The exception hierarchy. Each error is one that the user can fix, with a one-line message that says how."""
 
 from __future__ import annotations
 
@@ -17,72 +6,77 @@ from collections.abc import Sequence
 
 
 class ScenividError(Exception):
-    """The root: catch this to catch all that a user can fix."""
+    """Base class of all errors that a user can fix."""
 
 
 class InputError(ScenividError):
-    """The source can't be read."""
+    """The source can't be read: it is missing, damaged or unsupported, or has no video stream."""
 
 
 class OutputError(ScenividError):
-    """The result can't be written."""
+    """The result can't be written: no permission, a full disk, an existing file or an unsupported format."""
 
 
 class CheckpointError(ScenividError):
-    """A weights file is wrong, foreign, damaged or not available."""
+    """A weights file is of the wrong kind, damaged or not available."""
 
 
 class ConfigError(ScenividError):
-    """A recipe, an option or a combination of options makes no sense."""
+    """A recipe, an option or a combination of options is invalid."""
 
 
 class DataError(ScenividError):
-    """A data set is empty, damaged or too small."""
+    """A training or evaluation data set is empty, damaged or too small."""
 
 
 class DivergedError(ScenividError):
-    """A training run has collapsed, or its losses are no longer finite."""
+    """A training run has collapsed, or its losses are no longer finite. Its last good checkpoint is kept."""
 
 
 class DependencyError(ScenividError):
-    """An optional package is missing."""
+    """An optional package is missing; the message names the extra to install."""
 
 
 class Cancelled(ScenividError):
-    """Somebody asked to stop."""
+    """The run was asked to stop, for example by SIGTERM or SIGHUP, and has released its resources."""
 
     def __init__(self, message: str = "stopped", status: int = 130) -> None:
-        """`status` is what the process exits with: 143 after SIGTERM, 129 after SIGHUP, 130 after Ctrl-C."""
+        """`status` is the process's exit status: 143 after SIGTERM, 129 after SIGHUP, 130 after Ctrl-C."""
         super().__init__(message)
         self.status = status
 
 
 def count_noun(number: int, noun: str) -> str:
-    """'1 frame' or '2 frames', for a noun whose plural ends in s."""
+    """Format a count with a regular noun: '1 frame' or '2 frames'."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
-def join_names(names: Sequence[str], most: int) -> str:
-    """The first `most` of some names, and how many there are beyond them."""
-    more = f" and {len(names) - most} more" if len(names) > most else ""
-    return ", ".join(names[:most]) + more
+def join_names(names: Sequence[str], limit: int) -> str:
+    """Join the first `limit` names with commas, and append "and N more" if there are others."""
+    more = f" and {len(names) - limit} more" if len(names) > limit else ""
+    return ", ".join(names[:limit]) + more
 
 
 def one_line(error: BaseException) -> str:
-    """An error in one line; if it is none that a user can fix, the line says so."""
+    """Format an error as one line for the user. An unexpected error is marked as a bug to report."""
     text = " ".join(str(error).split())
-    low = text.lower()
-    if isinstance(error, MemoryError) or "out of memory" in low or "can't allocate memory" in low:
+    lowercase = text.lower()
+    if isinstance(error, MemoryError) or "out of memory" in lowercase or "can't allocate memory" in lowercase:
         return "out of memory: use a smaller --batch or --tile, or --device cpu"
-    if "can't start new thread" in low:
+    if "can't start new thread" in lowercase:
         return "the system can't start another thread: close other programs, or raise the limit on processes"
-    if isinstance(error, UnicodeEncodeError) and "surrogates" in low:
+    if isinstance(error, UnicodeEncodeError) and "surrogates" in lowercase:
         return "a name that is not valid UTF-8 is not supported: rename the file or the folder"
     if isinstance(error, ScenividError | OSError):
         return text
     return f"{type(error).__name__}: {text} (a fault of scenivid: please report it; --debug shows where)"
 
 
+def first_line(error: BaseException, limit: int = 120) -> str:
+    """The first line of an error's message, cut to `limit` characters; its type if it has no message."""
+    return (str(error).strip().splitlines() or [type(error).__name__])[0][:limit]
+
+
 def is_user_error(error: BaseException) -> bool:
-    """Whether `one_line` names something that the user can fix."""
+    """Whether the user can fix the error, as opposed to a bug in scenivid."""
     return "(a fault of scenivid" not in one_line(error)

@@ -1,4 +1,4 @@
-"""Frames in memory: the one place where value range, bit depth and padding change."""
+"""In-memory frame types, and all conversions of value range, bit depth and padding."""
 
 from __future__ import annotations
 
@@ -10,25 +10,26 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.colour import LUMA_601
 from scenivid.machine.lazy import functional, torch
 
 if TYPE_CHECKING:
     from torch import Tensor
 
 Pixels = NDArray[Any]
-"""uint8 (0..255) or uint16 (0..65535)."""
+"""Integer pixel values: uint8 (0..255) or uint16 (0..65535)."""
 PlanarImage = NDArray[np.float32]
-"""RGB in [0, 1], [3, H, W]; a painting may have a fourth plane, of lines."""
+"""RGB in [0, 1], [3, H, W]. A model's output may have a fourth plane, the line field."""
 Bitmap = NDArray[np.uint8]
-"""RGB, [H, W, 3], as image files and OpenCV have it."""
+"""RGB, [H, W, 3], the layout of image files and OpenCV."""
 Depth = type[np.uint8] | type[np.uint16]
-"""Number type of a picture's values."""
+"""The dtype of integer pixels, which determines their bit depth."""
 
 
 class _TensorField:
-    """A field that holds an array and is read as a tensor on the same memory, which needs torch.
+    """A dataclass field that stores a NumPy array and is read as a tensor that shares its memory.
 
-    A descriptor as the default of a dataclass's field is given what the constructor gets.
+    Only reading it imports torch. As a descriptor, it receives the constructor's argument in `__set__`.
     """
 
     def __set_name__(self, owner: type, name: str) -> None:
@@ -45,7 +46,7 @@ class _TensorField:
 
 
 class _OptionalTensorField(_TensorField):
-    """The same, or None, which is the default."""
+    """A `_TensorField` that may be None, which is its default."""
 
     def __get__(self, clip: Clip | None, owner: type | None = None) -> Tensor | None:  # type: ignore[override]
         return None if clip is None or vars(clip)[self._name] is None else super().__get__(clip)
@@ -60,23 +61,23 @@ class _OptionalTensorField(_TensorField):
 if TYPE_CHECKING:
     _PixelsType = _TensorField
     _AlphaType = _OptionalTensorField
-else:  # what people read in help()
+else:  # the types that help() shows
     _PixelsType, _AlphaType = "Tensor", "Tensor | None"
 
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Clip:
-    """Consecutive frames of one video; made from tensors or NumPy's arrays, and read as either."""
+    """Consecutive frames of one video. It accepts tensors or NumPy arrays, and can be read as either."""
 
     pixels: _PixelsType = _TensorField()
     """Full-range RGB, uint8 (0..255) or uint16 (0..65535), [T, 3, H, W], T ≥ 1, on the CPU."""
     pts: tuple[Fraction, ...]  # type: ignore[misc]  # `pixels` has no default, though mypy takes it for one
-    """Presentation time of each frame, in seconds, strictly as in the container (start offset kept)."""
+    """Presentation time of each frame, in seconds, exactly as in the container (with its start offset)."""
     durations: tuple[Fraction | None, ...] | None = None
-    """How long each frame is shown, in seconds, where the container says so; same length as `pts`."""
+    """Duration of each frame in seconds, where the container states it; same length as `pts`."""
     alpha: _AlphaType = _OptionalTensorField()
-    """Opacity, [T, 1, H, W] of the pixels' dtype; None where all is opaque. `pixels` are not multiplied by
-    it, but black where it is 0: colour that nobody sees stays unseen."""
+    """Opacity, [T, 1, H, W], in the dtype of `pixels`; None for opaque frames. `pixels` are not
+    premultiplied, but are black where it is 0, so that hidden colours never become visible."""
 
     def __post_init__(self) -> None:
         if self.array.dtype not in (np.uint8, np.uint16):
@@ -116,13 +117,13 @@ class Clip:
 
 
 class HasBitDepth:
-    """Base of classes that take clips of one bit depth."""
+    """Base class for consumers of clips of a fixed bit depth."""
 
     depth: Depth
 
     @property
     def dtype(self) -> torch.dtype:
-        """`depth` as torch has it."""
+        """`depth` as a torch dtype."""
         return torch.uint8 if self.depth is np.uint8 else torch.uint16
 
 
@@ -137,15 +138,14 @@ class Layout:
 
 @dataclass(frozen=True, eq=False)
 class StoredClip:
-    """Consecutive frames as files store them: 8 bits, 4:2:0."""
+    """Consecutive frames in the format that video files store: 8-bit YCbCr 4:2:0."""
 
     luma: NDArray[np.uint8]
-    """[T, H, W], H and W even."""
+    """The luma planes, [T, H, W]; H and W are even."""
     chroma: NDArray[np.uint8]
     """Cb and Cr, [T, 2, H/2, W/2]."""
     layout: Layout
     pts: tuple[Fraction, ...]
-    """As in `Clip`."""
     durations: tuple[Fraction | None, ...] | None = None
 
     def __post_init__(self) -> None:
@@ -175,7 +175,7 @@ class Padding:
 
 
 def convert_depth(pixels: Pixels, depth: Depth) -> Pixels:
-    """Convert a picture to another bit depth, rounded to nearest."""
+    """Convert pixels to another bit depth, rounding to nearest."""
     if pixels.dtype == depth:
         return pixels
     if depth is np.uint16:
@@ -184,21 +184,17 @@ def convert_depth(pixels: Pixels, depth: Depth) -> Pixels:
 
 
 def interleave(planes: Pixels) -> Pixels:
-    """[C, H, W] to [H, W, C], as other programs want pictures."""
+    """Convert planar [C, H, W] to interleaved [H, W, C]."""
     return np.asarray(cv2.merge([*planes]))
 
 
 def to_float(pixels: Tensor) -> Tensor:
-    """Integer pixels to float32 in [0, 1], same shape and device."""
+    """Convert integer pixels to float32 in [0, 1], with the same shape and device."""
     return pixels.to(torch.float32) / _max_value(pixels.dtype)
 
 
 def to_pixels(image: Tensor, dtype: torch.dtype | None = None) -> Tensor:
-    """Float in [0, 1] (values outside are clamped) to integers of `dtype`, rounded to nearest.
-
-    Args:
-        dtype: torch.uint8 or torch.uint16; None for the former.
-    """
+    """Clamp floats to [0, 1] and round them to pixels of `dtype`: torch.uint8 (default) or torch.uint16."""
     dtype = dtype or torch.uint8
     scaled = image.float().clamp(0, 1).mul(_max_value(dtype)).round_()
     if dtype is torch.uint16:  # torch converts float to uint16 only through int32 on some devices
@@ -207,19 +203,19 @@ def to_pixels(image: Tensor, dtype: torch.dtype | None = None) -> Tensor:
 
 
 def to_signed(image: Tensor) -> Tensor:
-    """[0, 1] to [-1, 1]."""
+    """Map [0, 1] to [-1, 1]."""
     return image * 2 - 1
 
 
 def from_signed(image: Tensor) -> Tensor:
-    """[-1, 1] to [0, 1]."""
+    """Map [-1, 1] to [0, 1]."""
     return (image + 1) / 2
 
 
 def luma(image: Tensor) -> Tensor:
     """Rec. 601 luma of RGB, [N, 1, H, W]."""
     red, green, blue = image.unbind(dim=1)
-    return (0.299 * red + 0.587 * green + 0.114 * blue)[:, None]
+    return (LUMA_601[0] * red + LUMA_601[1] * green + LUMA_601[2] * blue)[:, None]
 
 
 def pad(image: Tensor, multiple: int) -> tuple[Tensor, Padding]:
@@ -236,25 +232,24 @@ def pad(image: Tensor, multiple: int) -> tuple[Tensor, Padding]:
 
 
 def resize_bilinear(planes: PlanarImage, size: tuple[int, int]) -> PlanarImage:
-    """[C, H, W] at another height and width, bilinearly; it aliases below half the size."""
+    """Resize [C, H, W] to `size`, height and width. Shrinking by more than a factor of 2 aliases."""
     result = np.empty((len(planes), *size), np.float32)
-    for plane, place in zip(planes, result, strict=True):
-        cv2.resize(plane, size[::-1], dst=place)
+    for plane, output in zip(planes, result, strict=True):
+        cv2.resize(plane, size[::-1], dst=output)
     return result
 
 
 def pad_planes(planes: PlanarImage, multiple: int) -> PlanarImage:
-    """`pad` for [C, H, W]."""
+    """Like `pad`, for a NumPy array of [C, H, W]."""
     _, height, width = planes.shape
-    below, beside = -height % multiple, -width % multiple
-    if not (below or beside):
+    bottom, right = -height % multiple, -width % multiple
+    if not (bottom or right):
         return planes
-    mode: Any = "reflect" if below < height and beside < width else "edge"
-    return np.pad(planes, ((0, 0), (0, below), (0, beside)), mode)
+    mode: Any = "reflect" if bottom < height and right < width else "edge"
+    return np.pad(planes, ((0, 0), (0, bottom), (0, right)), mode)
 
 
 def unpad(image: Tensor, padding: Padding) -> Tensor:
-    """Undo `pad`."""
     height, width = image.shape[-2:]
     return image[..., : height - padding.bottom, : width - padding.right]
 

@@ -48,7 +48,7 @@ def test_the_rate_is_that_of_the_last_seconds() -> None:
     assert seen[-1].rate == pytest.approx(4.0)
 
 
-def test_the_whole_counts_the_files_to_come() -> None:
+def test_the_overall_eta_includes_the_remaining_files() -> None:
     clock, seen, meter = _meter(files=3)
     tell = meter.begin("a.mp4", 1)
     clock.now += 1000  # loading
@@ -65,7 +65,7 @@ def test_the_whole_counts_the_files_to_come() -> None:
     assert seen[-1].line() == "[2/3] b.mp4: 50 of 100 frames, 10.0 frames/s, 0:05 left, 0:15 in total"
 
 
-def test_the_whole_of_many_pictures_is_told_without_what_loading_took() -> None:
+def test_the_overall_eta_of_many_images_excludes_the_loading_time() -> None:
     clock, seen, meter = _meter(files=1000)
     for file in range(1, 5):
         tell = meter.begin("a.png", file)
@@ -88,7 +88,7 @@ def test_the_first_estimate_is_right_within_a_third(painters: int) -> None:
     assert first.done < 6 * painters and abs(first.eta_seconds / left - 1) < 1 / 3
 
 
-def test_what_nobody_knows_is_left_open() -> None:
+def test_unknown_values_are_none() -> None:
     clock, seen, meter = _meter()
     tell = meter.begin("pipe")
     tell(0, None)

@@ -1,1 +1,1 @@
-"""The machine that the program runs on: devices, cores, files, locks, signals, threads."""
+"""Access to the host system: devices, cores, files, locks, signals and threads."""

@@ -1,4 +1,4 @@
-"""Addresses of a page on this machine: the one to open here, and the one for others in the network."""
+"""URLs of a server on this machine, for a local browser and for other devices on the LAN."""
 
 from __future__ import annotations
 
@@ -7,50 +7,40 @@ import ipaddress
 import psutil
 
 _WILDCARD_HOSTS = ("", "0.0.0.0", "::")
-"""Hosts that stand for all of this machine's addresses. No browser on Windows opens them."""
+"""Hosts that bind to all interfaces. Browsers on Windows can't open them."""
 _VIRTUAL_INTERFACES = (
-    "docker",
-    "br-",
-    "veth",
-    "virbr",
-    "vmnet",
-    "vboxnet",
-    "vethernet",
-    "utun",
-    "tun",
-    "tailscale",
-    "wg",
-)
-"""How the networks begin that a phone isn't in: those of containers, virtual machines and tunnels."""
+    "docker", "br-", "veth", "virbr", "vmnet", "vboxnet", "vethernet", "utun", "tun", "tailscale", "wg",
+)  # fmt: skip
+"""Name prefixes of the interfaces of containers, virtual machines and tunnels, which a phone can't reach."""
 
 
 def local_url(host: str, port: int, path: str = "") -> str:
-    """The address that a browser on this machine opens for a server that listens at `host`."""
+    """The URL at which a browser on this machine reaches a server that listens on `host`."""
     if host in _WILDCARD_HOSTS:
         host = "::1" if host == "::" else "127.0.0.1"
     return f"http://{f'[{host}]' if ':' in host else host}:{port}/{path}"
 
 
 def lan_url(host: str, port: int, path: str = "") -> str | None:
-    """The address that others in the network open; None if they can't."""
+    """The URL at which other devices on the network reach the server; None if they can't."""
     if host not in _WILDCARD_HOSTS:
         return None if _is_loopback(host) else local_url(host, port, path)
-    found = lan_addresses()
-    return local_url(found[0], port, path) if found else None
+    candidates = lan_addresses()
+    return local_url(candidates[0], port, path) if candidates else None
 
 
 def lan_addresses() -> list[str]:
-    """This machine's IPv4 addresses, the likeliest first: of home networks, not of virtual ones."""
+    """This machine's IPv4 addresses: those of home networks first, and virtual or link-local ones last."""
     up = {name for name, state in psutil.net_if_stats().items() if state.isup}
-    found = []
+    candidates = []
     for name, addresses in psutil.net_if_addrs().items():
-        for one in addresses:
-            if name not in up or one.family.name != "AF_INET" or _is_loopback(one.address):
+        for entry in addresses:
+            if name not in up or entry.family.name != "AF_INET" or _is_loopback(entry.address):
                 continue
-            away = ipaddress.ip_address(one.address).is_link_local  # nobody gave it one
+            link_local = ipaddress.ip_address(entry.address).is_link_local  # DHCP assigned no address
             virtual = name.lower().startswith(_VIRTUAL_INTERFACES)
-            found.append((away, virtual, not one.address.startswith("192.168."), one.address))
-    return [address for *_, address in sorted(found)]
+            candidates.append((link_local, virtual, not entry.address.startswith("192.168."), entry.address))
+    return [address for *_, address in sorted(candidates)]
 
 
 def _is_loopback(host: str) -> bool:

@@ -1,4 +1,4 @@
-"""Outputs are written to a temporary name and renamed when complete, so nobody sees a half-written one."""
+"""Atomic output: files are written under a temporary name and renamed when they are complete."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ _DISK_FULL = {errno.ENOSPC, errno.EDQUOT}
 _MAX_PATH = 259 if os.name == "nt" else 32_767
 """Longest path, in characters, that Windows opens by default."""
 _TEMP_PATH_EXTRA = 40
-"""Characters by which the longest path of unfinished work exceeds the output's."""
+"""Number of characters by which the longest temporary path exceeds the output's path."""
 _unfinished: dict[Path, int] = {}
-"""Temporary files and folders not yet published or discarded, and the process that made each."""
+"""Temporary files and folders not yet published or discarded, with the ID of the process that owns each."""
 
 
 @contextlib.contextmanager
 def output_errors(output: Path) -> Iterator[None]:
-    """Turn errors of the system or of FFmpeg while `output` is written into one clear OutputError."""
+    """Translate OS and FFmpeg errors raised while writing `output` into an OutputError."""
     try:
         yield
     except (OSError, FFmpegError) as exc:
@@ -40,14 +40,11 @@ def output_errors(output: Path) -> Iterator[None]:
 
 
 def check_output(output: Path, source: Path, overwrite: bool) -> Path:
-    """Check that `output` may be written, before any work is done.
-
-    Returns:
-        Where to write: `output`, or what it points to if it is a link.
+    """Check that `output` may be written, and return the path to write: its target if it is a link.
 
     Raises:
-        OutputError: no such folder; `output` is the input, holds it or would replace a part of it; something
-            is there and `overwrite` is off; or what is there is neither a file nor a folder.
+        OutputError: its folder doesn't exist; it is the input, contains it or is part of it; it exists and
+            `overwrite` is off; or it is neither a file nor a folder.
     """
     target = output.resolve() if output.is_symlink() else output
     if not target.parent.is_dir():
@@ -63,16 +60,16 @@ def check_output(output: Path, source: Path, overwrite: bool) -> Path:
 
 
 def create_temp_file(target: Path) -> Path:
-    """Create an empty file with a name of its own next to `target`."""
+    """Create an empty, uniquely named temporary file next to `target`."""
     part = _temp_path(target)
-    _unfinished[part] = os.getpid()  # first: a signal may come between any two lines
+    _unfinished[part] = os.getpid()  # registered first, since a signal can arrive at any time
     with output_errors(target):
         os.close(os.open(part, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))  # the umask applies
     return part
 
 
 def create_temp_folder(target: Path) -> Path:
-    """Create an empty folder with a name of its own next to `target`."""
+    """Create an empty, uniquely named temporary folder next to `target`."""
     part = _temp_path(target)
     _unfinished[part] = os.getpid()
     with output_errors(target):
@@ -81,17 +78,17 @@ def create_temp_folder(target: Path) -> Path:
 
 
 def remove_at_exit(folder: Path) -> None:
-    """Remove `folder` when this program ends, if it is still there."""
+    """Register `folder` for removal when this process exits."""
     _unfinished[folder] = os.getpid()
 
 
 def publish(part: Path, target: Path, overwrite: bool) -> None:
-    """Give the finished file, or the files of the finished folder, their names.
+    """Rename the finished temporary file or folder `part` to `target`.
 
-    A folder that is there already keeps everything in it but the files that `part` has as well.
+    If `target` is an existing folder, the files are moved into it, and its other files are kept.
 
     Raises:
-        OutputError: something has appeared at `target` meanwhile, or the system refuses.
+        OutputError: `target` was created in the meantime, or the rename fails.
     """
     with output_errors(target):
         if part.is_dir() and target.is_dir() and any(target.iterdir()):
@@ -109,11 +106,12 @@ def publish(part: Path, target: Path, overwrite: bool) -> None:
 
 @contextlib.contextmanager
 def atomic_write(path: Path) -> Iterator[Path]:
-    """Write a file aside: the block fills the file it is given, which then takes the name `path`, whatever is
-    there; its folder is made if need be. After an error nothing has changed.
+    """Yield a temporary file that replaces `path` when the block succeeds, and is removed if it fails.
+
+    Missing parent folders are created.
 
     Raises:
-        OutputError: it can't be written.
+        OutputError: the file can't be written.
     """
     if path.is_dir():
         raise OutputError(f"{path} can't be written: a folder with this name exists")
@@ -131,34 +129,34 @@ def atomic_write(path: Path) -> Iterator[Path]:
 
 def sync(path: Path) -> None:
     """Flush a file to the disk: otherwise a crash could keep the rename and lose the content."""
-    with path.open("r+b") as file:  # Windows syncs only what may be written
+    with path.open("r+b") as file:  # Windows syncs only files that are open for writing
         os.fsync(file.fileno())
 
 
 def hidden_sibling(target: Path, suffix: str) -> Path:
-    """A hidden name next to `target` that begins with its own."""
-    name = os.fsencode(target.name)[:200].decode(errors="ignore")  # names end at 255 bytes
+    """The hidden path `.NAME.SUFFIX` in the folder of `target`."""
+    name = os.fsencode(target.name)[:200].decode(errors="ignore")  # the limit is 255 bytes
     return target.with_name(f".{os.fsdecode(name.encode())}.{suffix}")  # the system's encoding may be ASCII
 
 
 def ffmpeg_url(path: Path) -> str:
-    """`path` as FFmpeg takes it for a file whatever its name: `12:30.mp4`, `concat:a`, `-`."""
+    """A URL that FFmpeg reads as a file even with a name like `12:30.mp4`, `concat:a` or `-`."""
     return f"file:{path}"
 
 
 def find_leftovers(folder: Path, seconds: float) -> list[Path]:
-    """Unfinished outputs that killed runs left in `folder`: those not touched for so many seconds."""
-    before = time.time() - seconds
-    found = []
+    """Temporary outputs that killed runs left in `folder`, unmodified for at least `seconds`."""
+    cutoff = time.time() - seconds
+    leftovers = []
     for path in [*folder.glob(".*.part"), *folder.glob(".*.work")]:
         with contextlib.suppress(OSError):
-            if path.stat().st_mtime < before and path not in _unfinished:
-                found.append(path)
-    return sorted(found)
+            if path.stat().st_mtime < cutoff and path not in _unfinished:
+                leftovers.append(path)
+    return sorted(leftovers)
 
 
 def discard(part: Path) -> None:
-    """Remove an unfinished file or folder, if it is there."""
+    """Remove a temporary file or folder, if it exists."""
     _unfinished.pop(part, None)
     if part.is_dir():
         shutil.rmtree(part, ignore_errors=True)
@@ -176,34 +174,34 @@ def discard_all() -> None:
 
 
 def _protect_input(target: Path, source: Path, output: Path) -> None:
-    """Refuse an output whose making would cost the input, or a frame of it."""
+    """Refuse an output that would overwrite the input, or a frame of an input image sequence."""
     if not source.exists():
         return
     if target.samefile(source):
         raise OutputError(f"{output} is the input itself: choose another name for the output")
-    real, place = source.resolve(), target.resolve()
-    if target.is_dir() and place in real.parents:
+    real_source, real_target = source.resolve(), target.resolve()
+    if target.is_dir() and real_target in real_source.parents:
         raise OutputError(f"{output} contains the input {source}: choose another folder for the output")
-    if target.is_file() and real.is_dir() and place.parent == real:
+    if target.is_file() and real_source.is_dir() and real_target.parent == real_source:
         raise OutputError(f"{output} is a part of the input {source}: choose another name for the output")
 
 
 def _is_empty_folder(target: Path) -> bool:
-    """Whether writing to `target` replaces nothing: a folder without files of its own."""
-    return target.is_dir() and not any(_is_visible_file(path) for path in target.iterdir())
-
-
-def _is_visible_file(path: Path) -> bool:
-    return not path.name.startswith(".") and not path.is_dir()
+    """Whether `target` is a folder without visible files; hidden files and subfolders don't count."""
+    return target.is_dir() and all(path.name.startswith(".") or path.is_dir() for path in target.iterdir())
 
 
 def _merge(part: Path, target: Path, overwrite: bool) -> None:
-    """Move the files of `part` into `target`; none is moved unless all may be."""
+    """Move the files of `part` into `target`, after checking that all of them may be moved."""
     files = sorted(part.iterdir())
     for path in files:
-        there = target / path.name
-        if os.path.lexists(there) and not (overwrite and (there.is_file() or there.is_symlink())):
-            raise OutputError(f"{there} was created by another program during this run: nothing was replaced")
+        destination = target / path.name
+        if os.path.lexists(destination) and not (
+            overwrite and (destination.is_file() or destination.is_symlink())
+        ):
+            raise OutputError(
+                f"{destination} was created by another program during this run: nothing was replaced"
+            )
     for path in files:
         path.replace(target / path.name)
     part.rmdir()

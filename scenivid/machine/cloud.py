@@ -8,17 +8,17 @@ from pathlib import Path
 
 NOT_DOWNLOADED = "not downloaded from cloud storage; download it first"
 _PLACEHOLDER = re.compile(r"\.(.+)\.icloud|([^.].*\..+)\.(?:nextcloud|owncloud|cloud)", re.DOTALL)
-"""iCloud Drive's, Nextcloud's, ownCloud's and odrive's. Other services download a file when it is opened."""
+"""Placeholder names of iCloud Drive, Nextcloud, ownCloud and odrive. Other services download on access."""
 
 
 def placeholder_target(name: str) -> str | None:
     """The name of the file that a placeholder replaces; None for any other name."""
-    found = _PLACEHOLDER.fullmatch(name)
-    return None if found is None else found[1] or found[2]
+    match = _PLACEHOLDER.fullmatch(name)
+    return None if match is None else match[1] or match[2]
 
 
 def undownloaded_files(folder: Path) -> list[str]:
-    """Names of the files of which a folder holds only a placeholder, sorted; none if it can't be read."""
+    """Sorted names of the files that exist in `folder` only as placeholders; empty if it can't be read."""
     try:
         names = set(os.listdir(folder))  # noqa: PTH208 (names only)
     except (OSError, ValueError):

@@ -9,9 +9,8 @@ import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-os.environ.setdefault(
-    "OMP_WAIT_POLICY", "PASSIVE"
-)  # read once, as torch loads: threads that spin starve others
+# OpenMP reads this once, when torch loads. Threads that busy-wait would starve the other stages.
+os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 
 import cv2
 
@@ -20,49 +19,49 @@ from scenivid.machine.lazy import torch
 _TRIM, _PAD, _MMAP, _ARENAS = -1, -2, -3, -8
 """glibc's M_TRIM_THRESHOLD, M_TOP_PAD, M_MMAP_THRESHOLD and M_ARENA_MAX."""
 _FRAME_MEMORY = ((_MMAP, 32 << 20), (_TRIM, 64 << 20), (_PAD, 16 << 20), (_ARENAS, 1))
-"""Freed memory is kept for the next frame: handing it back and asking again costs a tenth of the time. One
-arena: a frame is made in one thread and freed in another, and each arena would keep its own."""
+"""Keep freed memory for the next frame: returning it to the system costs a tenth of the run time. Use one
+arena, since frames are allocated and freed in different threads, and each arena would hoard its own."""
 _DEFAULT_MEMORY = ((_MMAP, 128 << 10), (_TRIM, 128 << 10), (_PAD, 128 << 10), (_ARENAS, 0))
 _MAX_PARALLEL_FRAMES = 4
-"""Frames painted in parallel, at most: each needs working memory of its own."""
+"""Limit on the frames stylized in parallel, since each needs its own working memory."""
 
 
 @dataclass(frozen=True)
 class Threads:
-    """A division of the cores."""
+    """How the CPU cores are allocated to inference and to the other stages."""
 
     painters: int
-    """Frames that are painted at once."""
+    """Number of frames that are stylized in parallel."""
     each: int
-    """Threads of the network for each of them."""
+    """Number of inference threads for each of those frames."""
     filters: int
-    """Threads of OpenCV in each stage."""
+    """Number of OpenCV threads in each stage."""
 
 
 def allocate_threads(stateless: bool, cores: int | None = None) -> Threads:
-    """Share out the cores among painting and the stages beside it.
+    """Divide the cores between inference and the other stages.
 
     Args:
-        stateless: whether the style may paint frames side by side.
-        cores: number of cores; None for as many as this process may use.
+        stateless: whether the model can stylize frames in parallel.
+        cores: number of cores; None for all that this process may use.
     """
     cores = cores or available_cores()
-    painters = min(_MAX_PARALLEL_FRAMES, max(1, cores // 2) + (cores == 2)) if stateless else 1
-    return Threads(painters, max(1, cores // painters), max(1, cores // 4))
+    parallel_frames = min(_MAX_PARALLEL_FRAMES, max(1, cores // 2) + (cores == 2)) if stateless else 1
+    return Threads(parallel_frames, max(1, cores // parallel_frames), max(1, cores // 4))
 
 
 def available_cores() -> int:
     """Cores that this process may use; OMP_NUM_THREADS can only lower it."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    wanted = os.environ.get("OMP_NUM_THREADS", "")
-    return min(cores, int(wanted)) if wanted.isdecimal() and int(wanted) else cores
+    limit = os.environ.get("OMP_NUM_THREADS", "")
+    return min(cores, int(limit)) if limit.isdecimal() and int(limit) else cores
 
 
 @contextlib.contextmanager
 def use_threads(threads: Threads) -> Iterator[None]:
-    """Set the threads of torch and OpenCV and keep freed memory for reuse; undone on leaving."""
+    """Set the thread counts of torch and OpenCV and apply `frame_memory`, until the block ends."""
     loaded = "torch" in sys.modules
-    before = torch.get_num_threads() if loaded else 1, cv2.getNumThreads()
+    previous = torch.get_num_threads() if loaded else 1, cv2.getNumThreads()
     if loaded:
         torch.set_num_threads(threads.each)
     cv2.setNumThreads(threads.filters)
@@ -71,13 +70,13 @@ def use_threads(threads: Threads) -> Iterator[None]:
             yield
     finally:
         if loaded:
-            torch.set_num_threads(before[0])
-        cv2.setNumThreads(before[1])
+            torch.set_num_threads(previous[0])
+        cv2.setNumThreads(previous[1])
 
 
 @contextlib.contextmanager
 def frame_memory() -> Iterator[None]:
-    """Tune the allocator for frames. Threads that were started before keep arenas of their own."""
+    """Tune glibc's allocator for large, short-lived frames. Threads started earlier keep their own arenas."""
     _tune_malloc(_FRAME_MEMORY)
     try:
         yield
@@ -86,14 +85,14 @@ def frame_memory() -> Iterator[None]:
 
 
 def release_memory() -> None:
-    """Return the holes in glibc's heap to the system. Those of a closed encoder would add up otherwise."""
+    """Return free heap memory to the system; what closed encoders have freed would otherwise accumulate."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
             ctypes.CDLL(None).malloc_trim(0)
 
 
 def _tune_malloc(settings: tuple[tuple[int, int], ...]) -> None:
-    """What glibc keeps of freed memory; other systems have no such setting."""
+    """Apply (parameter, value) pairs with glibc's mallopt. Other systems have no equivalent."""
     if sys.platform != "linux":
         return
     with contextlib.suppress(OSError, AttributeError):

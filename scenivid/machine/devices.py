@@ -1,4 +1,4 @@
-"""Devices, number types and free memory."""
+"""Selects the device and the dtype, and reports free memory."""
 
 from __future__ import annotations
 
@@ -14,33 +14,31 @@ from scenivid.machine.nvidia import TURING, nvidia_gpus
 
 
 def is_cpu(name: str) -> bool:
-    """Whether `name` stands for the CPU, without loading torch if the name is enough."""
+    """Whether a `--device` value selects the CPU. It never imports torch."""
     return name in ("cpu", "cpu:0") or (
         name == "auto" and (find_spec("torch") is None or not _may_have_cuda())
     )
 
 
 def resolve_device(name: str) -> torch.device:
-    """'auto', 'cpu', 'cuda', 'cuda:N', 'mps', 'xpu' or 'xpu:N' to a device that exists.
+    """Resolve 'auto', 'cpu', 'cuda', 'cuda:N', 'mps', 'xpu' or 'xpu:N' to an available device.
 
-    'auto' is CUDA or the CPU: Apple's and Intel's GPUs have not been measured, so they must be asked for.
+    'auto' is CUDA or the CPU. Apple's and Intel's GPUs have not been measured, so they must be requested.
 
     Raises:
-        ConfigError: no such device here.
+        ConfigError: the device is unknown or unavailable.
     """
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() and not why_unusable(0) else "cpu")
-    if not re.fullmatch(
-        rf"({'|'.join(_DEVICE_COUNTS)})(:(0|[1-9][0-9]?))?", name
-    ):  # before torch is asked for
+    if not re.fullmatch(rf"({'|'.join(_DEVICE_COUNTS)})(:(0|[1-9][0-9]?))?", name):  # before importing torch
         raise ConfigError(f"unknown device {name!r}: use {_DEVICE_NAMES}")
     device = torch.device(name)
     count = _DEVICE_COUNTS[device.type]()
     if (device.index or 0) >= count:
         kind = device.type.upper()
-        cards = nvidia_gpus() if device.type == "cuda" and not count else None
-        if cards is not None and (reason := cards.why_unusable(torch.version.cuda)):
-            raise ConfigError(f"{cards.names[0]} was found, but {reason}")
+        gpus = nvidia_gpus() if device.type == "cuda" and not count else None
+        if gpus is not None and (reason := gpus.why_unusable(torch.version.cuda)):
+            raise ConfigError(f"{gpus.names[0]} was found, but {reason}")
         raise ConfigError(f"device {name!r} is not available: torch sees {count} {kind} devices")
     if device.type == "cuda" and (reason := why_unusable(device.index or 0)):
         raise ConfigError(f"{torch.cuda.get_device_name(device)} was found, but {reason}")
@@ -48,11 +46,11 @@ def resolve_device(name: str) -> torch.device:
 
 
 def why_unusable(index: int) -> str | None:
-    """Why torch can't compute on a card that it sees, and what to do; None if it can."""
+    """Why torch can't use the CUDA device that it lists at `index`, and how to fix that; None if it can."""
     if torch.version.cuda is None or torch.cuda.get_device_capability(index) >= TURING:
         return None
-    cards = nvidia_gpus()
-    return cards.why_unusable(torch.version.cuda) if cards else None
+    gpus = nvidia_gpus()
+    return gpus.why_unusable(torch.version.cuda) if gpus else None
 
 
 def _xpu_count() -> int:
@@ -67,18 +65,17 @@ _DEVICE_COUNTS = {
     "mps": lambda: int(torch.backends.mps.is_available()),
     "xpu": _xpu_count,
 }
-"""How many devices of each type torch sees."""
 
 
 def choose_dtype(precision: str, device: torch.device) -> torch.dtype:
     """The dtype of weights and features for "auto", "fp32", "bf16" or "fp16".
 
-    "auto" is bf16 where the device multiplies it natively, fp16 on older GPUs, else fp32.
+    "auto" is bf16 where the device supports it natively, fp16 on older GPUs, else fp32.
 
     Raises:
         ConfigError: Unknown precision, or fp16 on a CPU.
     """
-    known = {"fp32": torch.float32, "bf16": torch.bfloat16, "fp16": torch.float16}
+    dtypes = {"fp32": torch.float32, "bf16": torch.bfloat16, "fp16": torch.float16}
     if precision == "auto":
         if has_native_bf16(device):
             return torch.bfloat16
@@ -87,11 +84,11 @@ def choose_dtype(precision: str, device: torch.device) -> torch.dtype:
         raise ConfigError(
             "int8 works only for the built-in styles on a CPU with OpenVINO; use --precision auto"
         )
-    if precision not in known:
-        raise ConfigError(f"unknown precision {precision!r}; expected auto, {', '.join(known)}")
+    if precision not in dtypes:
+        raise ConfigError(f"unknown precision {precision!r}; expected auto, {', '.join(dtypes)}")
     if device.type == "cpu":
         check_cpu_precision(precision)
-    return known[precision]
+    return dtypes[precision]
 
 
 def check_cpu_precision(precision: str) -> None:
@@ -101,14 +98,14 @@ def check_cpu_precision(precision: str) -> None:
 
 
 def has_native_bf16(device: torch.device) -> bool:
-    """Whether the device multiplies bfloat16 itself; others emulate it, at a tenth of float32's speed."""
+    """Whether the device computes in bfloat16 natively. Emulation runs at a tenth of float32's speed."""
     if device.type == "cuda":
         return torch.cuda.get_device_capability(device) >= (8, 0) or torch.version.hip is not None
     return device.type == "xpu" or (device.type == "cpu" and _cpu_has_bf16())
 
 
 def free_memory(device: torch.device) -> int:
-    """Bytes free on the device; on the CPU what the system says is available."""
+    """Free memory on the device, in bytes; for the CPU, `available_memory`."""
     if device.type == "cuda":
         return int(torch.cuda.mem_get_info(device)[0])
     if device.type == "xpu" and hasattr(torch.xpu, "mem_get_info"):
@@ -117,7 +114,7 @@ def free_memory(device: torch.device) -> int:
 
 
 def available_memory() -> int:
-    """Bytes that the system says this machine still has."""
+    """Available system memory, in bytes."""
     try:
         lines = Path("/proc/meminfo").read_text().splitlines()
         return next(int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable"))
@@ -128,16 +125,16 @@ def available_memory() -> int:
 
 
 def _cpu_has_bf16() -> bool:
-    """Whether there are bf16 instructions (avx512_bf16 or AMX); asked in a way that survives renames."""
+    """Whether the CPU has avx512_bf16 or AMX. torch's checks are private, so a missing one counts as no."""
     if not torch.backends.mkldnn.is_available():  # type: ignore[no-untyped-call]
         return False
-    questions = ("_is_amx_tile_supported", "_is_avx512_bf16_supported")
-    return any(bool(getattr(torch.cpu, question, bool)()) for question in questions)
+    checks = ("_is_amx_tile_supported", "_is_avx512_bf16_supported")
+    return any(bool(getattr(torch.cpu, check, bool)()) for check in checks)
 
 
 @cache
 def _may_have_cuda() -> bool:
-    """Whether the driver of a GPU that torch might use is here: NVIDIA's, or ROCm's."""
+    """Whether an NVIDIA or ROCm driver is installed."""
     for name in ("libcuda.so.1", "nvcuda.dll", "libamdhip64.so"):
         try:
             ctypes.CDLL(name)

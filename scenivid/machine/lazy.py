@@ -1,8 +1,8 @@
-"""torch, imported when it is first used: a run on a CPU may do without, which saves a second and 0.5 GB.
+"""Imports torch on first use, so that a CPU run that doesn't need it saves a second and 0.5 GB.
 
     from scenivid.machine.lazy import torch
 
-takes the place of `import torch` in modules that a quick run imports. Type checkers see torch itself.
+replaces `import torch` in the modules on the CPU path. Type checkers see torch itself.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _TORCH = ("torch", "torchvision")
 def explain_import_error(
     error: ModuleNotFoundError, extra: str = "torch"
 ) -> ModuleNotFoundError | DependencyError:
-    """The error for a failed import: if torch is missing, how to install it, with an extra."""
+    """If torch is the missing module, return an error that says how to install `extra`; else `error`."""
     if (error.name or "").split(".")[0] not in _TORCH:
         return error
     return DependencyError(f"this needs torch, which isn't installed: {torch_install_command(extra)}")
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 else:
 
     class _Module:
-        """Becomes a module as soon as something of it is asked for."""
+        """A proxy that imports its module on the first attribute access."""
 
         def __init__(self, name: str) -> None:
             self._name = name

@@ -1,4 +1,4 @@
-"""One holder at a time, over processes: for downloads and for the jobs of a batch."""
+"""File locks between processes, for downloads and for the jobs of a batch."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import filelock
 _NO_LOCKS = {errno.ENOLCK, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP}
 """Errors of file systems that have no locks."""
 _RETRIES = 10
-"""Attempts at a lock file that another machine keeps deleting (NFS reports a stale handle)."""
+"""Retries for a lock file that another machine keeps deleting (NFS reports a stale handle)."""
 
 
 @contextmanager
@@ -24,16 +24,16 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
     process gets True.
 
     Raises:
-        OSError: the lock file can't be made.
+        OSError: the lock file can't be created.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     lock = _lock(path, wait)
-    mine = _acquire(lock)
+    acquired = _acquire(lock)
     try:
-        yield mine
+        yield acquired
     finally:
-        if mine and sys.platform != "win32":  # there, `release` removes the file
-            path.unlink(missing_ok=True)  # while it is held: filelock takes no file that has lost its name
+        if acquired and sys.platform != "win32":  # there, `release` removes the file
+            path.unlink(missing_ok=True)  # before the release: filelock never locks an unlinked file
         lock.release()
 
 
@@ -47,7 +47,7 @@ def _acquire(lock: filelock.BaseFileLock) -> bool:
         except OSError as exc:
             if exc.errno in _NO_LOCKS:
                 return True
-            # NFS says so of a file that another machine has removed, as holders do on leaving.
+            # NFS reports ESTALE if the previous holder, on another machine, has just removed the file.
             if exc.errno != errno.ESTALE or last:
                 raise
     raise AssertionError("the last try returns or raises")
@@ -56,5 +56,5 @@ def _acquire(lock: filelock.BaseFileLock) -> bool:
 def _lock(path: Path, wait: bool) -> filelock.BaseFileLock:
     if sys.platform == "win32":
         return filelock.WindowsFileLock(path, blocking=wait, thread_local=False)
-    # A file in place of a lock would outlive a crash on another machine.
+    # A soft lock, which is just a file's existence, would outlive a crash on another machine.
     return filelock.UnixFileLock(path, blocking=wait, thread_local=False, fallback_to_soft=False)

@@ -1,4 +1,4 @@
-"""NVIDIA's graphics cards as the driver reports them: a CPU-only torch sees none."""
+"""Detects NVIDIA GPUs through the driver, since a CPU-only torch sees none, and recommends a torch build."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from functools import cache
 
 _DRIVERS = ("libcuda.so.1", "nvcuda.dll")
 _MAJOR, _MINOR = 75, 76
-"""CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_*"""
+"""The CUDA driver API's attribute IDs for the major and minor compute capability."""
 TURING = (7, 5)
-"""Compute capability of the oldest cards that CUDA 13 supports."""
+"""Compute capability of the oldest GPUs that CUDA 13 supports."""
 _BLACKWELL = (10, 0)
-"""Compute capability of the first cards that torch's builds for CUDA 12 don't support."""
+"""Compute capability of the first GPUs that torch's builds for CUDA 12 don't support."""
 _TORCH_INDEX = "https://download.pytorch.org/whl/"
 _TORCH_FOR_CUDA_12 = '"torch<2.15"'
 """From 2.15 on there are no builds for CUDA 12: https://github.com/pytorch/pytorch/issues/190385"""
@@ -21,67 +21,65 @@ _TORCH_FOR_CUDA_12 = '"torch<2.15"'
 
 @dataclass(frozen=True)
 class NvidiaGpus:
-    """The cards of one machine."""
+    """The NVIDIA GPUs of this machine."""
 
     names: tuple[str, ...]
     capability: tuple[int, int]
-    """Compute capability of the oldest card."""
+    """Compute capability of the oldest GPU."""
     cuda: tuple[int, int]
-    """The newest CUDA that the driver runs."""
+    """The newest CUDA version that the driver supports."""
 
     @property
     def advice(self) -> str:
-        """How to install a torch that uses these cards: on Windows, PyPI's has no CUDA."""
+        """How to install a torch build that uses these GPUs. On Windows, PyPI's build has no CUDA."""
         if self.build == "cpu":
             return f"its driver is too old for torch (CUDA {self.cuda[0]}.{self.cuda[1]}): update it first"
         torch = _TORCH_FOR_CUDA_12 if self.build == "cu126" else "torch"
         return f"pip install --force-reinstall {torch} torchvision --index-url {_TORCH_INDEX}{self.build}"
 
-    def why_unusable(self, built: str | None) -> str | None:
-        """Why torch can't use these cards, and what to do; None if its build isn't the reason.
-
-        Args:
-            built: the CUDA that torch was built for, `torch.version.cuda`; None: for CPUs only.
-        """
-        if built is None:
+    def why_unusable(self, torch_cuda: str | None) -> str | None:
+        """Why torch can't use these GPUs, given `torch.version.cuda`, with the fix; None if it can."""
+        if torch_cuda is None:
             return f"this torch build supports only CPUs: {self.advice}"
-        major, here = int(built.partition(".")[0]), ".".join(map(str, self.cuda))
+        major = int(torch_cuda.partition(".")[0])
         if major > self.cuda[0]:
-            return f"this torch needs a driver for CUDA {built}, but this machine has {here}: {self.advice}"
-        if major >= 13 and self.capability < TURING:
-            oldest, own = (".".join(map(str, found)) for found in (TURING, self.capability))
-            return f"this torch needs compute capability {oldest}, but this machine has {own}: {self.advice}"
-        return None
+            required, actual = f"a driver for CUDA {torch_cuda}", self.cuda
+        elif major >= 13 and self.capability < TURING:
+            required, actual = f"compute capability {TURING[0]}.{TURING[1]}", self.capability
+        else:
+            return None
+        return f"this torch needs {required}, but this machine has {actual[0]}.{actual[1]}: {self.advice}"
 
     @property
     def build(self) -> str:
-        """The build of torch that suits these cards."""
+        """The tag of the torch build that suits these GPUs, such as "cu130"."""
         if self.cuda >= (13, 0) and self.capability >= TURING:
             return "cu130"
         return "cu126" if self.cuda >= (12, 0) and self.capability < _BLACKWELL else "cpu"
 
 
 def torch_install_command(extra: str = "torch") -> str:
-    """Command that installs torch. PyPI's build lacks CUDA on Windows, and brings gigabytes of it on
-    Linux."""
+    """The command that installs torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux."""
     command = f'pip install "scenivid[{extra}]"'
     if sys.platform == "darwin":
         return command
-    cards = nvidia_gpus()
-    build = cards.build if cards else "cpu"
+    gpus = nvidia_gpus()
+    build = gpus.build if gpus else "cpu"
     if build == "cu126":
         command += f" {_TORCH_FOR_CUDA_12}"
     return f"{command} --extra-index-url {_TORCH_INDEX}{build}"
 
 
-def onnxruntime_requirement(built: str | None) -> str:
-    """The ONNX Runtime that can load the CUDA libraries of a torch built for that CUDA."""
-    return '"onnxruntime-gpu<1.27"' if built and built.startswith("12.") else '"onnxruntime-gpu>=1.27"'
+def onnxruntime_requirement(torch_cuda: str | None) -> str:
+    """The pip requirement for the ONNX Runtime that works with the CUDA version of a torch build."""
+    return (
+        '"onnxruntime-gpu<1.27"' if torch_cuda and torch_cuda.startswith("12.") else '"onnxruntime-gpu>=1.27"'
+    )
 
 
 @cache
 def nvidia_gpus() -> NvidiaGpus | None:
-    """The cards that the driver reports; None without a driver or a card."""
+    """The GPUs that the driver reports; None without a driver or a GPU."""
     for library in _DRIVERS:
         try:
             driver = ctypes.CDLL(library)
@@ -92,27 +90,23 @@ def nvidia_gpus() -> NvidiaGpus | None:
 
 
 def _query(driver: ctypes.CDLL) -> NvidiaGpus | None:
-    def number(function: str, *rest: int) -> int:
-        found = ctypes.c_int()
-        if getattr(driver, function)(ctypes.byref(found), *rest):
+    def query_int(function: str, *rest: int) -> int:
+        result = ctypes.c_int()
+        if getattr(driver, function)(ctypes.byref(result), *rest):
             raise OSError(f"{function} failed")
-        return found.value
+        return result.value
 
     try:
         if driver.cuInit(0):
             return None
-        cuda, count = number("cuDriverGetVersion"), number("cuDeviceGetCount")
+        cuda, count = query_int("cuDriverGetVersion"), query_int("cuDeviceGetCount")
         names, capabilities = [], []
         for index in range(count):
-            device, name = number("cuDeviceGet", index), ctypes.create_string_buffer(100)
+            device, name = query_int("cuDeviceGet", index), ctypes.create_string_buffer(100)
             driver.cuDeviceGetName(name, len(name), device)
             names.append(name.value.decode(errors="replace"))
-            capabilities.append(
-                (
-                    number("cuDeviceGetAttribute", _MAJOR, device),
-                    number("cuDeviceGetAttribute", _MINOR, device),
-                )
-            )
-    except (OSError, AttributeError):  # a driver that isn't as it should be
+            major, minor = (query_int("cuDeviceGetAttribute", key, device) for key in (_MAJOR, _MINOR))
+            capabilities.append((major, minor))
+    except (OSError, AttributeError):  # the driver is broken or incomplete
         return None
     return NvidiaGpus(tuple(names), min(capabilities), (cuda // 1000, cuda % 1000 // 10)) if names else None

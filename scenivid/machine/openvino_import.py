@@ -1,4 +1,4 @@
-"""OpenVINO without its converter of other frameworks' models, which doubles the time of its import."""
+"""Imports OpenVINO without its model converter, which would double the import time."""
 
 from __future__ import annotations
 
@@ -12,20 +12,18 @@ from typing import Any
 from scenivid.machine.cores import Threads
 
 _CONVERTER = "openvino.tools.ovc"
-"""`import openvino` brings it along where it is installed, and does without where it isn't."""
+"""`import openvino` imports this module if it is available, and works without it."""
 _LAZY_ATTRIBUTES = ("convert_model", "tools")
-"""What others find in `openvino` through it."""
+"""The attributes of `openvino` that the converter provides."""
 _TELEMETRY = "openvino_telemetry"
-"""Tells the converter's makers that it is used; before its version of 2026 no variable forbids that."""
+"""The converter's usage reporting. Before version 2026, no environment variable turns it off."""
 
 
 def import_openvino() -> Any:
-    """The module `openvino`, imported without the converter unless somebody imported it before.
-
-    For others in this process nothing is missing: it is imported as soon as they ask for it.
+    """Import `openvino`. The converter is imported on first use, so other code in the process can use it.
 
     Raises:
-        ImportError: it isn't installed, or doesn't load.
+        ImportError: OpenVINO isn't installed, or fails to load.
     """
     if "openvino" in sys.modules or _CONVERTER in sys.modules:
         return importlib.import_module("openvino")
@@ -38,26 +36,23 @@ def import_openvino() -> Any:
 
 @cache
 def core() -> Any:
-    """The one `openvino.Core` of this process, which is never freed.
+    """The single `openvino.Core` of this process, which is never freed. Raises like `import_openvino`.
 
-    Each gives the thread that first compiles with it a stack for signals, and the former one back when it is
-    freed. Of two that go in the order in which they came, the second gives back one that is gone already, and
-    the next signal ends the process.
-
-    Raises:
-        ImportError: OpenVINO isn't installed, or doesn't load.
+    A Core installs a signal stack in the thread that first compiles with it, and restores the previous stack
+    when it is freed. If two are freed in the order of their creation, the second restores a stack that no
+    longer exists, and the next signal crashes the process.
     """
     return import_openvino().Core()
 
 
 @contextlib.contextmanager
 def _hide_module(name: str) -> Iterator[None]:
-    """Within, nobody who imports the module `name` finds it, unless it was imported before."""
+    """Make importing the module `name` fail inside the block, unless it is already imported."""
     modules: Any = sys.modules
     if name in modules:
         yield
         return
-    modules[name] = None  # Python's way to say that there is none
+    modules[name] = None  # makes the import raise ModuleNotFoundError
     try:
         yield
     finally:
@@ -65,7 +60,7 @@ def _hide_module(name: str) -> Iterator[None]:
 
 
 def cpu_settings(bf16: bool, threads: Threads) -> dict[str, Any]:
-    """What its CPU plugin compiles a network with."""
+    """The configuration for compiling a model with OpenVINO's CPU plugin."""
     return {
         "INFERENCE_PRECISION_HINT": "bf16" if bf16 else "f32",
         "INFERENCE_NUM_THREADS": threads.painters * threads.each,
@@ -75,10 +70,10 @@ def cpu_settings(bf16: bool, threads: Threads) -> dict[str, Any]:
 
 
 def _lazy_attribute(name: str) -> Any:
-    """`__getattr__` of the module: what it lacks."""
+    """The `__getattr__` of the `openvino` module; it imports the converter on demand."""
     if name in _LAZY_ATTRIBUTES:
         with _hide_module(_TELEMETRY):
-            converter = importlib.import_module(_CONVERTER)  # which makes it `openvino.tools`, too
+            converter = importlib.import_module(_CONVERTER)  # this also sets `openvino.tools`
         module = sys.modules["openvino"]
         module.__dict__.setdefault("convert_model", converter.convert_model)
         return module.__dict__[name]

@@ -1,4 +1,8 @@
-"""Folders for caches, state, and the user's data and settings."""
+"""Folders for caches, state, user data and configuration.
+
+Those marked XDG are the defaults on Linux, where the XDG variables override them; other systems have their
+own conventions.
+"""
 
 from __future__ import annotations
 
@@ -17,43 +21,34 @@ _DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNO
 
 
 def cache_dir() -> Path:
-    """Downloads, and what can be computed again: `$SCENIVID_HOME`, or the system's place for caches.
+    """The folder for downloads and caches: `$SCENIVID_HOME`, or the system's cache directory.
 
     That is `$XDG_CACHE_HOME/scenivid` or `~/.cache/scenivid` on Linux, `~/Library/Caches/scenivid` on macOS,
-    and a folder of `%LOCALAPPDATA%` on Windows.
+    and a folder in `%LOCALAPPDATA%` on Windows.
     """
     return _scenivid_home() or platformdirs.user_cache_path(_NAME, appauthor=False)
 
 
 def data_dir() -> Path:
-    """What can't be recreated, such as learned styles: `$SCENIVID_HOME`, or the system's place for user data.
-
-    That is `$XDG_DATA_HOME/scenivid` or `~/.local/share/scenivid` on Linux.
-    """
+    """The folder for data such as learned styles: `$SCENIVID_HOME`, or `~/.local/share/scenivid` (XDG)."""
     return _scenivid_home() or platformdirs.user_data_path(_NAME, appauthor=False)
 
 
 def config_file() -> Path:
-    """The user's own defaults: `config.toml` in `$SCENIVID_HOME`, or in the system's place for settings.
-
-    That is `$XDG_CONFIG_HOME/scenivid` or `~/.config/scenivid` on Linux.
-    """
+    """The user's defaults: `config.toml` in `$SCENIVID_HOME`, or in `~/.config/scenivid` (XDG)."""
     return (_scenivid_home() or platformdirs.user_config_path(_NAME, appauthor=False)) / "config.toml"
 
 
 def misnamed_config(path: Path) -> str | None:
     """Advice if the TOML file at `path` was saved under another suffix, which Explorer hides."""
-    for other in (f"{path}.txt", f"{path}.toml", f"{path}.rtf", str(path.with_suffix(".txt"))):
-        if os.access(other, os.F_OK):
-            return f"{other} is not read: save it as plain text with the name {path.name}"
+    for misnamed in (f"{path}.txt", f"{path}.toml", f"{path}.rtf", str(path.with_suffix(".txt"))):
+        if os.access(misnamed, os.F_OK):
+            return f"{misnamed} is not read: save it as plain text with the name {path.name}"
     return None
 
 
 def state_dir() -> Path:
-    """What the window keeps from one start to the next: `$SCENIVID_HOME`, or the system's place for state.
-
-    That is `$XDG_STATE_HOME/scenivid` or `~/.local/state/scenivid` on Linux.
-    """
+    """The folder for the web UI's persistent state: `$SCENIVID_HOME`, or `~/.local/state/scenivid` (XDG)."""
     return _scenivid_home() or platformdirs.user_state_path(_NAME, appauthor=False)
 
 
@@ -67,7 +62,7 @@ def torch_hub_dir() -> Path:
 
 
 def is_reserved_name(name: str) -> bool:
-    """Whether Windows takes a file of this name for a device, whatever its suffix: `nul.mp4`."""
+    """Whether Windows reserves this file name for a device, whatever its suffix: `nul.mp4`."""
     return _DEVICE.fullmatch(name) is not None
 
 
@@ -79,10 +74,10 @@ def _scenivid_home() -> Path | None:
 
 
 def _ensure_home() -> None:
-    """Give a user without a home one among the temporary files: a service's, or `docker run --user 12345`.
+    """Point HOME to a temporary folder if the user has no home, as in a service or `docker run --user 12345`.
 
     Raises:
-        ConfigError: somebody else has made that folder.
+        ConfigError: that folder belongs to another user.
     """
     try:
         Path.home()
@@ -92,4 +87,4 @@ def _ensure_home() -> None:
             raise ConfigError(
                 f"there is no home directory, and {home} belongs to another user: set HOME"
             ) from None
-        os.environ["HOME"] = str(home)  # torch and others look for it, too
+        os.environ["HOME"] = str(home)  # torch and other libraries read it too

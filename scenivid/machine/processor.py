@@ -1,4 +1,4 @@
-"""The processor's name, and which instructions it has that speed up networks."""
+"""Detects the CPU's name and the instruction sets that speed up inference."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _ARM = {"NEON": {"asimd", "neon"}, "dot products": {"asimddp", "dot"}, "i8mm": {
 
 @dataclass(frozen=True)
 class Processor:
-    """The processor's own description."""
+    """The name and features of a CPU."""
 
     name: str
     instructions: dict[str, bool]
@@ -34,26 +34,28 @@ class Processor:
         if not self.instructions:
             return self.name
         has, lacks = (
-            ", ".join(name for name, there in self.instructions.items() if there == wanted) or "none"
-            for wanted in (True, False)
+            ", ".join(name for name, present in self.instructions.items() if present == expected) or "none"
+            for expected in (True, False)
         )
         return f"{self.name}: has {has}; lacks {lacks}"
 
 
 def processor() -> Processor:
-    """This machine's processor, as Linux reports it; elsewhere as torch does."""
+    """Describe this machine's CPU, from /proc/cpuinfo on Linux and from torch elsewhere."""
     try:
         name, flags = _parse_cpuinfo(_CPUINFO.read_text())
     except OSError:
-        asked: Mapping[str, object] = (
-            getattr(torch.cpu, "get_capabilities", dict)() if find_spec("torch") else {}  # older ones lack it
+        capabilities: Mapping[str, object] = (
+            getattr(torch.cpu, "get_capabilities", dict)()
+            if find_spec("torch")
+            else {}  # new in recent torch
         )
-        name = str(asked.get("cpu_name", ""))
-        flags = {flag for flag, has in asked.items() if has is True}
+        name = str(capabilities.get("cpu_name", ""))
+        flags = {flag for flag, has in capabilities.items() if has is True}
     flags = {flag.replace("_", "") for flag in flags}
     known = _X86 if platform.machine().lower() in ("x86_64", "amd64") else _ARM
-    found = {name: bool(flags & any_of) for name, any_of in known.items()} if flags else {}
-    return Processor(name or platform.processor() or platform.machine(), found)
+    instructions = {name: bool(flags & any_of) for name, any_of in known.items()} if flags else {}
+    return Processor(name or platform.processor() or platform.machine(), instructions)
 
 
 def _parse_cpuinfo(text: str) -> tuple[str, set[str]]:

@@ -11,18 +11,17 @@ T = TypeVar("T")
 
 
 class ReadAhead(Generic[T]):
-    """Run `source` in a thread that stays at most `depth` items ahead of the consumer.
+    """Runs `source` in a thread that stays at most `depth` items ahead of the consumer.
 
-    The item that is being made counts as one of them, since frames in flight take most of a run's memory.
+    The item being produced counts towards `depth`, since frames in flight take most of a run's memory.
 
-    An error in `source` is raised to the consumer after the items that came before it. `source` is
-    closed in the thread that ran it, so that what it opened is released there. Decoding waits for
-    the condition rather than polling, and `close` wakes it: leaving early costs no more than the
-    item being made.
+    An error in `source` is raised to the consumer after the items that preceded it. `source` is closed in its
+    own thread, so that its resources are released there. `close` wakes the waiting producer, so leaving early
+    takes no longer than producing one item.
     """
 
     def __init__(self, source: Generator[T, None, None], depth: int, name: str = "read-ahead") -> None:
-        """`name`: of the thread, after "scenivid-"."""
+        """The thread's name is "scenivid-" followed by `name`."""
         self._source = source
         self._depth = depth
         self._items: deque[T] = deque()
@@ -49,7 +48,7 @@ class ReadAhead(Generic[T]):
         raise StopIteration
 
     def stop(self) -> None:
-        """Tell the thread to end, without waiting for it: whoever takes items gets no more."""
+        """Ask the thread to end, without waiting for it. The consumer receives no further items."""
         with self._changed:
             self._closed = True
             self._items.clear()
@@ -62,12 +61,12 @@ class ReadAhead(Generic[T]):
 
     def _run(self) -> None:
         try:
-            self._hand_over(next(self._source))  # a generator that never starts doesn't clean up
-            while self._has_room():
-                self._hand_over(next(self._source))
+            self._put(next(self._source))  # a generator that never starts doesn't clean up
+            while self._wait_for_space():
+                self._put(next(self._source))
         except StopIteration:
             pass
-        except BaseException as exc:  # crosses to the consumer's thread, whatever it is
+        except BaseException as exc:  # re-raised in the consumer's thread
             self._error = exc
         finally:
             try:
@@ -77,13 +76,13 @@ class ReadAhead(Generic[T]):
                     self._done = True
                     self._changed.notify_all()
 
-    def _has_room(self) -> bool:
-        """Wait until another item may be made; False once nobody takes any more."""
+    def _wait_for_space(self) -> bool:
+        """Wait until the queue has space for another item; return False once it is closed."""
         with self._changed:
             self._changed.wait_for(lambda: len(self._items) < self._depth or self._closed)
             return not self._closed
 
-    def _hand_over(self, item: T) -> None:
+    def _put(self, item: T) -> None:
         with self._changed:
             if not self._closed:
                 self._items.append(item)

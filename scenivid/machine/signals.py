@@ -1,4 +1,4 @@
-"""SIGTERM and SIGHUP as an exception in the main thread: `with` and `finally` then close what is open."""
+"""Turns SIGTERM and SIGHUP into an exception in the main thread, so that `with` and `finally` clean up."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ INTERRUPTED = 130
 def cancellable() -> Iterator[None]:
     """Inside `with`, the first SIGTERM or SIGHUP raises Cancelled; later ones are ignored during clean-up.
 
-    A signal that is ignored already (SIGHUP under `nohup`) stays ignored. In another thread than the
-    main one, where signals can't be handled, nothing changes.
+    A signal that is ignored already (SIGHUP under `nohup`) stays ignored. Outside the main thread, where
+    signals can't be handled, it does nothing.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -37,26 +37,25 @@ def cancellable() -> Iterator[None]:
             raised = True
             raise Cancelled(f"stopped by {signal.Signals(number).name}", status=128 + number)
 
-    before = {}
+    previous = {}
     try:
         for name in ("SIGTERM", "SIGHUP"):
             number = getattr(signal, name, None)  # Windows has no SIGHUP
             if number is not None and signal.getsignal(number) is not signal.SIG_IGN:
-                before[number] = signal.signal(number, cancel)
+                previous[number] = signal.signal(number, cancel)
         yield
     finally:
-        for number, handler in before.items():
+        for number, handler in previous.items():
             signal.signal(number, handler if handler is not None else signal.SIG_DFL)
 
 
 def exit_immediately(status: int) -> NoReturn:
-    """End the process at once; 130, 143 and 129 as SIGINT, SIGTERM and SIGHUP themselves would.
+    """Exit without clean-up, from any thread. For 130, 143 and 129, die of SIGINT, SIGTERM and SIGHUP.
 
-    A shell ends its loop only if a program died of Ctrl-C, not if it exits with 130; `$?` is the same. May be
-    called from any thread.
+    A shell aborts a loop only if a program died of Ctrl-C, not if it exited with 130; `$?` is the same.
     """
     number = status - 128
-    # Windows has no such ends, and the kernel spares the first process of a container.
+    # On Windows a process can't die of a signal, and the kernel ignores these for PID 1 of a container.
     if (
         sys.platform != "win32"
         and number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -65,5 +64,5 @@ def exit_immediately(status: int) -> NoReturn:
         ctypes.pythonapi.PyOS_setsig(number, None)  # signal.signal is for the main thread
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {number})
         os.kill(os.getpid(), number)
-        time.sleep(1)  # until it arrives
+        time.sleep(1)  # wait for the signal
     os._exit(status)

@@ -1,26 +1,26 @@
-"""TOML files that people type, with advice for the usual mistakes."""
+"""Reads TOML files that users have written, with advice for the usual mistakes."""
 
 from __future__ import annotations
 
 import re
 import tomllib
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError
-from scenivid.machine.text import read_text
 
 _ASSIGNMENT = re.compile(r"\s*([\w.-]+)\s*([=:])\s*(.*?)\s*(?:\s#.*)?")
 _QUOTES = "\"'“”„‘’‚«»`´"
 _ODD_SPACES = re.compile("[\u00a0\u2000-\u200b\u202f\u3000]")
 _ESCAPED = str.maketrans({"\b": r"\b", "\t": r"\t", "\n": r"\n", "\f": r"\f", "\r": r"\r"})
 _WINDOWS_PATH = re.compile(r"[A-Za-z]:|\.{1,2}[\b\t\n\f\r]|\\|.*\.\w{2,12}\Z", re.DOTALL)
-"""Begins like a path or ends with a suffix."""
+"""Matches a string that begins like a path or ends with a file suffix."""
 
 
 def read_toml(path: Path) -> dict[str, Any]:
-    """The values in a file.
+    """Parse a TOML file.
 
     Raises:
         ConfigError: it isn't UTF-8 or TOML, or the backslashes of a path were read as escapes; the message
@@ -31,9 +31,9 @@ def read_toml(path: Path) -> dict[str, Any]:
     try:
         values = tomllib.loads(text)
     except tomllib.TOMLDecodeError as exc:
-        found = re.search(r"at line (\d+)", str(exc))
+        match = re.search(r"at line (\d+)", str(exc))
         lines = text.rstrip("\r\n").split("\n")
-        advice = _advice(lines[min(int(found[1]), len(lines)) - 1 if found else -1])
+        advice = _advice(lines[min(int(match[1]), len(lines)) - 1 if match else -1])
         raise ConfigError(f"{path} is not valid TOML: {exc}{f'; {advice}' if advice else ''}") from exc
     except (ValueError, RecursionError) as exc:  # a huge number, or endless brackets
         raise ConfigError(f"{path} is not valid TOML: {exc}") from exc
@@ -44,28 +44,40 @@ def read_toml(path: Path) -> dict[str, Any]:
     return values
 
 
+def read_text(path: Path) -> str:
+    """Read UTF-8, or the UTF-16 with a byte order mark that Notepad and PowerShell write."""
+    data = path.read_bytes()
+    try:
+        text = data.decode("utf-16" if data[:2] in (BOM_UTF16_LE, BOM_UTF16_BE) else "utf-8-sig")
+    except UnicodeDecodeError:  # for example, a Windows code page
+        text = "\0"
+    if "\0" in text:  # UTF-16 without a byte order mark decodes to text with NULs
+        raise ConfigError(f"{path} isn't UTF-8: save as UTF-8 in your editor")
+    return text
+
+
 def _advice(line: str) -> str:
     """How to correct a line that isn't TOML; empty where that isn't known."""
     plain = _ODD_SPACES.sub(" ", line)
-    found = _ASSIGNMENT.fullmatch(plain)
-    if found is None:
+    match = _ASSIGNMENT.fullmatch(plain)
+    if match is None:
         return ""
-    key, sign, value = found.groups()
-    bare = value.strip(_QUOTES)
-    if "\\" in bare:
-        return _path_advice(key, bare)
-    if bare.lower() in ("true", "false", "yes", "no") and bare == value:
-        right = str(bare.lower() in ("true", "yes")).lower()
+    key, sign, value = match.groups()
+    unquoted = value.strip(_QUOTES)
+    if "\\" in unquoted:
+        return _path_advice(key, unquoted)
+    if unquoted.lower() in ("true", "false", "yes", "no") and unquoted == value:
+        corrected = str(unquoted.lower() in ("true", "yes")).lower()
     elif re.fullmatch(r"\d*[.,]?\d+", value):
-        right = re.sub(r"^\.", "0.", value.replace(",", "."))
-    elif bare and bare[0] not in "[{":
-        right = f'"{bare}"'
+        corrected = re.sub(r"^\.", "0.", value.replace(",", "."))
+    elif unquoted and unquoted[0] not in "[{":
+        corrected = f'"{unquoted}"'
     else:
         return ""
     if plain != line:
-        return f"the line has a no-break space: type it again as {key} = {right}"
-    quotes = " with straight quotes" if right[0] == '"' and value[0] not in "\"'" else ""
-    return f"write {key} = {right}{quotes}" if (sign, value) != ("=", right) else ""
+        return f"the line has a no-break space: type it again as {key} = {corrected}"
+    quotes = " with straight quotes" if corrected[0] == '"' and value[0] not in "\"'" else ""
+    return f"write {key} = {corrected}{quotes}" if (sign, value) != ("=", corrected) else ""
 
 
 def _path_advice(key: str, typed: str) -> str:
@@ -75,8 +87,8 @@ def _path_advice(key: str, typed: str) -> str:
 
 def _strings(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for key, value in values.items():
-        for one in value if isinstance(value, list) else [value]:
-            if isinstance(one, dict):
-                yield from _strings(one)
-            elif isinstance(one, str):
-                yield key, one
+        for item in value if isinstance(value, list) else [value]:
+            if isinstance(item, dict):
+                yield from _strings(item)
+            elif isinstance(item, str):
+                yield key, item

@@ -1,1 +1,1 @@
-"""What makes a network a style for video."""
+"""Styles: the model families, their weights files and style files, and the code that loads them."""

@@ -1,10 +1,11 @@
-"""Model cards: what a weights file says about itself, in the header of a safetensors file."""
+"""Model cards: a model's description, stored in the header of its safetensors file."""
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, fields
 from pathlib import Path
 from typing import Any
@@ -17,23 +18,23 @@ from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 KEY = "scenivid"
 """Key of the card in the file's header."""
 VERSION = 1
-"""Version of the card that is written; cards of newer versions are refused."""
+"""Version of the card format. Cards of newer versions are refused."""
 _MAX_HEADER_BYTES = 100_000_000
-"""Bytes of a header, at most: the limit of the safetensors library."""
+"""The limit of the safetensors library."""
 _MAX_CARD_CHARS = 1 << 20
-"""Characters of a card, at most: a longer one is damaged."""
 RESIZE_THRESHOLD = 1.1
-"""Ratio of a frame's size to the painting size up to which the frame is painted at its own size."""
+"""A frame is not resized for inference if its size is within this factor of the inference size."""
 MIN_MODEL_STRENGTH = 0.25
-"""Least strength at which a network with a dial is run; below, its picture is blended with the source."""
+"""Lowest strength that a model with a strength control applies itself; blending with the source gives less.
+"""
 DEFAULT_INFERENCE_SIZE = 540
-"""Shorter side, in pixels, of the pictures that styles learnt from, where their card says nothing."""
+"""Shorter side, in pixels, at which a model is assumed to be trained if its card doesn't say."""
 UNKNOWN_LICENCE = "unknown: ask the owners of the training pictures"
 
 
 @dataclass(frozen=True)
 class ModelCard:
-    """What a weights file says about itself; stored as JSON in its header."""
+    """The description of a model, stored as JSON in the header of its weights file."""
 
     name: str
     architecture: str
@@ -43,19 +44,19 @@ class ModelCard:
     description: str = ""
     licence: str = UNKNOWN_LICENCE
     commercial_use: bool = False
-    """Whether the licences are known to allow commercial use; if not, the user is told on loading."""
+    """Whether the licences are known to allow commercial use; if not, loading logs a warning."""
     data: tuple[str, ...] = ()
-    """Training data, one source a row, with its licence."""
+    """The sources of the training data, each with its licence."""
     paint: int | None = None
-    """Shorter side, in pixels, that it was trained to paint at; None for any."""
+    """Inference size that the model was trained for, as the shorter side in pixels; None for any."""
     ink: float | None = None
-    """Default darkness of its lines, 0..1; None where it gives no line field."""
+    """Default darkness of its outlines, 0..1; None if it outputs no line field."""
     recipe: str = ""
-    """How to make it again: the recipe's path and what was overridden."""
+    """How to reproduce the model: the recipe's path and any overrides."""
     figures: Mapping[str, Any] = field(default_factory=dict)
-    """Measured results, name to value."""
+    """Measured results, by name."""
     limits: str = ""
-    """What it can't do: where it fails."""
+    """Known limitations and failure cases."""
     notes: str = ""
 
     def __post_init__(self) -> None:
@@ -81,12 +82,8 @@ def read_card(path: Path | str) -> ModelCard:
         CheckpointError: The file is missing, damaged, or not one of ours.
     """
     path = Path(path)
-    check_safetensors(path)
-    try:
-        with safe_open(str(path), framework="np") as file:
-            metadata = file.metadata() or {}
-    except (SafetensorError, OSError) as exc:
-        raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
+    with open_safetensors(path) as file:
+        metadata = file.metadata() or {}
     if KEY not in metadata:
         raise CheckpointError(
             f"{path} is a safetensors file without a scenivid model card; `scenivid styles import` can "
@@ -95,17 +92,24 @@ def read_card(path: Path | str) -> ModelCard:
     return _parse_card(path, metadata[KEY])
 
 
+@contextmanager
+def open_safetensors(path: Path, framework: str = "np") -> Iterator[Any]:
+    """Open a safetensors file; raise a CheckpointError if it is missing, damaged or of another type."""
+    check_safetensors(path)
+    try:
+        with safe_open(str(path), framework=framework) as file:
+            yield file
+    except (SafetensorError, OSError) as exc:
+        raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
+
+
 def card_metadata(card: ModelCard) -> dict[str, str]:
-    """The metadata of a safetensors file that has this card."""
+    """Encode a card as the metadata of a safetensors file."""
     return {"format": "pt", KEY: json.dumps({"version": VERSION, **asdict(card)}, ensure_ascii=False)}
 
 
 def check_safetensors(path: Path) -> None:
-    """Tell safetensors from what people pass by mistake, by the first bytes.
-
-    Raises:
-        CheckpointError: Says what the file is instead.
-    """
+    """Check a file's first bytes. If it isn't safetensors, raise a CheckpointError that says what it is."""
     try:
         with path.open("rb") as file:
             head = file.read(16)
@@ -128,16 +132,16 @@ def check_safetensors(path: Path) -> None:
 
 
 def is_pickle(head: bytes) -> bool:
-    """Whether `head` begins a torch file: a zip, or a pickle of protocol 2 to 5.
+    """Whether `head` is the start of a torch file: a zip archive, or a pickle of protocol 2 to 5.
 
-    The 0x80 of a pickle may also belong to the length of a safetensors header; that begins with a brace.
+    A safetensors file may also start with 0x80, as part of its header's length, but has a brace at byte 8.
     """
     pickled = head[:1] == b"\x80" and head[1:2] in (b"\x02", b"\x03", b"\x04", b"\x05")
     return head[:4] == b"PK\x03\x04" or (pickled and head[8:9] != b"{")
 
 
 def _wrong_file_advice(path: Path) -> str | None:
-    """What a file is that was passed in place of a style, and what to do; None if it is named as weights."""
+    """Advice, by suffix, for a file that was mistaken for a style; None if it has the suffix of weights."""
     suffix = path.suffix.lower()
     if suffix in (".safetensors", ".pth", ".pt", ".ckpt", ".bin"):
         return None
@@ -167,7 +171,7 @@ def _parse_card(path: Path, text: str) -> ModelCard:
             )
         known = {entry.name for entry in fields(ModelCard)}
         card = ModelCard(**{key: value for key, value in values.items() if key in known})
-        json.dumps(asdict(card))  # nested too deep for other uses
+        json.dumps(asdict(card))  # rejects nesting that would overflow the stack later
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError, ConfigError) as exc:
         raise CheckpointError(f"{path} has a damaged model card ({exc})") from exc
     wrong = [name for name, kind in _FIELD_TYPES.items() if not isinstance(getattr(card, name), kind)]

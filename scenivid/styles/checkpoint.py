@@ -1,4 +1,4 @@
-"""Weights files: safetensors whose header holds a model card. Strict both ways; nothing is unpickled here."""
+"""Saves and strictly loads PyTorch modules as safetensors files with a model card. Nothing is unpickled."""
 
 from __future__ import annotations
 
@@ -9,49 +9,28 @@ from pathlib import Path
 from typing import Any
 
 import torch
-from safetensors import SafetensorError, safe_open
 from safetensors.torch import save
 from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.atomic import atomic_write
-from scenivid.styles.card import (
-    UNKNOWN_LICENCE,
-    ModelCard,
-    card_metadata,
-    check_safetensors,
-    is_pickle,
-    read_card,
-)
+from scenivid.styles.card import ModelCard as ModelCard
+from scenivid.styles.card import card_metadata, open_safetensors
+from scenivid.styles.card import read_card as read_card
 from scenivid.styles.families import families, family_of
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 
 _MAX_CHANNELS, _MAX_LAYERS, _MAX_LIST_LENGTH = 4096, 256, 64
 """Largest numbers of channels and layers, and longest list, in a card's parameters."""
-_MAX_SIZE_RATIO, _FIXED_LAYERS = 20, 20
-"""A card whose parameters promise so many times more weights than the file holds is first checked without
-allocating memory; and the layers assumed besides those that the card counts."""
+_MAX_SIZE_RATIO = 20
+"""If a card implies this many times more weights than its file has, check the shapes before allocating."""
+_FIXED_LAYERS = 20
+"""Layers that a network is assumed to have in addition to those that its card counts."""
 _MAX_NAMES = 3
-"""Names listed in a message."""
-
-__all__ = [
-    "UNKNOWN_LICENCE",
-    "Build",
-    "ModelCard",
-    "architectures",
-    "check_safetensors",
-    "is_pickle",
-    "load_checkpoint",
-    "load_strictly",
-    "read_card",
-    "read_tensors",
-    "save_checkpoint",
-    "write_tensors",
-]
 
 Build = Callable[[Mapping[str, Any]], nn.Module]
-"""Makes the untrained network from the `params` of a card."""
+"""Builds the untrained network from the `params` of a card."""
 
 
 def architectures() -> dict[str, Build]:
@@ -70,11 +49,12 @@ def _network(architecture: str, params: Mapping[str, Any]) -> nn.Module:
 def save_checkpoint(
     path: Path | str, module: nn.Module, card: ModelCard, dtype: torch.dtype | None = None
 ) -> None:
-    """Write the weights and the card of `module`, aside first and then renamed into place.
+    """Write the weights of `module` and its model card to a file, atomically.
 
     Args:
-        path: Ends in .safetensors; its folder is made if need be.
-        dtype: Storage of floating-point tensors; None keeps the module's. float16 halves the file.
+        path: Ends in .safetensors. Its folder is created if necessary.
+        dtype: The dtype in which floating-point tensors are stored; None keeps the module's. float16 halves
+            the file's size.
 
     Raises:
         OutputError: The file can't be written.
@@ -97,7 +77,7 @@ def load_checkpoint(path: Path | str, build: Build | None = None) -> tuple[nn.Mo
     """Build the network a card names and load its weights, strictly; float32, eval mode, on the CPU.
 
     Args:
-        build: Makes the network, for architectures that aren't in `architectures()`.
+        build: Builds the network, for architectures that aren't in `architectures()`.
 
     Raises:
         CheckpointError: As `read_card`, or the weights don't fit the architecture; the message says how.
@@ -110,33 +90,21 @@ def load_checkpoint(path: Path | str, build: Build | None = None) -> tuple[nn.Mo
 
 
 def read_tensors(path: Path) -> dict[str, Tensor]:
-    """Every tensor of a safetensors file, on the CPU, as stored.
-
-    Raises:
-        CheckpointError: The file is missing, damaged or of another kind.
-    """
-    check_safetensors(path)
-    try:
-        with safe_open(str(path), framework="pt") as file:
-            return {key: file.get_tensor(key) for key in file.keys()}  # noqa: SIM118 (not a dict)
-    except (SafetensorError, OSError) as exc:
-        raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
+    """Read every tensor of a safetensors file onto the CPU; raises CheckpointError if it can't be read."""
+    with open_safetensors(path, "pt") as file:
+        return {key: file.get_tensor(key) for key in file.keys()}  # noqa: SIM118 (not a dict)
 
 
 def load_strictly(module: nn.Module, tensors: Mapping[str, Tensor], source: str) -> None:
-    """Copy `tensors` into `module`; every key and shape must fit.
-
-    Raises:
-        CheckpointError: Names what is missing, unexpected or of another shape.
-    """
-    own = module.state_dict()
+    """Copy `tensors` into `module`; raise a CheckpointError that names any missing or mismatched ones."""
+    expected = module.state_dict()
     _check_shapes(
-        own, {key: list(value.shape) for key, value in tensors.items()}, source, type(module).__name__
+        expected, {key: list(value.shape) for key, value in tensors.items()}, source, type(module).__name__
     )
     changed = [
         key
-        for key in own
-        if key.endswith(".filt") and not torch.allclose(own[key].cpu(), tensors[key].float())
+        for key in expected
+        if key.endswith(".filt") and not torch.allclose(expected[key].cpu(), tensors[key].float())
     ]
     if changed:
         raise CheckpointError(f"{source} was trained with other blur filters ({_abbreviate(changed)})")
@@ -148,18 +116,18 @@ def load_strictly(module: nn.Module, tensors: Mapping[str, Tensor], source: str)
 
 
 def _check_shapes(
-    own: Mapping[str, Tensor], tensors: Mapping[str, list[int]], source: str, kind: str
+    expected: Mapping[str, Tensor], tensors: Mapping[str, list[int]], source: str, kind: str
 ) -> None:
     shapes = [
-        f"{key} is {tensors[key]}, expected {list(own[key].shape)}"
-        for key in own
-        if key in tensors and tensors[key] != list(own[key].shape)
+        f"{key} is {tensors[key]}, expected {list(expected[key].shape)}"
+        for key in expected
+        if key in tensors and tensors[key] != list(expected[key].shape)
     ]
     problems = [
         f"{len(keys)} {what} ({_abbreviate(keys)})"
         for what, keys in (
-            ("missing", [key for key in own if key not in tensors]),
-            ("unexpected", [key for key in tensors if key not in own]),
+            ("missing", [key for key in expected if key not in tensors]),
+            ("unexpected", [key for key in tensors if key not in expected]),
             ("with a different shape", shapes),
         )
         if keys
@@ -177,28 +145,28 @@ def _build(path: Path, card: ModelCard, build: Build | None) -> nn.Module:
                 f"{path} contains a {card.architecture!r} network; expected one of: {names}"
             )
         build = known[card.architecture]
-    absurd = [
+    bad_parameters = f"{path}: bad parameters for {card.architecture!r}"
+    implausible = [
         name
         for name, value in card.params.items()
         if not _is_plausible(value, _MAX_LAYERS if _counts_layers(name) else _MAX_CHANNELS)
     ]
-    if absurd or len(card.params) > _MAX_LIST_LENGTH:
-        raise CheckpointError(
-            f"{path}: bad parameters for {card.architecture!r}: implausible values for {_abbreviate(absurd)}"
-        )
+    if implausible or len(card.params) > _MAX_LIST_LENGTH:
+        raise CheckpointError(f"{bad_parameters}: implausible values for {_abbreviate(implausible)}")
     try:
-        shapes = _read_shapes(path)
+        with open_safetensors(path, "pt") as file:
+            shapes = {key: list(file.get_slice(key).get_shape()) for key in file.keys()}  # noqa: SIM118
         if _estimate_weight_count(card.params) > _MAX_SIZE_RATIO * sum(map(math.prod, shapes.values())):
-            with torch.device("meta"), _SkipNormalInit():  # takes no memory, whatever the card says
-                draft = build(card.params)
-            _check_shapes(draft.state_dict(), shapes, str(path), type(draft).__name__)
+            with torch.device("meta"), _SkipNormalInit():  # allocates no memory
+                meta_module = build(card.params)
+            _check_shapes(meta_module.state_dict(), shapes, str(path), type(meta_module).__name__)
         return build(card.params)
     except (TypeError, ValueError, OverflowError, RuntimeError, ConfigError) as exc:
-        raise CheckpointError(f"{path}: bad parameters for {card.architecture!r}: {exc}") from exc
+        raise CheckpointError(f"{bad_parameters}: {exc}") from exc
 
 
 class _SkipNormalInit(TorchFunctionMode):
-    """Draws no normal numbers: for tensors without data, torch would load its compiler, in seconds."""
+    """Skips `Tensor.normal_`, for which meta tensors would import torch's compiler, which takes seconds."""
 
     def __torch_function__(
         self, function: Any, types: Any, args: Any = (), kwargs: Mapping[str, Any] | None = None
@@ -212,7 +180,6 @@ def _counts_layers(name: str) -> bool:
 
 
 def _estimate_weight_count(params: Mapping[str, Any]) -> float:
-    """Roughly, how many weights a network with these parameters has."""
     numbers = {
         name: [item for item in (value if isinstance(value, list | tuple) else [value]) if _is_number(item)]
         for name, value in params.items()
@@ -228,26 +195,18 @@ def _is_number(value: Any) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _is_plausible(value: Any, most: int, depth: int = 0) -> bool:
-    """Whether a parameter is small enough to be tried: no network of ours comes near these numbers."""
+def _is_plausible(value: Any, limit: int, depth: int = 0) -> bool:
+    """Whether a card's parameter is small enough to build a network with; real ones are far smaller."""
     if isinstance(value, bool | str) or value is None:
         return True
     if isinstance(value, int | float):
-        return abs(value) <= most  # false for nan
+        return abs(value) <= limit  # false for nan
     if not isinstance(value, Mapping | list | tuple) or len(value) > _MAX_LIST_LENGTH or depth > 3:
         return False
     items = value.values() if isinstance(value, Mapping) else value
-    return all(_is_plausible(item, most, depth + 1) for item in items)
-
-
-def _read_shapes(path: Path) -> dict[str, list[int]]:
-    try:
-        with safe_open(str(path), framework="pt") as file:
-            return {key: list(file.get_slice(key).get_shape()) for key in file.keys()}  # noqa: SIM118
-    except (SafetensorError, OSError) as exc:
-        raise CheckpointError(f"{path} is damaged or incomplete ({exc}); copy or download it again") from exc
+    return all(_is_plausible(item, limit, depth + 1) for item in items)
 
 
 def _abbreviate(names: list[str]) -> str:
-    shown = ", ".join(names[:_MAX_NAMES])
-    return shown if len(names) <= _MAX_NAMES else f"{shown}, …"
+    listed = ", ".join(names[:_MAX_NAMES])
+    return listed if len(names) <= _MAX_NAMES else f"{listed}, …"

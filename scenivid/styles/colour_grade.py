@@ -1,7 +1,7 @@
 """The `[grade]` table and the LUT of a style file, as a function of colours.
 
 The order is: tone curve and curves over hue (see `pyramid.palette`), global adjustments, LUT. Models evaluate
-the function once into a 3D table, so a grade's complexity costs nothing per frame.
+the function once into a 3D LUT, so a grade's complexity costs nothing per frame.
 """
 
 from __future__ import annotations
@@ -17,10 +17,11 @@ from typing import Any
 import numpy as np
 
 from scenivid.errors import ConfigError, InputError
+from scenivid.imaging.colour import LUMA_709
 from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
 from scenivid.styles.colour_lut import NODES, Array, bake_lut, trilinear
 from scenivid.styles.pyramid.palette import Palette
-from scenivid.styles.pyramid.params import GradeFunction as Grading
+from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.styles.style_file import check_keys
 from scenivid.video.cube import CubeFile, read_cube
 
@@ -45,7 +46,7 @@ _RANGES = {
     "hue": (-180, 180),
 }
 _COLOURS = ("shadows", "highlights", "black", "white")
-_LUMINANCE = np.array([0.2126, 0.7152, 0.0722], np.float32)
+_LUMINANCE = np.array(LUMA_709, np.float32)
 _PIVOT = 0.46
 """The sRGB value of 18 % grey, which contrast leaves unchanged."""
 Rgb = tuple[float, ...]
@@ -56,11 +57,11 @@ class Adjustments:
     """The global controls of a colour grade, in the order in which they apply."""
 
     exposure: float = 0.0
-    """In stops."""
+    """Exposure change in stops."""
     temperature: float = 0.0
-    """From -1 (blue) to 1 (orange)."""
+    """White balance, from -1 (blue) to 1 (orange)."""
     tint: float = 0.0
-    """From -1 (green) to 1 (magenta)."""
+    """White balance, from -1 (green) to 1 (magenta)."""
     contrast: float = 1.0
     """Slope of an S-curve at middle grey."""
     saturation: float = 1.0
@@ -103,28 +104,29 @@ class ColourGrade:
     """Replaces `Palette.strength`."""
     adjustments: Adjustments = Adjustments()
     lut: bytes = field(default=b"", repr=False)
-    """The LUT as `bake_lut` gives it, in float32. Workers get it from here, so they needn't see the file."""
+    """The float32 bytes of the `bake_lut` result. Remote workers read it from here, so they don't need the
+    file."""
 
     def __bool__(self) -> bool:
         return self != ColourGrade()
 
     @property
     def digest(self) -> str:
-        """Changes with any value, and with the LUT's colours."""
+        """A hash of all values and of the LUT's contents."""
         return hashlib.sha256(repr(self).encode() + self.lut).hexdigest()[:20]
 
     def split(self) -> tuple[ColourGrade | None, ColourGrade | None]:
-        """The curves, which replace a model's own; and the adjustments and the LUT, which follow them."""
+        """Split into the curves, which replace a model's own, and the rest, which is applied after them."""
         curves = replace(self, adjustments=Adjustments(), lut=b"")
         return curves or None, ColourGrade(adjustments=self.adjustments, lut=self.lut) or None
 
-    def combine_with(self, own: Grading | None) -> Grading:
-        """This grade combined with a model's own; None for a model whose colours are in its weights."""
-        steps: list[Grading] = []
-        if own is not None and not isinstance(own, Palette):
-            steps.append(own.attenuate(1.0 if self.amount is None else self.amount))
-        if isinstance(own, Palette) or self.curve or self.hues:
-            steps.append(self._palette(own if isinstance(own, Palette) else Palette()))
+    def combine_with(self, model_grade: GradeFunction | None) -> GradeFunction:
+        """Combine this grade with a model's own, which is None if its colours are baked into its weights."""
+        steps: list[GradeFunction] = []
+        if model_grade is not None and not isinstance(model_grade, Palette):
+            steps.append(model_grade.attenuate(1.0 if self.amount is None else self.amount))
+        if isinstance(model_grade, Palette) or self.curve or self.hues:
+            steps.append(self._palette(model_grade if isinstance(model_grade, Palette) else Palette()))
         return _CombinedGrade(tuple(steps), self)
 
     def finish(self, rgb: Array) -> Array:
@@ -135,19 +137,19 @@ class ColourGrade:
             rgb = trilinear(np.frombuffer(self.lut, np.float32).reshape(NODES, NODES, NODES, 3), rgb)
         return rgb
 
-    def _palette(self, own: Palette) -> Palette:
-        curves: dict[str, Any] = {name: list(getattr(own, name)) for name, _, _ in _HUE_KEYS.values()}
+    def _palette(self, base: Palette) -> Palette:
+        curves: dict[str, Any] = {name: list(getattr(base, name)) for name, _, _ in _HUE_KEYS.values()}
         for name, index, value in self.hues:
             curves[name][index] = value
-        amount = own.strength if self.amount is None else self.amount
-        return replace(own, curve=self.curve or own.curve, strength=amount, **curves)
+        amount = base.strength if self.amount is None else self.amount
+        return replace(base, curve=self.curve or base.curve, strength=amount, **curves)
 
 
 @dataclass(frozen=True)
 class _CombinedGrade:
     """Curves, followed by a grade's adjustments and LUT."""
 
-    steps: tuple[Grading, ...]
+    steps: tuple[GradeFunction, ...]
     grade: ColourGrade
     strength: float = 1.0
 
@@ -161,11 +163,11 @@ class _CombinedGrade:
         return np.asarray(rgb + self.strength * (self.grade.finish(rgb) - rgb), np.float32)
 
 
-def parse_grade(values: Mapping[str, Any], own: Mapping[str, Any]) -> ColourGrade | None:
-    """The grade in a style file's values, or None if it leaves the model's colours as they are.
+def parse_grade(values: Mapping[str, Any], model_grade: Mapping[str, Any]) -> ColourGrade | None:
+    """Parse the grade and the LUT of a style file; return None if they leave the model's colours unchanged.
 
     Args:
-        own: the model's own grade, from `model_grade_values`.
+        model_grade: the model's own grade, from `model_grade_values`.
 
     Raises:
         ConfigError: a key is unknown, a value is out of range, or the LUT can't be read.
@@ -176,12 +178,14 @@ def parse_grade(values: Mapping[str, Any], own: Mapping[str, Any]) -> ColourGrad
     }
     adjustments |= {key: _parse_colour(key, table[key]) for key in _COLOURS if key in table}
     hues = []
-    for hue, row in check_keys(table.get("hues", {}), HUE_NAMES, "grade.hues").items():
-        for key, value in check_keys(row, _HUE_KEYS, f"grade.hues.{hue}").items():
+    for hue, controls in check_keys(table.get("hues", {}), HUE_NAMES, "grade.hues").items():
+        for key, value in check_keys(controls, _HUE_KEYS, f"grade.hues.{hue}").items():
             name, low, high = _HUE_KEYS[key]
-            if value != own.get("hues", {}).get(hue, {}).get(key):
+            if value != model_grade.get("hues", {}).get(hue, {}).get(key):
                 hues.append((name, HUE_NAMES.index(hue), _parse_number(f"{key} of {hue}", value, low, high)))
-    changed = {key: table[key] for key in ("curve", "amount") if key in table and table[key] != own.get(key)}
+    changed = {
+        key: table[key] for key in ("curve", "amount") if key in table and table[key] != model_grade.get(key)
+    }
     grade = ColourGrade(
         _parse_curve(changed["curve"]) if "curve" in changed else None,
         tuple(sorted(hues)),
@@ -194,11 +198,11 @@ def parse_grade(values: Mapping[str, Any], own: Mapping[str, Any]) -> ColourGrad
 
 def model_grade_values(params: Mapping[str, Any]) -> dict[str, Any]:
     """The `[grade]` table of a model, from its card's params; empty unless its grade is a `Palette`."""
-    look = params.get("look")
-    if not isinstance(look, Mapping) or "lift_light" not in look:
+    grade = params.get("look")
+    if not isinstance(grade, Mapping) or "lift_light" not in grade:
         return {}
     try:
-        palette = Palette(**look)
+        palette = Palette(**grade)
     except (ConfigError, TypeError, ValueError):  # loading the model reports it
         return {}
     hues = {
@@ -232,28 +236,30 @@ def _as_pixel(colour: Any) -> Array:
 
 def _lut(path: Path) -> bytes:
     try:
-        found = path.stat()
-        return _load_lut(path, (found.st_size, found.st_mtime_ns, found.st_ctime_ns))
+        stat = path.stat()
+        return _load_lut(path, (stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns))
     except (InputError, OSError) as exc:
         raise ConfigError(str(exc)) from exc
 
 
 @lru_cache(maxsize=8)
-def _load_lut(path: Path, state: tuple[int, ...]) -> bytes:
-    """A .cube file at the nodes of our tables. `state` keys the cache."""
-    table = read_cube(path)
-    return bake_lut(lambda rgb: _apply_cube_file(table, rgb)).tobytes()
+def _load_lut(path: Path, file_version: tuple[int, ...]) -> bytes:
+    """Read a .cube file and resample it with `bake_lut`. `file_version` is only a cache key."""
+    cube_file = read_cube(path)
+    return bake_lut(lambda rgb: _apply_cube_file(cube_file, rgb)).tobytes()
 
 
-def _apply_cube_file(table: CubeFile, rgb: Array) -> Array:
-    def curved(curve: Any, rgb: Array) -> Any:
+def _apply_cube_file(cube_file: CubeFile, rgb: Array) -> Array:
+    def apply_curve(curve: Any, rgb: Array) -> Any:
         if curve is None:
             return rgb
-        places = np.linspace(0, 1, len(curve))
-        return np.stack([np.interp(plane, places, one) for plane, one in zip(rgb, curve.T, strict=True)])
+        positions = np.linspace(0, 1, len(curve))
+        return np.stack(
+            [np.interp(plane, positions, outputs) for plane, outputs in zip(rgb, curve.T, strict=True)]
+        )
 
-    rgb = curved(table.curve, rgb)
-    if table.cube is not None:
-        side = round(len(table.cube) ** (1 / 3))
-        rgb = trilinear(table.cube.reshape(side, side, side, 3), rgb)
-    return np.asarray(curved(table.output_curve, rgb).clip(0, 1), np.float32)
+    rgb = apply_curve(cube_file.curve, rgb)
+    if cube_file.cube is not None:
+        side = round(len(cube_file.cube) ** (1 / 3))
+        rgb = trilinear(cube_file.cube.reshape(side, side, side, 3), rgb)
+    return np.asarray(apply_curve(cube_file.output_curve, rgb).clip(0, 1), np.float32)

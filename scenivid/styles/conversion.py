@@ -1,4 +1,4 @@
-"""Makes a style from a file without a card: the checkpoint of a training run, or the official generator."""
+"""Converts a file without a model card to a style: a training checkpoint, or the official generator."""
 
 from __future__ import annotations
 
@@ -10,64 +10,59 @@ from typing import Any
 from torch import nn
 
 from scenivid.errors import CheckpointError
-from scenivid.styles.checkpoint import ModelCard, architectures, load_strictly, read_tensors
+from scenivid.styles.card import ModelCard
+from scenivid.styles.checkpoint import architectures, load_strictly, read_tensors
 from scenivid.styles.licensing import licence_fields, non_commercial
 from scenivid.styles.translator.network import Translator
 from scenivid.weights.catalogue import NON_COMMERCIAL
 from scenivid.weights.torch_file import read_state, read_torch
 
 
-def _convert_run(path: Path, name: str, held: Mapping[str, Any]) -> tuple[nn.Module, ModelCard]:
-    """The averaged generator of a run of `train translator` or `train lite`, and a card.
-
-    Args:
-        held: what the checkpoint.pt at `path` holds.
+def _convert_run(path: Path, name: str, checkpoint: Mapping[str, Any]) -> tuple[nn.Module, ModelCard]:
+    """Extract the averaged generator from a checkpoint of `train translator` or `train lite`, with a card.
 
     Raises:
-        CheckpointError: a run of another program, or its weights don't fit its recipe.
+        CheckpointError: another program wrote the checkpoint, or its weights don't match its recipe.
     """
-    recipe, state = held["recipe"], held["state"]
+    recipe, state = checkpoint["recipe"], checkpoint["state"]
     program = recipe.get("program")
     if program not in ("translator", "lite"):
-        how = (
-            "`scenivid train pairs` and `train translator` create one from the stylegan2.pt in the same "
-            "folder"
-        )
         if program == "style":
             raise CheckpointError(f"{path} is only for resuming; import the .safetensors file beside it")
-        raise CheckpointError(
-            f"{path} is a checkpoint of `scenivid train {program}`: it contains no style"
-            + (f"; {how}" if program in ("stylegan", "finetune") else "")
-        )
-    kind = recipe.get("generator", "lite")
-    params = recipe["network"] if program == "lite" and kind == "lite" else recipe[kind]
-    network = architectures()[kind](params)
+        message = f"{path} is a checkpoint of `scenivid train {program}`: it contains no style"
+        if program in ("stylegan", "finetune"):
+            message += "; `scenivid train pairs` and `train translator` create one"
+            message += " from the stylegan2.pt in the same folder"
+        raise CheckpointError(message)
+    architecture = recipe.get("generator", "lite")
+    params = recipe["network"] if program == "lite" and architecture == "lite" else recipe[architecture]
+    network = architectures()[architecture](params)
     if "ema" in state:
         tensors = state["ema"]
-    else:  # recipes may keep no average; the translator's generator lies in a wrapper
+    else:  # a recipe can turn the average off; the translator's generator is inside a wrapper module
         tensors = {key.removeprefix("net."): value for key, value in state["g"].items()}
     load_strictly(network, tensors, str(path))
     inputs = (Path(recipe[key]) for key in ("pairs", "start", "teacher") if isinstance(recipe.get(key), str))
     return network, ModelCard(
         name=name,
-        architecture=kind,
+        architecture=architecture,
         params=params,
-        description=f"Checkpoint of `scenivid train {program}` after {held.get('step')} steps",
+        description=f"Checkpoint of `scenivid train {program}` after {checkpoint.get('step')} steps",
         **licence_fields(
             recipe.get("licence", ""), recipe.get("commercial_use", False), non_commercial((), inputs)
         ),
         data=recipe.get("data", ()),
-        recipe=f"scenivid train {program}, {held.get('step')} steps",
+        recipe=f"scenivid train {program}, {checkpoint.get('step')} steps",
     )
 
 
 def convert_checkpoint(path: Path, name: str, pickled: bool) -> tuple[nn.Module, ModelCard]:
-    """The network in a file without a card: a checkpoint of our training, or the official generator."""
+    """Load a training checkpoint or the official generator, and create a model card for it."""
     if pickled:
-        held = read_torch(path)
-        if isinstance(held, Mapping) and {"recipe", "state"} <= held.keys():
-            return _convert_run(path, name, held)
-        if isinstance(held, Mapping) and {"g_ema", "g"} & held.keys():
+        checkpoint = read_torch(path)
+        if isinstance(checkpoint, Mapping) and {"recipe", "state"} <= checkpoint.keys():
+            return _convert_run(path, name, checkpoint)
+        if isinstance(checkpoint, Mapping) and {"g_ema", "g"} & checkpoint.keys():
             raise CheckpointError(
                 f"{path} is a StyleGAN2: it generates images and can't stylize them; `scenivid train pairs` "
                 "and `train translator` make a style with it"
@@ -76,7 +71,7 @@ def convert_checkpoint(path: Path, name: str, pickled: bool) -> tuple[nn.Module,
 
 
 def _convert_official(path: Path, name: str, pickled: bool) -> tuple[Translator, ModelCard]:
-    if pickled:  # saved from a parallel wrapper, its names begin with "module."
+    if pickled:  # keys start with "module." if it was saved from DataParallel
         tensors = {key.removeprefix("module."): value for key, value in read_state(path).items()}
     else:
         tensors = read_tensors(path)

@@ -30,25 +30,25 @@ class Family:
     network: Callable[[Mapping[str, Any]], torch.nn.Module] | None = None
     """Builds the untrained PyTorch module from a card's `params`. It imports PyTorch only when called."""
     without_torch: Callable[[Path, ModelCard, str, float], Stylizer | None] | None = None
-    """Loads a file with its card, for a precision and a strength. None leaves that file to PyTorch."""
+    """Loads (path, card, precision, strength) without PyTorch; returns None if the file needs PyTorch."""
     stylizer: Callable[[ModelCard, Any, torch.dtype, float], Stylizer] | None = None
     """Wraps the loaded module, given the card, the module, its dtype and `load_style`'s smoothing. The
-    default is `LiteStylizer`, which says what it expects of the module."""
+    default is `LiteStylizer`, which documents what the module must provide."""
     enlarge: float = 1.0
-    """Largest factor by which small frames are enlarged towards the card's inference size."""
+    """Largest factor by which small frames are upscaled towards the card's inference size."""
     graded: Callable[[Stylizer, ColourGrade], Stylizer] | None = None
     """Merges a style file's colour grade into a loaded model. The default applies a LUT after the model."""
 
 
 def families() -> dict[str, str]:
     """The module that defines each family, by architecture. Nothing is imported."""
-    found: dict[str, str] = {}
-    for inner in ((), ("legacy",)):
-        for folder in (str(Path(root, *inner)) for root in styles.__path__):
+    modules: dict[str, str] = {}
+    for subfolder in ((), ("legacy",)):
+        for folder in (str(Path(root, *subfolder)) for root in styles.__path__):
             for name in (module.name for module in iter_modules([folder]) if module.ispkg):
                 if any(module.name == "family" for module in iter_modules([str(Path(folder, name))])):
-                    found.setdefault(name, ".".join((styles.__name__, *inner, name, "family")))
-    return found
+                    modules.setdefault(name, ".".join((styles.__name__, *subfolder, name, "family")))
+    return modules
 
 
 def family_of(architecture: str) -> Family:
@@ -58,9 +58,9 @@ def family_of(architecture: str) -> Family:
 
 
 def upscaled_size(card: ModelCard, size: tuple[int, int]) -> tuple[int, int] | None:
-    """Height and width to which frames of that size are enlarged for a model; None if they aren't."""
-    times = min((card.paint or 0) / min(size), family_of(card.architecture).enlarge)
-    if times <= RESIZE_THRESHOLD:
+    """Height and width to which frames of `size` are upscaled before inference; None if they aren't."""
+    factor = min((card.paint or 0) / min(size), family_of(card.architecture).enlarge)
+    if factor <= RESIZE_THRESHOLD:
         return None
-    height, width = (2 * round(side * times / 2) for side in size)
+    height, width = (2 * round(side * factor / 2) for side in size)
     return height, width

@@ -1,4 +1,4 @@
-"""Gives a loaded model the colour grade of a style file."""
+"""Applies the colour grade of a style file to a loaded model."""
 
 from __future__ import annotations
 
@@ -9,14 +9,7 @@ import numpy as np
 
 from scenivid.machine.lazy import torch
 from scenivid.pixels import PlanarImage
-from scenivid.styles.colour_lut import (
-    Array,
-    apply_to_planes,
-    apply_to_tensor,
-    bake_lut,
-    lut_to_image,
-    lut_to_tensor,
-)
+from scenivid.styles import colour_lut
 from scenivid.styles.families import family_of
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
 
@@ -27,44 +20,46 @@ if TYPE_CHECKING:
 
 
 def with_grade(style: Stylizer, grade: ColourGrade | None) -> Stylizer:
-    """A loaded model with a grade, which is weakened along with the model's strength."""
+    """Add a colour grade to a loaded model. The grade is scaled by the model's strength."""
     if grade is None:
         return style
     if merge := family_of(style.card.architecture).graded:
         return merge(style, grade)
-    return GradedStylizer(style, bake_lut(grade.combine_with(None).attenuate(style.strength)))
+    return GradedStylizer(style, colour_lut.bake_lut(grade.combine_with(None).attenuate(style.strength)))
 
 
 class GradedStylizer(StylizerWrapper):
-    """A stylizer followed by a 3D LUT. Lines pass through, and so do NaNs, which the caller must notice."""
+    """A stylizer followed by a 3D LUT. The line field passes through, as do NaNs, for callers to detect."""
 
-    def __init__(self, stylizer: Stylizer, table: Array) -> None:
-        """`table`: as `bake_lut` gives it."""
+    def __init__(self, stylizer: Stylizer, lut: colour_lut.Array) -> None:
+        """`lut` is a result of `bake_lut`."""
         super().__init__(stylizer)
-        self._table, self._image = table, lut_to_image(table)
-        self._tensors: dict[torch.device, Tensor] = {}
+        self._lut, self._lut_image = lut, colour_lut.lut_to_image(lut)
+        self._lut_tensors: dict[torch.device, Tensor] = {}
 
     def for_size(self, *arguments: Any, **keywords: Any) -> Stylizer:
-        return GradedStylizer(self.stylizer.for_size(*arguments, **keywords), self._table)
+        return GradedStylizer(self.stylizer.for_size(*arguments, **keywords), self._lut)
 
     def paint(
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
-        painted, state = self.stylizer.paint(rgb, cut, state)
-        if not np.isfinite(painted.sum()):
-            return painted, state
-        planes = np.empty((4, *painted.shape[1:]), np.float32)
-        np.clip(painted[:3], 0, 1, out=planes[:3])
-        apply_to_planes(self._image, planes)
-        planes[3 : len(painted)] = painted[3:]
-        return planes[: len(painted)], state
+        styled, state = self.stylizer.paint(rgb, cut, state)
+        if not np.isfinite(styled.sum()):
+            return styled, state
+        planes = np.empty((4, *styled.shape[1:]), np.float32)
+        np.clip(styled[:3], 0, 1, out=planes[:3])
+        colour_lut.apply_to_planes(self._lut_image, planes)
+        planes[3 : len(styled)] = styled[3:]
+        return planes[: len(styled)], state
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
-        painted, state = self.stylizer.translate(image, cuts, state, tile)
-        if painted.device not in self._tensors:
-            self._tensors[painted.device] = lut_to_tensor(self._table).to(painted.device)
-        flat, line = painted[:, :3].float(), painted[:, 3:].float()
-        graded = apply_to_tensor(self._tensors[painted.device], flat.nan_to_num().clamp(0, 1))
-        return torch.cat([graded.where(flat.isfinite(), flat), line], 1), state
+        styled, state = self.stylizer.translate(image, cuts, state, tile)
+        if styled.device not in self._lut_tensors:
+            self._lut_tensors[styled.device] = colour_lut.lut_to_tensor(self._lut).to(styled.device)
+        colours, line = styled[:, :3].float(), styled[:, 3:].float()
+        graded = colour_lut.apply_to_tensor(
+            self._lut_tensors[styled.device], colours.nan_to_num().clamp(0, 1)
+        )
+        return torch.cat([graded.where(colours.isfinite(), colours), line], 1), state

@@ -1,7 +1,7 @@
-"""Weights that others published: fetched on demand, or imported from the user's own file, never shipped.
+"""Installs models in the models folder, by downloading published weights or importing the user's files.
 
 The official Scenimefy generator is under the S-Lab Licence 1.0, for non-commercial use only. Its file is a
-pickled state dict; it is read with `weights_only=True`, checked key by key, and kept as safetensors.
+pickled state dict; it is read with `weights_only=True`, checked key by key, and saved as safetensors.
 """
 
 from __future__ import annotations
@@ -19,16 +19,15 @@ from safetensors.numpy import save
 from scenivid.errors import CheckpointError
 from scenivid.machine.atomic import atomic_write
 from scenivid.styles.card import ModelCard, card_metadata, check_safetensors, is_pickle, read_card
-from scenivid.styles.graph_weights import read_arrays
 from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
-from scenivid.styles.openvino_stylizer import load_without_torch
+from scenivid.styles.openvino_stylizer import load_without_torch, read_arrays
 from scenivid.styles.paths import installed_file, models_dir
 from scenivid.weights.connection import failure_reason
 from scenivid.weights.download import download_lock, fetch_published, retrieve
 from scenivid.weights.entry import PublishedWeights
 
 _MAX_BYTES = 200_000_000
-"""Bytes after which a download is given up, as it can't be the generator."""
+"""A download is aborted beyond this size, since it can't be the generator."""
 _log = logging.getLogger(__name__)
 
 
@@ -65,22 +64,25 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
     return card
 
 
-def fetch(entry: PublishedWeights, dest_dir: Path | None = None, again: bool = False) -> Path:
-    """The safetensors of a published model, downloaded and converted the first time.
+def fetch(entry: PublishedWeights, force: bool = False) -> Path:
+    """Return the safetensors file of a published model, downloading and converting it the first time.
 
-    A file of the published name that already lies in the folder is used instead of the network.
+    If the published file is already in the models folder, it is converted without a download.
 
     Args:
-        again: Replace the file that is there, since it is damaged.
+        force: Replace the existing file, because it is damaged.
 
     Raises:
-        CheckpointError: No connection, or not the expected file; says what to fetch and where to put it.
+        CheckpointError: The download fails or isn't the expected file; the message says how to do it by hand.
     """
-    filename = f"{entry.name}.safetensors"
-    target = dest_dir / filename if dest_dir else installed_file(filename)
+    target = installed_file(f"{entry.name}.safetensors")
     with download_lock(target):
-        if again or not _is_valid(target):
-            _fetch(entry, dest_dir / entry.file if dest_dir else download_path(entry), target.parent)
+        if not force and _is_valid(target):
+            return target
+        local = download_path(entry)
+        with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
+            source = local if local.is_file() else _download(entry, Path(scratch) / entry.file)
+            import_checkpoint(source, entry.name, target.parent)
     return target
 
 
@@ -95,39 +97,31 @@ def _is_valid(target: Path) -> bool:
     return True
 
 
-def _fetch(entry: PublishedWeights, local: Path, folder: Path) -> None:
-    if local.is_file():
-        import_checkpoint(local, entry.name, folder)
-        return
-    with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
-        _download(entry, fetched := Path(scratch) / entry.file, local)
-        import_checkpoint(fetched, entry.name, folder)
-
-
-def _download(entry: PublishedWeights, path: Path, local: Path) -> None:
+def _download(entry: PublishedWeights, path: Path) -> Path:
     _log.warning("downloading %s (%s)", entry.url, entry.licence)
     try:
-        retrieve(entry.url, path, largest=_MAX_BYTES)
+        retrieve(entry.url, path, max_bytes=_MAX_BYTES)
     except (HTTPException, OSError, ValueError) as exc:
         raise CheckpointError(
             f"can't download {entry.url} ({failure_reason(exc)}); download {entry.file} manually and put it "
-            f"at {local}"
+            f"at {download_path(entry)}"
         ) from exc
+    return path
 
 
 def obtain(entry: PublishedWeights) -> Path:
-    """Any file of the catalogue, downloaded unless it is here. Without torch, a style is converted later.
+    """Download any catalogue entry that is missing, and return its path.
+
+    Without torch, a style isn't converted until it is first used.
 
     Raises:
-        CheckpointError: It can't be had; says what to fetch and where to put it.
+        CheckpointError: The download fails; the message says how to do it by hand.
     """
     if entry not in PUBLISHED_STYLES:
         return fetch_published(entry)
     if find_spec("torch") is not None or installed_file(f"{entry.name}.safetensors").is_file():
         return fetch(entry)
-    if not is_downloaded(entry):
-        _download(entry, download_path(entry), download_path(entry))
-    return download_path(entry)
+    return download_path(entry) if is_downloaded(entry) else _download(entry, download_path(entry))
 
 
 def _is_pickled(path: Path) -> bool:

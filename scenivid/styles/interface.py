@@ -1,4 +1,4 @@
-"""The one interface of models, whatever runs them. It can be imported without PyTorch."""
+"""The interface that all models implement, whatever engine runs them. Importing it doesn't need PyTorch."""
 
 from __future__ import annotations
 
@@ -36,17 +36,17 @@ class Stylizer:
 
     card: ModelCard
     multiple: int = 1
-    """The network's own constraint on H and W. The stylizer pads, so callers needn't."""
+    """The network needs H and W to be multiples of this. The stylizer pads, so callers needn't."""
     radius: int | None = None
-    """Radius, in pixels, of what an output pixel depends on; None for the whole frame."""
+    """Radius of the receptive field, in pixels; None if it is the whole frame."""
     bytes_per_pixel: float = 400.0
-    """Peak working memory for each pixel of one frame, for `--tile auto`."""
+    """Peak working memory per pixel of one frame, for `--tile auto`."""
     strength: float = 1.0
-    """Strength at which it stylizes, 0 < s ≤ 1. The caller reaches less by blending with the source."""
+    """The strength that the model itself applies, 0 < s ≤ 1. The caller blends with the source for less."""
     paint_size: int | None = None
-    """Shorter side, in pixels, at which it works best; None for any."""
+    """Preferred inference size, as the shorter side in pixels; None for any."""
     ink: float | None = None
-    """Default darkness of its lines, 0..1; None if it gives no line field."""
+    """Default darkness of its outlines, 0..1; None if it outputs no line field."""
     stateless: bool = False
     """Whether frames may be stylized in parallel threads and in any order."""
     context: int | None = None
@@ -58,22 +58,22 @@ class Stylizer:
 
     @cached_property
     def name(self) -> str:
-        """The name on its card."""
+        """The name on the model card."""
         return self.card.name
 
     def paint(
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
-        """Stylize the next frame on the host.
+        """Stylize the next frame, as a NumPy array.
 
         Args:
-            rgb: float32 in [0, 1], [3, H, W], any H and W; only read.
-            cut: Whether a new shot begins here.
-            state: What the call for the frame before returned; None at the start.
+            rgb: float32 in [0, 1], [3, H, W], any H and W; it is not modified.
+            cut: Whether a new shot begins with this frame.
+            state: The state that the previous frame's call returned; None at the start.
 
         Returns:
-            float32 in [0, 1], [3, H, W], or [4, H, W] with a line field behind flat colours, for
-            `scenivid.imaging.ink.compose`; and the state for the next call, None if there is none.
+            The frame, float32 in [0, 1], and the next state, or None. The frame is [3, H, W], or [4, H, W] if
+                the colours are followed by a line field for `scenivid.imaging.ink.compose`.
         """
         if type(self).translate is Stylizer.translate:
             raise NotImplementedError(f"{type(self).__name__} must implement paint or translate")
@@ -82,23 +82,24 @@ class Stylizer:
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
-        """`paint` for consecutive frames, [N, 3, H, W], on the stylizer's device.
+        """Like `paint`, for a tensor of consecutive frames, [N, 3, H, W], on the stylizer's device.
 
         Args:
             tile: Side of a tile in pixels, at least 64; None for the whole frame at once.
         """
         frames = []
         for rgb, cut in zip(image.float().contiguous().cpu().numpy(), cuts, strict=True):
-            painted, state = self.paint(rgb, cut, state)
-            frames.append(painted)
+            styled, state = self.paint(rgb, cut, state)
+            frames.append(styled)
         return torch.from_numpy(np.stack(frames)).to(image.device), state
 
     def paint_planes(
         self, rgb: PlanarImage, matrix: Matrix
     ) -> tuple[PlanarImage, PlanarImage, PlanarImage | None] | None:
-        """A shortcut for stateless models: luma, half-size chroma and line field of what `paint` gives.
+        """An optional fast path for stateless models: like `paint`, but it returns YCbCr planes.
 
-        None, the default, makes the caller use `paint`.
+        The result is luma, half-size chroma and the line field. None, the default, makes the caller use
+        `paint`.
         """
         return None
 
@@ -110,11 +111,11 @@ class Stylizer:
         device: torch.device | str = "cpu",
         engine: str = "auto",
     ) -> Stylizer:
-        """The stylizer that a run calls for its frames. A model that is compiled for a size overrides this.
+        """Return the stylizer to use for frames of this size. Models that are compiled override this.
 
         Args:
             size: Height and width of the frames.
-            threads: Frames at once, and threads for each.
+            threads: How many frames are stylized in parallel, and with how many threads each.
             engine: As `--engine`.
 
         Raises:
@@ -122,14 +123,14 @@ class Stylizer:
         """
         if type(self).translate is Stylizer.translate:
             return self
-        plain = str(device) == "cpu" and tile is None
-        if plain and engine in ("openvino", "onnx"):
+        untiled_cpu = str(device) == "cpu" and tile is None
+        if untiled_cpu and engine in ("openvino", "onnx"):
             raise ConfigError(f"{self.card.name} can't run with --engine {engine}: use --engine auto")
-        return TensorAdapter(self, tile, device, engine="own" if plain else "torch")
+        return TensorAdapter(self, tile, device, engine="own" if untiled_cpu else "torch")
 
 
 class StylizerWrapper(Stylizer):
-    """A stylizer that passes frames to another one, and has its attributes."""
+    """Delegates to another stylizer, and copies its attributes."""
 
     def __init__(self, stylizer: Stylizer) -> None:
         self.stylizer = stylizer
@@ -144,59 +145,53 @@ class StylizerWrapper(Stylizer):
 
 
 class TensorAdapter(StylizerWrapper):
-    """Gives frames on the host to a stylizer's `translate`, on its device and in tiles."""
+    """Implements `paint` with another stylizer's `translate`, on its device and in tiles."""
 
     def __init__(
-        self,
-        stylizer: Stylizer,
-        tile: int | None,
-        device: torch.device | str = "cpu",
-        turns: AbstractContextManager[object] | None = None,
-        engine: str = "torch",
+        self, stylizer: Stylizer, tile: int | None, device: torch.device | str = "cpu", engine: str = "torch"
     ) -> None:
-        """`lock` is held during a call. On a GPU it is a lock: parallel calls would take too much memory."""
         super().__init__(stylizer)
         self.tile, self.device, self.engine = tile, device, engine
-        self.lock = turns or (nullcontext() if str(device) == "cpu" else Lock())
+        # Parallel calls would take too much memory on a GPU.
+        self.lock: AbstractContextManager[object] = nullcontext() if str(device) == "cpu" else Lock()
 
     def paint(
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
         with self.lock, torch.inference_mode():
-            painted, after = self.translate(
-                torch.from_numpy(rgb)[None].to(self.device), [cut], state, self.tile
-            )
-            return np.ascontiguousarray(painted[0].float().cpu().numpy()), after
+            image = torch.from_numpy(rgb)[None].to(self.device)
+            styled, state = self.translate(image, [cut], state, self.tile)
+            return np.ascontiguousarray(styled[0].float().cpu().numpy()), state
 
 
 class UpscalingStylizer(StylizerWrapper):
-    """Enlarges frames to `size`, height and width, for a stylizer; see `families.upscaled_size`."""
+    """Upscales frames to `size` (see `families.upscaled_size`), stylizes them, and scales the result back."""
 
-    def __init__(self, painter: Stylizer, size: tuple[int, int]) -> None:
-        super().__init__(painter)
+    def __init__(self, stylizer: Stylizer, size: tuple[int, int]) -> None:
+        super().__init__(stylizer)
         self._size = size
 
     def paint(
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
-        painted, state = self.stylizer.paint(resize_bilinear(rgb, self._size), cut, state)
-        return resize_bilinear(painted, (rgb.shape[1], rgb.shape[2])), state
+        styled, state = self.stylizer.paint(resize_bilinear(rgb, self._size), cut, state)
+        return resize_bilinear(styled, (rgb.shape[1], rgb.shape[2])), state
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
-        large = F.interpolate(image, self._size, mode="bilinear", align_corners=False)
-        painted, state = self.stylizer.translate(large, cuts, state, tile)
-        return F.interpolate(painted.float(), image.shape[-2:], mode="bilinear", align_corners=False), state
+        upscaled = F.interpolate(image, self._size, mode="bilinear", align_corners=False)
+        styled, state = self.stylizer.translate(upscaled, cuts, state, tile)
+        return F.interpolate(styled.float(), image.shape[-2:], mode="bilinear", align_corners=False), state
 
 
-def as_stylizer(given: Any) -> Stylizer:
-    """A `Stylizer` for any object with a `card` and a `translate`, which need not derive from it."""
-    if isinstance(given, Stylizer):
-        return given
-    adapted = StylizerWrapper(given)
+def as_stylizer(model: Any) -> Stylizer:
+    """Adapt any object with a `card` and a `translate` method to the `Stylizer` interface."""
+    if isinstance(model, Stylizer):
+        return model
+    adapted = StylizerWrapper(model)
     adapted.stateless, adapted.engine = False, "own"  # its attributes of these names may mean anything
-    adapted.precision = precision_name(getattr(given, "dtype", None))
+    adapted.precision = precision_name(getattr(model, "dtype", None))
     return adapted
 
 

@@ -1,4 +1,4 @@
-"""Which results inherit a ban on commercial use from the weights they were made with."""
+"""Propagates non-commercial licences from weights and training data to the models trained with them."""
 
 from __future__ import annotations
 
@@ -16,24 +16,25 @@ from scenivid.weights.entry import PublishedWeights
 PAIRS_KEY = "non_commercial"
 """Key in the rows of a pair set's manifest under which the result of `non_commercial` is stored."""
 _PARENT_KEYS = ("source", "start")
-"""Keys in a StyleGAN2 recipe that name the networks it started from."""
+"""Keys of a StyleGAN2 recipe that name the networks from which it started."""
 
 
 def non_commercial(used: Iterable[PublishedWeights], inputs: Iterable[Path | None]) -> tuple[str, ...]:
-    """Names of the weights and styles behind a result that forbid commercial use, as far as is known.
+    """Names of the weights and styles that went into a result and are known to forbid commercial use.
 
     Args:
-        used: others' weights.
-        inputs: networks, styles and folders of pairs; for the user's own, what they were made with counts.
+        used: the third-party weights.
+        inputs: networks, styles and folders of training pairs. The user's own are traced back to their
+            sources.
     """
-    found = [weights.name for weights in used if weights.commercial is False]
+    names = [weights.name for weights in used if weights.commercial is False]
     for path in inputs:
-        found += [] if path is None else _restricted_sources(path)
-    return tuple(dict.fromkeys(found))
+        names += [] if path is None else _restricted_sources(path)
+    return tuple(dict.fromkeys(names))
 
 
 def licence_fields(licence: str, commercial_use: bool, forbidden: Sequence[str]) -> dict[str, Any]:
-    """The two fields of a model card, with what `non_commercial` found."""
+    """The licence fields of a model card, given the names that `non_commercial` returned."""
     licence = licence or UNKNOWN_LICENCE
     if forbidden:
         licence += f"; no commercial use: made with {', '.join(forbidden)}"
@@ -53,7 +54,9 @@ def _restricted_sources(path: Path) -> list[str]:
         if path.is_dir():
             with (path / "manifest.jsonl").open(encoding="utf-8") as file:
                 return list(json.loads(file.readline()).get(PAIRS_KEY, ()))
-        begun = tomllib.loads((path.parent / "recipe.toml").read_text(encoding="utf-8"))
-    except (OSError, ValueError, CheckpointError):  # not ours, or not here any more
+        recipe = tomllib.loads((path.parent / "recipe.toml").read_text(encoding="utf-8"))
+    except (OSError, ValueError, CheckpointError):  # not written by scenivid, or deleted
         return []
-    return [name for key in _PARENT_KEYS if begun.get(key) for name in _restricted_sources(Path(begun[key]))]
+    return [
+        name for key in _PARENT_KEYS if recipe.get(key) for name in _restricted_sources(Path(recipe[key]))
+    ]

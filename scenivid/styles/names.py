@@ -1,4 +1,4 @@
-"""The styles in the catalogue, where their files are kept, and which names a style may have."""
+"""Validates and normalises the names of styles, and locates the downloads of published ones."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
 
 
 def canonical_name(name_or_path: str) -> str:
-    """The name of a style as it is kept, whatever its case: `CEL` is cel; a file's, as it is stored.
+    """Normalise a `--style` value: `CEL` becomes cel, and a path gets the Unicode form that it has on disk.
 
-    What isn't known stays as it is.
+    An unknown name is returned unchanged.
     """
     if name_or_path == "none" or (name_or_path.islower() and name_or_path in style_files()):
         return name_or_path
@@ -29,28 +29,23 @@ def canonical_name(name_or_path: str) -> str:
     folders = (built_in_dir(), earlier_versions_dir(), *model_dirs())
     known = ["none", *(path.stem for folder in folders for path in folder.glob("*.safetensors"))]
     known += [*style_files(), *(entry.name for entry in PUBLISHED_STYLES)]
-    same = [name for name in known if name.lower() == name_or_path.lower()]
-    return name_or_path if name_or_path in same or not same else same[0]
+    matches = [name for name in known if name.lower() == name_or_path.lower()]
+    return name_or_path if name_or_path in matches or not matches else matches[0]
 
 
 def download_path(entry: PublishedWeights) -> Path:
-    """Where a file of the catalogue belongs, also if it is downloaded by hand."""
+    """The local path of a catalogue entry's file, which is also where a manual download belongs."""
     return installed_file(entry.file) if entry in PUBLISHED_STYLES else entry.path
 
 
 def is_downloaded(entry: PublishedWeights) -> bool:
-    """Whether an entry's file is on this machine already."""
     if entry not in PUBLISHED_STYLES:
         return entry.is_cached
     return download_path(entry).is_file() or installed_file(f"{entry.name}.safetensors").is_file()
 
 
 def check_name(name: str) -> str:
-    """`name`, if it can be a file name anywhere and can't leave the models folder.
-
-    Raises:
-        ConfigError: It can't.
-    """
+    """Return `name` if it is a portable file name that stays in the models folder; else raise ConfigError."""
     if not _NAME.fullmatch(name) or name == "none":
         raise ConfigError(f"{name!r} is not a valid model name; use letters, digits, - and _ (`--as NAME`)")
     if is_reserved_name(name):

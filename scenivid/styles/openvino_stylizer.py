@@ -1,15 +1,18 @@
-"""Models that OpenVINO runs straight from their files: no torch, nothing to convert or keep."""
+"""Runs models in OpenVINO by building a graph from their weights file, without PyTorch."""
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Generic, Protocol, Self, TypeVar
 
 import cv2
+import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.ink import DEFAULT_INK
@@ -17,9 +20,14 @@ from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.machine.lazy import torch
 from scenivid.machine.openvino_import import core, cpu_settings
 from scenivid.pixels import PlanarImage
-from scenivid.styles.card import DEFAULT_INFERENCE_SIZE, MIN_MODEL_STRENGTH, ModelCard, read_card
+from scenivid.styles.card import (
+    DEFAULT_INFERENCE_SIZE,
+    MIN_MODEL_STRENGTH,
+    ModelCard,
+    open_safetensors,
+    read_card,
+)
 from scenivid.styles.families import family_of
-from scenivid.styles.graph_weights import read_weights
 from scenivid.styles.interface import StyleState, Stylizer
 
 _VNNI = 23, 28
@@ -27,16 +35,38 @@ _VNNI = 23, 28
 _log = logging.getLogger(__name__)
 
 
+class Params(Protocol):
+    """The parameters of a network whose strength can be changed without changing its weights."""
+
+    def with_strength(self, strength: float) -> Self: ...
+    def shapes(self) -> Mapping[str, tuple[int, ...]]: ...
+
+
+P = TypeVar("P", bound=Params)
+
+
+@dataclass(frozen=True)
+class ArrayWeights(Generic[P]):
+    """A network's parameters, and its state dict as NumPy arrays."""
+
+    params: P
+    arrays: Mapping[str, NDArray[np.float32]]
+
+    def with_strength(self, strength: float) -> Self:
+        return replace(self, params=self.params.with_strength(strength))
+
+
 class OpenVinoStylizer(Stylizer):
     """A network that is compiled for each frame size. A family subclasses it and sets the class variables."""
 
     engine, stateless = "openvino", True
     params_type: ClassVar[Callable[..., Any]]
-    """Made from a card's `params`; a `graph_weights.Params` with `dial`, `line` and maybe `spans`."""
+    """Builds a `Params` from a card's `params`. It also has `dial` and `line`, and `spans` if it supports
+    int8."""
     graph: ClassVar[Any]
     """Builds the openvino.Model from the weights, the frame size and whether to use int8."""
     compiled_type: ClassVar[Callable[..., Stylizer]]
-    """Made from the card's name, the frame size, the compiled graph and the params."""
+    """Builds the stylizer from the card's name, the frame size, the compiled graph and the params."""
     faster_in_int8: ClassVar[bool] = False
     """Whether "auto" chooses int8 on processors with VNNI."""
 
@@ -49,11 +79,11 @@ class OpenVinoStylizer(Stylizer):
 
     @classmethod
     def load(cls, path: Path, card: ModelCard, precision: str, strength: float) -> Self | None:
-        """A `Family.without_torch`. The precision "auto" is what the processor multiplies fastest.
+        """Implements `Family.without_torch`. The precision "auto" selects the fastest one on this CPU.
 
         Raises:
             CheckpointError: the file is damaged.
-            ConfigError: a model that can't be run in int8.
+            ConfigError: int8 is requested, but the model has no calibration ranges.
         """
         if precision not in ("auto", "fp32", "bf16", "int8") or not _openvino_available():
             return None
@@ -72,8 +102,14 @@ class OpenVinoStylizer(Stylizer):
 
     @classmethod
     def read(cls, path: Path, card: ModelCard) -> Any:
-        """The file's `graph_weights.ArrayWeights`; None if they don't fit the card, and PyTorch says why."""
-        return read_weights(cls.params_type, path, card)
+        """Read the file's `ArrayWeights`; None if they don't match the card, which the PyTorch loader
+        reports."""
+        try:
+            params = cls.params_type(**card.params)
+        except (ConfigError, TypeError, ValueError):
+            return None
+        arrays = read_arrays(path)
+        return ArrayWeights(params, arrays) if arrays_match(params.shapes(), arrays) else None
 
     def compile(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
         """Compile the network; the arguments are those of `for_size`."""
@@ -81,7 +117,7 @@ class OpenVinoStylizer(Stylizer):
         return type(self).compiled_type(self.card.name, size, network, self.weights.params)
 
     def compile_graph(self, graph: Any, threads: Threads) -> Any:
-        """An openvino.Model, compiled in this style's precision."""
+        """Compile an openvino.Model in this model's precision."""
         return core().compile_model(graph, "CPU", cpu_settings(self.precision == "bf16", threads))
 
     def for_size(
@@ -101,26 +137,34 @@ class OpenVinoStylizer(Stylizer):
     def paint(
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
-        if (painter := self._last.get(rgb.shape)) is None:
-            painter = self.compile((rgb.shape[1], rgb.shape[2]), allocate_threads(False))
-            self._last = {rgb.shape: painter}
-        return painter.paint(rgb, cut, state)
+        if (compiled := self._last.get(rgb.shape)) is None:
+            compiled = self.compile((rgb.shape[1], rgb.shape[2]), allocate_threads(False))
+            self._last = {rgb.shape: compiled}
+        return compiled.paint(rgb, cut, state)
 
 
 def load_without_torch(path: Path, precision: str, strength: float) -> Stylizer | None:
-    """The model in a weights file, if its family can run it without torch; else None.
-
-    Raises:
-        CheckpointError, ConfigError: as `load_style`.
-    """
+    """Load a weights file if its family can run it without PyTorch; otherwise return None."""
     card = read_card(path)
     load = family_of(card.architecture).without_torch
     return None if load is None else load(path, card, precision, strength)
 
 
+def read_arrays(path: Path) -> dict[str, NDArray[np.float32]]:
+    """Read every tensor of a weights file as float32; raises CheckpointError if it can't be read."""
+    with open_safetensors(path) as file:
+        return {key: np.asarray(file.get_tensor(key), np.float32) for key in file.keys()}  # noqa: SIM118
+
+
+def arrays_match(shapes: Mapping[str, tuple[int, ...]], arrays: Mapping[str, NDArray[np.float32]]) -> bool:
+    """Whether the arrays have exactly these names and shapes, and only finite values."""
+    if {name: array.shape for name, array in arrays.items()} != shapes:
+        return False
+    return all(bool(np.isfinite(array).all()) for array in arrays.values())
+
+
 @cache
 def _openvino_available() -> bool:
-    """Whether OpenVINO is installed and loads."""
     if find_spec("openvino") is None:
         return False
     try:
@@ -136,8 +180,8 @@ def _has_bf16() -> bool:
 
 
 def _has_vnni() -> bool:
-    """Whether the processor adds up products of 8-bit numbers in one step.
+    """Whether the CPU has VNNI instructions, which accelerate int8.
 
-    OpenVINO lists INT8 without it, too, and the feature line of OpenCV names only what it was compiled for.
+    OpenVINO lists INT8 even without them, and OpenCV's feature line names only what it was compiled for.
     """
     return any(cv2.checkHardwareSupport(feature) for feature in _VNNI)

@@ -1,4 +1,4 @@
-"""Folders in which styles are kept on this machine."""
+"""Locates the weights and style files of built-in and installed styles."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from scenivid.styles.style_file import StyleFile, is_style_file, read_style
 
 
 def models_dir() -> Path:
-    """Where learned, imported and downloaded styles are written."""
+    """The folder in which learned, imported and downloaded styles are installed."""
     return paths.data_dir() / "models"
 
 
@@ -21,62 +21,58 @@ def model_dirs() -> list[Path]:
 
 
 def installed_file(filename: str) -> Path:
-    """An installed file, or where it belongs if there is none."""
+    """The path of an installed file, or the path at which it would be installed."""
     paths = [folder / filename for folder in model_dirs()]
     return next((path for path in paths if path.is_file()), paths[0])
 
 
 def installed_files(suffix: str) -> list[Path]:
-    """The installed files with this suffix, without those that a file of the same name hides."""
-    found: list[Path] = []
+    """The installed files with this suffix, except those shadowed by a file of the same name."""
+    files: list[Path] = []
     for folder in model_dirs():
-        taken = {file.name.lower() for file in found}
-        found += [file for file in sorted(folder.glob(f"*{suffix}")) if file.name.lower() not in taken]
-    return found
+        taken = {file.name.lower() for file in files}
+        files += [file for file in sorted(folder.glob(f"*{suffix}")) if file.name.lower() not in taken]
+    return files
 
 
 def built_in_dir() -> Path:
-    """Where the styles lie that come with the package."""
+    """The folder of the weights that come with the package."""
     return Path(weights.__path__[0])
 
 
 def earlier_versions_dir() -> Path:
-    """Folder of the earlier editions of embedded styles: `aozora-1` is the first `aozora`."""
+    """The folder of the earlier model versions of built-in styles: `aozora-1` is the first `aozora`."""
     return built_in_dir() / "earlier"
 
 
 def earlier_versions(style: str | None = None) -> list[str]:
-    """Names of the earlier editions of an embedded style, or of all of them; they can still be used."""
+    """Names of the earlier model versions of one built-in style, or of all. They remain usable."""
     names = [path.stem for path in sorted(earlier_versions_dir().glob("*.safetensors"))]
     return [name for name in names if style in (None, name.rpartition("-")[0])]
 
 
 def resolve_lite_path(path: Path) -> Path:
-    """Where a lite network lies today that records and recipes name by its place in the repository.
+    """Map the repository path of a built-in lite model, as recipes and checkpoints store it, to its file.
 
-    `scenivid/weights/aozora.safetensors` is `aozora-1` since that name has gone to another kind of network.
+    `scenivid/weights/aozora.safetensors` means `aozora-1`, since the current `aozora` isn't a lite model.
     """
     folders = path.absolute().parent.parts
     if folders[-2:] == ("scenivid", "weights"):
-        edition = f"{path.stem}-1"
+        version = f"{path.stem}-1"
     elif folders[-3:] == ("scenivid", "weights", "earlier"):
-        edition = path.stem
+        version = path.stem
     else:
         return path
-    return earlier_versions_dir() / f"{edition}.safetensors" if edition in earlier_versions() else path
+    return earlier_versions_dir() / f"{version}.safetensors" if version in earlier_versions() else path
 
 
 def find_local(name_or_path: str) -> Path | None:
-    """The weights of a style, or None if they aren't on this machine; nothing is downloaded.
-
-    Raises:
-        ConfigError: as `resolve_style_file`.
-    """
+    """The weights file of a style; None if it isn't on this machine. Raises like `resolve_style_file`."""
     return _find_weights(resolve_style_file(name_or_path).base)
 
 
 def resolve_style_file(style: str) -> StyleFile:
-    """The style file of a name or a path; for a model without one, a value that changes nothing.
+    """Read the style file for a name or a path. A model without one gets a `StyleFile` that changes nothing.
 
     Raises:
         ConfigError: the file or one of its bases is missing or wrong.
@@ -98,14 +94,15 @@ def style_files() -> dict[str, Path]:
 
 
 def _files_named(name: str) -> list[Path]:
-    """The style files of a name in any case. Installed styles hide built-in ones, except the models."""
-    own = [file for file in installed_files(".toml") if file.stem.lower() == name.lower()]
-    ours = [file for stem, file in built_in().items() if stem == name.lower()]
-    if name.lower() == "none" or not (own or ours):
+    """The style files of a name, ignoring case. Installed styles shadow built-in ones, except built-in
+    models."""
+    installed = [file for file in installed_files(".toml") if file.stem.lower() == name.lower()]
+    shipped = [file for stem, file in built_in().items() if stem == name.lower()]
+    if name.lower() == "none" or not (installed or shipped):
         return []
     if _built_in_weights(name.lower()).is_file():
-        return ours
-    return own if installed_file(f"{name}.safetensors").is_file() else own + ours
+        return shipped
+    return installed if installed_file(f"{name}.safetensors").is_file() else installed + shipped
 
 
 def _built_in_weights(name: str) -> Path:
@@ -119,6 +116,6 @@ def _find_weights(name_or_path: str) -> Path | None:
 
 
 def style_in_run_folder(folder: Path) -> Path | None:
-    """The style in the folder of a training; None if there isn't one, or more than one."""
+    """The weights file in a training run's folder; None unless there is exactly one."""
     styles = list(folder.glob("*.safetensors"))
     return styles[0] if len(styles) == 1 else None

@@ -31,7 +31,7 @@ OPTION_KEYS = (
     "strength", "ink", "paint", "consistency", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
     "face-strength", "only",
 )  # fmt: skip
-"""The command-line options that describe a look, rather than a source, an output or a machine."""
+"""The command-line options that describe a style, rather than a source, an output or a machine."""
 KEYS = ("description", "base", *OPTION_KEYS, "lut", "grade", "textures")
 SKIES = ("keep", "auto", "day", "dusk", "night")
 """Values of `sky` that aren't file names."""
@@ -41,9 +41,8 @@ REMOVABLE = (*_FILE_KEYS, "only", "twos", "faces", "grade", "textures")
 _WEIGHTS_SUFFIXES = (".safetensors", ".onnx")
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 _MAX_BYTES = 2**16
-"""Bytes of a style file, at most; the built-in ones have less than 2000."""
+"""Size limit of a style file; the built-in ones have fewer than 2000 bytes."""
 _MAX_CHAIN_LENGTH = 16
-"""Style files that may build on each other."""
 Lookup = Callable[[str], list[Path]]
 """Finds the style files of a name, by precedence; none if the name is only that of a model, or unknown."""
 
@@ -91,39 +90,39 @@ def read_style(path: Path, lookup: Lookup, children: tuple[Path, ...] = ()) -> S
     """
     real = Path(os.path.realpath(path))
     if real in children:
-        cycle = " -> ".join(one.name for one in (*children[children.index(real) :], real))
+        cycle = " -> ".join(file.name for file in (*children[children.index(real) :], real))
         raise ConfigError(f"{path}: a style can't be its own base ({cycle})")
     if len(children) >= _MAX_CHAIN_LENGTH:
         raise ConfigError(f"{children[0]}: more than {_MAX_CHAIN_LENGTH} style files build on each other")
-    own = _read_keys(path)
-    base, description = own.pop("base"), own.pop("description", "")
+    overrides = _read_keys(path)
+    base, description = overrides.pop("base"), overrides.pop("description", "")
     for key in _FILE_KEYS:
-        value = own.get(key, False)
+        value = overrides.get(key, False)
         if key == "sky" and isinstance(value, str) and value.lower() in SKIES:
-            own[key] = value.lower()
+            overrides[key] = value.lower()
         elif value is not False:
-            own[key] = _confined_path(path, key, value)
-    below: Path | None = None
+            overrides[key] = _confined_path(path, key, value)
+    base_file: Path | None = None
     if is_style_file(base):
-        below = _confined_path(path, "base", base)
+        base_file = _confined_path(path, "base", base)
     elif base.lower().endswith(_WEIGHTS_SUFFIXES):
         base = str(_confined_path(path, "base", base))
     elif not base.replace("-", "").replace("_", "").isalnum():
         raise ConfigError(f"{path}: base must be a style's name, or a .toml, .safetensors or .onnx file")
-    else:  # a file's own name means what it hides, such as the model cel in cel.toml
-        below = next((file for file in lookup(base) if Path(os.path.realpath(file)) != real), None)
-    parent = StyleFile(base) if below is None else read_style(below, lookup, (*children, real))
-    return StyleFile(parent.base, " ".join(description.split()), _merge(parent.values, own), path)
+    else:  # a file's own name refers to what it shadows, such as the model cel in cel.toml
+        base_file = next((file for file in lookup(base) if Path(os.path.realpath(file)) != real), None)
+    parent = StyleFile(base) if base_file is None else read_style(base_file, lookup, (*children, real))
+    return StyleFile(parent.base, " ".join(description.split()), _merge(parent.values, overrides), path)
 
 
 def check_keys(table: object, known: Collection[str], where: str = "") -> Mapping[str, Any]:
-    """`table`, if it is one and has only known keys.
+    """Return `table` if it is a TOML table with only known keys.
 
     Args:
         where: its dotted name; empty for the top level.
 
     Raises:
-        ConfigError: it doesn't; the message lists the known keys.
+        ConfigError: it isn't; the message lists the known keys.
     """
     if not isinstance(table, Mapping):
         raise ConfigError(f"{where} must be a table: write [{where}], with some of {', '.join(known)} below")
@@ -133,18 +132,18 @@ def check_keys(table: object, known: Collection[str], where: str = "") -> Mappin
             hint = f"did you mean {close[0]}? " if close else ""
             if where and key in KEYS:
                 hint = f"{key} belongs above the first [table]; "
-            place = f" in [{where}]" if where else ""
-            raise ConfigError(f"unknown key {key!r}{place}; {hint}known keys: {', '.join(known)}")
+            location = f" in [{where}]" if where else ""
+            raise ConfigError(f"unknown key {key!r}{location}; {hint}known keys: {', '.join(known)}")
     return table
 
 
 def as_toml(values: Mapping[str, Any]) -> str:
-    """The text of a style file with these keys; paths must have been made relative."""
+    """Format values as a style file. Paths must already be relative."""
     return "\n".join(_toml_lines({key: values[key] for key in KEYS if key in values}, "")).strip() + "\n"
 
 
 def _read_keys(path: Path) -> dict[str, Any]:
-    """The keys of one file, spelled as in `KEYS`."""
+    """Read and validate one file, without its bases. Keys are normalised to the spelling of `KEYS`."""
     try:
         if not path.is_file():
             raise ConfigError("; ".join(filter(None, (f"{path}: no such style file", misnamed_config(path)))))
@@ -154,34 +153,36 @@ def _read_keys(path: Path) -> dict[str, Any]:
     except OSError as exc:
         raise ConfigError(f"{path} can't be read: {exc.strerror or exc}") from exc
     try:
-        own = _normalise_keys(values)
-        if "style" in own and "base" not in own:  # as in config.toml, and in the web UI's earlier presets
-            own["base"] = own.pop("style")
-        check_keys(own, KEYS)
+        overrides = _normalise_keys(values)
+        if (
+            "style" in overrides and "base" not in overrides
+        ):  # as in config.toml, and in the web UI's earlier presets
+            overrides["base"] = overrides.pop("style")
+        check_keys(overrides, KEYS)
     except ConfigError as exc:
         raise ConfigError(f"{path}: {exc}") from exc
-    if not isinstance(own.get("base"), str):
+    if not isinstance(overrides.get("base"), str):
         raise ConfigError(f'{path}: a style file must name its base in the first lines, such as base = "cel"')
-    description = own.get("description", "")
+    description = overrides.get("description", "")
     if not isinstance(description, str) or _CONTROL.search(" ".join(description.split())):
         raise ConfigError(f"{path}: description must be printable text in quotes")
-    return own
+    return overrides
 
 
 def _normalise_keys(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
-    found = {}
+    normalised = {}
     for key, value in table.items():
         name = key.lower().replace("_", "-")
-        if name in found:
+        if name in normalised:
             raise ConfigError(f"{name} is set twice")
         if isinstance(value, dict) and depth > 3:
             raise ConfigError(f"{name} is nested too deeply")
-        found[name] = _normalise_keys(value, depth + 1) if isinstance(value, dict) else value
-    return found
+        normalised[name] = _normalise_keys(value, depth + 1) if isinstance(value, dict) else value
+    return normalised
 
 
 def _confined_path(path: Path, key: str, value: object) -> Path:
-    """The file that a key names; it must be in or below the style file's folder, after following links."""
+    """Resolve the file name in a key. It must be inside the style file's folder, after following links."""
     if not isinstance(value, str) or not value or _CONTROL.search(value):
         raise ConfigError(f"{path}: {key} must be a file name in quotes, got {value!r}")
     name = PureWindowsPath(value)  # it knows the separators and roots of every system
@@ -194,20 +195,20 @@ def _confined_path(path: Path, key: str, value: object) -> Path:
             " and give its relative path"
         )
     if not os.path.isfile(file):  # noqa: PTH113 (Path.is_file raises for a name that is too long)
-        words = f"; or use one of {', '.join(SKIES)}" if key == "sky" else ""
-        raise ConfigError(f"{path}: {key} = {value!r}: no such file in {folder}{words}")
+        hint = f"; or use one of {', '.join(SKIES)}" if key == "sky" else ""
+        raise ConfigError(f"{path}: {key} = {value!r}: no such file in {folder}{hint}")
     return file
 
 
-def _merge(base: Mapping[str, Any], own: Mapping[str, Any], nested: bool = False) -> dict[str, Any]:
-    """Tables are merged key by key, and `false` removes what the base has."""
+def _merge(base: Mapping[str, Any], overrides: Mapping[str, Any], nested: bool = False) -> dict[str, Any]:
+    """Override the base's values. Tables are merged key by key, and `false` removes a key."""
     merged = dict(base)
-    for key, value in own.items():
+    for key, value in overrides.items():
         if value is False and (nested or key in REMOVABLE):
             merged.pop(key, None)
         elif isinstance(value, dict):
-            below = merged.get(key)
-            merged[key] = _merge(below if isinstance(below, dict) else {}, value, True)
+            inherited = merged.get(key)
+            merged[key] = _merge(inherited if isinstance(inherited, dict) else {}, value, True)
         else:
             merged[key] = value
     return merged
@@ -224,5 +225,5 @@ def _toml_lines(table: Mapping[str, Any], name: str) -> Iterator[str]:
 
 def _toml_value(value: object) -> str:
     if isinstance(value, dict):
-        return "{ " + ", ".join(f"{key} = {_toml_value(one)}" for key, one in value.items()) + " }"
+        return "{ " + ", ".join(f"{key} = {_toml_value(item)}" for key, item in value.items()) + " }"
     return json.dumps(value, ensure_ascii=False)  # JSON's numbers, strings and arrays are valid TOML

@@ -1,43 +1,44 @@
-"""PyTorch modules as stylizers: [0, 1] in, [0, 1] out, whole or in tiles."""
+"""Wraps PyTorch modules as stylizers, which run on whole frames or in tiles, in PyTorch or in OpenVINO."""
 
 from __future__ import annotations
 
+import copy
+import threading
+import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from importlib.util import find_spec
 from typing import Any
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, DependencyError
 from scenivid.imaging.ink import DEFAULT_INK, apply_ink
 from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype
+from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
 from scenivid.pixels import pad, unpad
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE, MIN_MODEL_STRENGTH, ModelCard
-from scenivid.styles.converted import OpenVinoModule
 from scenivid.styles.families import family_of
 from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
-from scenivid.styles.interface import TensorAdapter, UpscalingStylizer, precision_name
+from scenivid.styles.interface import TensorAdapter, precision_name
 from scenivid.styles.tiling import run_tiled
 
 
 @dataclass(eq=False)
 class LiteStylizer(Stylizer):
-    """A convolutional network without state, whose tiles join exactly."""
+    """A stateless convolutional network. Tiled inference gives the same result as the whole frame."""
 
     card: ModelCard
     network: Any
-    """A module with the attributes `multiple` and `radius`. If `params.line` is true, it gives a line field;
-    if `params.dial` is, `at(strength)` returns a weaker copy."""
+    """A module with the attributes `multiple` and `radius`. If `params.line` is true, it outputs a line
+    field. If `params.dial` is true, it has a strength control: `with_strength` returns a weaker copy."""
     dtype: torch.dtype
     strength: float = 1.0
     run: Callable[[Tensor], Tensor] | None = None
-    """The network in another engine: whole frames of one size, [1, 3, H, W], on the CPU."""
-    upscale_to: tuple[int, int] | None = None
-    """Height and width to which frames are enlarged first."""
+    """The network compiled in another engine, for whole frames of one size, [1, 3, H, W], on the CPU."""
 
     engine, stateless = "torch", True
 
@@ -59,7 +60,7 @@ class LiteStylizer(Stylizer):
         device: torch.device | str = "cpu",
         engine: str = "auto",
     ) -> Stylizer:
-        """Whole frames on the CPU go through OpenVINO's conversion of the module, where that is installed."""
+        """For whole frames on the CPU, convert the module to OpenVINO if that is installed."""
         in_torch = engine == "torch" or (engine != "openvino" and find_spec("openvino") is None)
         if in_torch or tile is not None or str(device) != "cpu":
             return TensorAdapter(self, tile, device)
@@ -72,10 +73,6 @@ class LiteStylizer(Stylizer):
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, StyleState | None]:
-        if self.upscale_to is not None:
-            return UpscalingStylizer(replace(self, upscale_to=None), self.upscale_to).translate(
-                image, cuts, state, tile
-            )
         padded, padding = pad(image, self.multiple)
         if self.run is not None and tile is None:
             return unpad(torch.cat([self.run(frame) for frame in torch.split(padded, 1)]), padding), None
@@ -87,18 +84,50 @@ class LiteStylizer(Stylizer):
         return unpad(styled, padding), None
 
     def _run(self, image: Tensor) -> Tensor:
-        if (
-            image.device.type == "cpu"
-        ):  # one after the other: as fast, less memory, and batch size can't matter
+        # One frame at a time is as fast on a CPU, needs less memory, and is independent of the batch size.
+        if image.device.type == "cpu":
             return torch.cat([self.network(frame) for frame in torch.split(image, 1)])
         result: Tensor = self.network(image)
         return result
 
 
-def stylize_images(style: Stylizer, pictures: Tensor) -> Tensor:
-    """Single pictures, [N, 3, H, W], as a style shows them, lines and all."""
-    painted, _ = style.translate(pictures, [True] * len(pictures), None, None)
-    return apply_ink(painted, style.ink)
+class OpenVinoModule:
+    """A PyTorch module converted to OpenVINO, for single frames of one size. It is thread-safe."""
+
+    def __init__(
+        self, network: nn.Module, size: tuple[int, int], threads: Threads, dtype: torch.dtype
+    ) -> None:
+        try:
+            openvino = import_openvino()
+        except ImportError as exc:
+            raise DependencyError(
+                '--engine openvino needs OpenVINO: pip install "scenivid[openvino]"'
+            ) from exc
+        module = copy.deepcopy(network).float().eval()
+        with warnings.catch_warnings(), torch.inference_mode():
+            warnings.simplefilter("ignore")  # the tracer warns about values that it treats as constants
+            example = torch.rand(1, 3, 64, 64)
+            module(example)  # fills caches of constants: the tracer runs it twice and compares the graphs
+            model = openvino.convert_model(module, example_input=example)
+        model.reshape([1, 3, *size])
+        settings = cpu_settings(dtype == torch.bfloat16, threads)
+        self._compiled: Any = core().compile_model(model, "CPU", settings)
+        self._local = threading.local()
+
+    def __call__(self, image: Tensor) -> Tensor:
+        """Map [1, 3, H, W] in [0, 1] to [1, C, H, W], float32."""
+        if not hasattr(self._local, "request"):
+            self._local.request = self._compiled.create_infer_request()
+        request = self._local.request
+        request.input_tensors[0].data[:] = image.numpy()
+        request.infer()
+        return torch.from_numpy(request.output_tensors[0].data.copy())
+
+
+def stylize_images(style: Stylizer, images: Tensor) -> Tensor:
+    """Stylize independent images, [N, 3, H, W], and draw their outlines with the model's default ink."""
+    styled, _ = style.translate(images, [True] * len(images), None, None)
+    return apply_ink(styled, style.ink)
 
 
 def make_stylizer(
@@ -109,37 +138,32 @@ def make_stylizer(
     smoothing: float,
     strength: float = 1.0,
 ) -> Stylizer:
-    """Move a trained network to its device and precision and wrap it.
+    """Move a trained network to its device and precision, and wrap it as a stylizer.
 
     Args:
-        strength: 0..1, for networks with a dial, which paint at no less than `MIN_MODEL_STRENGTH`; the others paint at
-            full strength. `blend_for` gives the blend that does the rest.
+        strength: 0..1. Only networks with a strength control apply it, down to `MIN_MODEL_STRENGTH`. The
+            caller blends with the source for the rest.
 
     Raises:
-        ConfigError: The network isn't a style, the precision doesn't suit the device, or no such strength.
+        ConfigError: The network isn't a style, the precision doesn't suit the device, or `strength` is
+            invalid.
     """
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
     dtype, wrap = choose_dtype(precision, device), family_of(card.architecture).stylizer
     if wrap is None and not hasattr(network, "radius"):
         raise ConfigError(f"{card.name!r} is a {card.architecture} network, not a style")
-    painted_at = 1.0
+    model_strength = 1.0
     if _has_feature(network, "dial"):
-        painted_at = max(strength, MIN_MODEL_STRENGTH)
-        network = network.with_strength(painted_at)
+        model_strength = max(strength, MIN_MODEL_STRENGTH)
+        network = network.with_strength(model_strength)
     network = network.eval().requires_grad_(False).to(device, dtype)
     network = network.to(memory_format=torch.channels_last)
     if wrap is None:
-        return LiteStylizer(card, network, dtype, painted_at)
+        return LiteStylizer(card, network, dtype, model_strength)
     stylizer = wrap(card, network, dtype, smoothing)
-    stylizer.strength = painted_at
+    stylizer.strength = model_strength
     return stylizer
-
-
-def blend_for(stylizer: Stylizer, strength: float) -> float:
-    """Share of the stylised frame in the blend with the source that reaches `strength`, beyond what a dial
-    did."""
-    return min(strength / stylizer.strength, 1.0)
 
 
 def _has_feature(network: Any, feature: str) -> bool:

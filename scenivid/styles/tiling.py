@@ -1,4 +1,4 @@
-"""Large frames in pieces: exact where the receptive radius is known, cross-faded where it is not."""
+"""Tiled inference for large frames: exact if the receptive field is known, and cross-faded otherwise."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
 Image = TypeVar("Image", "Tensor", NDArray[Any])
 MIN_TILE = 64
-"""Least side of a tile, in pixels: smaller ones would be mostly margin."""
+"""Minimum side of a tile, in pixels: smaller ones would be mostly margin."""
 _SIZES = (2048, 1536, 1024, 768, 512, 384, 256)
 """Sides of tiles, in pixels, from which `auto_tile` chooses the largest that fits."""
 _MEMORY_FRACTION = 0.5
-"""Share of the free memory that `auto_tile` lets a network use."""
+"""Fraction of the free memory that `auto_tile` lets a network use."""
 
 Run = Callable[["Tensor"], "Tensor"]
-"""A network: [N, 3, H, W] to as many rows and columns, of any number of channels."""
+"""A network that maps [N, 3, H, W] to [N, C, H, W]."""
 
 
 @dataclass(frozen=True)
@@ -37,16 +37,11 @@ class TileBox:
     right: int
 
     @property
-    def pixels(self) -> int:
-        return (self.bottom - self.top) * (self.right - self.left)
-
-    @property
     def shape(self) -> tuple[int, int]:
-        """Rows and columns."""
         return self.bottom - self.top, self.right - self.left
 
-    def of(self, image: Image) -> Image:
-        """This part of [..., H, W], as a view."""
+    def crop(self, image: Image) -> Image:
+        """Crop this box from [..., H, W], as a view."""
         return image[..., self.top : self.bottom, self.left : self.right]
 
     def expand(self, margin: int, height: int, width: int) -> TileBox:
@@ -58,9 +53,9 @@ class TileBox:
             min(self.right + margin, width),
         )
 
-    def within(self, other: TileBox) -> TileBox:
+    def relative_to(self, outer: TileBox) -> TileBox:
         """This box in the coordinates of a box around it."""
-        top, left = self.top - other.top, self.left - other.left
+        top, left = self.top - outer.top, self.left - outer.left
         return TileBox(top, top + self.shape[0], left, left + self.shape[1])
 
 
@@ -72,24 +67,22 @@ def boxes(height: int, width: int, tile: int) -> Iterator[TileBox]:
 
 
 def windows(
-    height: int, width: int, tile: int, margin: int, multiple: int, least: int
+    height: int, width: int, tile: int, margin: int, multiple: int, min_width: int
 ) -> Iterator[tuple[TileBox, TileBox]]:
-    """Disjoint boxes that cover the frame, row by row, and a window around each: all of one shape, with a
-    margin on every side that isn't the frame's own.
+    """Yield disjoint boxes that cover the frame, row by row, each with the window to run the network on.
+
+    All windows have the same shape, and include a margin around their box except at the frame's edges.
 
     Args:
-        height, width, margin, least: multiples of `multiple`.
-        tile: side of a box in pixels; those beside the frame's edges are larger, by the margin saved there.
-        multiple: of the sides of windows and boxes.
-        least: width that a window has, if the frame is as wide.
-
-    Raises:
-        ConfigError: `tile` is below 64.
+        height, width, margin, min_width: multiples of `multiple`.
+        tile: side of a box in pixels, at least 64. Boxes at the frame's edges are larger by the margin saved.
+        multiple: the sides of all windows and boxes are multiples of this.
+        min_width: minimum width of a window, unless the frame is narrower.
     """
     check_tile(tile)
-    tile = _round_up(tile, multiple)
+    tile = round_up(tile, multiple)
     for (top, bottom), (highest, lowest) in _intervals(height, tile, margin, multiple, 0):
-        for (left, right), (first, last) in _intervals(width, tile, margin, multiple, least):
+        for (left, right), (first, last) in _intervals(width, tile, margin, multiple, min_width):
             yield TileBox(top, bottom, left, right), TileBox(highest, lowest, first, last)
 
 
@@ -97,7 +90,7 @@ def run_tiled(run: Run, image: Tensor, tile: int, radius: int, multiple: int) ->
     """Run a network tile by tile with the same result as on the whole frame.
 
     Each tile is computed with a margin of at least `radius`, aligned to `multiple`, and the margin is thrown
-    away; at the frame's own edges there is no margin, so the network's padding acts where it would have.
+    away; at the frame's own edges there is no margin, so the network pads as it would without tiles.
 
     Args:
         run: A network in which an output pixel depends on input pixels within `radius` only.
@@ -106,20 +99,20 @@ def run_tiled(run: Run, image: Tensor, tile: int, radius: int, multiple: int) ->
     """
     check_tile(tile)
     height, width = image.shape[-2:]
-    tile, margin = _round_up(tile, multiple), _round_up(radius, multiple)
+    tile, margin = round_up(tile, multiple), round_up(radius, multiple)
     result: Tensor | None = None
     for box in boxes(height, width, tile):
-        wide = box.expand(margin, height, width)
-        part = run(wide.of(image))
+        window = box.expand(margin, height, width)
+        part = run(window.crop(image))
         if result is None:
             result = part.new_empty((part.shape[0], part.shape[1], height, width))
-        box.of(result).copy_(box.within(wide).of(part))
+        box.crop(result).copy_(box.relative_to(window).crop(part))
     assert result is not None, "a frame has at least one pixel"
     return result
 
 
 def run_blended(run: Run, image: Tensor, height: int, width: int, overlap: int) -> Tensor:
-    """Run a network of unknown reach on windows of exactly height × width, cross-faded over `overlap` pixels.
+    """Run a network with an unknown receptive field on height × width windows, cross-faded over `overlap` px.
 
     Approximate: a network that normalises over its input sees each window as an image of its own.
 
@@ -132,11 +125,11 @@ def run_blended(run: Run, image: Tensor, height: int, width: int, overlap: int) 
     for top in _starts(image.shape[-2], height, overlap):
         for left in _starts(image.shape[-1], width, overlap):
             box = TileBox(top, top + height, left, left + width)
-            part = run(box.of(image))
+            part = run(box.crop(image))
             if total is None:
                 total = part.new_zeros((*part.shape[:2], *image.shape[-2:]))
-            box.of(total).add_(part * fade)
-            box.of(weights).add_(fade)
+            box.crop(total).add_(part * fade)
+            box.crop(weights).add_(fade)
     assert total is not None, "a frame has at least one pixel"
     return total / weights
 
@@ -147,13 +140,13 @@ def auto_tile(
     """The largest tile with which a network fits half of the free memory; None if the whole frame does.
 
     Args:
-        batch: Frames translated at once.
+        batch: Number of frames stylized at once.
         bytes_per_pixel: Peak working memory of the network for each pixel of a frame.
         device: None for the CPU.
     """
     on_cpu = device is None or device.type == "cpu"
     budget = (available_memory() if device is None else free_memory(device)) * _MEMORY_FRACTION
-    if on_cpu:  # frames are translated one after the other there
+    if on_cpu:  # a CPU stylizes one frame at a time
         batch = 1
     if height * width * batch * bytes_per_pixel <= budget:
         return None
@@ -162,22 +155,18 @@ def auto_tile(
 
 
 def check_tile(tile: int) -> None:
-    """Refuse tiles that are mostly margin.
-
-    Raises:
-        ConfigError: `tile` is below 64.
-    """
+    """Raise a ConfigError for a tile smaller than `MIN_TILE`."""
     if tile < MIN_TILE:
         raise ConfigError(f"a tile must be at least {MIN_TILE} pixels, got {tile}")
 
 
 def _intervals(
-    length: int, tile: int, margin: int, multiple: int, least: int
+    length: int, tile: int, margin: int, multiple: int, min_width: int
 ) -> Iterator[tuple[tuple[int, int], tuple[int, int]]]:
-    """Begin and end of parts of a line, and of the window around each."""
+    """Divide one axis into tiles, and yield the (start, end) of each tile and of its window."""
     inner = length - 2 * margin
     count = max(-(-inner // tile), 1)
-    window = min(max(_round_up(-(-inner // count), multiple) + 2 * margin, least), length)
+    window = min(max(round_up(-(-inner // count), multiple) + 2 * margin, min_width), length)
     begin = 0
     while begin < length:
         first = min(max(begin - margin, 0), length - window)
@@ -186,18 +175,18 @@ def _intervals(
         begin = end
 
 
-def _round_up(value: int, multiple: int) -> int:
+def round_up(value: int, multiple: int) -> int:
     return -(-value // multiple) * multiple
 
 
 def _starts(length: int, window: int, overlap: int) -> list[int]:
-    """Evenly spaced window positions from edge to edge, at least `overlap` shared between neighbours."""
+    """Evenly spaced window positions from edge to edge; neighbours overlap by at least `overlap`."""
     step = max(window - overlap, 1)
     count = -(-(length - window) // step) + 1
     return [round(index * (length - window) / max(count - 1, 1)) for index in range(count)]
 
 
 def _ramp(length: int, overlap: int) -> Tensor:
-    """Rises from just above 0 over `overlap` pixels, falls the same way."""
+    """Cross-fade weights that rise from just above 0 to 1 over `overlap` pixels, and fall at the end."""
     position = torch.arange(length) + 1.0
     return torch.minimum(position, position.flip(0)).div(max(overlap, 1)).clamp(max=1)

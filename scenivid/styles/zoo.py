@@ -1,4 +1,4 @@
-"""Every style by name: embedded in the package, installed by the user, published by others, or a file."""
+"""Lists and loads styles: built-in, installed by the user, published by others, or given as a file."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from scenivid.aliases import add_aliases
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.devices import check_cpu_precision
 from scenivid.machine.lazy import explain_import_error, torch
@@ -36,12 +37,14 @@ if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
 
 STYLES = tuple(families())
-"""Architectures that are styles; other embedded networks aren't."""
+"""Architectures that are styles; other built-in networks, such as the segmenters, aren't."""
 SMOOTHING = 4.0
-"""Default time constant of the translator's normalisation moments, in frames.
+"""Default time constant, in frames, for smoothing the translator's normalisation statistics.
 
-Longer ones let through more of the source's own changes of brightness, which per-frame moments cancel."""
+A longer one preserves more of the source's brightness changes, which per-frame statistics cancel.
+"""
 _log = logging.getLogger(__name__)
+add_aliases(__name__)
 
 
 @dataclass(frozen=True)
@@ -50,16 +53,17 @@ class StyleEntry:
 
     name: str
     place: str
-    """"embedded", "installed", "published" (downloaded on first use) or "preset" (see `styles.presets`)."""
+    """Its origin: "embedded" (a built-in model), "preset" (a built-in style file without its own model),
+    "installed", or "published" (downloaded on first use)."""
     card: ModelCard
     path: Path | None
-    """The weights, or the style file of a style without any; None while they haven't been downloaded."""
+    """The weights file, or the style file if it has no model; None if the weights aren't downloaded yet."""
 
 
 def entries() -> list[StyleEntry]:
-    """Every style known by name: embedded, installed, style files, then published; names are unique."""
+    """List every named style once: built-in models, installed models, style files, then published models."""
     models = _models()
-    found = {name: entry for name, entry in models.items() if entry.place != "published"}
+    by_name = {name: entry for name, entry in models.items() if entry.place != "published"}
     for name, file in style_files().items():
         try:
             style = resolve_style_file(name)
@@ -67,18 +71,17 @@ def entries() -> list[StyleEntry]:
         except (CheckpointError, ConfigError) as exc:
             _log.warning("%s", exc)
             continue
-        place = (
-            found[name].place if name in found else "installed" if file.parent in model_dirs() else "preset"
-        )
-        found[name] = StyleEntry(name, place, card, file if style.base == "none" else find_local(name))
-    return [*found.values(), *(entry for name, entry in models.items() if name not in found)]
+        default = "installed" if file.parent in model_dirs() else "preset"
+        origin = by_name[name].place if name in by_name else default
+        by_name[name] = StyleEntry(name, origin, card, file if style.base == "none" else find_local(name))
+    return [*by_name.values(), *(entry for name, entry in models.items() if name not in by_name)]
 
 
 def _models() -> dict[str, StyleEntry]:
-    """The weights that are known by name."""
-    found: dict[str, StyleEntry] = {}
-    ours = sorted(built_in_dir().glob("*.safetensors"))
-    for place, paths in (("embedded", ours), ("installed", installed_files(".safetensors"))):
+    """The styles that have their own weights file, by name."""
+    models: dict[str, StyleEntry] = {}
+    shipped = sorted(built_in_dir().glob("*.safetensors"))
+    for origin, paths in (("embedded", shipped), ("installed", installed_files(".safetensors"))):
         for path in paths:
             try:
                 card = _card(path)
@@ -86,17 +89,11 @@ def _models() -> dict[str, StyleEntry]:
                 _log.warning("%s", exc)
                 continue
             if card.architecture in STYLES:
-                found.setdefault(path.stem, StyleEntry(path.stem, place, card, path))
+                models.setdefault(path.stem, StyleEntry(path.stem, origin, card, path))
     for entry in PUBLISHED_STYLES:
-        card = ModelCard(
-            entry.name,
-            "translator",
-            description=entry.about,
-            licence=entry.licence,
-            commercial_use=False,
-        )
-        found.setdefault(entry.name, StyleEntry(entry.name, "published", card, None))
-    return found
+        card = ModelCard(entry.name, "translator", description=entry.about, licence=entry.licence)
+        models.setdefault(entry.name, StyleEntry(entry.name, "published", card, None))
+    return models
 
 
 def _card(path: Path) -> ModelCard:
@@ -104,11 +101,11 @@ def _card(path: Path) -> ModelCard:
 
     The text in the header can't be corrected, because stored runs identify a model by its file's bytes.
     """
-    card, page = read_card(path), path.with_suffix(".md")
-    ours = card.architecture in STYLES and path.parent in (built_in_dir(), earlier_versions_dir())
-    if not ours or not page.is_file():
+    card, markdown = read_card(path), path.with_suffix(".md")
+    is_built_in = card.architecture in STYLES and path.parent in (built_in_dir(), earlier_versions_dir())
+    if not is_built_in or not markdown.is_file():
         return card
-    text = page.read_text(encoding="utf-8").replace("`", "")
+    text = markdown.read_text(encoding="utf-8").replace("`", "")
     items = dict(re.findall(r"^- \*\*(\w+)\*\*: (.*)", text, re.MULTILINE))
     recipe, limits = items.get("Training", card.recipe), items.get("Limitations", card.limits)
     return replace(card, name=path.stem, description=text.split("\n\n")[1], recipe=recipe, limits=limits)
@@ -132,20 +129,20 @@ def _style_file_card(style: StyleFile, name: str, models: dict[str, StyleEntry])
         notes = f"The licence, training data and architecture are those of {card.name}. {card.notes}"
         card = replace(card, figures=dict.fromkeys(card.figures), limits=limits, notes=notes.strip())
     ink = style.values.get("ink")
-    usable = isinstance(ink, int | float) and 0 <= ink <= 1  # a run says what is wrong with it
+    usable = isinstance(ink, int | float) and 0 <= ink <= 1  # a run reports an invalid value
     description = style.description or (card.description if style.base == name else f"Based on {card.name}.")
     return replace(card, name=name, description=description, ink=ink if usable else card.ink)
 
 
 def model_values(model: str) -> dict[str, Any]:
-    """What a model's card says about its look, as the keys of a style file; nothing is downloaded.
-
-    Raises:
-        ConfigError: No model of this name.
-    """
+    """The ink and colour grade on a model's card, as the keys of a style file. Raises like `card_of`."""
     from scenivid.styles.colour_grade import model_grade_values
 
-    if model == "none" or model.lower().endswith(".onnx") or model in (one.name for one in PUBLISHED_STYLES):
+    if (
+        model == "none"
+        or model.lower().endswith(".onnx")
+        or model in (entry.name for entry in PUBLISHED_STYLES)
+    ):
         return {}
     try:
         card = read_card(find_local(model) or _find_model(model))
@@ -156,7 +153,7 @@ def model_values(model: str) -> dict[str, Any]:
 
 
 def built_in_names() -> list[str]:
-    """Names of the styles that come with the package."""
+    """Names of the styles whose models come with the package."""
     return [entry.name for entry in entries() if entry.place == "embedded"]
 
 
@@ -169,25 +166,29 @@ def find(name_or_path: str) -> Path:
     """The safetensors file of a style, downloaded if it is a published one.
 
     Raises:
-        ConfigError: No style of this name; the message lists those there are.
+        ConfigError: The name is unknown; the message lists the known ones.
         CheckpointError: The file isn't there or can't be downloaded.
     """
+    return _find_model(_style_with_model(name_or_path).base)
+
+
+def _style_with_model(name_or_path: str) -> StyleFile:
     style = resolve_style_file(canonical_name(name_or_path))
     if style.path is not None and style.base == "none":
         raise ConfigError(f"the style {name_or_path} has no model: its base is none")
-    return _find_model(style.base)
+    return style
 
 
 def _find_model(name_or_path: str) -> Path:
-    """`find` for a model."""
+    """Like `find`, for a name or path that doesn't refer to a style file."""
     name_or_path = canonical_name(name_or_path)
     path = Path(name_or_path)
     if path.suffix == ".safetensors" or path.is_file():
         return path
     known = _models()
     if name_or_path in known:
-        if (found := known[name_or_path].path) is not None:
-            return found
+        if (weights := known[name_or_path].path) is not None:
+            return weights
         from scenivid.styles.install import fetch
 
         return fetch(next(entry for entry in PUBLISHED_STYLES if entry.name == name_or_path))
@@ -230,19 +231,19 @@ def load_style(
     style_predictor: Path | None = None,
     plain: bool = False,
 ) -> Stylizer:
-    """The model of a style, ready to stylize. Every run loads its model with this function.
+    """Load the model of a style, ready to stylize. Every run loads its model with this function.
 
     Args:
         name_or_path: One of `entries()`, a style file, a .safetensors file with a card, or any
             image-to-image .onnx file. Of a style file, the colour grade, the LUT and the ink apply.
         device: Where PyTorch runs the model. None is the CPU, without PyTorch where that is possible.
         precision: As `--precision`; ONNX networks keep their own.
-        strength: 0..1. Only networks with a dial use it, down to 0.25: the rest is the
-            caller's to blend (`stylizer.blend_for`).
-        smoothing: Time constant, in frames, of normalisation moments, for networks that have them; 0 is off.
-        onnx: What can't be detected of an ONNX network.
-        style_image: The picture of the style, for ONNX networks that take one.
-        style_predictor: The ONNX network that makes a vector of it, for networks that want that.
+        strength: 0..1. Only networks with a strength control apply it, down to 0.25. The caller blends with
+            the source for the rest; see `Stylizer.strength`.
+        smoothing: Time constant, in frames, for smoothing normalisation statistics, if any; 0 is off.
+        onnx: The format of an ONNX network's input and output, where it can't be detected.
+        style_image: The style image, for ONNX networks that take one.
+        style_predictor: The ONNX network that turns the style image into a vector, for those that need one.
         plain: Ignore what a style file adds to its model.
 
     Raises:
@@ -252,11 +253,19 @@ def load_style(
     """
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
-    file = resolve_style_file(canonical_name(name_or_path))
-    if file.path is not None and file.base == "none":
-        raise ConfigError(f"the style {name_or_path} has no model: its base is none")
+    file = _style_with_model(name_or_path)
     image = style_image or (None if plain else file.values.get("style-image"))
-    style = _load_model(file.base, device, precision, strength, smoothing, onnx, image, style_predictor)
+    if (path := Path(file.base)).suffix.lower() == ".onnx":
+        try:
+            from scenivid.styles.onnx.loading import open_onnx
+        except ModuleNotFoundError as error:
+            raise explain_import_error(error, "onnx") from error
+        options = onnx or OnnxOptions()
+        style: Stylizer = open_onnx(path, torch.device(device or "cpu"), options, image, style_predictor)
+    elif image is not None or style_predictor is not None:
+        raise unexpected_style_image(file.base)
+    else:
+        style = _load_model(file.base, device, precision, strength, smoothing)
     if plain or file.path is None:
         return style
     from scenivid.styles.colour_grade import parse_grade
@@ -268,26 +277,9 @@ def load_style(
 
 
 def _load_model(
-    name_or_path: str,
-    device: torch.device | str | None,
-    precision: str,
-    strength: float,
-    smoothing: float,
-    onnx: OnnxOptions | None,
-    style_image: Path | None,
-    style_predictor: Path | None,
+    name_or_path: str, device: torch.device | str | None, precision: str, strength: float, smoothing: float
 ) -> Stylizer:
     path = Path(name_or_path)
-    if path.suffix.lower() == ".onnx":
-        try:
-            from scenivid.styles.onnx.loading import open_onnx
-        except ModuleNotFoundError as error:
-            raise explain_import_error(error, "onnx") from error
-        return open_onnx(
-            path, torch.device(device or "cpu"), onnx or OnnxOptions(), style_image, style_predictor
-        )
-    if style_image is not None or style_predictor is not None:
-        raise unexpected_style_image(name_or_path)
     if path.suffix.lower() in (".pth", ".pt", ".ckpt", ".bin"):
         raise ConfigError(f"{path} is not a style file; try `scenivid styles import {path}` first")
     if device is None:
@@ -332,4 +324,4 @@ def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:
         if published is None or path.parent not in model_dirs():
             raise
         _log.warning("%s; downloading it again", exc)
-    return load_checkpoint(fetch(published, again=True))
+    return load_checkpoint(fetch(published, force=True))

@@ -1,1 +1,1 @@
-"""Embedded weights and their model cards."""
+"""The built-in weights with their model cards, and downloads of third-party weights."""

@@ -1,8 +1,8 @@
-"""Every file of weights that scenivid may download, with its licence: nothing else is ever fetched.
+"""The catalogue of third-party weights, with their licences. Only listed files are ever downloaded.
 
-What a publisher says of the code doesn't always hold for the weights. Of torchvision's, its README says that
-they "may have their own licenses or terms and conditions derived from the dataset used for training". So
-`commercial` is True only where nothing that the publisher says of the weights stands against it.
+The licence of a project's code doesn't always cover its weights. torchvision's README says that they "may
+have their own licenses or terms and conditions derived from the dataset used for training". So `commercial`
+is True only if nothing that the publisher says about the weights restricts commercial use.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
 
 
 def _torchvision(name: str, file: str, about: str, data: str = "ImageNet") -> PublishedWeights:
-    """Its files' names end with the beginning of their SHA-256."""
+    """An entry for torchvision weights, whose file names end with the first digits of their SHA-256."""
     licence = f"BSD-3-Clause (torchvision), and the terms of the training data ({data})"
     return PublishedWeights(name, _TORCHVISION + file, file, file[-12:-4], licence, about)
 
 
-# The addresses are written out: importing torchvision to ask it takes seconds.
+# The URLs are hard-coded because importing torchvision takes seconds.
 RAFT_LARGE = _torchvision(
     "raft-large",
     "raft_large_C_T_SKHT_V2-ff5fadd5.pth",
@@ -48,7 +48,7 @@ CLIP = PublishedWeights(
     "40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af/ViT-B-32.pt",
     "ViT-B-32.pt",
     "40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af",
-    # Its model-card.md says so; whether MIT, the code's, holds for the weights, OpenAI has left unanswered.
+    # The source is its model-card.md. OpenAI hasn't said whether the code's MIT licence covers the weights.
     "MIT (OpenAI), and a card that puts every deployed use, commercial or not, out of scope",
     "CLIP ViT-B/32: semantic loss for fine-tuning, temporal consistency metric",
 )
@@ -74,7 +74,7 @@ MASK2FORMER = PublishedWeights(
     "mask2former",
     "https://huggingface.co/facebook/mask2former-swin-base-ade-semantic/resolve/main",
     "mask2former-swin-base-ade-semantic",
-    # "All models available for download through this document", says its MODEL_ZOO.md; MIT is the code alone.
+    # Its MODEL_ZOO.md: "All models available for download through this document". MIT covers only the code.
     licence="CC BY-NC 4.0 (Meta)",
     commercial=False,
     about="Mask2Former, Swin-B on ADE20K: segmentation for pair selection, as in the paper",
@@ -120,33 +120,25 @@ CATALOGUE = (
 )
 GROUPS = {
     "vgg": (VGG19, VGG16),
-    "lpips": (VGG16, ALEXNET),  # its own layers come with the package of this name
+    "lpips": (VGG16, ALEXNET),  # its linear layers come with the lpips package
     "raft": (RAFT_LARGE, RAFT_SMALL),
     "stylegan2": (STYLEGAN2_LHQ, STYLEGAN2_SHINKAI),
     "scenimefy": (SHINKAI,),
 }
-"""Names that stand for several entries."""
+"""Names that select several entries."""
 
 
 def entries(name: str) -> tuple[PublishedWeights, ...]:
-    """The entry of this name, or those that it stands for.
-
-    Raises:
-        ConfigError: There is none; the message lists those there are.
-    """
+    """The entries of a group, or the single entry with this name. Raises like `entry`."""
     return GROUPS.get(name) or (entry(name),)
 
 
 def entry(name: str) -> PublishedWeights:
-    """The entry of this name.
-
-    Raises:
-        ConfigError: There is none; the message lists those there are.
-    """
+    """The entry with this name; raises a ConfigError that lists the known names if there is none."""
     for weights in CATALOGUE:
         if weights.name == name:
             return weights
     from scenivid.weights.wheel import WHEELS  # slow to import
 
-    known = ", ".join([*(weights.name for weights in CATALOGUE), *GROUPS, *(one.name for one in WHEELS)])
+    known = ", ".join([*(weights.name for weights in CATALOGUE), *GROUPS, *(wheel.name for wheel in WHEELS)])
     raise ConfigError(f"unknown weights {name!r}; available: {known}")

@@ -1,4 +1,4 @@
-"""Whether and from where weights are downloaded, by the variables of Hugging Face's own tools."""
+"""Offline mode, mirrors and error messages for downloads. It follows Hugging Face's environment variables."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def offline() -> bool:
 
 
 def mirror_url(url: str) -> str:
-    """`url`, at HF_ENDPOINT if it is one of the hub's."""
+    """Redirect a Hugging Face URL to the mirror in HF_ENDPOINT, if that is set."""
     endpoint = os.environ.get("HF_ENDPOINT", "").rstrip("/")
     return f"{endpoint}/{url.removeprefix(_HUB)}" if endpoint and url.startswith(_HUB) else url
 

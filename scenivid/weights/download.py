@@ -1,6 +1,6 @@
-"""Other people's published weights: fetched once, checked, kept in torch's cache, refused quickly offline.
+"""Downloads third-party weights into torch's cache and verifies them. Without a connection it fails quickly.
 
-Two processes that want the same file fetch it once; a file that turns out damaged is fetched again.
+Two processes that need the same file download it only once. A damaged file is downloaded again.
 """
 
 from __future__ import annotations
@@ -31,21 +31,17 @@ _log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 _CONNECT_TIMEOUT_S = 5.0
-"""Seconds after which a host counts as unreachable: long for a slow line, short for somebody who waits."""
-_CHUNK = 1 << 20
-"""Bytes read at a time."""
+"""A host counts as unreachable after this: enough for a slow connection, yet a tolerable wait."""
+_CHUNK_BYTES = 1 << 20
 _MAX_BYTES = 4 << 30
-"""Bytes after which a download is given up: no published weights are larger."""
+"""A download is aborted beyond this size; no published weights are larger."""
 
 
 def fetch_published(weights: PublishedWeights, download: bool = True) -> Path:
-    """The cached file; where it isn't cached, download it first.
-
-    Args:
-        download: False never touches the network.
+    """Return the path of the cached weights, downloading them first if they are missing and `download` is on.
 
     Raises:
-        CheckpointError: not cached and not available (the message says which file to put where), or damaged.
+        CheckpointError: they are damaged or unavailable; the message says how to install them by hand.
     """
     if weights.is_cached:
         return weights.path
@@ -57,46 +53,46 @@ def fetch_published(weights: PublishedWeights, download: bool = True) -> Path:
     return weights.path
 
 
-def fetch_all(wanted: Iterable[PublishedWeights]) -> None:
-    """Fetch whatever isn't here, before anything else is done.
+def fetch_all(required: Iterable[PublishedWeights]) -> None:
+    """Download all of these weights that aren't cached.
 
     Raises:
-        CheckpointError: some can't be had; the message says of each where to put it by hand.
+        CheckpointError: some are unavailable; the message says how to install each by hand.
     """
-    refused = []
-    for weights in dict.fromkeys(wanted):
+    errors = []
+    for weights in dict.fromkeys(required):
         try:
             fetch_published(weights)
         except CheckpointError as error:
-            refused.append(str(error))
-    if refused:
-        raise CheckpointError("; ".join(refused))
+            errors.append(str(error))
+    if errors:
+        raise CheckpointError("; ".join(errors))
 
 
 def verify_checksum(weights: PublishedWeights) -> bool | None:
-    """Whether the file that is here is the published one; None where the publisher gives no checksum."""
+    """Whether the cached file matches its checksum; None if the publisher gives none."""
     return _sha256(weights.path).startswith(weights.sha256) if weights.sha256 else None
 
 
 def load_published(
     published: PublishedWeights, load: Callable[[Path], T], download: bool = True, weights: Path | None = None
 ) -> tuple[Path, T]:
-    """The cached file and what `load` makes of it; one that it can't load is fetched again, once.
+    """Return the cached file's path and the result of `load`. If loading fails, download it again, once.
 
     Args:
         load: raises CheckpointError for a file that is damaged or of another kind.
-        download: False never touches the network.
-        weights: the user's own file, to be used instead.
+        download: whether the network may be used.
+        weights: the user's own file, which is used instead.
 
     Raises:
-        CheckpointError: as `fetch_published`, or what `load` raises on the file as published.
+        CheckpointError: as `fetch_published`, or `load` fails on the intact file.
     """
     path = weights or fetch_published(published, download)
     try:
         return path, load(path)
     except CheckpointError as error:
-        as_published = published.sha256 and path.is_file() and _sha256(path).startswith(published.sha256)
-        if weights is not None or not download or as_published:
+        is_intact = published.sha256 and path.is_file() and _sha256(path).startswith(published.sha256)
+        if weights is not None or not download or is_intact:
             raise
         _log.warning("%s is damaged (%s): downloading it again", path, error)
     with download_lock(path):
@@ -106,11 +102,11 @@ def load_published(
 
 @contextmanager
 def download_lock(path: Path) -> Iterator[None]:
-    """Be the only process that fetches `path`; wait for another that does."""
+    """Hold the lock for downloading `path`, waiting for any other process that has it."""
     lock = path.with_name(f".{path.name}.lock")
     try:
-        with locks.hold(lock) as mine:
-            if mine:
+        with locks.hold(lock) as acquired:
+            if acquired:
                 yield
                 return
         _log.info("waiting for another process that is downloading %s", path.name)
@@ -142,14 +138,14 @@ def _download(weights: PublishedWeights) -> None:
 
 
 def _fetch_first(choices: Sequence[tuple[str, Path]]) -> None:
-    """Fetch the first that the publisher has."""
+    """Download the first of these alternatives, each a URL and a path, that exists on the server."""
     if any(path.is_file() for _, path in choices):
         return
     for url, path in choices[:-1]:
         try:
             return retrieve(url, path)
         except urllib.error.HTTPError as error:
-            if error.code != HTTPStatus.NOT_FOUND:  # a busy server has it all the same
+            if error.code != HTTPStatus.NOT_FOUND:  # a busy server may still have the file
                 raise
     retrieve(*choices[-1])
 
@@ -162,11 +158,8 @@ def _advice(weights: PublishedWeights) -> str:
 
 
 def _sha256(path: Path) -> str:
-    digest = hashlib.sha256()
     with path.open("rb") as file:
-        while chunk := file.read(_CHUNK):
-            digest.update(chunk)
-    return digest.hexdigest()
+        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 @cache
@@ -174,20 +167,20 @@ def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
     """Whether anything answers at `host` within five seconds, name resolution and proxies included."""
     answered = threading.Event()
 
-    def knock() -> None:
+    def probe() -> None:
         try:
             request = urllib.request.Request(host, method="HEAD")
             with (urlopen or urllib.request.urlopen)(request, timeout=_CONNECT_TIMEOUT_S):
                 answered.set()
         except urllib.error.HTTPError:
-            answered.set()  # a refusal is an answer
+            answered.set()  # an HTTP error is a response too
         except (OSError, ValueError, HTTPException) as error:
-            # So are a proxy's refusal and a bad certificate, which the download itself then reports.
+            # A proxy's refusal and a bad certificate also count; the download itself then reports them.
             if isinstance(getattr(error, "reason", None), ssl.SSLError) or "Tunnel connection" in str(error):
                 answered.set()
 
-    # A daemon: where the name server is silent, getaddrinfo blocks for long and cannot be interrupted.
-    thread = threading.Thread(target=knock, name="reach", daemon=True)
+    # This is a daemon thread because getaddrinfo blocks uninterruptibly if the name server doesn't respond.
+    thread = threading.Thread(target=probe, name="reach", daemon=True)
     thread.start()
     thread.join(_CONNECT_TIMEOUT_S + 1)
     return answered.is_set()
@@ -197,25 +190,25 @@ def retrieve(
     url: str,
     path: Path,
     sha256: str = "",
-    largest: int = _MAX_BYTES,
+    max_bytes: int = _MAX_BYTES,
     progress: Callable[[int, int], None] | None = None,
     urlopen: Urlopen | None = None,
 ) -> None:
-    """Fetch a file; it appears whole and checked, or not at all.
+    """Download `url` to `path` atomically, checking its length and its checksum.
 
-    `torch.hub.download_url_to_file` would wait for a silent server for ever, and take a file that was cut
-    short for whole where there is no checksum; `huggingface_hub` is no part of the base installation.
+    `torch.hub.download_url_to_file` has no timeout and accepts a truncated file if there is no checksum, and
+    `huggingface_hub` isn't part of the base installation.
 
     Args:
-        sha256: what the file's SHA-256 begins with.
-        largest: bytes after which to give up.
+        sha256: prefix of the expected SHA-256.
+        max_bytes: size beyond which the download is aborted.
         progress: called with the bytes received and the bytes expected (0 if unknown).
         urlopen: replaces urllib's, for another proxy or a password.
 
     Raises:
-        OSError: no connection, or nowhere to write.
-        HTTPException: the answer breaks off or is no HTTP.
-        ValueError: cut short, too large or damaged.
+        OSError: there is no connection, or the file can't be written.
+        HTTPException: the response is interrupted or isn't valid HTTP.
+        ValueError: the file is truncated, too large or damaged.
     """
     if offline():
         raise OSError("HF_HUB_OFFLINE is set: nothing is downloaded")
@@ -224,12 +217,12 @@ def retrieve(
     partial = path.with_name(f".{path.name[:200]}.{secrets.token_hex(4)}.part")
     urlopen = urlopen or urllib.request.urlopen
     try:
-        with urlopen(mirror_url(url), timeout=30) as answer, partial.open("xb") as file:
-            expected = int(answer.headers.get("Content-Length") or 0)
-            while chunk := answer.read(_CHUNK):
+        with urlopen(mirror_url(url), timeout=30) as response, partial.open("xb") as file:
+            expected = int(response.headers.get("Content-Length") or 0)
+            while chunk := response.read(_CHUNK_BYTES):
                 size += len(chunk)
-                if size > largest:
-                    raise ValueError(f"more than {largest} bytes")
+                if size > max_bytes:
+                    raise ValueError(f"more than {max_bytes} bytes")
                 digest.update(chunk)
                 file.write(chunk)
                 if progress:

@@ -1,4 +1,4 @@
-"""What the catalogue says of others' weights; `published.py` fetches them, and takes longer to import."""
+"""The type of the catalogue's entries. It is separate from `download.py`, which is slower to import."""
 
 from __future__ import annotations
 
@@ -10,24 +10,21 @@ from scenivid.machine import paths
 
 @dataclass(frozen=True)
 class PublishedWeights:
-    """One file on the internet, or a folder of files."""
+    """Third-party weights that can be downloaded: one file, or a folder of files."""
 
     name: str
-    """Name in the catalogue."""
     url: str
-    """Address at which the publisher keeps it."""
     file: str
     """Name in torch's cache."""
     sha256: str = ""
-    """Beginning of the file's SHA-256; empty where the publisher gives none."""
+    """Prefix of the file's SHA-256; empty if the publisher gives none."""
     licence: str = ""
-    """Terms of the publisher."""
     about: str = ""
     """What it is, and what it is used for."""
     parts: tuple[str, ...] = ()
-    """Names of the files of a folder, which lie below `url` and go into the folder `file`; "a|b": either."""
+    """For a folder, the names of its files, relative to `url` and to `file`. "a|b" means either a or b."""
     commercial: bool | None = None
-    """Whether the terms allow commercial use; None where they leave it open."""
+    """Whether the licence allows commercial use; None if that is unclear."""
 
     @property
     def path(self) -> Path:
@@ -36,7 +33,6 @@ class PublishedWeights:
 
     @property
     def is_cached(self) -> bool:
-        """Whether all files are on this machine."""
         if not self.parts:
             return self.path.is_file()
-        return all(any((self.path / one).is_file() for one in part.split("|")) for part in self.parts)
+        return all(any((self.path / name).is_file() for name in part.split("|")) for part in self.parts)

@@ -27,7 +27,7 @@ _VARIABLES = {"UV_INDEX_URL": "index-url", "UV_DEFAULT_INDEX": "index-url"} | {
 }
 """The option that each environment variable sets; later ones take precedence."""
 _MAX_PAGE_BYTES = 1 << 24
-"""Bytes of a project's page that are read; the page of a large project has about a megabyte."""
+"""Limit on the size of a project's index page; that of a large project is about a megabyte."""
 
 
 def download_wheel(filename: str, sha256: str, folder: Path, progress: Callable[[int, int], None]) -> Path:
@@ -72,12 +72,12 @@ def pip_options() -> dict[str, str]:
         except (configparser.Error, UnicodeError) as error:  # its text may quote a password
             raise OSError(f"pip's configuration {path} is invalid") from error
     sections = [parser[name] for name in ("global", "install", "download") if name in parser]
-    options = {key.replace("_", "-"): value for one in sections for key, value in one.items() if value}
+    options = {key.replace("_", "-"): value for part in sections for key, value in part.items() if value}
     return options | {key: os.environ[name] for name, key in _VARIABLES.items() if os.environ.get(name)}
 
 
 def _config_files() -> list[str]:
-    """Later files take precedence."""
+    """The paths of pip's configuration files; later ones take precedence."""
     explicit = os.environ.get("PIP_CONFIG_FILE", "")
     if explicit == os.devnull:
         return []
@@ -92,7 +92,7 @@ def _config_files() -> list[str]:
             user.append("~/Library/Application Support/pip")
     folders = [*system, *([] if Path(explicit).is_file() else user), sys.prefix]
     # Path.expanduser raises for a user without a home directory.
-    files = [os.path.expanduser(os.path.expandvars(Path(one, name))) for one in folders]  # noqa: PTH111
+    files = [os.path.expanduser(os.path.expandvars(Path(folder, name))) for folder in folders]  # noqa: PTH111
     return [*files, explicit]
 
 

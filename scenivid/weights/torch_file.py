@@ -1,4 +1,4 @@
-"""Weights in torch's own files, read without unpickling code."""
+"""Reads PyTorch's pickled weights files without running code from them."""
 
 from __future__ import annotations
 
@@ -14,19 +14,15 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file
 from torch import Tensor
 
-from scenivid.errors import CheckpointError
+from scenivid.errors import CheckpointError, first_line
 
 _MIN_SAFE_TORCH = (2, 10)
-"""The first torch whose `weights_only` is safe: before 2.6 it ran code that a file brought (CVE-2025-32434),
-before 2.10 a file could corrupt memory (CVE-2026-24747)."""
+"""The first torch whose `weights_only` is safe: before 2.6 a file could run code (CVE-2025-32434), and before
+2.10 it could corrupt memory (CVE-2026-24747)."""
 
 
 def check_safe(path: Path) -> None:
-    """Refuse a pickled file where this torch can't read it safely.
-
-    Raises:
-        CheckpointError: torch is too old.
-    """
+    """Raise a CheckpointError for the pickled file `path` if this torch is too old to read it safely."""
     if tuple(int(part) for part in torch.__version__.split(".")[:2]) < _MIN_SAFE_TORCH:
         raise CheckpointError(
             f"{path} is a pickled file, which may run code in torch {torch.__version__}: install torch "
@@ -38,11 +34,11 @@ def read_torch(path: Path, allowed: Sequence[type] = (), data: bytes | None = No
     """The content of a .pt or .pth file, on the CPU: tensors, numbers, strings and containers of them.
 
     Args:
-        allowed: harmless classes that may occur besides.
-        data: its bytes, where they are at hand.
+        allowed: further harmless classes that the file may contain.
+        data: the file's bytes, if they were already read.
 
     Raises:
-        CheckpointError: no such file, damaged, or it holds code; or torch is too old to tell.
+        CheckpointError: no such file, damaged, or it holds code; or torch is too old to read it safely.
     """
     if data is None and not path.is_file():
         raise CheckpointError(f"no such file: {path}")
@@ -50,21 +46,16 @@ def read_torch(path: Path, allowed: Sequence[type] = (), data: bytes | None = No
     try:
         with torch.serialization.safe_globals(list(allowed)):
             return torch.load(path if data is None else BytesIO(data), map_location="cpu", weights_only=True)
-    except UnpicklingError as exc:  # torch's own words would advise to load it all the same
+    except UnpicklingError as exc:  # torch's message would advise loading it unsafely
         raise CheckpointError(
             f"{path} can't be read: it contains objects other than a state dict of tensors, or it is damaged"
         ) from exc
-    except Exception as exc:  # BadZipFile, EOF, Runtime, Key, OS…: torch's list is open
-        reason = (str(exc).strip().splitlines() or [type(exc).__name__])[0][:120]
-        raise CheckpointError(f"{path} can't be read as torch weights ({reason})") from exc
+    except Exception as exc:  # torch raises many types: BadZipFile, EOFError, RuntimeError, KeyError, …
+        raise CheckpointError(f"{path} can't be read as torch weights ({first_line(exc)})") from exc
 
 
 def read_state(path: Path) -> dict[str, Tensor]:
-    """A flat state dict from .safetensors, .pt or .pth, on the CPU.
-
-    Raises:
-        CheckpointError: no such file, damaged, or not a dict of names and tensors.
-    """
+    """Read a flat state dict from .safetensors, .pt or .pth onto the CPU, or raise a CheckpointError."""
     if path.suffix == ".safetensors":
         try:
             return dict(load_file(path))
@@ -81,11 +72,7 @@ def read_state(path: Path) -> dict[str, Tensor]:
 
 
 def open_script(path: Path, device: torch.device | str = "cpu") -> torch.jit.ScriptModule:
-    """A network that was published as TorchScript.
-
-    Raises:
-        CheckpointError: no such file, or not TorchScript; or torch is too old for files of others.
-    """
+    """Load a TorchScript file; raise a CheckpointError if that fails, or is unsafe with this torch."""
     if not path.is_file():
         raise CheckpointError(f"no such file: {path}")
     check_safe(path)

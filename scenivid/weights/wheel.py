@@ -28,18 +28,18 @@ BUNDLED = Path(__file__).parent / "bundled"
 
 @dataclass(frozen=True)
 class Wheel:
-    """Some files of a package."""
+    """Weights files that are distributed inside a Python package."""
 
     name: str
     """Name in `scenivid weights`."""
     package: str
-    """Name and version, as pip takes them."""
+    """Name and version as a pip requirement, NAME==VERSION."""
     files: Mapping[str, str]
-    """Path in the wheel, and the file's SHA-256."""
+    """The SHA-256 of each file, by its path in the wheel."""
     licence: str
     about: str
     commercial: bool | None = None
-    """Whether the licence allows commercial use; None where that is open."""
+    """Whether the licence allows commercial use; None if that is unclear."""
     tags: str = "py3-none-any"
     """Compatibility tags of the wheel to download. Its data files suit every Python and platform."""
     sha256: str = ""
@@ -47,7 +47,6 @@ class Wheel:
 
     @property
     def filename(self) -> str:
-        """File name of the wheel."""
         name, version = self.package.split("==")
         return f"{name.replace('-', '_')}-{version}-{self.tags}.whl"
 
@@ -65,13 +64,12 @@ class Wheel:
 
     @property
     def folder(self) -> Path:
-        """Where its files are kept."""
+        """The local folder of the extracted files."""
         name = self.package.replace("==", "-")
         return BUNDLED / name if (BUNDLED / name).is_dir() else paths.cache_dir() / "weights" / name
 
     @property
     def is_cached(self) -> bool:
-        """Whether all files are on this machine."""
         return all((self.folder / Path(name).name).is_file() for name in self.files)
 
 
@@ -116,7 +114,7 @@ WHEELS = (REDRAW, FACES)
 
 
 def fetch_wheel(wheel: Wheel) -> Path:
-    """The folder with its files, which are downloaded unless they are there and intact.
+    """Return the folder with the wheel's weights, downloading them if they are missing or damaged.
 
     A wheel that the user has put into that folder is used instead of a download.
 
@@ -125,11 +123,11 @@ def fetch_wheel(wheel: Wheel) -> Path:
     """
     if is_intact(wheel):
         return wheel.folder
-    with download_lock(wheel.folder), tempfile.TemporaryDirectory() as place:
+    with download_lock(wheel.folder), tempfile.TemporaryDirectory() as scratch:
         if is_intact(wheel):  # another process has fetched it meanwhile
             return wheel.folder
         try:
-            _extract(wheel, min(wheel.folder.glob("*.whl"), default=None) or _download(wheel, Path(place)))
+            _extract(wheel, min(wheel.folder.glob("*.whl"), default=None) or _download(wheel, Path(scratch)))
         except (OSError, ValueError) as error:
             raise CheckpointError(
                 f"the {wheel.name!r} models can't be downloaded ({error}); get {wheel.filename} from "
@@ -140,7 +138,7 @@ def fetch_wheel(wheel: Wheel) -> Path:
 
 
 def bundle(wheel: Wheel, parent: Path = BUNDLED) -> Path:
-    """Copy the files, with a notice of their licence, to where a distribution that includes them has them."""
+    """Copy the files and a licence notice into `parent`, for the portable build and the Docker image."""
     source = fetch_wheel(wheel)  # `wheel.folder` changes once the bundled folder exists
     folder = parent / source.name
     if source != folder:
@@ -162,8 +160,8 @@ def is_intact(wheel: Wheel) -> bool:
 
 def _extract(wheel: Wheel, archive: Path) -> None:
     try:
-        with zipfile.ZipFile(archive) as held:
-            contents = {name: held.read(name) for name in wheel.files}
+        with zipfile.ZipFile(archive) as package:
+            contents = {name: package.read(name) for name in wheel.files}
     except (zipfile.BadZipFile, KeyError) as error:
         raise CheckpointError(f"{archive} is damaged or is not {wheel.package}: remove it") from error
     for name, content in contents.items():
@@ -184,19 +182,19 @@ def _download(wheel: Wheel, folder: Path) -> Path:
         if not getattr(sys, "frozen", False) and find_spec("pip") is not None:
             options = ["--quiet", "--no-input", "--retries", "1", "--timeout", "10", "--dest", str(folder)]
             subprocess.run([sys.executable, "-m", "pip", *wheel.pip_arguments, *options], capture_output=True)
-        if found := min(folder.glob("*.whl"), default=None):
-            return found
+        if downloaded := min(folder.glob("*.whl"), default=None):
+            return downloaded
         raise  # pip reports every failure as "No matching distribution found"
 
 
 def _progress_bar(name: str) -> Callable[[int, int], None]:
     """Log a bar at each fifth of a download: the log reaches the terminal, the web UI and ComfyUI alike."""
-    shown = 0
+    logged = 0
 
     def show(done: int, total: int) -> None:
-        nonlocal shown
-        if total and (fifths := min(5 * done // total, 5)) > shown:
-            shown = fifths
+        nonlocal logged
+        if total and (fifths := min(5 * done // total, 5)) > logged:
+            logged = fifths
             _log.info(
                 "%s [%s] %.0f of %.0f MB", name, ("####" * fifths).ljust(20, "-"), done / 1e6, total / 1e6
             )

@@ -1,4 +1,4 @@
-"""What is written aside appears whole or not at all, whatever ends the program."""
+"""Outputs appear completely or not at all, however the program ends."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def test_in_another_thread_signals_are_left_alone() -> None:
     assert seen == [signal.getsignal(signal.SIGTERM)]
 
 
-def test_what_killed_runs_left_is_found_and_nothing_else(tmp_path: Path) -> None:
+def test_only_leftovers_of_killed_runs_are_found(tmp_path: Path) -> None:
     old = tmp_path / ".out.mp4.0badcafe.part"
     old.touch()
     (tmp_path / "notes.part").touch()
@@ -93,7 +93,7 @@ def test_what_killed_runs_left_is_found_and_nothing_else(tmp_path: Path) -> None
     atomic.discard(mine)
 
 
-def test_a_whole_file_replaces_what_is_there_and_a_half_one_nothing(tmp_path: Path) -> None:
+def test_only_a_complete_file_replaces_the_existing_one(tmp_path: Path) -> None:
     path = tmp_path / "new" / "x.bin"
     with atomic.atomic_write(path) as part:
         part.write_bytes(b"first")

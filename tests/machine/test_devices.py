@@ -1,4 +1,4 @@
-"""Devices and ONNX Runtime's providers: those that are there, and one line about those that aren't."""
+"""Selection of devices and of ONNX Runtime providers, and the errors for unavailable ones."""
 
 from __future__ import annotations
 
@@ -39,7 +39,9 @@ def test_apples_and_intels_gpus_are_accepted_where_torch_has_them(monkeypatch: p
     [("mps", "0 MPS devices"), ("xpu", "0 XPU devices"), ("cuda:99", "CUDA devices"),
      ("meta", "unknown device"), ("gpu", "unknown device")],
 )  # fmt: skip
-def test_a_device_that_is_not_here_is_one_line(name: str, says: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unavailable_device_gives_a_one_line_error(
+    name: str, says: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(torch.backends.mps, "is_available", lambda: False)
     monkeypatch.setattr(torch.xpu, "is_available", lambda: False)
     with pytest.raises(ConfigError, match=says):
@@ -60,7 +62,7 @@ def test_providers_are_chosen_by_device_and_by_what_is_installed(device: str, ex
     assert providers_for(torch.device(device), ["CPUExecutionProvider"]) == ["CPUExecutionProvider"]
 
 
-def test_tensorrt_is_taken_only_if_asked_for_and_keeps_what_it_compiles(
+def test_tensorrt_is_used_only_on_request_and_caches_its_engines(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
@@ -108,15 +110,19 @@ class Session:
         return ["CPUExecutionProvider"]
 
 
-def test_providers_that_cant_run_a_network_are_passed_over_and_named(
+def test_failing_providers_are_skipped_and_named(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    wanted = ["CUDAExecutionProvider", "OpenVINOExecutionProvider", "CPUExecutionProvider"]
+    expected = ["CUDAExecutionProvider", "OpenVINOExecutionProvider", "CPUExecutionProvider"]
     with caplog.at_level(logging.WARNING, "scenivid"):
-        made = session._with_providers(
-            SimpleNamespace(InferenceSession=Session), Path("net.onnx"), None, wanted, torch.device("cuda:1")
+        created = session._with_providers(
+            SimpleNamespace(InferenceSession=Session),
+            Path("net.onnx"),
+            None,
+            expected,
+            torch.device("cuda:1"),
         )
-    assert made.asked == ["CPUExecutionProvider"]
+    assert created.asked == ["CPUExecutionProvider"]
     assert "CUDAExecutionProvider can't run net.onnx (its libraries are missing" in caplog.text
     assert "OpenVINOExecutionProvider can't run net.onnx (no such operator)" in caplog.text
 
@@ -131,13 +137,11 @@ def test_providers_that_cant_run_a_network_are_passed_over_and_named(
         ("CPUExecutionProvider", "cuda:1", {}),
     ],
 )
-def test_a_network_runs_on_the_card_that_was_asked_for(
-    name: str, device: str, expected: dict[str, str]
-) -> None:
+def test_a_network_runs_on_the_requested_gpu(name: str, device: str, expected: dict[str, str]) -> None:
     assert provider_options(name, torch.device(device)) == expected
 
 
-def test_the_provider_in_use_is_told_and_what_would_bring_the_one_wanted(
+def test_the_active_provider_is_reported_with_advice_for_the_missing_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     cpu, cuda = "CPUExecutionProvider", "CUDAExecutionProvider"

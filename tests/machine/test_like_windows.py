@@ -1,4 +1,4 @@
-"""What people do on Windows works under its rules for files and processes, and leaves nothing behind."""
+"""Common tasks work under Windows' rules for files and processes, and leave no temporary files."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def left_in(folder: Path) -> list[str]:
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> Path:
+def location(tmp_path: Path) -> Path:
     """A folder with a clip and a style."""
     (tmp_path / "shots").mkdir()
     make_clip(tmp_path / "shots" / "in.mkv")
@@ -71,8 +71,8 @@ def test_the_rules_are_in_force(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_files_folders_and_styles_come_out_whole(place: Path) -> None:
-    under_the_rules(place, """
+def test_files_folders_and_styles_are_written_completely(location: Path) -> None:
+    under_the_rules(location, """
         from scenivid.cli import main
 
         def run(*words):
@@ -91,14 +91,14 @@ def test_files_folders_and_styles_come_out_whole(place: Path) -> None:
         run("batch", "shots", "batch", "--style", "mine", *plain)
         run("batch", "shots", "batch", "--style", "mine", *plain)
     """)  # fmt: skip
-    assert {path.name for path in place.glob("out.*")} == {"out.mp4", "out.y4m", "out.webp", "out.gif"}
-    assert (place / "batch" / "in.mkv").is_file() or (place / "batch" / "in.mp4").is_file()
-    assert left_in(place) == []
+    assert {path.name for path in location.glob("out.*")} == {"out.mp4", "out.y4m", "out.webp", "out.gif"}
+    assert (location / "batch" / "in.mkv").is_file() or (location / "batch" / "in.mp4").is_file()
+    assert left_in(location) == []
 
 
 @pytest.mark.slow
-def test_a_run_that_is_stopped_leaves_nothing_or_what_resume_goes_on_with(place: Path) -> None:
-    said = under_the_rules(place, """
+def test_a_stopped_run_leaves_only_its_resume_state(location: Path) -> None:
+    said = under_the_rules(location, """
         from pathlib import Path
         from scenivid import StylizeSettings, stylize
         from scenivid.engine import session
@@ -122,8 +122,8 @@ def test_a_run_that_is_stopped_leaves_nothing_or_what_resume_goes_on_with(place:
 
 
 @pytest.mark.slow
-def test_jobs_of_the_window_are_done_stopped_and_gone_on_with(place: Path) -> None:
-    said = under_the_rules(place, """
+def test_web_ui_jobs_finish_stop_and_resume(location: Path) -> None:
+    said = under_the_rules(location, """
         import threading
         from pathlib import Path
         from scenivid.ui.choices import Choices
@@ -153,4 +153,4 @@ def test_jobs_of_the_window_are_done_stopped_and_gone_on_with(place: Path) -> No
         queue.close()
     """)  # fmt: skip
     assert said.splitlines() == ["done None", "stopped", "done"]
-    assert len([*(place / "window").glob("users/me/jobs/*")]) == 1 and left_in(place) == []
+    assert len([*(location / "window").glob("users/me/jobs/*")]) == 1 and left_in(location) == []

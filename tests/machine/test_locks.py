@@ -1,4 +1,4 @@
-"""One holder at a time, whoever ends and however; and the lock file goes away."""
+"""Locks are exclusive, are released however their holder ends, and leave no lock file."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_processes_that_wait_for_one_lock_never_hold_it_together(tmp_path: Path)
     assert [path.name for path in tmp_path.iterdir()] == ["number"]
 
 
-def test_who_doesnt_wait_is_told_at_once_and_leaves_the_lock_alone(tmp_path: Path) -> None:
+def test_a_non_blocking_attempt_fails_at_once_and_leaves_the_lock_alone(tmp_path: Path) -> None:
     path = tmp_path / "new" / "lock"
     with locks.hold(path) as first:
         with locks.hold(path) as second:
@@ -45,7 +45,7 @@ def test_who_doesnt_wait_is_told_at_once_and_leaves_the_lock_alone(tmp_path: Pat
     assert not path.exists()
 
 
-def test_where_there_are_no_locks_everybody_is_let_in(
+def test_every_process_proceeds_on_a_file_system_without_locks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def none_here(self: object) -> None:
@@ -75,7 +75,7 @@ def test_a_lock_file_that_went_stale_is_opened_again(tmp_path: Path, monkeypatch
         pass
 
 
-def test_a_lock_that_cant_be_made_is_an_error(tmp_path: Path) -> None:
+def test_a_lock_that_cant_be_created_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(OSError), locks.hold(tmp_path / "file" / "lock"):
         pass

@@ -1,4 +1,4 @@
-"""NVIDIA's cards, as a pretended driver tells of them, and the torch that uses them."""
+"""GPU detection with a fake NVIDIA driver, and the recommended torch build."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def pretend(monkeypatch: pytest.MonkeyPatch, driver: Driver | None) -> NvidiaGpu
         (11080, (8, 6), "update it first"),
     ],
 )
-def test_the_command_brings_a_torch_for_the_driver_and_the_card(
+def test_the_command_installs_a_torch_for_the_driver_and_the_gpu(
     monkeypatch: pytest.MonkeyPatch, cuda: int, capability: tuple[int, int], says: str
 ) -> None:
     found = pretend(monkeypatch, Driver(cuda, ("GeForce", capability)))
@@ -78,7 +78,7 @@ def test_the_command_brings_a_torch_for_the_driver_and_the_card(
 
 
 @pytest.mark.parametrize(("cuda", "pinned"), [(12040, True), (13000, False)])
-def test_without_torch_the_extra_brings_one_for_the_driver(
+def test_without_torch_the_extra_installs_a_build_for_the_driver(
     monkeypatch: pytest.MonkeyPatch, cuda: int, pinned: bool
 ) -> None:
     pretend(monkeypatch, Driver(cuda, ("GeForce", (8, 9))))
@@ -87,7 +87,7 @@ def test_without_torch_the_extra_brings_one_for_the_driver(
 
 
 @pytest.mark.parametrize(("built", "device"), [("13.2", "cpu"), ("12.6", "cuda")])
-def test_a_card_older_than_cuda_13_is_used_only_by_torch_for_cuda_12(
+def test_a_gpu_too_old_for_cuda_13_needs_torch_for_cuda_12(
     monkeypatch: pytest.MonkeyPatch, built: str, device: str
 ) -> None:
     pretend(monkeypatch, Driver(13000, ("GTX 1080", (6, 1))))
@@ -105,7 +105,7 @@ def test_a_card_older_than_cuda_13_is_used_only_by_torch_for_cuda_12(
             resolve_device("cuda")
 
 
-def test_without_a_driver_or_a_card_there_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_gpu_is_found_without_a_driver_or_a_device(monkeypatch: pytest.MonkeyPatch) -> None:
     assert pretend(monkeypatch, None) is None
     assert pretend(monkeypatch, Driver(13000)) is None
 
@@ -114,7 +114,7 @@ def test_without_a_driver_or_a_card_there_is_none(monkeypatch: pytest.MonkeyPatc
     ("built", "cuda", "says", "build"),
     [(None, 13000, "supports only CPUs", "cu130"), ("13.0", 12040, "needs a driver for CUDA 13.0", "cu126")],
 )
-def test_a_card_that_torch_cant_use_is_named_with_the_command(
+def test_a_gpu_that_torch_cant_use_is_named_with_the_command(
     monkeypatch: pytest.MonkeyPatch, built: str | None, cuda: int, says: str, build: str
 ) -> None:
     pretend(monkeypatch, Driver(cuda, ("GeForce RTX 4070", (8, 9)), ("GeForce RTX 2080", (7, 5))))

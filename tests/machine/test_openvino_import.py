@@ -1,4 +1,4 @@
-"""OpenVINO's slow half is left out until somebody wants it."""
+"""OpenVINO's model converter is imported only on first use."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LEAN = "import sys; from scenivid.machine.openvino_import import import_openvino
         "import openvino.tools.ovc; assert openvino.tools.ovc.convert_model is openvino.convert_model",
     ],
 )
-def test_whoever_imports_it_later_finds_all_of_it(code: str) -> None:
+def test_the_converter_is_imported_on_first_use(code: str) -> None:
     assert subprocess.run([sys.executable, "-c", LEAN + code]).returncode == 0
 
 

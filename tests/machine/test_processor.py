@@ -1,4 +1,4 @@
-"""What the processor is and has, as Linux and torch tell it."""
+"""The CPU's name and features, as Linux and torch report them."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ SMALL = "processor : 0\nFeatures : fp asimd asimddp\n"
         ("", "riscv64", []),
     ],
 )
-def test_linux_says_what_the_processor_has(
+def test_features_are_read_from_cpuinfo_on_linux(
     text: str, machine: str, there: list[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    told = tmp_path / "cpuinfo"
-    told.write_text(text)
-    monkeypatch.setattr(module, "_CPUINFO", told)
+    reported = tmp_path / "cpuinfo"
+    reported.write_text(text)
+    monkeypatch.setattr(module, "_CPUINFO", reported)
     monkeypatch.setattr("platform.machine", lambda: machine)
     found = processor()
     assert [name for name, has in found.instructions.items() if has] == there
@@ -43,7 +43,7 @@ def test_linux_says_what_the_processor_has(
 
 
 @pytest.mark.parametrize("asked", [{"cpu_name": "Apple M9", "neon": True, "bf16": True, "sve": 0}, None])
-def test_torch_says_it_elsewhere(
+def test_features_are_read_from_torch_on_other_systems(
     asked: dict[str, object] | None, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     cpu = SimpleNamespace(get_capabilities=lambda: asked) if asked else SimpleNamespace()

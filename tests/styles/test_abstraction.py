@@ -1,4 +1,4 @@
-"""The Abstraction network: how far it sees, its dial, and what the fourth editions leave and draw."""
+"""The Abstraction network of model version 4: receptive field, strength, outlines and textures."""
 
 from __future__ import annotations
 
@@ -9,21 +9,26 @@ import pytest
 import torch
 
 from scenivid.errors import ConfigError
+from scenivid.styles.card import read_card
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.legacy.abstraction.look import LOOKS
+from scenivid.styles.legacy.abstraction.look import ColourLook
 from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
 from scenivid.styles.paths import earlier_versions_dir
 
+LOOKS = {
+    name: ColourLook(**read_card(earlier_versions_dir() / f"{name}-4.safetensors").params["look"])
+    for name in ("aozora", "cel", "gouache")
+}
 SMALL = AbstractionParams(width=8, wide=8, far=2, after=1)
 
 
 @pytest.fixture(params=sorted(LOOKS))
-def embedded(request):
+def built_in(request):
     return load_checkpoint(earlier_versions_dir() / f"{request.param}-4.safetensors")[0].float().eval()
 
 
 @torch.no_grad()
-def test_nothing_further_than_the_radius_is_seen():
+def test_the_receptive_field_is_within_the_radius():
     torch.manual_seed(0)
     net = Abstraction(SMALL)
     side = 4 * (net.radius // 2)
@@ -38,18 +43,18 @@ def test_nothing_further_than_the_radius_is_seen():
 def test_less_strength_changes_less():
     torch.manual_seed(0)
     net, photo = Abstraction(replace(SMALL, look=LOOKS["cel"])), torch.rand(1, 3, 32, 32)
-    apart = [
+    difference = [
         (net.with_strength(strength)(photo)[:, :3] - photo).abs().mean() for strength in (0.25, 0.6, 1.0)
     ]
-    assert apart == sorted(apart) and apart[0] < 0.6 * apart[-1]
+    assert difference == sorted(difference) and difference[0] < 0.6 * difference[-1]
 
 
 @torch.no_grad()
-def test_an_outline_is_drawn_without_gaps_and_none_in_a_plain(embedded):
+def test_outlines_have_no_gaps_and_flat_areas_have_none(built_in):
     rows, columns = torch.meshgrid(torch.arange(96.0), torch.arange(96.0), indexing="ij")
     inside = (rows - 48) ** 2 + (columns - 48) ** 2 < 30**2
-    picture = torch.where(inside, torch.tensor([0.4, 0.2, 0.2])[:, None, None], torch.tensor(0.9))[None]
-    line = embedded(picture)[0, 3]
+    image = torch.where(inside, torch.tensor([0.4, 0.2, 0.2])[:, None, None], torch.tensor(0.9))[None]
+    line = built_in(image)[0, 3]
     around = [
         max(line[round(48 + r * np.sin(angle)), round(48 + r * np.cos(angle))] for r in range(25, 34))
         for angle in np.linspace(0, 2 * np.pi, 60)
@@ -59,11 +64,11 @@ def test_an_outline_is_drawn_without_gaps_and_none_in_a_plain(embedded):
 
 
 @torch.no_grad()
-def test_faint_texture_goes_and_a_border_stays(embedded):
+def test_faint_texture_is_removed_and_edges_are_preserved(built_in):
     random = torch.Generator().manual_seed(0)
     photo = torch.full((1, 3, 96, 96), 0.4)
     photo[..., 48:] = 0.7
-    drawn = embedded.draw(photo + 0.02 * torch.randn(photo.shape, generator=random))[:, :3]
+    drawn = built_in.draw(photo + 0.02 * torch.randn(photo.shape, generator=random))[:, :3]
     assert drawn[..., 20:76, 12:36].std() < 0.4 * 0.02
     assert (drawn[..., 20:76, 51] - drawn[..., 20:76, 44]).mean() > 0.25
 
@@ -77,6 +82,6 @@ def test_faint_texture_goes_and_a_border_stays(embedded):
         lambda: AbstractionParams(spans=((0, 1),)),
     ],
 )
-def test_sizes_without_sense_are_refused(make):
+def test_invalid_sizes_are_refused(make):
     with pytest.raises(ConfigError, match="abstraction"):
         make()

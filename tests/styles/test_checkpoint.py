@@ -38,7 +38,7 @@ def saved(folder: Path, dtype: torch.dtype | None = None) -> tuple[Path, Lite]:
 
 
 @pytest.mark.parametrize("dtype", [None, torch.float16])
-def test_weights_and_card_come_back(tmp_path: Path, dtype: torch.dtype | None) -> None:
+def test_weights_and_card_round_trip(tmp_path: Path, dtype: torch.dtype | None) -> None:
     path, network = saved(tmp_path, dtype)
     loaded, card = load_checkpoint(path)
     assert card == read_card(path)
@@ -63,14 +63,14 @@ def test_half_precision_halves_the_file(tmp_path: Path) -> None:
         (PatchDiscriminator(PatchParams(6, 4, 2)), "patch_discriminator"),
     ],
 )
-def test_every_architecture_comes_back(tmp_path: Path, module: nn.Module, architecture: str) -> None:
+def test_every_architecture_round_trips(tmp_path: Path, module: nn.Module, architecture: str) -> None:
     path = tmp_path / "x.safetensors"
     save_checkpoint(path, module, ModelCard("x", architecture, vars(module.params)))
     loaded, _ = load_checkpoint(path)
     assert loaded.state_dict().keys() == module.state_dict().keys()
 
 
-def test_a_network_of_another_room_is_built_by_its_own_function(tmp_path: Path) -> None:
+def test_an_unregistered_architecture_is_built_by_the_given_function(tmp_path: Path) -> None:
     path = tmp_path / "x.safetensors"
     save_checkpoint(path, nn.Linear(2, 3), ModelCard("x", "linear", {"width": 3}))
     loaded, _ = load_checkpoint(path, lambda params: nn.Linear(2, params["width"]))
@@ -79,7 +79,7 @@ def test_a_network_of_another_room_is_built_by_its_own_function(tmp_path: Path) 
         load_checkpoint(path)
 
 
-def test_a_misfit_is_described(tmp_path: Path) -> None:
+def test_mismatched_tensors_are_described(tmp_path: Path) -> None:
     path = tmp_path / "x.safetensors"
     tensors = Lite(PARAMS).state_dict()
     tensors.pop("stem.bias")

@@ -1,4 +1,4 @@
-"""A style of one's own: what `scenivid.Stylizer` asks for is all that the engine needs."""
+"""A custom model needs to implement only the `scenivid.Stylizer` interface."""
 
 from __future__ import annotations
 
@@ -43,8 +43,8 @@ def grey(tmp_path: Path) -> Path:
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = 64, 48, "bgr0"
         for index in range(7):
-            picture = av.VideoFrame.from_ndarray(np.full((48, 64, 3), 153, np.uint8), "rgb24")
-            frame = picture.reformat(format="bgr0")
+            image = av.VideoFrame.from_ndarray(np.full((48, 64, 3), 153, np.uint8), "rgb24")
+            frame = image.reformat(format="bgr0")
             frame.pts, frame.time_base = index, Fraction(1, 25)
             file.mux(stream.encode(frame))
         file.mux(stream.encode())
@@ -56,9 +56,11 @@ def grey(tmp_path: Path) -> Path:
     [(1.0, 1.0, 51), (0.5, 0.5, 102), (1.0, 0.5, 102), (0.5, 0.25, 127.5)],
     ids=["full", "by its dial", "by a blend", "half of each"],
 )
-def test_what_the_dial_leaves_is_blended(grey: Path, dial: float, wanted: float, level: float) -> None:
+def test_strength_below_the_models_own_is_blended(
+    grey: Path, dial: float, expected: float, level: float
+) -> None:
     settings = scenivid.StylizeSettings(
-        strength=wanted, consistency=0.0, codec="ffv1", device="cpu", decoder="pyav"
+        strength=expected, consistency=0.0, codec="ffv1", device="cpu", decoder="pyav"
     )
     style = Darker(dial)
     report = scenivid.stylize(grey, grey.with_name("out.mkv"), settings, stylizer=style)

@@ -103,8 +103,8 @@ def test_a_folder_adds_a_family_in_pytorch(tmp_path, monkeypatch):
     path = tmp_path / "swap.safetensors"
     scenivid.save_checkpoint(path, network, scenivid.ModelCard("swap", "mixer", {"bias": False}))
     rgb = np.random.default_rng(0).random((3, 5, 7), np.float32)
-    painted, _ = scenivid.load_style(str(path), precision="fp32").paint(rgb, True, None)
-    assert np.allclose(painted, rgb[::-1], atol=1e-6)
+    styled, _ = scenivid.load_style(str(path), precision="fp32").paint(rgb, True, None)
+    assert np.allclose(styled, rgb[::-1], atol=1e-6)
 
 
 def test_every_family_of_the_releases_is_found():

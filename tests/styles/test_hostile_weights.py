@@ -138,7 +138,7 @@ def _loops(path: Path) -> Path:
     return _graph(path, [helper.make_node("Loop", ["", "true", "x"], ["y"], body=body)], [true])
 
 
-def test_a_network_that_grows_is_refused_after_a_small_picture(tmp_path: Path) -> None:
+def test_a_network_that_grows_is_refused_after_a_small_image(tmp_path: Path) -> None:
     for times in (64.0, 16.0):
         with pytest.raises(CheckpointError, match="at most 8 times"):
             open_onnx(_grows(tmp_path / "a.onnx", times), CPU, OnnxOptions())
@@ -172,11 +172,11 @@ def test_a_network_that_loops_for_ever_is_given_up(tmp_path: Path, monkeypatch: 
 @pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="signals differ there")
 def test_a_network_that_loops_for_ever_ends_with_ctrl_c(tmp_path: Path) -> None:
     session = open_session(_loops(tmp_path / "a.onnx"), CPU)
-    picture = torch.zeros(1, 3, 8, 8).numpy()
+    image = torch.zeros(1, 3, 8, 8).numpy()
     began = time.monotonic()
     threading.Timer(0.2, signal.raise_signal, [signal.SIGINT]).start()
     with pytest.raises(KeyboardInterrupt):
-        run_session(session, picture, "a.onnx")
+        run_session(session, image, "a.onnx")
     assert time.monotonic() - began < FRAME_TIMEOUT_S / 10, "not only when the frame is given up"
     assert _POLL_S + _CANCEL_GRACE_S < 2
     assert not any(thread.name == "scenivid-onnx" for thread in threading.enumerate())

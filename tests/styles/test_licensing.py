@@ -1,4 +1,4 @@
-"""Weights that may not be used commercially are named in whatever was made with them."""
+"""Non-commercial licences propagate to the models trained with those weights."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from scenivid.styles.licensing import licence_fields, non_commercial
 from scenivid.weights.catalogue import CLIP, MASK2FORMER, VGG19
 
 
-def test_what_others_forbid_is_found_behind_ones_own_files(tmp_path: Path) -> None:
+def test_non_commercial_licences_are_traced_through_the_users_files(tmp_path: Path) -> None:
     run, pairs, taught = tmp_path / "finetune", tmp_path / "pairs", tmp_path / "taught.safetensors"
     for folder in (run, pairs):
         folder.mkdir()

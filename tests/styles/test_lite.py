@@ -1,4 +1,4 @@
-"""Lite: its reach, its borders, its start, its tiles, its dial."""
+"""The Lite network: receptive field, borders, initialisation, tiling and strength control."""
 
 from __future__ import annotations
 
@@ -157,7 +157,7 @@ def dialled() -> Lite:
     return network
 
 
-def test_the_dial_leaves_full_strength_alone_and_moves_the_rest() -> None:
+def test_the_strength_control_changes_only_lower_strengths() -> None:
     network, image = dialled(), torch.rand(1, 3, 32, 48)
     full = network(image)
     assert torch.allclose(network.with_strength(1.0)(image), full, atol=1e-6)
@@ -176,7 +176,7 @@ def test_the_fixed_network_is_what_training_sees() -> None:
     assert not network.with_strength(0.3).params.dial
 
 
-def test_a_new_dial_is_a_blend_and_a_network_without_one_stays_itself() -> None:
+def test_an_untrained_strength_control_blends_and_an_absent_one_does_nothing() -> None:
     network, image = Lite(replace(SMALL, dial=True)).train(), torch.rand(1, 3, 32, 32)
     blend = torch.lerp(torch.nn.functional.pad(image, (0, 0, 0, 0, 0, 1)), network(image), 0.4)
     assert torch.allclose(network.with_strength(0.4)(image), blend, atol=1e-6)
@@ -188,12 +188,12 @@ def test_a_new_dial_is_a_blend_and_a_network_without_one_stays_itself() -> None:
 def test_the_number_of_threads_doesnt_show(brush: int) -> None:
     network = Lite(LiteParams((8, 8, 8), head=8, brush=brush)).eval()
     image = torch.rand(1, 3, 192, 320).contiguous(memory_format=torch.channels_last)
-    threads, painted = torch.get_num_threads(), []
+    threads, styled = torch.get_num_threads(), []
     try:
         for number in (1, 3, 8):
             torch.set_num_threads(number)
             with torch.no_grad():
-                painted.append(network(image))
+                styled.append(network(image))
     finally:
         torch.set_num_threads(threads)
-    assert torch.equal(painted[0], painted[1]) and torch.equal(painted[0], painted[2])
+    assert torch.equal(styled[0], styled[1]) and torch.equal(styled[0], styled[2])

@@ -1,4 +1,4 @@
-"""Lite networks that OpenVINO converts: the same picture as torch's."""
+"""Lite networks converted to OpenVINO give the same result as in PyTorch."""
 
 from __future__ import annotations
 
@@ -12,10 +12,9 @@ from scenes import texture
 from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.converted import OpenVinoModule
 from scenivid.styles.interface import as_stylizer
 from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
-from scenivid.styles.stylizer import LiteStylizer
+from scenivid.styles.stylizer import LiteStylizer, OpenVinoModule
 
 THREADS = Threads(2, 1, 1)
 
@@ -27,21 +26,18 @@ def stylizer(dtype: torch.dtype = torch.float32) -> LiteStylizer:
 
 
 @pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16])
-def test_openvino_paints_the_same_in_the_precision_of_the_style(dtype: torch.dtype) -> None:
+def test_openvino_matches_torch_in_the_precision_of_the_style(dtype: torch.dtype) -> None:
     pytest.importorskip("openvino")
     own, image = stylizer(dtype), texture(70, 100)
-    wanted, _ = own.translate(image, [True], None, None)
+    expected, _ = own.translate(image, [True], None, None)
     other = own.for_size((70, 100), THREADS)
     assert other.engine == "openvino" and other.stylizer.run is not None
     with ThreadPoolExecutor(2) as threads:
-        pictures = [
-            picture
-            for picture, _ in threads.map(lambda _: other.translate(image, [True], None, None), "abcd")
+        images = [
+            frame for frame, _ in threads.map(lambda _: other.translate(image, [True], None, None), "abcd")
         ]
-    assert (
-        all(torch.equal(picture, pictures[0]) for picture in pictures) and pictures[0].dtype == torch.float32
-    )
-    assert (pictures[0] - wanted).abs().mean() < (1e-4 if dtype == torch.float32 else 1.5 / 255)
+    assert all(torch.equal(image, images[0]) for image in images) and images[0].dtype == torch.float32
+    assert (images[0] - expected).abs().mean() < (1e-4 if dtype == torch.float32 else 1.5 / 255)
 
 
 def test_a_network_that_caches_its_constants_can_be_converted() -> None:
@@ -55,7 +51,7 @@ def test_a_network_that_caches_its_constants_can_be_converted() -> None:
     assert OpenVinoModule(Halving(), (4, 4), THREADS, torch.float32)(torch.ones(1, 3, 4, 4)).mean() == 0.5
 
 
-def test_torch_paints_where_openvino_is_missing_or_unwanted(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_torch_is_used_if_openvino_is_missing_or_not_selected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert stylizer().for_size((64, 96), THREADS, engine="torch").engine == "torch"
     monkeypatch.setattr("scenivid.styles.stylizer.find_spec", lambda name: None)
     assert stylizer().for_size((64, 96), THREADS).engine == "torch"

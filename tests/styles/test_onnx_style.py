@@ -1,4 +1,4 @@
-"""ONNX styles: layouts, ranges, sizes, refusals; and our own networks there and back."""
+"""ONNX styles: layouts, value ranges, sizes and errors, and exporting our own networks."""
 
 from __future__ import annotations
 
@@ -164,7 +164,7 @@ def test_without_onnxruntime_the_extra_is_named(tmp_path: Path, monkeypatch: pyt
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["abstraction", "lite", "translator"])
-def test_our_networks_go_there_and_back(tmp_path: Path, kind: str, capfd: pytest.CaptureFixture[str]) -> None:
+def test_exported_networks_load_again(tmp_path: Path, kind: str, capfd: pytest.CaptureFixture[str]) -> None:
     source, target = tmp_path / "x.safetensors", tmp_path / "out" / "x.onnx"
     if kind == "lite":
         params = LiteParams((16, 16, 16), (0, 0), (1,), (1, 0), dial=True, brush=6)
@@ -173,8 +173,8 @@ def test_our_networks_go_there_and_back(tmp_path: Path, kind: str, capfd: pytest
             network.out.weight.mul_(30)
         save_checkpoint(source, network, ModelCard("x", "lite", dataclasses.asdict(params)))
     elif kind == "abstraction":
-        look = ColourLook(shade=0.1, chroma=1.4, tones=4, parted=0.5)
-        network = Abstraction(AbstractionParams(look, width=8, wide=8, far=1, after=1))
+        grade = ColourLook(shade=0.1, chroma=1.4, tones=4, parted=0.5)
+        network = Abstraction(AbstractionParams(grade, width=8, wide=8, far=1, after=1))
         card = ModelCard("x", "abstraction", dataclasses.asdict(network.params))
         save_checkpoint(source, network, card)
     else:
@@ -218,6 +218,6 @@ def test_an_export_holds_the_grade_of_a_style_file_and_names_what_it_leaves_out(
     assert styled.std(1).max() < 0.01 < styled.std()
 
 
-def test_an_export_wants_its_suffix(tmp_path: Path) -> None:
+def test_an_export_needs_the_onnx_suffix(tmp_path: Path) -> None:
     with pytest.raises(OutputError, match=r"should end in \.onnx"):
         export_onnx("anything", tmp_path / "x.pt")

@@ -1,4 +1,4 @@
-"""ONNX networks that take the style from a picture: one network of two inputs, or two networks."""
+"""ONNX networks that take the style from an image: one network of two inputs, or two networks."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ def two_parts(folder: Path) -> tuple[Path, Path]:
         {"style": [1, 3, 48, 48]},
         [1, 6],
     )
-    painter = graph(
+    compiled = graph(
         folder / "paint.onnx",
         [
             *moments("content", [2, 3]),
@@ -117,11 +117,11 @@ def two_parts(folder: Path) -> tuple[Path, Path]:
         {"content": [1, 3, "h", "w"], "vector": [1, 6]},
         [1, 3, "h", "w"],
     )
-    return predictor, painter
+    return predictor, compiled
 
 
 @pytest.fixture
-def picture(tmp_path: Path) -> Path:
+def image(tmp_path: Path) -> Path:
     """Dark orange, a little uneven."""
     y, x = np.mgrid[:40, :60]
     pixels = np.stack([120 + x, 60 + y // 2, 20 + (x + y) // 8], 2).astype(np.uint8)
@@ -129,74 +129,72 @@ def picture(tmp_path: Path) -> Path:
     return tmp_path / "picture.png"
 
 
-def check(styled: torch.Tensor, picture: Path) -> None:
-    wanted = torch.from_numpy(np.array(Image.open(picture))).permute(2, 0, 1) / 255
-    torch.testing.assert_close(styled.mean((0, 2, 3)), wanted.mean((1, 2)), atol=0.03, rtol=0)
-    torch.testing.assert_close(styled.std((0, 2, 3)), wanted.std((1, 2)), atol=0.03, rtol=0)
+def check(styled: torch.Tensor, image: Path) -> None:
+    expected = torch.from_numpy(np.array(Image.open(image))).permute(2, 0, 1) / 255
+    torch.testing.assert_close(styled.mean((0, 2, 3)), expected.mean((1, 2)), atol=0.03, rtol=0)
+    torch.testing.assert_close(styled.std((0, 2, 3)), expected.std((1, 2)), atol=0.03, rtol=0)
 
 
 @pytest.mark.parametrize("how", [
     {}, {"layout": "nhwc"}, {"style": (64, 64)}, {"swap": True}, {"alpha": True},
 ], ids=["plain", "channels last", "a style of fixed size", "style first", "a strength input"])  # fmt: skip
-def test_a_network_with_two_pictures_paints_like_the_second(
-    tmp_path: Path, picture: Path, how: dict[str, Any]
+def test_a_network_with_two_image_inputs_uses_the_second_as_style(
+    tmp_path: Path, image: Path, how: dict[str, Any]
 ) -> None:
-    stylizer = open_onnx(adain(tmp_path / "n.onnx", **how), CPU, OnnxOptions(), picture)
+    stylizer = open_onnx(adain(tmp_path / "n.onnx", **how), CPU, OnnxOptions(), image)
     frames = torch.rand(2, 3, 64, 96)
     styled, _ = stylizer.translate(frames, [True, False], None, None)
-    check(styled, picture)
+    check(styled, image)
     flat = styled[0, 0].flatten()
     assert float(torch.corrcoef(torch.stack([flat, frames[0, 0].flatten()]))[0, 1]) > 0.98
 
 
-def test_the_range_is_found_by_a_picture_in_its_own_style(tmp_path: Path, picture: Path) -> None:
-    stylizer = open_onnx(adain(tmp_path / "n.onnx", clip=True), CPU, OnnxOptions(), picture)
+def test_the_range_is_found_by_an_image_in_its_own_style(tmp_path: Path, image: Path) -> None:
+    stylizer = open_onnx(adain(tmp_path / "n.onnx", clip=True), CPU, OnnxOptions(), image)
     assert stylizer.options.value_range == "unit"
 
 
-def test_a_style_vector_comes_from_the_network_beside(tmp_path: Path, picture: Path) -> None:
-    predictor, painter = two_parts(tmp_path)
+def test_a_style_vector_comes_from_the_predictor_in_the_same_folder(tmp_path: Path, image: Path) -> None:
+    predictor, compiled = two_parts(tmp_path)
     frames = torch.rand(1, 3, 64, 96)
-    for style in (painter, predictor):  # whichever half is named
+    for style in (compiled, predictor):  # whichever half is named
         check(
-            zoo.load_style(str(style), CPU, style_image=picture).translate(frames, [True], None, None)[0],
-            picture,
+            zoo.load_style(str(style), CPU, style_image=image).translate(frames, [True], None, None)[0],
+            image,
         )
-    apart = tmp_path / "elsewhere"
-    apart.mkdir()
-    moved = predictor.rename(apart / "predict.onnx")
+    difference = tmp_path / "elsewhere"
+    difference.mkdir()
+    moved = predictor.rename(difference / "predict.onnx")
     with pytest.raises(CheckpointError, match=r"vector of 6 numbers: give the network .* --style-predictor"):
-        zoo.load_style(str(painter), CPU, style_image=picture)
+        zoo.load_style(str(compiled), CPU, style_image=image)
     check(
-        open_onnx(painter, CPU, OnnxOptions(), picture, moved).translate(frames, [True], None, None)[0],
-        picture,
+        open_onnx(compiled, CPU, OnnxOptions(), image, moved).translate(frames, [True], None, None)[0],
+        image,
     )
 
 
-def test_a_style_picture_is_asked_for_and_refused_where_it_means_nothing(
-    tmp_path: Path, picture: Path
-) -> None:
+def test_a_style_image_is_required_or_refused_as_the_network_needs(tmp_path: Path, image: Path) -> None:
     path = adain(tmp_path / "n.onnx")
     with pytest.raises(ConfigError, match="give one with --style-image"):
         open_onnx(path, CPU, OnnxOptions())
     with pytest.raises(InputError, match="no such file"):
         open_onnx(path, CPU, OnnxOptions(), tmp_path / "none.png")
     with pytest.raises(ConfigError, match="doesn't; --like gives any style"):
-        zoo.load_style("aozora", CPU, style_image=picture)
+        zoo.load_style("aozora", CPU, style_image=image)
     with pytest.raises(ConfigError, match="doesn't; --like gives any style"):
         zoo.load_style("aozora", CPU, style_predictor=path)
 
 
-def test_footage_without_a_style_takes_no_style_picture(clip: Path, picture: Path) -> None:
+def test_footage_without_a_style_takes_no_style_image(clip: Path, image: Path) -> None:
     with pytest.raises(ConfigError, match="none doesn't"):
-        run(clip, "out.mkv", replace(IDENTITY, style="none", style_image=picture))
+        run(clip, "out.mkv", replace(IDENTITY, style="none", style_image=image))
 
 
-def test_videos_take_a_style_picture_with_coherence(clip: Path, picture: Path) -> None:
+def test_videos_take_a_style_image_with_coherence(clip: Path, image: Path) -> None:
     settings = replace(
         IDENTITY,
         style=str(adain(clip.parent / "n.onnx")),
-        style_image=picture,
+        style_image=image,
         consistency=0.7,
         overwrite=True,
     )

@@ -1,4 +1,4 @@
-"""Lite networks run by OpenVINO from their weights file: torch's pictures, without torch."""
+"""Lite networks run by OpenVINO from their weights file match PyTorch's results."""
 
 from __future__ import annotations
 
@@ -56,9 +56,9 @@ def test_the_graph_is_the_network(tmp_path: Path, params: LiteParams, strength: 
     assert style.strength == stylizer.strength and style.paint_size == stylizer.paint_size
     for size in ((64, 96), (70, 101), (7, 40), (2, 4)) if strength == 1 else ((70, 101),):
         image = texture(*size)
-        wanted, _ = stylizer.translate(image, [True], None, None)
-        painted, _ = style.compile(size, ONE).paint(image[0].numpy(), True, None)
-        assert np.abs(painted - wanted[0].numpy()).max() < 1e-4
+        expected, _ = stylizer.translate(image, [True], None, None)
+        styled, _ = style.compile(size, ONE).paint(image[0].numpy(), True, None)
+        assert np.abs(styled - expected[0].numpy()).max() < 1e-4
 
 
 @pytest.mark.parametrize("precision", ["fp32", "bf16"])
@@ -80,21 +80,21 @@ def test_tiles_make_no_difference(
 
 
 @pytest.mark.parametrize("params", SHAPES, ids=str)
-def test_planes_are_those_of_the_picture(tmp_path: Path, params: LiteParams) -> None:
-    painter = _graph(_saved(tmp_path, params)).compile((70, 100), ONE)
+def test_ycbcr_planes_match_the_rgb_output(tmp_path: Path, params: LiteParams) -> None:
+    compiled = _graph(_saved(tmp_path, params)).compile((70, 100), ONE)
     image, matrix = texture(70, 100)[0].numpy(), MATRICES["bt709"]
-    picture, _ = painter.paint(image, True, None)
-    found = painter.paint_planes(image, matrix)
+    rgb, _ = compiled.paint(image, True, None)
+    found = compiled.paint_planes(image, matrix)
     assert found is not None
-    luma, chroma = to_planes(picture[:3], matrix)
+    luma, chroma = to_planes(rgb[:3], matrix)
     assert np.array_equal(found[0], luma) and np.array_equal(found[1], chroma)
     line = found[2]
-    assert np.array_equal(line, picture[3]) if params.line and line is not None else line is None
+    assert np.array_equal(line, rgb[3]) if params.line and line is not None else line is None
     odd = texture(71, 100)[0].numpy()
     assert _graph(_saved(tmp_path, params)).compile((71, 100), ONE).paint_planes(odd, matrix) is None
 
 
-def test_bytes_and_bfloat16_stay_near_the_network() -> None:
+def test_uint8_and_bfloat16_stay_close_to_the_network() -> None:
     image = texture(96, 128)[0].numpy()
     path = built_in_dir() / "aozora.safetensors"
     exact, short = (

@@ -1,4 +1,4 @@
-"""Broad patches: what is laid flat, and what stays as it is."""
+"""The patch filter: what it flattens, and what it preserves."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ def test_soft_waves_of_light_become_flat_with_crisp_borders(patch):
 def test_faint_texture_goes_but_a_wire_and_an_eye_stay(patch):
     wall = 0.7 + cv2.resize(np.random.default_rng(0).normal(0, 0.012, (32, 96)), SIZE[::-1])
     wall[:, 150] = wall[30:33, 100:103] = 0.3
-    painted = patch(wall)
-    assert np.diff(painted[:, :80]).std() < 0.2 * np.diff(wall[:, :80]).std()
-    assert painted[:, 150].max() < 0.32 and painted[31, 101] < 0.32
+    styled = patch(wall)
+    assert np.diff(styled[:, :80]).std() < 0.2 * np.diff(wall[:, :80]).std()
+    assert styled[:, 150].max() < 0.32 and styled[31, 101] < 0.32
 
 
-def test_black_and_white_stay_beside_each_other(patch):
+def test_adjacent_black_and_white_are_preserved(patch):
     stripes = np.arange(192) // 32 % 2
     assert np.abs(patch(stripes) - stripes).max() < 0.04
 

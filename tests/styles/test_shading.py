@@ -1,4 +1,4 @@
-"""Cel shading: where light falls into tones, and where it stays as it is."""
+"""Cel shading: where lightness is quantized to tones, and where it is preserved."""
 
 from __future__ import annotations
 
@@ -25,30 +25,30 @@ def shade(request):
     return shade
 
 
-def test_a_slope_near_ink_becomes_steps(shade):
+def test_a_gradient_near_outlines_becomes_steps(shade):
     slopes = np.diff(shade(np.linspace(0.1, 0.9, 256))[32])
     assert np.sort(slopes)[-12:].sum() > 0.4 * slopes.sum() and slopes.min() > -1e-3
 
 
-def test_a_slope_far_from_ink_stays(shade):
+def test_a_gradient_far_from_outlines_is_preserved(shade):
     slope = np.linspace(0.1, 0.9, 256)
     assert np.abs(shade(slope, ink=0) - slope)[:, 1:-1].max() < 1e-6
 
 
-def test_an_even_wall_keeps_its_light_and_its_calm_at_any_exposure(shade):
+def test_a_uniform_wall_stays_uniform_and_as_light_at_any_exposure(shade):
     blots = cv2.resize(np.random.default_rng(0).normal(0, 0.002, (8, 32)), SIZE[::-1])
     for level in np.linspace(0.02, 0.98, 97):
         wall = shade(level + blots)
         assert abs(wall.mean() - level) < 0.004 and wall.std() < 1.2 * blots.std()
 
 
-def test_black_stays_black_and_white_white_beside_each_other(shade):
+def test_adjacent_black_and_white_are_preserved(shade):
     stripes = np.arange(256) // 32 % 2
     inner = np.abs(np.arange(256) % 32 - 16) < 8
     assert np.abs(shade(stripes) - stripes)[:, inner].max() < 0.01
 
 
-def test_a_pale_hand_stays_apart_from_a_pale_wall(shade):
+def test_a_pale_hand_stays_distinct_from_a_pale_wall(shade):
     wall = np.full(SIZE, 0.86)
     wall[20:44, 110:146] = 0.98
     assert shade(wall)[32, 128] > shade(wall)[32, 90] + 0.06

@@ -1,4 +1,4 @@
-"""Signals still arrive after networks were painted with and freed."""
+"""Signals still arrive after OpenVINO networks were used and freed."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ import torch
 from small_runs import SMALL
 
 from scenivid.machine.cores import Threads
-from scenivid.styles.converted import OpenVinoModule
 from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.stylizer import OpenVinoModule
 
 pytest.importorskip("openvino")
 
 
 @pytest.mark.skipif(os.name == "nt", reason="no SIGUSR1")
-def test_a_signal_after_two_networks_went_in_the_order_in_which_they_came() -> None:
+def test_a_signal_arrives_after_two_networks_were_freed_in_creation_order() -> None:
     """Where this breaks, the process ends with a segmentation fault."""
     two = [OpenVinoModule(Lite(SMALL), (64, 64), Threads(1, 1, 1), torch.float32) for _ in range(2)]
     while two:

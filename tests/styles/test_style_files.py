@@ -76,8 +76,8 @@ def test_a_printed_style_means_the_same(name):
 def test_a_built_in_file_repeats_its_model_so_that_earlier_runs_resume():
     for entry in entries():
         if entry.place == "embedded":
-            look = StylizeSettings(entry.name).look
-            assert look.file.path == built_in()[entry.name] and not look.options and look.grade is None
+            grade = StylizeSettings(entry.name).look
+            assert grade.file.path == built_in()[entry.name] and not grade.options and grade.grade is None
 
 
 def test_the_printed_grade_is_the_one_that_runs(capsys):
@@ -86,8 +86,8 @@ def test_the_printed_grade_is_the_one_that_runs(capsys):
     assert (rendered(written(text)) == rendered("gouache")).all()
     # On another model, the printed values must rebuild the same grade.
     other = StylizeSettings(written(text.replace('base = "gouache"', 'base = "cel"')))
-    wanted = load_style("gouache").weights.params.look
-    assert other.look.grade.combine_with(load_style("cel").weights.params.look).steps == (wanted,)
+    expected = load_style("gouache").weights.params.look
+    assert other.look.grade.combine_with(load_style("cel").weights.params.look).steps == (expected,)
 
 
 def test_options_in_a_file_equal_those_on_the_command_line():
@@ -233,14 +233,14 @@ def test_an_edit_is_noticed_by_resuming_but_not_by_a_running_job():
 
 def test_a_saved_or_installed_style_takes_its_files_along(folder, monkeypatch):
     mine = StylizeSettings(written('base = "cel"\nlut = "swap.cube"\nsky = "art.png"'), strength=0.8)
-    wanted, plain = meaning(mine), meaning(StylizeSettings("mine.toml"))
+    expected, plain = meaning(mine), meaning(StylizeSettings("mine.toml"))
     save_style(folder.parent / "saved" / "copy.toml", mine, 'A "quoted" 空')
     assert install_style(Path("mine.toml"), "Sepia") == "Sepia"
     Path("art.png").rename(folder.parent / "art.png")
     monkeypatch.chdir(folder.parent)
     shutil.rmtree(folder)
     saved = StylizeSettings("saved/copy.toml")
-    assert meaning(saved) == wanted and saved.look.file.description == 'A "quoted" 空'
+    assert meaning(saved) == expected and saved.look.file.description == 'A "quoted" 空'
     assert meaning(StylizeSettings("sepia")) == plain
     assert meaning(StylizeSettings(written(style_text(StylizeSettings("sepia"))))) == plain
     assert {entry.name: entry.place for entry in entries()}["Sepia"] == "installed"

@@ -10,7 +10,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.devices import choose_dtype
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.styles.stylizer import StyleState, Stylizer, blend_for, make_stylizer
+from scenivid.styles.stylizer import StyleState, Stylizer, make_stylizer
 from scenivid.styles.tiling import auto_tile, run_blended
 from scenivid.styles.translator.network import Translator, TranslatorParams, initialise
 
@@ -146,13 +146,11 @@ def test_what_is_not_a_style_is_refused() -> None:
         make_stylizer(torch.nn.Conv2d(3, 3, 1), ModelCard("x", "patch_discriminator"), CPU, "fp32", 0)
 
 
-def test_a_dial_is_turned_as_far_as_it_goes_and_the_rest_is_blended() -> None:
+def test_a_model_applies_strength_only_within_its_range() -> None:
     network = Lite(LiteParams((16, 16, 16), (0, 0), (1,), (1, 0), dial=True))
     card = ModelCard("dialled", "lite")
     full, strong, faint = (make_stylizer(network, card, CPU, "fp32", 0, strength=s) for s in (1, 0.6, 0.05))
-    assert blend_for(strong, 0.6) == 1
-    assert blend_for(faint, 0.05) == pytest.approx(0.2)
-    assert blend_for(full, 0.6) == blend_for(lite(), 0.6) == blend_for(translator(), 0.6) == 0.6
+    assert [model.strength for model in (full, strong, faint, lite(), translator())] == [1, 0.6, 0.25, 1, 1]
     frames = torch.rand(1, 3, 32, 32)
     styled = strong.translate(frames, [True], None, None)[0]
     assert torch.allclose(styled, network.eval().with_strength(0.6)(frames), atol=1e-5)

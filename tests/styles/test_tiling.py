@@ -1,4 +1,4 @@
-"""Frames in pieces: what the pieces are."""
+"""The geometry of tiles and their windows."""
 
 from __future__ import annotations
 

@@ -7,10 +7,9 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from scenivid.styles.translator.blur import BlurDown, BlurUp
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.layerwise import translate_tiled, translate_whole
-from scenivid.styles.translator.network import Translator, TranslatorParams, initialise
+from scenivid.styles.translator.network import BlurDown, BlurUp, Translator, TranslatorParams, initialise
 from scenivid.styles.translator.norms import InstanceNorm, Moments, merge, moments, normalise, smooth
 
 TINY = TranslatorParams(width=8, blocks=2)
@@ -73,7 +72,7 @@ def test_the_discriminators_are_the_papers() -> None:
     assert pairs(torch.rand(2, 6, 64, 64)).shape == (2, 1, 6, 6)
 
 
-def test_going_up_is_bilinear_and_going_down_keeps_a_flat_image() -> None:
+def test_upsampling_is_bilinear_and_downsampling_keeps_a_flat_image() -> None:
     image = torch.rand(2, 3, 6, 10)
     bilinear = F.interpolate(image, scale_factor=2, mode="bilinear", align_corners=False)
     up = BlurUp(3)
@@ -126,7 +125,7 @@ def test_smoothing_follows_its_formula_and_starts_afresh_at_a_cut() -> None:
     assert last.mean.item() == 5.0
 
 
-def test_smoothing_in_pieces_is_smoothing_at_once() -> None:
+def test_smoothing_is_independent_of_batches() -> None:
     raw = Moments(torch.randn(8, 3), torch.rand(8, 3))
     cuts = [index in (0, 5) for index in range(8)]
     used, last = smooth(raw, None, cuts, 4.0)
@@ -139,7 +138,7 @@ def test_smoothing_in_pieces_is_smoothing_at_once() -> None:
     assert state is not None and torch.equal(state.variance, last.variance)
 
 
-def test_the_fast_way_on_the_cpu_is_the_plain_way() -> None:
+def test_the_cpu_fast_path_matches_the_reference() -> None:
     image = torch.randn(2, 16, 70, 90) * torch.rand(16)[:, None, None] + 40 * torch.randn(16)[:, None, None]
     fast = image.contiguous(memory_format=torch.channels_last)
     plain, quick = moments(image), moments(fast)

@@ -1,4 +1,4 @@
-"""Styles by name: embedded, installed, imported, downloaded; and what is refused."""
+"""Styles by name: built-in, installed, imported and downloaded; and what is refused."""
 
 from __future__ import annotations
 
@@ -148,7 +148,7 @@ def test_a_damaged_file_in_the_folder_hides_no_other(caplog: pytest.LogCaptureFi
     assert "bad.safetensors" in caplog.text
 
 
-def test_every_embedded_style_has_a_full_card() -> None:
+def test_every_built_in_style_has_a_full_card() -> None:
     for name in zoo.built_in_names():
         card = zoo.card_of(name)
         assert card.licence and card.data and card.recipe, name
@@ -190,8 +190,8 @@ def test_a_download_is_checked_and_kept(official: Path, home: Path, monkeypatch:
         assert not list(home.glob("*"))
     monkeypatch.setattr("urllib.request.urlopen", lambda *_, **__: _Response(content, len(content)))
     path = fetch(SHINKAI)
-    monkeypatch.undo()
-    assert fetch(SHINKAI, home) == path and path.is_file()
+    monkeypatch.setattr("urllib.request.urlopen", None)  # a second download would fail
+    assert fetch(SHINKAI) == path and path.is_file()
 
 
 def test_a_training_is_named_by_its_folder(tmp_path: Path) -> None:

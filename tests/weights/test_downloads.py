@@ -1,4 +1,4 @@
-"""Downloads: whole, checked and only once, whatever the server, a crash or another process does."""
+"""Downloads are complete, verified and made only once, despite server errors, crashes and other processes."""
 
 from __future__ import annotations
 
@@ -56,11 +56,11 @@ class _Handler(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def server() -> Iterator[Server]:
-    with Server(("127.0.0.1", 0), _Handler) as made:
-        thread = threading.Thread(target=made.serve_forever, kwargs={"poll_interval": 0.01})
+    with Server(("127.0.0.1", 0), _Handler) as created:
+        thread = threading.Thread(target=created.serve_forever, kwargs={"poll_interval": 0.01})
         thread.start()
-        yield made
-        made.shutdown()
+        yield created
+        created.shutdown()
         thread.join()
 
 
@@ -79,7 +79,7 @@ def _read(path: Path) -> bytes:
     return data
 
 
-def test_a_file_is_fetched_once_and_leaves_nothing_beside_it(
+def test_a_file_is_fetched_once_and_leaves_no_temporary_files(
     weights: PublishedWeights, server: Server
 ) -> None:
     for _ in range(2):
@@ -98,7 +98,7 @@ def test_a_file_is_fetched_once_and_leaves_nothing_beside_it(
     ],
     ids=["another file", "cut short", "empty", "a length that is none"],
 )
-def test_what_is_not_the_file_is_never_kept(
+def test_a_wrong_download_is_never_cached(
     weights: PublishedWeights, server: Server, answer: bytes, announced: int | None, says: str
 ) -> None:
     server.answer, server.announced = answer, announced
@@ -113,7 +113,7 @@ def test_what_is_not_the_file_is_never_kept(
 
 def test_more_than_the_largest_size_is_given_up(weights: PublishedWeights, tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="more than 1000 bytes"):
-        retrieve(weights.url, tmp_path / "x", largest=1000)
+        retrieve(weights.url, tmp_path / "x", max_bytes=1000)
     assert not list(tmp_path.glob("*x*"))
 
 
@@ -174,14 +174,14 @@ def test_another_file_is_taken_only_where_the_publisher_lacks_the_first(
     assert [path.name for path in fetch_published(folder).iterdir()] == ["a.bin"]
 
 
-def test_all_that_is_missing_is_told_at_once(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_all_missing_files_are_reported_together(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(download, "reachable", lambda host: False)
-    wanted = [PublishedWeights(name, f"https://nowhere/{name}", name) for name in ("one", "two")]
+    expected = [PublishedWeights(name, f"https://nowhere/{name}", name) for name in ("one", "two")]
     with pytest.raises(CheckpointError, match=r"one.*put it at.*two.*put it at"):
-        download.fetch_all(wanted)
+        download.fetch_all(expected)
 
 
-def test_two_that_want_the_same_file_fetch_it_once(weights: PublishedWeights, server: Server) -> None:
+def test_concurrent_requests_download_a_file_once(weights: PublishedWeights, server: Server) -> None:
     """flock is between open files, so threads stand for processes here."""
     found: list[bytes] = []
     threads = [
@@ -195,7 +195,7 @@ def test_two_that_want_the_same_file_fetch_it_once(weights: PublishedWeights, se
     assert [path.name for path in weights.path.parent.iterdir()] == ["toy.bin"]
 
 
-def test_a_lock_is_held_by_one_and_goes_with_its_holder(tmp_path: Path) -> None:
+def test_a_lock_is_exclusive_and_released_when_its_holder_dies(tmp_path: Path) -> None:
     lock = tmp_path / "a.lock"
     with locks.hold(lock) as mine, locks.hold(lock) as theirs:
         assert mine and not theirs
@@ -205,7 +205,7 @@ def test_a_lock_is_held_by_one_and_goes_with_its_holder(tmp_path: Path) -> None:
         assert mine
 
 
-def test_offline_means_that_nobody_is_asked(
+def test_offline_mode_sends_no_requests(
     weights: PublishedWeights, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
@@ -216,7 +216,7 @@ def test_offline_means_that_nobody_is_asked(
     assert not weights.path.exists()
 
 
-def test_a_mirror_stands_for_the_hub_and_for_nothing_else(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_mirror_replaces_only_hub_urls(monkeypatch: pytest.MonkeyPatch) -> None:
     hub, other = "https://huggingface.co/a/b/resolve/main/c.bin", "https://example.org/c.bin"
     monkeypatch.delenv("HF_ENDPOINT", raising=False)
     assert mirror_url(hub) == hub

@@ -30,11 +30,11 @@ CONTENT = b"numbers"
 @pytest.fixture
 def wheel(tmp_path, monkeypatch):
     """A package in a folder that pip looks into, and into no other."""
-    with zipfile.ZipFile(tmp_path / "some_weights-1.0-py3-none-any.whl", "w") as held:
-        held.writestr("some_weights/model.bin", CONTENT)
-        held.writestr("some_weights/__init__.py", "raise SystemExit('never run')")
-        held.writestr("some_weights-1.0.dist-info/METADATA", "Name: some-weights\nVersion: 1.0\n")
-        held.writestr("some_weights-1.0.dist-info/WHEEL", "Wheel-Version: 1.0\n")
+    with zipfile.ZipFile(tmp_path / "some_weights-1.0-py3-none-any.whl", "w") as contents:
+        contents.writestr("some_weights/model.bin", CONTENT)
+        contents.writestr("some_weights/__init__.py", "raise SystemExit('never run')")
+        contents.writestr("some_weights-1.0.dist-info/METADATA", "Name: some-weights\nVersion: 1.0\n")
+        contents.writestr("some_weights-1.0.dist-info/WHEEL", "Wheel-Version: 1.0\n")
     for name in list(os.environ):
         if name.startswith(("PIP_", "UV_")) or name.lower().endswith("_proxy"):
             monkeypatch.delenv(name)

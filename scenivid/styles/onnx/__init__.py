@@ -1,1 +1,1 @@
-"""Styles from ONNX networks, and ours as such."""
+"""Runs ONNX networks as styles, and exports styles to ONNX."""

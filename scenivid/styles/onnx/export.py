@@ -1,4 +1,4 @@
-"""A style as ONNX, checked against torch before it is kept."""
+"""Exports a style to ONNX, and verifies the result against PyTorch."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from scenivid.styles.translator.network import Translator
 from scenivid.styles.zoo import card_of, find, model_values
 
 TOLERANCE = 1e-3
-"""Largest difference from torch, in [0, 1], that an exported network may show."""
+"""Maximum difference between the exported network and PyTorch, for values in [0, 1]."""
 _OPSET = 18
 """Version of ONNX's operators: a higher one would shut out older runtimes."""
 _EXPORTED = ("grade", "lut", "ink", "paint")
@@ -44,7 +44,7 @@ _log = logging.getLogger(__name__)
 
 
 class UnitRange(nn.Module):
-    """A style network with [0, 1] at both ends."""
+    """Wraps a style network so that its input and output are in [0, 1]."""
 
     def __init__(self, network: nn.Module) -> None:
         super().__init__()
@@ -59,11 +59,11 @@ class UnitRange(nn.Module):
 
 
 class _GradedNetwork(nn.Module):
-    """A `UnitRange` followed by a 3D LUT, as `lut_to_tensor` gives it. The line field passes through."""
+    """A `UnitRange` followed by a 3D LUT from `lut_to_tensor`. The line field passes through."""
 
-    def __init__(self, unit: UnitRange, table: Tensor) -> None:
+    def __init__(self, unit: UnitRange, lut: Tensor) -> None:
         super().__init__()
-        self.unit, self.table, self.multiple = unit, table, getattr(unit.network, "multiple", 1)
+        self.unit, self.table, self.multiple = unit, lut, getattr(unit.network, "multiple", 1)
 
     def forward(self, image: Tensor) -> Tensor:
         styled = self.unit(image)
@@ -94,15 +94,15 @@ def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
 def export_onnx(name_or_path: str, path: Path) -> float:
     """Write a style as ONNX: float32 "image" in, "styled" out, [N, 3, H, W] in [0, 1], any N, H and W.
 
-    Styles with a line field give it as a fourth channel behind flat colours (see `ink.compose`).
+    A style with a line field outputs it as a fourth channel (see `ink.compose`).
 
-    A network with a dial is exported at full strength. Of a style file, the colour grade, the LUT, `ink` and
-    `paint` are exported; a warning names its other keys.
+    The network is exported at full strength. From a style file, the colour grade, the LUT, `ink` and `paint`
+    are exported; a warning names its other keys.
     H and W must be multiples of the metadata entry `scenivid_multiple`; the card is in `scenivid_card`.
-    The file is run by onnxruntime at a size other than the traced one and compared before it is kept.
+    Before the file is written, it is run by onnxruntime at other sizes than the traced one, and verified.
 
     Returns:
-        The largest difference from torch seen.
+        The largest measured difference from PyTorch.
 
     Raises:
         DependencyError: onnx or onnxruntime isn't installed.
@@ -122,9 +122,9 @@ def export_onnx(name_or_path: str, path: Path) -> float:
     unit = UnitRange(network).eval()
     numbers = {"paint": card.paint, "ink": card.ink}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
-        draft = Path(scratch) / "model.onnx"
-        trace(unit, multiple, draft)
-        model = onnx.load(str(draft))
+        temporary = Path(scratch) / "model.onnx"
+        trace(unit, multiple, temporary)
+        model = onnx.load(str(temporary))
         _strip_source_info(model)
         for key, value in (
             ("scenivid_version", str(VERSION)),
@@ -134,12 +134,12 @@ def export_onnx(name_or_path: str, path: Path) -> float:
             ("scenivid_card", json.dumps(asdict(card), ensure_ascii=False)),
         ):
             model.metadata_props.add(key=key, value=value)
-        onnx.save(model, str(draft))
-        difference = _max_difference(unit, multiple, draft)
+        onnx.save(model, str(temporary))
+        difference = _max_difference(unit, multiple, temporary)
         if not difference <= TOLERANCE:
             raise CheckpointError(f"the ONNX export of {card.name} differs from torch by {difference:.2g}")
         with atomic_write(path) as part:
-            shutil.copyfile(draft, part)
+            shutil.copyfile(temporary, part)
     return difference
 
 
@@ -156,12 +156,12 @@ def trace(unit: nn.Module, multiple: int, path: Path) -> None:
             output_names=["styled"],
             dynamic_axes={"image": axes, "styled": axes},
             opset_version=_OPSET,
-            dynamo=False,  # traced in two seconds; torch.export takes fifty for as fast a network
+            dynamo=False,  # tracing takes two seconds; torch.export takes fifty, for no faster a network
         )
 
 
 def _strip_source_info(model: Any) -> None:
-    """Drop what the exporter notes of the lines of code that each part comes from: paths of this machine."""
+    """Remove the source locations that the exporter records, since they contain paths of this machine."""
     graph = model.graph
     bodies = (graph, *model.functions)
     parts = (graph.value_info, graph.initializer, graph.input, graph.output, *(body.node for body in bodies))
@@ -184,7 +184,7 @@ def _max_difference(unit: nn.Module, multiple: int, path: Path) -> float:
 
 @contextlib.contextmanager
 def _quiet() -> Iterator[None]:
-    """The exporter talks on stdout, in warnings and in the log; none of it is for users."""
+    """Silence the exporter's stdout, warnings and log messages, which are of no use to users."""
     logger = logging.getLogger("torch.onnx")
     level = logger.level
     with warnings.catch_warnings(), contextlib.redirect_stdout(io.StringIO()):

@@ -1,7 +1,7 @@
-"""Styles people already have: any ONNX network from an image to an image of about the same size.
+"""Loads any image-to-image ONNX network as a style.
 
-Layout, size and number type are read from the file. The value range isn't in it: it is found by trying the
-three usual ones on a test picture.
+The layout, size and dtype are read from the file. The file doesn't state the value range, so the three usual
+ones are tried on a test image.
 """
 
 from __future__ import annotations
@@ -18,8 +18,7 @@ from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.imaging.tensors import resize_area
-from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.onnx.arrays import aligned, decode, encode, output_size
+from scenivid.styles.card import ModelCard
 from scenivid.styles.onnx.options import RANGES, OnnxOptions, unexpected_style_image
 from scenivid.styles.onnx.session import (
     OPEN_TIMEOUT_S,
@@ -29,16 +28,26 @@ from scenivid.styles.onnx.session import (
     run_session,
 )
 from scenivid.styles.onnx.style_inputs import TYPES, read_style_image, style_inputs
-from scenivid.styles.onnx.stylizer import OnnxStylizer
+from scenivid.styles.onnx.stylizer import OnnxStylizer, decode, encode, output_size
+from scenivid.styles.tiling import round_up
 
+VERSION = 1
+"""Version of the `scenivid_*` metadata; files without one have version 1."""
 _PROBE_SIZE = 256
-"""Side of the test picture, in pixels."""
+Number = TypeVar("Number", int, float)
+_log = logging.getLogger(__name__)
+
+
+def _probe(session: Any, path: Path, image: Tensor, dtype: Any, options: OnnxOptions) -> Tensor:
+    """Run the network on a test image, assuming the format in `options`."""
+    output = run_session(session, encode(image, options, dtype), path.name, OPEN_TIMEOUT_S)
+    return decode(output, options, path.name)
 
 
 def _detect_layout(
     session: Any, path: Path, shape: list[int | None], dtype: Any, options: OnnxOptions
 ) -> OnnxOptions:
-    """Fill in the layout: by the axis that is 3, else by which of the two the network accepts."""
+    """Resolve an "auto" layout from the input axis of size 3, or else by trying both layouts."""
     if options.layout != "auto":
         return options
     if (shape[1] == 3) != (shape[3] == 3):
@@ -51,16 +60,7 @@ def _detect_layout(
         trial = replace(options, layout=layout)
         fixed = (shape[2], shape[3]) if layout == "nchw" else (shape[1], shape[2])
         try:
-            decode(
-                run_session(
-                    session,
-                    encode(_test_image(fixed, options.multiple), trial, dtype),
-                    path.name,
-                    OPEN_TIMEOUT_S,
-                ),
-                trial,
-                "",
-            )
+            _probe(session, path, _test_image(fixed, options.multiple), dtype, trial)
         except CheckpointError:
             continue
         return trial
@@ -70,7 +70,7 @@ def _detect_layout(
 def _probe_small_inputs(
     session: Any, path: Path, size: tuple[int | None, int | None], dtype: Any, options: OnnxOptions
 ) -> None:
-    """Find out what a network makes of small pictures before it gets large ones."""
+    """Reject a network with an implausible output size, using small inputs before it gets large ones."""
     declared = session.get_outputs()[0].shape or []
     axes = (1, 2) if options.layout == "nhwc" else (2, 3)
     sides = [declared[axis] if len(declared) == 4 else None for axis in axes]
@@ -79,10 +79,10 @@ def _probe_small_inputs(
     for small in (options.multiple, 4 * options.multiple):
         if size != (None, None) or small >= _PROBE_SIZE:
             return
-        picture = _test_image((small, small), options.multiple)
+        image = _test_image((small, small), options.multiple)
         try:
-            output = run_session(session, encode(picture, options, dtype), path.name, OPEN_TIMEOUT_S)
-        except CheckpointError:  # too small for it
+            output = run_session(session, encode(image, options, dtype), path.name, OPEN_TIMEOUT_S)
+        except CheckpointError:  # the network needs a larger input
             continue
         check_output_size(output_size(output, options), small, small, path.name)
 
@@ -94,40 +94,32 @@ def _detect_range(
     dtype: Any,
     options: OnnxOptions,
 ) -> str:
-    """The range under which the test picture comes out most like a picture of the same thing."""
-    picture = _test_image(size, options.multiple)
+    """The value range for which the network's output is most similar to the test image."""
+    image = _test_image(size, options.multiple)
     scores = {}
     for name in RANGES:
-        trial = replace(options, value_range=name)
-        output = decode(
-            run_session(session_for(name), encode(picture, trial, dtype), path.name, OPEN_TIMEOUT_S),
-            trial,
-            path.name,
-        )
-        scores[name] = _dissimilarity(picture, output)
+        output = _probe(session_for(name), path, image, dtype, replace(options, value_range=name))
+        scores[name] = _dissimilarity(image, output)
     ranked = sorted(scores, key=lambda name: scores[name])
     _log.info("%s: value range %s (%s)", path.name, ranked[0], scores)
     if scores[ranked[1]] - scores[ranked[0]] < 0.02:
-        _log.warning(
-            "%s: its value range is a guess (%s); if colours look wrong, set --onnx-range",
-            path.name,
-            ranked[0],
-        )
+        message = "%s: its value range is a guess (%s); if colours look wrong, set --onnx-range"
+        _log.warning(message, path.name, ranked[0])
     return ranked[0]
 
 
-def _dissimilarity(picture: Tensor, output: Tensor) -> float:
-    """0 for a picture of the same thing: colours near, few values outside [0, 1], contrast kept."""
+def _dissimilarity(image: Tensor, output: Tensor) -> float:
+    """Score an output against its input: low for similar colours and contrast, and values within [0, 1]."""
     if not bool(torch.isfinite(output).all()):
         return float("inf")
-    small, styled = (resize_area(image, (32, 32)) for image in (picture, output))
+    small, styled = resize_area(image, (32, 32)), resize_area(output, (32, 32))
     outside = (output - output.clamp(0, 1)).abs().mean()
     return float((small - styled.clamp(-1, 2)).abs().mean() + outside + (small.std() - styled.std()).abs())
 
 
 def _test_image(size: tuple[int | None, int | None], multiple: int) -> Tensor:
-    """A made-up landscape in [0, 1], [1, 3, H, W]: sky, sun, hills, some grain."""
-    default = aligned(_PROBE_SIZE, multiple)
+    """A synthetic landscape in [0, 1], [1, 3, H, W], with sky, sun, hills and some grain."""
+    default = round_up(_PROBE_SIZE, multiple)
     height, width = size[0] or default, size[1] or default
     y = torch.linspace(0, 1, height)[:, None].expand(height, width)
     x = torch.linspace(0, 1, width)[None, :].expand(height, width)
@@ -137,12 +129,6 @@ def _test_image(size: tuple[int | None, int | None], multiple: int) -> Tensor:
     sun = torch.exp(-((x - 0.7) ** 2 + (y - 0.25) ** 2) * 90)
     grain = torch.rand((height, width), generator=torch.Generator().manual_seed(0)) * 0.1 - 0.05
     return (sky * (1 - ground) + grass * ground + 0.5 * sun + grain).clamp(0, 1)[None]
-
-
-Number = TypeVar("Number", int, float)
-VERSION = 1
-"""Version of the `scenivid_*` metadata; files without one have version 1."""
-_log = logging.getLogger(__name__)
 
 
 def open_onnx(
@@ -157,14 +143,14 @@ def open_onnx(
     Runs on the GPU if `device` is one and onnxruntime was built for it, else on the CPU.
 
     Args:
-        style_image: the style's picture, for networks that take one beside the content.
+        style_image: the style image, for networks that take one in addition to the content.
         predictor: see `style_inputs.style_inputs`.
 
     Raises:
         DependencyError: onnxruntime isn't installed.
         CheckpointError: Not an ONNX file, or not a network from one image (or two) to one image.
-        ConfigError: A style picture is missing, or one too many; TensorRT without an NVIDIA card.
-        InputError: It can't be read.
+        ConfigError: A style image is missing or unexpected, or TensorRT is requested without an NVIDIA GPU.
+        InputError: The style image can't be read.
     """
     if options.tensorrt and device.type != "cuda":
         raise ConfigError(f"--onnx-tensorrt needs an NVIDIA GPU, but {path.name} runs on {device}")
@@ -182,32 +168,32 @@ def _open(
 ) -> OnnxStylizer:
     session = open_session(path, device, options.tensorrt)
     _log.info("%s", describe_provider(path.name, device, session.get_providers()))
-    styled = style_inputs(path, session, device, predictor)
-    if styled is None:
+    inputs = style_inputs(path, session, device, predictor)
+    if inputs is None:
         if style_image is not None:
             raise unexpected_style_image(path)
         return _detect_format(path, lambda _: session, options)
     if style_image is None:
         raise ConfigError(f"{path} takes its style from an image: give one with --style-image")
-    picture = read_style_image(style_image)
+    reference = read_style_image(style_image)
 
-    def session_for(value_range: str, style: Tensor = picture) -> Any:
+    def session_for(value_range: str, style: Tensor = reference) -> Any:
         ranged = replace(options, value_range=value_range)
-        return styled.bound(
+        return inputs.bind(
             style, lambda image, layout, dtype: encode(image, replace(ranged, layout=layout), dtype)
         )
 
-    if options.value_range == "auto":  # a picture in its own style should stay what it is
+    if options.value_range == "auto":  # an image stylized with itself should be unchanged
         probe = _test_image((None, None), options.multiple)
-        found = _detect_format(path, lambda name: session_for(name, probe), options)
-        options = replace(options, value_range=found.options.value_range)
+        detected = _detect_format(path, lambda name: session_for(name, probe), options)
+        options = replace(options, value_range=detected.options.value_range)
     return replace(
         _detect_format(path, session_for, options), dynamic_batch=False
-    )  # there is one style picture
+    )  # the style input is one image
 
 
 def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxOptions) -> OnnxStylizer:
-    """A network that `session_for` gives, of one input; what else it takes is in the value range named."""
+    """Detect the format of a single-input session. `session_for` binds any other inputs for a value range."""
     session = session_for(options.value_range)
     inputs, outputs = session.get_inputs(), session.get_outputs()
     if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type not in TYPES:
@@ -243,20 +229,18 @@ def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxO
         paint=_parse_number(meta.get("scenivid_paint"), int),
         ink=_parse_number(meta.get("scenivid_ink"), float),
     )
-    picture = _test_image(size, options.multiple)  # fails here, not after the first frame was decoded
-    output = decode(
-        run_session(session, encode(picture, options, dtype), path.name, OPEN_TIMEOUT_S), options, path.name
-    )
-    if output.shape[-2] < picture.shape[-2] / 2 or output.shape[-1] < picture.shape[-1] / 2:
+    image = _test_image(size, options.multiple)  # fail now, not on the first frame
+    output = _probe(session, path, image, dtype, options)
+    if output.shape[-2] < image.shape[-2] / 2 or output.shape[-1] < image.shape[-1] / 2:
         raise CheckpointError(
-            f"{path} is not an image-to-image network: for an input of {list(picture.shape[-2:])} it "
+            f"{path} is not an image-to-image network: for an input of {list(image.shape[-2:])} it "
             f"returns {list(output.shape[-2:])}"
         )
     return OnnxStylizer(card, session, options, size, shape[0] is None, dtype, output.shape[1] == 4)
 
 
 def _parse_number(text: str | None, kind: Callable[[str], Number]) -> Number | None:
-    """A number from a file's metadata; what makes no sense counts as absent."""
+    """Parse a number from a file's metadata; None if it is absent or invalid."""
     try:
         return None if text is None else kind(text)
     except ValueError:

@@ -9,7 +9,7 @@ from pathlib import Path
 from scenivid.errors import ConfigError
 
 RANGES: Mapping[str, tuple[float, float]] = {"signed": (2.0, -1.0), "unit": (1.0, 0.0), "byte": (255.0, 0.0)}
-"""Scale and offset from [0, 1]."""
+"""The scale and offset that map [0, 1] to each value range."""
 
 
 @dataclass(frozen=True)
@@ -17,15 +17,15 @@ class OnnxOptions:
     """Format of a network's input and output; "auto" detects it."""
 
     layout: str = "auto"
-    """"auto", "nchw" or "nhwc"."""
+    """The order of the axes: "auto", "nchw" or "nhwc"."""
     value_range: str = "auto"
-    """"auto", "signed" for [-1, 1], "unit" for [0, 1], "byte" for 0 to 255; in and out."""
+    """The range of input and output: "auto", "signed" for [-1, 1], "unit" for [0, 1], "byte" for 0..255."""
     channels: str = "rgb"
-    """"rgb" or "bgr", in and out; can't be detected."""
+    """The channel order of input and output, "rgb" or "bgr"; it can't be detected."""
     multiple: int = 32
     """Frames are padded to a multiple of this where the network takes any size."""
-    tensorrt: bool = field(default=False, repr=False)  # records of what is done hold the others' repr
-    """Compile the network with TensorRT, for NVIDIA's cards."""
+    tensorrt: bool = field(default=False, repr=False)  # stored fingerprints contain the repr without it
+    """Compile the network with TensorRT, for NVIDIA GPUs."""
 
     def __post_init__(self) -> None:
         for name, known in (
@@ -40,7 +40,7 @@ class OnnxOptions:
 
 
 def unexpected_style_image(path: str | Path) -> ConfigError:
-    """The error for a style picture given to a network that takes none."""
+    """The error for a style image given to a network that takes none."""
     return ConfigError(
         "--style-image and --style-predictor apply only to ONNX networks that take a style image, and "
         f"{path} doesn't; --like gives any style the palette and tone of an image"

@@ -1,7 +1,7 @@
-"""Runs ONNX networks in bounded time and memory, and so that Ctrl-C ends them.
+"""Runs ONNX networks with limits on time and memory, and so that Ctrl-C interrupts them.
 
-Such a file is a program: it may loop for ever or ask for more memory than there is. onnxruntime never looks
-at Python's signals, so it runs in a thread of its own, and whoever waits for it tells it to end.
+An ONNX file is a program, which may loop forever or exhaust the memory. onnxruntime ignores Python's signals,
+so it runs in its own thread, and the waiting thread cancels it.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Sequence
+from concurrent.futures import Future, wait
 from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
@@ -16,7 +17,7 @@ from typing import Any, TypeVar
 import torch
 from numpy.typing import NDArray
 
-from scenivid.errors import CheckpointError, DependencyError
+from scenivid.errors import CheckpointError, DependencyError, first_line
 from scenivid.machine.devices import free_memory
 from scenivid.machine.nvidia import onnxruntime_requirement
 from scenivid.machine.paths import cache_dir
@@ -30,81 +31,72 @@ _BY_DEVICE = {
     "xpu": ("OpenVINOExecutionProvider",),
     "cpu": ("DmlExecutionProvider", "OpenVINOExecutionProvider"),
 }
-"""DirectML serves GPUs that torch doesn't know; it and OpenVINO come only with builds installed for them."""
+"""Providers by device type. DirectML serves GPUs that torch can't use; it and OpenVINO need special builds.
+"""
 _REQUIRED_PROVIDER = {
     "cuda": (_CUDA, "onnxruntime-gpu"),
     "mps": ("CoreMLExecutionProvider", "onnxruntime"),
     "xpu": ("OpenVINOExecutionProvider", "onnxruntime-openvino"),
 }
-"""What is wanted of a device at least, and the package that has it; only one of these can be installed."""
+"""The execution provider that each device type needs, and its package; these packages exclude each other."""
 
 
 def providers_for(device: torch.device, available: Sequence[str], tensorrt: bool = False) -> list[str]:
-    """Names of providers in the order in which they are tried; the CPU's is the last.
-
-    Args:
-        device: where the frames are.
-        available: what this build of ONNX Runtime says it has.
-        tensorrt: try it first.
-    """
-    wanted = (*([_TENSORRT] if tensorrt else []), *_BY_DEVICE.get(device.type, ()))
-    return [*(name for name in wanted if name in available), _CPU]
+    """The `available` execution providers to try: TensorRT if requested, the device's, then the CPU's."""
+    providers = (*([_TENSORRT] if tensorrt else []), *_BY_DEVICE.get(device.type, ()))
+    return [*(name for name in providers if name in available), _CPU]
 
 
-def describe_provider(name: str, device: torch.device, running: Sequence[str]) -> str:
-    """Which provider runs the network `name`; and where that isn't the device asked for, what would change
-    it.
-
-    Args:
-        running: the session's providers, in their order.
-    """
-    wanted, package = _REQUIRED_PROVIDER.get(device.type, (running[0], ""))
-    text = f"{name}: {running[0]} of ONNX Runtime"
-    if wanted in running:
+def describe_provider(name: str, device: torch.device, active: Sequence[str]) -> str:
+    """Name the first of the `active` providers. If it isn't the device's, say which package to install."""
+    required, package = _REQUIRED_PROVIDER.get(device.type, (active[0], ""))
+    text = f"{name}: {active[0]} of ONNX Runtime"
+    if required in active:
         return text
-    if wanted == _CUDA:
+    if required == _CUDA:
         package = onnxruntime_requirement(torch.version.cuda)
-    return f"{text}, because {wanted} is not available: pip uninstall onnxruntime, then pip install {package}"
+    return (
+        f"{text}, because {required} is not available: pip uninstall onnxruntime, then pip install {package}"
+    )
 
 
 def provider_options(name: str, device: torch.device) -> dict[str, str]:
-    """Options that select the device: by default a provider takes the first card, and OpenVINO the CPU."""
+    """Options that select the device: by default a provider takes the first GPU, and OpenVINO the CPU."""
     if name in (_CUDA, _TENSORRT):
-        chosen = {} if device.index is None else {"device_id": str(device.index)}
-        return {**chosen, **_tensorrt_cache_options()} if name == _TENSORRT else chosen
+        options = {} if device.index is None else {"device_id": str(device.index)}
+        return {**options, **_tensorrt_cache_options()} if name == _TENSORRT else options
     if name == "OpenVINOExecutionProvider" and device.type == "xpu":
         return {"device_type": "GPU" if device.index is None else f"GPU.{device.index}"}
     return {}
 
 
 def _tensorrt_cache_options() -> dict[str, str]:
-    """Where TensorRT keeps what it has compiled, which takes it minutes for each size of frames."""
-    place = cache_dir() / "tensorrt"
-    place.mkdir(parents=True, exist_ok=True)
-    return {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(place)}
+    """Enable TensorRT's engine cache, since compiling takes minutes for each frame size."""
+    folder = cache_dir() / "tensorrt"
+    folder.mkdir(parents=True, exist_ok=True)
+    return {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(folder)}
 
 
 OPEN_TIMEOUT_S = 60.0
-"""Seconds that a network may take to open, and for one test picture."""
+"""Time limit for opening a network, and for running it on one test image."""
 FRAME_TIMEOUT_S = 600.0
-"""Seconds that a network may take for one call, and to open with TensorRT."""
+"""Time limit for one inference call, and for opening a network with TensorRT."""
 MAX_UPSCALE = 8
-"""Ratio of the output's sides to the input's, at most."""
+"""Maximum ratio of the output's sides to the input's."""
 _MEMORY_FRACTION = 0.8
-"""Share of the free memory that all ONNX networks of this process may use together."""
+"""Fraction of the free memory that all ONNX networks of this process may use together."""
 _CANCEL_GRACE_S = 1.0
-"""Seconds that a cancelled call gets to end."""
 _POLL_S = 0.2
-"""Seconds between two checks for Ctrl-C and for the time limit."""
+"""Interval between checks for Ctrl-C and for the time limit."""
 _log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 
 def open_session(path: Path, device: torch.device, tensorrt: bool = False) -> Any:
-    """An onnxruntime session; on the GPU if `device` is one and onnxruntime was built for it.
+    """Open an onnxruntime session, on the GPU if `device` is one and onnxruntime was built for it.
 
     Args:
-        tensorrt: compile the network with it, where its libraries are here.
+        tensorrt: compile the network with TensorRT, if its libraries are installed.
 
     Raises:
         DependencyError: onnxruntime isn't installed.
@@ -122,12 +114,12 @@ def open_session(path: Path, device: torch.device, tensorrt: bool = False) -> An
     options.log_severity_level = 4
     options.intra_op_num_threads = torch.get_num_threads()
     options.add_session_config_entry("session.use_env_allocators", "1")
-    wanted = providers_for(device, onnxruntime.get_available_providers(), tensorrt)
+    providers = providers_for(device, onnxruntime.get_available_providers(), tensorrt)
     limit_s = FRAME_TIMEOUT_S if tensorrt else OPEN_TIMEOUT_S
 
     def build() -> Any:
-        session = _with_providers(onnxruntime, path, options, wanted, device)
-        for entry in (*session.get_inputs(), *session.get_outputs()):  # a damaged name shows here
+        session = _with_providers(onnxruntime, path, options, providers, device)
+        for entry in (*session.get_inputs(), *session.get_outputs()):  # raises for a damaged name
             _ = entry.name, entry.type, entry.shape
         _ = session.get_modelmeta().custom_metadata_map
         return session
@@ -137,42 +129,42 @@ def open_session(path: Path, device: torch.device, tensorrt: bool = False) -> An
     except TimeoutError as exc:
         raise CheckpointError(f"{path} took more than {limit_s:.0f} s to open, so it is not used") from exc
     except Exception as exc:  # onnxruntime's errors share no narrower class
-        raise CheckpointError(f"{path} is not a usable ONNX file ({_first_line(exc)})") from exc
+        raise CheckpointError(f"{path} is not a usable ONNX file ({first_line(exc, 160)})") from exc
 
 
 def _with_providers(
-    onnxruntime: Any, path: Path, options: Any, wanted: Sequence[str], device: torch.device
+    onnxruntime: Any, path: Path, options: Any, providers: Sequence[str], device: torch.device
 ) -> Any:
-    """A session with the first provider that takes the network; the last is the CPU, which takes all."""
-    for at, name in enumerate(wanted):
+    """Create a session with the first provider that accepts the network; the last one is the CPU."""
+    for index, name in enumerate(providers):
         reason = "its libraries are missing or of another version"
         try:
-            # Left to itself, ONNX Runtime goes back to the CPU and says so on the standard output.
+            # By default, ONNX Runtime falls back to the CPU and prints that on the standard output.
             session = onnxruntime.InferenceSession(
                 str(path),
                 options,
-                providers=list(wanted[at:]),
-                provider_options=[provider_options(each, device) for each in wanted[at:]],
+                providers=list(providers[index:]),
+                provider_options=[provider_options(provider, device) for provider in providers[index:]],
                 enable_fallback=0,
             )
         except Exception as exc:  # onnxruntime's errors share no narrower class
-            if at == len(wanted) - 1:
+            if index == len(providers) - 1:
                 raise
-            reason = _first_line(exc)
+            reason = first_line(exc, 160)
         else:
             if name in session.get_providers():
                 return session
         _log.warning("%s can't run %s (%s): trying the next execution provider", name, path.name, reason)
-    raise AssertionError("the CPU is always wanted")
+    raise AssertionError("the CPU provider returns or raises")
 
 
 def run_session(
     session: Any, array: NDArray[Any], name: str, limit_s: float = FRAME_TIMEOUT_S
 ) -> NDArray[Any]:
-    """The first output for `array` as the only input.
+    """Run a single-input session on `array`, and return its first output.
 
     Raises:
-        CheckpointError: the network refuses, takes more than `limit_s`, or more memory than there is.
+        CheckpointError: the network rejects the input, exceeds `limit_s`, or runs out of memory.
     """
     import onnxruntime
 
@@ -180,37 +172,29 @@ def run_session(
     options.log_severity_level = 4
 
     def call() -> NDArray[Any]:
-        result: NDArray[Any] = session.run(
-            [session.get_outputs()[0].name], {session.get_inputs()[0].name: array}, options
-        )[0]
+        feed = {session.get_inputs()[0].name: array}
+        result: NDArray[Any] = session.run([session.get_outputs()[0].name], feed, options)[0]
         return result
 
-    def end() -> None:
+    def cancel() -> None:
         options.terminate = True
 
     shape = list(array.shape)
     if session.get_providers()[0] == _TENSORRT:
         limit_s = FRAME_TIMEOUT_S  # it compiles during the first call
     try:
-        return _with_timeout(call, end, limit_s)
+        return _with_timeout(call, cancel, limit_s)
     except TimeoutError as exc:
         raise CheckpointError(f"{name} took more than {limit_s:.0f} s for a frame of shape {shape}") from exc
     except Exception as exc:  # onnxruntime's errors share no narrower class
-        reason = _first_line(exc)
+        reason = first_line(exc, 160)
         if "memory" in str(exc).lower() or isinstance(exc, MemoryError):
             reason = "it needs more memory than is available: use --tile or a smaller --paint"
         raise CheckpointError(f"{name} rejected a frame of shape {shape} ({reason})") from exc
 
 
 def check_output_size(output: tuple[int, ...], height: int, width: int, name: str) -> None:
-    """Refuse outputs that are empty or absurdly large for an input of height × width.
-
-    Args:
-        output: height and width of the network's output.
-
-    Raises:
-        CheckpointError: they are.
-    """
+    """Raise a CheckpointError if `output`, a height and width, is empty or far larger than the input."""
     if min(output) < 1 or output[0] > MAX_UPSCALE * height or output[1] > MAX_UPSCALE * width:
         raise CheckpointError(
             f"{name} is not an image-to-image network: for {height} x {width} pixels it returns "
@@ -220,7 +204,7 @@ def check_output_size(output: tuple[int, ...], height: int, width: int, name: st
 
 @cache
 def _limit_memory() -> None:
-    """Give all ONNX networks of this process one CPU arena, not larger than most of what is free now."""
+    """Give all ONNX networks of this process one CPU arena, limited to most of the currently free memory."""
     import onnxruntime as ort
 
     limit = int(free_memory(torch.device("cpu")) * _MEMORY_FRACTION)
@@ -228,39 +212,25 @@ def _limit_memory() -> None:
     ort.create_and_register_allocator(info, ort.OrtArenaCfg({"max_mem": limit, "arena_extend_strategy": 1}))
 
 
-def _with_timeout(call: Callable[[], T], end: Callable[[], None], limit_s: float) -> T:
-    """What `call` returns or raises; after `limit_s`, or when this thread is interrupted, `end` is called.
-
-    Raises:
-        TimeoutError: it took longer.
-    """
-    results: list[T] = []
-    errors: list[BaseException] = []
-    ended = threading.Event()
+def _with_timeout(call: Callable[[], T], cancel: Callable[[], None], limit_s: float) -> T:
+    """Run `call` in a thread. After `limit_s`, call `cancel` and raise TimeoutError; Ctrl-C also cancels."""
+    future: Future[T] = Future()
 
     def run() -> None:
         try:
-            results.append(call())
-        except BaseException as error:  # it belongs to the thread that waits
-            errors.append(error)
-        finally:
-            ended.set()
+            future.set_result(call())
+        except BaseException as error:  # re-raised in the waiting thread
+            future.set_exception(error)
 
     threading.Thread(target=run, name="scenivid-onnx", daemon=True).start()
-    left = limit_s
+    remaining_s = limit_s
     try:
-        while not ended.wait(_POLL_S):
-            left -= _POLL_S
-            if left <= 0:
+        while not wait([future], _POLL_S).done:
+            remaining_s -= _POLL_S
+            if remaining_s <= 0:
                 raise TimeoutError
     except BaseException:
-        end()
-        ended.wait(_CANCEL_GRACE_S)
+        cancel()
+        wait([future], _CANCEL_GRACE_S)
         raise
-    if errors:
-        raise errors[0]
-    return results[0]
-
-
-def _first_line(exc: Exception) -> str:
-    return (str(exc).strip().splitlines() or [type(exc).__name__])[0][:160]
+    return future.result()

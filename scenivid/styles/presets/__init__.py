@@ -7,8 +7,6 @@ from pathlib import Path
 
 from scenivid.styles.style_file import StyleFile, read_style
 
-Preset = StyleFile
-
 
 def built_in() -> Mapping[str, Path]:
     """The file of each built-in style, by name."""
@@ -16,7 +14,7 @@ def built_in() -> Mapping[str, Path]:
 
 
 def presets() -> Mapping[str, StyleFile]:
-    """The built-in styles that build on the model of another, by name."""
+    """The built-in styles that have no model of their own, by name."""
     files = built_in()
     styles = {name: read_style(file, lambda base: [files[base]]) for name, file in files.items()}
     return {name: style for name, style in styles.items() if style.base != name}

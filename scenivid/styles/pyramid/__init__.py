@@ -1,1 +1,1 @@
-"""The embedded styles: a frame painted from coarse to fine, with lines, in the colour grade of a look."""
+"""The network of the built-in styles: it flattens a frame from coarse to fine, outlines it and grades it."""

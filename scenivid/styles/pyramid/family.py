@@ -28,14 +28,14 @@ def _network(params: Any) -> Any:
 
 
 def _graded(style: Any, grade: ColourGrade) -> Any:
-    """The network ends in a 3D LUT anyway, so a grade costs nothing per frame."""
-    look = grade.combine_with(PyramidParams(**style.card.params).look).attenuate(style.strength)
+    """Merge a grade into the network's final 3D LUT, so that it costs nothing per frame."""
+    combined = grade.combine_with(PyramidParams(**style.card.params).look).attenuate(style.strength)
     graded = copy.copy(style)
     if isinstance(style, OpenVinoStylizer):
-        graded.weights = replace(style.weights, params=replace(style.weights.params, look=look))
+        graded.weights = replace(style.weights, params=replace(style.weights.params, look=combined))
     else:  # `with_strength` builds a new module from the params
         network = copy.copy(style.network)
-        network.params = replace(network.params, look=look)
+        network.params = replace(network.params, look=combined)
         graded.network = (
             network.with_strength(1.0).requires_grad_(False).to(memory_format=torch.channels_last)
         )

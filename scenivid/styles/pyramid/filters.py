@@ -1,6 +1,6 @@
-"""Filters for planes, [C, h, w], and tensors, [N, C, h, w], alike: what is made of them is written once.
+"""Filters that accept both NumPy arrays, [C, h, w], and tensors, [N, C, h, w], so callers are written once.
 
-Beyond the border, the outermost pixels are repeated.
+Borders are replicated.
 """
 
 from __future__ import annotations
@@ -19,70 +19,73 @@ _DERIVATIVE, _IDENTITY = (-0.5, 0.0, 0.5), (1.0,)
 
 
 def array_module(x: Any) -> Any:
-    """`numpy` or `torch`."""
+    """The module that operates on `x`: `numpy` or `torch`."""
     return np if isinstance(x, np.ndarray) else torch
 
 
-def mix_channels(x: Any, weights: tuple[float, float, float], plus: float) -> Any:
-    """The weighted sum of three channels, with its axis."""
+def mix_channels(x: Any, weights: tuple[float, float, float], bias: float) -> Any:
+    """The weighted sum of three channels plus `bias`, keeping the channel axis."""
     if isinstance(x, np.ndarray):
-        total = cv2.addWeighted(x[0], weights[0], x[1], weights[1], plus)
+        total = cv2.addWeighted(x[0], weights[0], x[1], weights[1], bias)
         return cv2.scaleAdd(x[2], weights[2], total, total)[None]
-    return sum((weight * x[:, index : index + 1] for index, weight in enumerate(weights)), plus)
+    return sum((weight * x[:, index : index + 1] for index, weight in enumerate(weights)), bias)
 
 
 def sum_channels(x: Any) -> Any:
-    """The channels in one."""
+    """Sum the channels, keeping the channel axis."""
     return x.sum(-3)[..., None, :, :]
 
 
 def zero_border(x: Any, margin: int) -> Any:
-    """With zeros in so many of the outermost rows and columns."""
+    """Set the outermost `margin` rows and columns to zero."""
     middle = x[..., margin:-margin, margin:-margin]
     if isinstance(x, np.ndarray):
         return np.pad(middle, ((0, 0), (margin, margin), (margin, margin)))
     return torch.nn.functional.pad(middle, [margin] * 4)
 
 
-def rescale(x: Any, times: float) -> Any:
-    """Bilinearly, which averages when it halves."""
+def rescale(x: Any, factor: float) -> Any:
+    """Resize bilinearly by `factor`; at 0.5 that is a 2×2 average."""
     if isinstance(x, np.ndarray):
-        return resize_bilinear(x, (int(times * x.shape[1]), int(times * x.shape[2])))
-    return torch.nn.functional.interpolate(x, scale_factor=times, mode="bilinear", align_corners=False)
+        return resize_bilinear(x, (int(factor * x.shape[1]), int(factor * x.shape[2])))
+    return torch.nn.functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
 
 
 def average_pool(x: Any, side: int) -> Any:
-    """Means of squares; their side is a power of two that divides the picture's."""
+    """Average blocks of `side` pixels a side; `side` is a power of two that divides the height and width."""
     return x if side == 1 else average_pool(rescale(x, 0.5), side // 2)
 
 
 def box_filter(x: Any, side: int) -> Any:
-    """The mean of the square around each pixel; its side is odd."""
+    """Average the square around each pixel; `side` is odd."""
     return _separable_filter(x, [1 / side] * side, [1 / side] * side)
 
 
 def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
-    """By a Gaussian, which is cut off after `tail` times `sigma`."""
+    """Blur with a Gaussian that is truncated at `tail` times `sigma`."""
     kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
     return _separable_filter(x, kernel, kernel)
 
 
 def squared_gradient(x: Any) -> Any:
-    """Of each channel, per pixel."""
-    across, down = _separable_filter(x, _DERIVATIVE, _IDENTITY), _separable_filter(x, _IDENTITY, _DERIVATIVE)
-    return across * across + down * down
+    """The squared gradient magnitude of each channel, from central differences."""
+    horizontal, vertical = (
+        _separable_filter(x, _DERIVATIVE, _IDENTITY),
+        _separable_filter(x, _IDENTITY, _DERIVATIVE),
+    )
+    return horizontal * horizontal + vertical * vertical
 
 
-def _separable_filter(x: Any, across: Sequence[float], down: Sequence[float]) -> Any:
+def _separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[float]) -> Any:
     if isinstance(x, np.ndarray):
-        result, kernels = np.empty_like(x), (np.array(across, np.float32), np.array(down, np.float32))
-        for plane, place in zip(x, result, strict=True):
-            cv2.sepFilter2D(plane, -1, *kernels, place, borderType=cv2.BORDER_REPLICATE)
+        result, kernels = np.empty_like(x), (np.array(horizontal, np.float32), np.array(vertical, np.float32))
+        for plane, output in zip(x, result, strict=True):
+            cv2.sepFilter2D(plane, -1, *kernels, output, borderType=cv2.BORDER_REPLICATE)
         return result
     F, channels = torch.nn.functional, int(x.shape[1])
-    x = F.pad(x, [len(across) // 2] * 2 + [len(down) // 2] * 2, mode="replicate")
-    x = F.conv2d(x, _kernel(tuple(across), channels, x.dtype, x.device), groups=channels)
-    return F.conv2d(x, _kernel(tuple(down), channels, x.dtype, x.device).transpose(2, 3), groups=channels)
+    x = F.pad(x, [len(horizontal) // 2] * 2 + [len(vertical) // 2] * 2, mode="replicate")
+    x = F.conv2d(x, _kernel(tuple(horizontal), channels, x.dtype, x.device), groups=channels)
+    return F.conv2d(x, _kernel(tuple(vertical), channels, x.dtype, x.device).transpose(2, 3), groups=channels)
 
 
 @cache

@@ -18,7 +18,7 @@ class Lut:
     lut: str
     """Base64 of uint8 sRGB, [blue, green, red, 3], with 2 to 33 nodes on each axis."""
     strength: float = 1.0
-    """Share of the change that is applied, 0..1."""
+    """Fraction of the change that is applied, 0..1."""
 
     def __post_init__(self) -> None:
         try:
@@ -30,20 +30,18 @@ class Lut:
 
     @classmethod
     def of(cls, cube: Array) -> Lut:
-        """The grade with these output colours in [0, 1], [blue, green, red, 3]."""
+        """Encode a lattice of output colours in [0, 1], [blue, green, red, 3]."""
         return cls(base64.b64encode(np.rint(255 * cube.clip(0, 1)).astype(np.uint8).tobytes()).decode())
 
     @property
     def cube(self) -> Array:
-        """The inverse of `of`."""
+        """The decoded lattice; the inverse of `of`."""
         values = np.frombuffer(base64.b64decode(self.lut, validate=True), np.uint8)
         side = round((len(values) / 3) ** (1 / 3))
         return np.asarray(values.reshape(side, side, side, 3) / 255, np.float32)
 
     def attenuate(self, strength: float) -> Lut:
-        """The same grade, weaker: 1 is the grade itself, 0 leaves an image unchanged."""
         return replace(self, strength=self.strength * strength)
 
     def __call__(self, rgb: Array) -> Array:
-        """Grade an image; input and output are sRGB in [0, 1], [3, h, w]."""
         return np.asarray(rgb + self.strength * (trilinear(self.cube, rgb) - rgb), np.float32)

@@ -1,15 +1,16 @@
-"""Pyramid: a frame painted in patches of colour with crisp borders and whole outlines.
+"""The Pyramid network, which turns a frame into flat colours with crisp edges and continuous outlines.
 
-A small U-Net doesn't make colours: it says how the frame's own are mixed and moved. So surfaces are flat, and
-borders and lines crisp and smooth, by construction. With ↓ for averaging and ↑ for bilinear doubling:
+A small U-Net predicts how to mix and displace the frame's own colours, rather than new colours. So surfaces
+are flat, and edges and lines are crisp and smooth, by construction. With ↓ for average pooling and ↑ for
+bilinear upsampling by 2:
 
-    quarter = lerp(frame ↓ 8 ↑, frame ↓ 4, gain) + shift     how much of each octave of detail stays
+    quarter = lerp(frame ↓ 8 ↑, frame ↓ 4, gain) + shift     gain keeps part of each octave of detail
     half    = lerp(quarter ↑, frame ↓ 2, gain) + shift
-    half    = half in few tones, or in broad patches         if the look has `shading`, or `patches`
-    flat    = half, fetched from  offset ↑ · softsign(side ↑)  away: slopes become steps where `side` is 0
-    flat    = lerp(flat, frame, share ↑)                     eyes, letters, wires
-    line    = (ink · (1 − share)) ↑ / (1 + (distance ↑)²)²   along the curves on which `distance` is 0
-    painted = the look's table, at each colour of `flat`
+    half    = half in few tones, or in broad patches         if `shading` or `patches` is set
+    flat    = half, sampled at  offset ↑ · softsign(side ↑)  gradients become steps where `side` is 0
+    flat    = lerp(flat, frame, detail ↑)                    restores eyes, letters and wires
+    line    = (ink · (1 − detail)) ↑ / (1 + (distance ↑)²)²  along the curves on which `distance` is 0
+    styled  = the colour grade's LUT, applied to `flat`
 
 Every output pixel is a fixed function of the pixels within `Pyramid.radius`, so tiles join exactly.
 """
@@ -30,7 +31,7 @@ __all__ = ["Pyramid", "PyramidParams", "UngradedPyramid"]
 
 
 class UngradedPyramid(nn.Module):
-    """[N, 3, H, W] in [0, 1] to flat RGB, neither graded nor clamped, `line` and `share`, [N, 5, H, W].
+    """Maps [N, 3, H, W] in [0, 1] to [N, 5, H, W]: flat RGB (not graded or clamped), `line` and `detail`.
 
     H and W are multiples of `multiple`.
     """
@@ -44,8 +45,8 @@ class UngradedPyramid(nn.Module):
         self.radius = params.radius
         self.convolutions = nn.ModuleDict(
             {
-                name: nn.Conv2d(into, out, side, 2 - side % 2, int(name in params.blocks()))
-                for name, (out, into, side, _) in params.layers().items()
+                name: nn.Conv2d(in_channels, out_channels, side, 2 - side % 2, int(name in params.blocks()))
+                for name, (out_channels, in_channels, side, _) in params.layers().items()
             }
         )
 
@@ -57,21 +58,22 @@ class UngradedPyramid(nn.Module):
         return F.interpolate(x, scale_factor=2, mode="bilinear", align_corners=False)
 
     def forward(self, x: Tensor) -> Tensor:
-        sizes = [x.float()]
+        levels = [x.float()]
         for _ in range(LEVELS):
-            sizes.append(F.avg_pool2d(sizes[-1], 2))
+            levels.append(F.avg_pool2d(levels[-1], 2))
         dtype, enlarge = next(self.parameters()).dtype, self.enlarge
-        seen = [
-            F.pad(size - MID_GREY, (1,) * 4, mode="replicate").to(dtype) for size in (sizes[0], *sizes[2:])
+        inputs = [
+            F.pad(level - MID_GREY, (1,) * 4, mode="replicate").to(dtype)
+            for level in (levels[0], *levels[2:])
         ]
-        fine, coarse = (head.float().contiguous() for head in unet(self, seen))
-        frame, half, quarter, flat = (size.contiguous() for size in sizes[:4])
-        mixing, offset, side, share, ink, distance = torch.split(fine, [4, 2, 1, 1, 1, 1], 1)
-        for size, head in ((quarter, coarse), (half, mixing)):
+        fine, coarse = (head.float().contiguous() for head in unet(self, inputs))
+        frame, half, quarter, flat = (level.contiguous() for level in levels[:4])
+        mixing, offset, side, detail, ink, distance = torch.split(fine, [4, 2, 1, 1, 1, 1], 1)
+        for level, head in ((quarter, coarse), (half, mixing)):
             flat = enlarge(flat)
-            flat = flat + head[:, :1] * (size - flat) + head[:, 1:]
-        share = share.sigmoid()
-        ink = ink.sigmoid() * (1 - share)
+            flat = flat + head[:, :1] * (level - flat) + head[:, 1:]
+        detail = detail.sigmoid()
+        ink = ink.sigmoid() * (1 - detail)
         if self.params.shading:
             flat = cel_shade(flat, ink / (1 + distance**2) ** 2, self.params.shading)
         if self.params.patches:
@@ -81,12 +83,12 @@ class UngradedPyramid(nn.Module):
             flat, enlarge(offset.clamp(-MAX_OFFSET, MAX_OFFSET)) * (side / (1 + side.abs()))
         )
         line = enlarge(ink) / (1 + enlarge(distance) ** 2) ** 2
-        share = enlarge(share)
-        return torch.cat([flat + share * (frame - flat), line, share], 1)
+        detail = enlarge(detail)
+        return torch.cat([flat + detail * (frame - flat), line, detail], 1)
 
 
 class Pyramid(UngradedPyramid):
-    """A drawing in the colours of its look, in [0, 1]."""
+    """The complete network. It outputs graded RGB in [0, 1] and the line field, [N, 4, H, W]."""
 
     def __init__(self, params: PyramidParams | None = None) -> None:
         super().__init__(params)
@@ -94,23 +96,23 @@ class Pyramid(UngradedPyramid):
         self.register_buffer("table", lut_to_tensor(bake_lut(self.params.look)), persistent=False)
 
     def with_strength(self, strength: float) -> Pyramid:
-        """The same network, whose look is softened."""
-        softened = Pyramid(self.params.with_strength(strength)).to(next(self.parameters()))
-        softened.load_state_dict(self.state_dict())
-        return softened.train(self.training)
+        """Return a copy whose effect is scaled by `strength`."""
+        weaker = Pyramid(self.params.with_strength(strength)).to(next(self.parameters()))
+        weaker.load_state_dict(self.state_dict())
+        return weaker.train(self.training)
 
     def forward(self, x: Tensor) -> Tensor:
-        drawn = super().forward(x)
-        flat = drawn[:, :3]
+        ungraded = super().forward(x)
+        flat = ungraded[:, :3]
         if self.params.kept:
             flat = flat + self.params.kept * (x - flat)
-        return torch.cat([apply_to_tensor(self.table, flat.clamp(0, 1)), drawn[:, 3:4]], 1)
+        return torch.cat([apply_to_tensor(self.table, flat.clamp(0, 1)), ungraded[:, 3:4]], 1)
 
 
 def _upsample_with_offsets(half: Tensor, offset: Tensor) -> Tensor:
-    """A picture at twice its size, each pixel from where `offset`, [N, 2, H, W] in pixels (x, y), points."""
+    """Upsample by 2, displacing each sample by `offset`, [N, 2, H, W], (x, y) in output pixels."""
     height, width = offset.shape[-2:]
     rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))
     x, y = offset.unbind(1)
-    places = torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
-    return sample_border(half, places)
+    grid = torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
+    return sample_border(half, grid)

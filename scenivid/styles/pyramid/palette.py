@@ -50,7 +50,7 @@ class Palette:
     turn_light: Curve = (0.0,) * len(HUES)
     """Hue rotation in degrees, in shadows and in highlights."""
     strength: float = 1.0
-    """Share of the whole change that is applied, 0..1."""
+    """Fraction of the change that is applied, 0..1."""
 
     def __post_init__(self) -> None:
         for name in (field.name for field in fields(self) if isinstance(field.default, tuple)):
@@ -64,11 +64,9 @@ class Palette:
             raise ConfigError("colour grade: limit must be above 0, and strength between 0 and 1")
 
     def attenuate(self, strength: float) -> Palette:
-        """The same grade, weaker: 1 is the grade itself, 0 leaves an image unchanged."""
         return replace(self, strength=self.strength * strength)
 
     def __call__(self, rgb: Array) -> Array:
-        """Grade an image; input and output are sRGB in [0, 1], [3, h, w]."""
         lab = rgb_to_oklab(rgb)
         light, chroma, hue = lab[0], np.hypot(lab[1], lab[2]), np.degrees(np.arctan2(lab[2], lab[1]))
         spread, vivid = np.ptp(rgb, axis=0), smooth_step(chroma, *_VIVID)
@@ -79,27 +77,29 @@ class Palette:
         )
 
         def by_hue(curve: Curve) -> Array:
-            near = [np.interp(hue + aside, HUES, curve, period=360) for aside in (-6, 0, 6)]
-            return np.asarray(np.mean(near, 0), np.float32)
+            samples = [np.interp(hue + offset, HUES, curve, period=360) for offset in (-6, 0, 6)]
+            return np.asarray(np.mean(samples, 0), np.float32)
 
-        lit = np.interp(light, np.linspace(0, 1, len(self.curve)), self.curve)
+        lightness = np.interp(light, np.linspace(0, 1, len(self.curve)), self.curve)
         lift = by_hue(self.lift_shade) * np.interp(light, _LIFTED_AT, (0, 1, 0, 0, 0))
         lift += by_hue(self.lift_light) * np.interp(light, _LIFTED_AT, (0, 0, 1, 1, 0))
         # The lift grows slowly with chroma; a steep onset would turn chroma noise into blotches of light.
-        lit += lift * coloured * np.tanh(chroma / 0.04)
+        lightness += lift * coloured * np.tanh(chroma / 0.04)
         limit = by_hue(self.limit)
         gain = by_hue(self.gain) ** smooth_step(
-            lit, 0.05, 0.62
+            lightness, 0.05, 0.62
         )  # a saturated dark blue would read as daylight
-        raised = limit * np.tanh(chroma * gain / limit)
-        raised += vivid * (chroma - raised).clip(0)
-        sunny = smooth_step(lit, 0.35, 0.75)
-        turn = (1 - sunny) * by_hue(self.turn_shade) + sunny * by_hue(self.turn_light)
-        angle = np.radians(hue + turn * (1 - vivid))
-        cool = by_hue(self.cool) * (1 - sunny) * (1 - vivid)
-        wanted = np.stack([raised * np.cos(angle), raised * np.sin(angle) - cool])
-        colour = lab[1:] + coloured * (wanted - lab[1:])
-        change = oklab_to_rgb(np.stack([lit, *colour]).astype(np.float32)) - rgb
+        boosted = limit * np.tanh(chroma * gain / limit)
+        boosted += vivid * (chroma - boosted).clip(0)
+        highlight = smooth_step(lightness, 0.35, 0.75)
+        rotation = (1 - highlight) * by_hue(self.turn_shade) + highlight * by_hue(self.turn_light)
+        angle = np.radians(hue + rotation * (1 - vivid))
+        cool = by_hue(self.cool) * (1 - highlight) * (1 - vivid)
+        target = np.stack([boosted * np.cos(angle), boosted * np.sin(angle) - cool])
+        colour = lab[1:] + coloured * (target - lab[1:])
+        change = oklab_to_rgb(np.stack([lightness, *colour]).astype(np.float32)) - rgb
         # Each channel approaches its bound smoothly. Pulling towards grey instead would bleach yellow.
-        room = np.where(change > 0, 1 - rgb, rgb).clip(1e-6)
-        return np.asarray((rgb + self.strength * room * np.tanh(change / room)).clip(0, 1), np.float32)
+        headroom = np.where(change > 0, 1 - rgb, rgb).clip(1e-6)
+        return np.asarray(
+            (rgb + self.strength * headroom * np.tanh(change / headroom)).clip(0, 1), np.float32
+        )

@@ -1,4 +1,4 @@
-"""What a Pyramid network is made of, for torch and OpenVINO alike: its sizes, its layers and their wiring."""
+"""The Pyramid network's parameters, layer shapes and U-Net, shared by the PyTorch and OpenVINO versions."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from scenivid.styles.pyramid.lut import Lut
 from scenivid.styles.pyramid.palette import Palette
 
 LEVELS = 4
-"""Sizes at which the network works: a half of the frame's, down to a sixteenth."""
+"""Number of resolutions at which the network works, from half of the frame's down to a sixteenth."""
 MULTIPLE: int = 2**LEVELS
 MAX_OFFSET = 8.0
-"""Farthest that a pixel fetches its colour from, each way, in pixels."""
+"""Maximum distance on each axis, in pixels, from which an output pixel samples its colour."""
 MID_GREY = 0.45
-"""Taken off what the network sees."""
+"""Subtracted from the network's inputs to centre them."""
 Shape = tuple[int, ...]
 
 
@@ -28,26 +28,26 @@ class GradeFunction(Protocol):
     """A colour grade: a function of sRGB images in [0, 1], [3, h, w], that can be weakened."""
 
     def __call__(self, rgb: Array) -> Array: ...
-    def attenuate(self, strength: float) -> GradeFunction: ...
+    def attenuate(self, strength: float) -> GradeFunction:
+        """Return a weaker grade: 1 is the grade itself, and 0 leaves an image unchanged."""
 
 
 @dataclass(frozen=True)
 class PyramidParams:
-    """Size and look of a Pyramid network."""
+    """The architecture and style parameters of a Pyramid network, as its model card stores them."""
 
     look: GradeFunction = Palette()
     """The colour grade."""
     kept: float = 0.0
-    """Share of the frame itself in the flat picture, 0..1."""
+    """Fraction of the source frame that is blended into the flat image, 0..1."""
     shading: float = 0.0
-    """How far light falls into flat tones around outlines, 0..1; see `pyramid.shading`."""
+    """Amount of cel shading around outlines, 0..1; see `pyramid.shading`."""
     patches: float = 0.0
-    """How far surfaces are laid out in broad patches, 0..1; see `pyramid.patches`."""
+    """Amount by which surfaces are flattened into broad patches, 0..1; see `pyramid.patches`."""
     widths: tuple[int, ...] = (16, 24, 32, 32)
     """Channels of each level."""
     spans: CalibrationRanges = ()
-    """The least and the greatest value that each of `blocks` sees on photographs, for int8. Empty for
-    networks that run in floating point only."""
+    """The int8 calibration range of each of `blocks`, measured on photographs; empty if there are none."""
 
     dial: ClassVar[bool] = True
     line: ClassVar[bool] = True
@@ -62,13 +62,13 @@ class PyramidParams:
         object.__setattr__(self, "widths", tuple(self.widths))
         if len(self.widths) != LEVELS or any(width < 8 or width % 8 for width in self.widths):
             raise ConfigError(f"pyramid: widths must be {LEVELS} multiples of 8")
-        if not all(0 <= share <= 1 for share in (self.kept, self.shading, self.patches)):
+        if not all(0 <= amount <= 1 for amount in (self.kept, self.shading, self.patches)):
             raise ConfigError("pyramid: kept, shading and patches must be between 0 and 1")
         object.__setattr__(self, "spans", check_ranges(self.spans, len(self.blocks()), "pyramid"))
 
     @property
     def radius(self) -> int:
-        """Farthest pixel, in rows or columns, that an output pixel depends on, amply."""
+        """An upper bound on the radius of the receptive field, in pixels."""
         return 10 * MULTIPLE + shading.RADIUS * bool(self.shading) + patches.RADIUS * bool(self.patches)
 
     @property
@@ -77,15 +77,15 @@ class PyramidParams:
         return MULTIPLE * (2 if self.shading or self.patches else 1)
 
     def with_strength(self, strength: float) -> PyramidParams:
-        """The same with less change of colour and light, and more of the frame itself."""
+        """Return parameters with a weaker colour grade and more of the source frame."""
         return replace(self, look=self.look.attenuate(strength), kept=1 - (1 - self.kept) * strength)
 
     def blocks(self) -> dict[str, Shape]:
-        """The residual convolutions, which are most of the work; only they pad what they see."""
+        """Kernel shapes of the residual convolutions, which do most of the work. Only they use padding."""
         return {
-            f"{way}{level}": (width, width, 3, 3)
+            f"{role}{level}": (width, width, 3, 3)
             for level, width in enumerate(self.widths)
-            for way in ("decode", "encode", "refine")[: level + 1]
+            for role in ("decode", "encode", "refine")[: level + 1]
         }
 
     def layers(self) -> dict[str, Shape]:
@@ -99,7 +99,7 @@ class PyramidParams:
         return layers | {"head1": (4, widths[1], 1, 1), "head0": (10, widths[0], 1, 1)}
 
     def shapes(self) -> dict[str, Shape]:
-        """Of the weights, by name."""
+        """Shapes of all weights and biases, by their keys in the state dict."""
         return {
             f"convolutions.{name}.{kind}": shape if kind == "weight" else shape[:1]
             for name, shape in self.layers().items()
@@ -108,7 +108,7 @@ class PyramidParams:
 
 
 class Operations(Protocol):
-    """What `unet` needs of an engine, whose tensors can be added."""
+    """The operations that `unet` needs from an inference engine, in addition to `+` on its tensors."""
 
     def convolve(self, name: str, x: Any) -> Any: ...
     def enlarge(self, x: Any) -> Any: ...
@@ -116,19 +116,19 @@ class Operations(Protocol):
     def softsign(self, x: Any) -> Any: ...
 
 
-def unet(ops: Operations, pictures: Sequence[Any]) -> tuple[Any, Any]:
-    """What the heads say at a half and at a quarter of the frame's size; see `pyramid.network`.
+def unet(ops: Operations, images: Sequence[Any]) -> tuple[Any, Any]:
+    """Run the U-Net, and return its heads' outputs at half and quarter resolution; see `pyramid.network`.
 
     Args:
-        pictures: the frame, and a quarter, an eighth and a sixteenth of it: less `MID_GREY`, with their
-            outermost pixels repeated once.
+        images: the frame at full, quarter, eighth and sixteenth resolution, minus `MID_GREY`, and padded by
+            one replicated pixel.
     """
 
     def block(name: str, x: Any) -> Any:
         return x + ops.relu(ops.convolve(name, x))
 
-    # Softsign: a faint border counts nearly as much as a strong one.
-    stems = [ops.convolve(f"stem{level}", picture) for level, picture in enumerate(pictures)]
+    # Softsign makes a faint edge count nearly as much as a strong one.
+    stems = [ops.convolve(f"stem{level}", image) for level, image in enumerate(images)]
     maps = [ops.softsign(stem) for stem in stems]
     finer = ops.softsign(ops.relu(stems[0]))  # relu(maps[0]), without storing the largest map
     for level in range(1, LEVELS):

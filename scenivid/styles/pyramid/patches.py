@@ -1,12 +1,12 @@
-"""Broad patches of opaque paint.
+"""Flattens surfaces into broad patches that resemble opaque paint.
 
-Each pixel takes the colour of the calmest place nearby, as in Kuwahara's filter. With weights that fall
-steeply with the slope, and no sectors, that is two blurs:
+Each pixel takes the colour of the smoothest area nearby, as in the Kuwahara filter. With weights that fall
+steeply with the gradient, instead of sectors, that takes only blurs:
 
-    calmed = blur(weight · colour) / blur(weight),   weight = 1 / blur(slope²)³
+    smoothed = blur(weight · colour) / blur(weight),   weight = 1 / blur(gradient²)³
 
-It is done twice at a quarter of the frame's size, and once at a half, for crisp borders. What would change
-much by it, as eyes, wires and outlines would, stays.
+This runs twice at quarter resolution, and once at half resolution for crisp edges. Pixels that would change
+much, such as eyes, wires and outlines, keep their colour.
 """
 
 from __future__ import annotations
@@ -16,28 +16,30 @@ from typing import Any
 from scenivid.styles.pyramid.filters import gaussian_filter, rescale, squared_gradient, sum_channels
 
 RADIUS = 128
-"""Farthest pixel of the frame that the colour of one depends on."""
+"""Radius of the filter's receptive field, in full-resolution pixels."""
 _PRE_BLUR = 1.3
-"""Of the blur before all, in pixels of the quarter."""
+"""Sigma of the initial blur, in quarter-resolution pixels."""
 _BROAD, _CRISP = (1.6, 1.6, 1e-5), (0.8, 1.0, 3e-6)
-"""Of a pass: the blur of the squared slope, the blur of the colours, and the squared slope that is calm."""
+"""The parameters of `_smooth` for the quarter-resolution passes and for the half-resolution pass."""
 _TAIL = 4.4
-"""Length of the colours' blur, in its deviations: such weights would make a square of a shorter one."""
+"""Length of the colour blur's kernel, in sigmas. With such steep weights, a shorter one would look square."""
 _HALF_DISTANCE = 0.105
-"""Distance in RGB at which a pixel goes half of the way to its patch; beyond, it soon stays as it is."""
+"""RGB distance at which a pixel moves halfway to its patch's colour; more distant ones hardly change."""
 
 
 def flatten_patches(half: Any, amount: float) -> Any:
-    """The flat picture at half the frame's size in patches; planes or a tensor, with even sides."""
+    """Filter the flat image at half resolution: an array or a tensor with even sides. `amount` is 0..1."""
     broad = gaussian_filter(rescale(half, 0.5), _PRE_BLUR)
     for _ in range(2):
         broad = _smooth(broad, *_BROAD)
     change = _smooth(rescale(broad, 2), *_CRISP) - half
-    far = sum_channels(change * change) * _HALF_DISTANCE**-2
-    return half + change * (amount / (1 + far * far))
+    distance = sum_channels(change * change) * _HALF_DISTANCE**-2
+    return half + change * (amount / (1 + distance * distance))
 
 
-def _smooth(rgb: Any, within: float, reach: float, calm: float) -> Any:
-    weight = calm / (calm + gaussian_filter(sum_channels(squared_gradient(rgb)), within))
+def _smooth(rgb: Any, gradient_sigma: float, colour_sigma: float, flat_threshold: float) -> Any:
+    weight = flat_threshold / (
+        flat_threshold + gaussian_filter(sum_channels(squared_gradient(rgb)), gradient_sigma)
+    )
     weight = weight * weight * weight
-    return gaussian_filter(weight * rgb, reach, _TAIL) / gaussian_filter(weight, reach, _TAIL)
+    return gaussian_filter(weight * rgb, colour_sigma, _TAIL) / gaussian_filter(weight, colour_sigma, _TAIL)

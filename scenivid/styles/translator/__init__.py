@@ -1,1 +1,1 @@
-"""The paper's translator."""
+"""The translator: the photo-to-anime generator of the Scenimefy paper, and its discriminators."""

@@ -7,8 +7,7 @@ from dataclasses import dataclass
 from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
-from scenivid.styles.translator.blur import BlurDown
-from scenivid.styles.translator.network import initialise
+from scenivid.styles.translator.network import BlurDown, initialise
 from scenivid.styles.translator.norms import InstanceNorm
 
 
@@ -21,7 +20,7 @@ class PatchParams:
     width: int = 64
     """Channels after the first convolution; doubled by each further layer, up to eight times."""
     layers: int = 3
-    """Steps down by two."""
+    """Number of downsampling steps, each by a factor of 2."""
 
     def __post_init__(self) -> None:
         if min(self.channels, self.width, self.layers) < 1:
@@ -31,8 +30,8 @@ class PatchParams:
 class PatchDiscriminator(nn.Module):
     """A score for each patch of about 70 × 70 px: [N, channels, H, W] to [N, 1, ~H/8, ~W/8].
 
-    Scores are raw, for least-squares losses. InstanceNorm, LeakyReLU 0.2, anti-aliased steps down (Conv4 at
-    stride 1, then a blurred step) instead of strided convolutions.
+    Scores are raw, for least-squares losses. InstanceNorm, LeakyReLU 0.2, and anti-aliased downsampling
+    (a 4×4 convolution at stride 1, then `BlurDown`) instead of strided convolutions.
     """
 
     def __init__(self, params: PatchParams | None = None) -> None:

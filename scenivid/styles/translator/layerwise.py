@@ -1,7 +1,7 @@
 """Runs the translator with given normalisation moments, on whole frames or in tiles.
 
 In tiles, one layer is finished over the whole frame before the next begins: every convolution is computed
-tile by tile, its output collected in ordinary memory with the moments of each tile, and the merged moments
+tile by tile, its output collected in host memory with the moments of each tile, and the merged moments
 of the whole frame are what the next layer normalises by. So tiles see exactly what the whole frame would have
 seen, and the device never holds more than a tile.
 """
@@ -17,22 +17,17 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.styles.tiling import TileBox, boxes
-from scenivid.styles.translator.blur import BlurDown, BlurUp, blur_down
-from scenivid.styles.translator.network import Translator, TranslatorBlock
+from scenivid.styles.translator.network import BlurDown, BlurUp, Translator, TranslatorBlock, blur_down
 from scenivid.styles.translator.norms import InstanceNorm, Moments, merge, moments, normalise
 
 Adapt = Callable[[int, Moments], Moments]
 """Takes the number of a normalisation layer and the moments measured there; returns the moments to use."""
 Interval = tuple[int, int]
-"""First row (or column) and the one after the last."""
+"""A half-open range of rows or columns."""
 
 
 def translate_whole(network: Translator, image: Tensor, adapt: Adapt) -> Tensor:
-    """`network(image)`, but each InstanceNorm uses `adapt(number, its own moments)`.
-
-    Args:
-        image: [N, 3, H, W] in [-1, 1], as `Translator.forward` wants it.
-    """
+    """Like `network(image)`, but each InstanceNorm uses the moments that `adapt` returns for it."""
     count = 0
 
     def run(layer: nn.Module, x: Tensor) -> Tensor:
@@ -53,11 +48,7 @@ def translate_whole(network: Translator, image: Tensor, adapt: Adapt) -> Tensor:
 
 
 def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int) -> Tensor:
-    """As `translate_whole`, in tiles of `tile` pixels a side (at full resolution).
-
-    Args:
-        image: [1, 3, H, W] in [-1, 1]; H and W multiples of 4, at least 8.
-    """
+    """Like `translate_whole`, for one image, in tiles of `tile` full-resolution pixels a side."""
     device = image.device
     run = _TiledPass(image.cpu(), device, tile, image.shape[-1])
     count = 0
@@ -77,13 +68,13 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
             walk(layer.conv_block)
             run.add(skip)
         elif isinstance(layer, nn.ReLU | nn.Tanh):
-            if run.windows:
+            if run.spatial_ops:
                 run.finish()
             run.pending.append(F.relu if isinstance(layer, nn.ReLU) else torch.tanh)
         elif isinstance(layer, nn.ReflectionPad2d):
             run.reflect = True
         else:
-            run.windows.append(_spatial_op(layer, run.reflect))
+            run.spatial_ops.append(_spatial_op(layer, run.reflect))
             run.reflect = False
 
     walk(network.model)
@@ -92,7 +83,7 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
 
 
 class _TiledPass:
-    """A walk through the layers: finished features, and what is still to be done to them."""
+    """The state of a tiled forward pass: the last complete feature map, and the operations queued on it."""
 
     def __init__(self, features: Tensor, device: torch.device, tile: int, full_width: int) -> None:
         self.features = features
@@ -100,28 +91,28 @@ class _TiledPass:
         self.tile = tile
         self.full_width = full_width
         self.pending: list[Callable[[Tensor], Tensor]] = []
-        """Pixelwise steps not yet done to `features`."""
-        self.windows: list[_SpatialOp] = []
-        """Steps with a neighbourhood, after the pixelwise ones."""
+        """Pointwise operations not yet applied to `features`."""
+        self.spatial_ops: list[_SpatialOp] = []
+        """Spatial operations that follow the pointwise ones."""
         self.reflect = False
 
     def finish(self) -> Moments:
-        """Do everything pending, tile by tile; the moments of the result."""
-        pending, windows, source = self.pending, self.windows, self.features
-        self.pending, self.windows = [], []
-        if not pending and not windows:
+        """Apply all queued operations tile by tile, and return the moments of the result."""
+        pending, spatial_ops, source = self.pending, self.spatial_ops, self.features
+        self.pending, self.spatial_ops = [], []
+        if not pending and not spatial_ops:
             return Moments(torch.zeros(1, 1), torch.zeros(1, 1))
         sizes = [tuple(source.shape[-2:])]
-        for window in windows:
-            sizes.append((window.length(sizes[-1][0]), window.length(sizes[-1][1])))
+        for op in spatial_ops:
+            sizes.append((op.output_length(sizes[-1][0]), op.output_length(sizes[-1][1])))
         height, width = sizes[-1]
         result: Tensor | None = None
         parts: list[Moments] = []
         pixels: list[int] = []
         for box in boxes(height, width, max(self.tile * width // self.full_width, 8)):
-            part = self._tile(source, sizes, box, pending, windows)
+            part = self._tile(source, sizes, box, pending, spatial_ops)
             parts.append(moments(part))
-            pixels.append(box.pixels)
+            pixels.append(math.prod(box.shape))
             if result is None:
                 result = part.new_empty((1, part.shape[1], height, width), device="cpu")
                 result = result.to(memory_format=torch.channels_last)
@@ -131,7 +122,7 @@ class _TiledPass:
         return merge(parts, pixels)
 
     def add(self, skip: Tensor) -> None:
-        """Do the pending pixelwise steps, tile by tile, and add `skip`."""
+        """Apply the queued pointwise operations tile by tile, and add the residual connection `skip`."""
         pending, self.pending = self.pending, []
         height, width = skip.shape[-2:]
         result = torch.empty_like(skip)
@@ -148,40 +139,40 @@ class _TiledPass:
         sizes: list[tuple[int, ...]],
         box: TileBox,
         pending: list[Callable[[Tensor], Tensor]],
-        windows: list[_SpatialOp],
+        spatial_ops: list[_SpatialOp],
     ) -> Tensor:
         rows, columns = (box.top, box.bottom), (box.left, box.right)
         plan = []
-        for window, (height, width) in zip(reversed(windows), reversed(sizes[:-1]), strict=True):
-            wanted = rows, columns
-            rows, top, bottom = _clip(window.needs(rows), height)
-            columns, left, right = _clip(window.needs(columns), width)
-            plan.append((window, wanted, (left, right, top, bottom)))
+        for op, (height, width) in zip(reversed(spatial_ops), reversed(sizes[:-1]), strict=True):
+            output = rows, columns
+            rows, top, bottom = _clip(op.input_interval(rows), height)
+            columns, left, right = _clip(op.input_interval(columns), width)
+            plan.append((op, output, (left, right, top, bottom)))
         x = source[..., rows[0] : rows[1], columns[0] : columns[1]].to(self.device)
         for step in pending:
             x = step(x)
-        for window, wanted, padding in reversed(plan):
-            x = window.run(F.pad(x, padding, mode=window.mode) if any(padding) else x, *wanted)
+        for op, output, padding in reversed(plan):
+            x = op.run(F.pad(x, padding, mode=op.mode) if any(padding) else x, *output)
         return x
 
 
 @dataclass(frozen=True)
 class _SpatialOp:
-    """A step with a neighbourhood, along one axis: which input it needs, and how to do it on padded input."""
+    """A convolution or resampling layer that runs on a tile, and knows which input region that needs."""
 
     kind: str
     layer: nn.Module
     mode: str
-    """How the frame's edge is padded, in the words of `F.pad`."""
-    reach: int = 0
+    """The `F.pad` mode for the frame's edges."""
+    radius: int = 0
 
-    def length(self, before: int) -> int:
-        return {"conv": before, "down": before // 2, "up": before * 2}[self.kind]
+    def output_length(self, input_length: int) -> int:
+        return {"conv": input_length, "down": input_length // 2, "up": input_length * 2}[self.kind]
 
-    def needs(self, wanted: Interval) -> Interval:
-        low, high = wanted
+    def input_interval(self, output: Interval) -> Interval:
+        low, high = output
         if self.kind == "conv":
-            return low - self.reach, high + self.reach
+            return low - self.radius, high + self.radius
         if self.kind == "down":
             return 2 * low - 1, 2 * high
         return math.floor((low - 1) / 2), math.floor(high / 2) + 1
@@ -193,9 +184,9 @@ class _SpatialOp:
         if isinstance(layer, BlurDown):
             return blur_down(padded, layer.filt)
         assert isinstance(layer, BlurUp), f"no tiled form of {type(layer).__name__}"
-        top, left = (span[0] - 2 * self.needs(span)[0] for span in (rows, columns))
-        doubled: Tensor = layer(padded)
-        return doubled[..., top : top + rows[1] - rows[0], left : left + columns[1] - columns[0]]
+        top, left = (interval[0] - 2 * self.input_interval(interval)[0] for interval in (rows, columns))
+        upsampled: Tensor = layer(padded)
+        return upsampled[..., top : top + rows[1] - rows[0], left : left + columns[1] - columns[0]]
 
 
 def _spatial_op(layer: nn.Module, reflect: bool) -> _SpatialOp:
@@ -207,15 +198,15 @@ def _spatial_op(layer: nn.Module, reflect: bool) -> _SpatialOp:
 
 
 def _cast_for(layer: nn.Module, x: Tensor) -> Tensor:
-    """`x` in the dtype of a convolution's weights: some layers may be kept in higher precision."""
+    """Cast `x` to the dtype of a convolution's weights, since some layers are kept in higher precision."""
     return x.to(layer.weight.dtype) if isinstance(layer, nn.Conv2d) else x
 
 
-def _clip(span: Interval, length: int) -> tuple[Interval, int, int]:
-    """The part of `span` inside the frame, and how many rows stick out on either side."""
-    inside = max(span[0], 0), min(span[1], length)
-    return inside, inside[0] - span[0], span[1] - inside[1]
+def _clip(interval: Interval, length: int) -> tuple[Interval, int, int]:
+    """Clip an interval to the frame; also return how many rows or columns were cut off at each end."""
+    inside = max(interval[0], 0), min(interval[1], length)
+    return inside, inside[0] - interval[0], interval[1] - inside[1]
 
 
-def _normaliser(by: Moments) -> Callable[[Tensor], Tensor]:
-    return lambda x: normalise(x, Moments(by.mean.to(x.device), by.variance.to(x.device)))
+def _normaliser(statistics: Moments) -> Callable[[Tensor], Tensor]:
+    return lambda x: normalise(x, Moments(statistics.mean.to(x.device), statistics.variance.to(x.device)))

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+import torch
+import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
-from scenivid.styles.translator.blur import BlurDown, BlurUp
 from scenivid.styles.translator.norms import InstanceNorm
 
 
@@ -29,8 +30,38 @@ class TranslatorParams:
             raise ConfigError(f"translator: width {self.width} and blocks {self.blocks} must be at least 1")
 
 
+class BlurDown(nn.Module):
+    """Anti-aliased downsampling by 2 with [1, 2, 1] ⊗ [1, 2, 1] / 16 and reflection padding (Zhang 2019)."""
+
+    filt: Tensor
+    """A buffer rather than a constant, here and in `BlurUp`, because published checkpoints contain it."""
+
+    def __init__(self, channels: int) -> None:
+        super().__init__()
+        self.register_buffer("filt", _filter((1, 2, 1), channels))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return blur_down(F.pad(x, (1, 1, 1, 1), mode="reflect"), self.filt)
+
+
+class BlurUp(nn.Module):
+    """Upsampling by 2: zeros between the pixels, then [1, 3, 3, 1] ⊗ [1, 3, 3, 1] / 16; border replicated.
+
+    That equals bilinear upsampling with half-pixel centres, which is used; `load_strictly` checks `filt`.
+    """
+
+    filt: Tensor
+
+    def __init__(self, channels: int) -> None:
+        super().__init__()
+        self.register_buffer("filt", _filter((1, 3, 3, 1), channels) * 4)
+
+    def forward(self, x: Tensor) -> Tensor:
+        return F.interpolate(x, scale_factor=2, mode="bilinear", align_corners=False)
+
+
 class TranslatorBlock(nn.Module):
-    """x + IN(conv(ReLU(IN(conv(x))))), reflected at the border; nothing after the sum."""
+    """The residual block x + IN(conv(ReLU(IN(conv(x))))), with reflection padding and no final activation."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -50,7 +81,7 @@ class TranslatorBlock(nn.Module):
 
 
 class Translator(nn.Module):
-    """Image to image, [N, 3, H, W] in [-1, 1] to the same; H and W multiples of `multiple`, at least 8."""
+    """The generator. It maps [N, 3, H, W] in [-1, 1] to the same; H and W are multiples of 4, at least 8."""
 
     multiple = 4
     feature_layers = (0, 4, 8, 12, 16)
@@ -89,7 +120,7 @@ class Translator(nn.Module):
 
     @property
     def feature_channels(self) -> tuple[int, ...]:
-        """Channels of what `encode` gives by default; the paper: (3, 128, 256, 256, 256)."""
+        """Channels of the default features of `encode`; in the paper, (3, 128, 256, 256, 256)."""
         width = self.params.width
         return 3, 2 * width, 4 * width, 4 * width, 4 * width
 
@@ -131,3 +162,14 @@ def initialise(module: nn.Module, gain: float = 0.02) -> None:
             nn.init.xavier_normal_(layer.weight, gain)
             if layer.bias is not None:
                 nn.init.zeros_(layer.bias)
+
+
+def blur_down(padded: Tensor, filt: Tensor) -> Tensor:
+    """Filter [N, C, 2h + 1, 2w + 1] down to [N, C, h, w]; output row i is centred on padded row 2i + 1."""
+    return F.conv2d(padded, filt.to(padded.dtype), stride=2, groups=padded.shape[1])
+
+
+def _filter(taps: tuple[int, ...], channels: int) -> Tensor:
+    row = torch.tensor(taps, dtype=torch.float32)
+    kernel = row[:, None] * row[None, :]
+    return (kernel / kernel.sum()).expand(channels, 1, -1, -1).contiguous()

@@ -1,6 +1,6 @@
-"""Instance normalisation taken apart: measure the moments, choose which to use, apply them.
+"""Instance normalisation, split into measuring the moments and applying them.
 
-Apart, because video wants moments other than the frame's own: smoothed over time, and shared between tiles.
+For video, the applied moments differ from a frame's own: they are smoothed over time and shared by tiles.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ class Moments:
     """Mean and biased variance of every channel of every image."""
 
     mean: Tensor
-    """Mean over the places, float32, [N, C]."""
+    """float32, [N, C]."""
     variance: Tensor
-    """Variance over the places, float32, [N, C], ≥ 0."""
+    """float32, [N, C], ≥ 0."""
 
 
 class InstanceNorm(nn.Module):
-    """Each channel of each image to mean 0 and variance 1; no affine, no running statistics."""
+    """Normalises each channel of each image to mean 0 and variance 1; no affine or running statistics."""
 
     def forward(self, x: Tensor) -> Tensor:
-        if torch.is_grad_enabled() and x.requires_grad:  # the same, and keeps a quarter for the backward pass
+        if torch.is_grad_enabled() and x.requires_grad:  # equivalent, with a quarter of the saved memory
             return F.instance_norm(x, eps=EPSILON)
         return normalise(x, moments(x))
 
@@ -46,25 +46,25 @@ def moments(x: Tensor) -> Moments:
     return Moments(mean, variance)
 
 
-def normalise(x: Tensor, by: Moments) -> Tensor:
+def normalise(x: Tensor, statistics: Moments) -> Tensor:
     """(x − mean) / √(variance + ε), ε = 1e-5; computed in float32, returned in the dtype of `x`."""
-    if _use_fast_path(x):  # the same to the last bit, four times as fast
-        frames = zip(torch.split(x, 1), by.mean, by.variance, strict=True)
+    if _use_fast_path(x):  # bit-identical, and four times as fast
+        frames = zip(torch.split(x, 1), statistics.mean, statistics.variance, strict=True)
         return torch.cat(
             [F.batch_norm(frame, mean, variance, eps=EPSILON) for frame, mean, variance in frames]
         )
-    scale = torch.rsqrt(by.variance + EPSILON)[:, :, None, None]
-    shift = -by.mean[:, :, None, None] * scale
+    scale = torch.rsqrt(statistics.variance + EPSILON)[:, :, None, None]
+    shift = -statistics.mean[:, :, None, None] * scale
     return torch.addcmul(shift, x.float(), scale).to(x.dtype)
 
 
 def merge(parts: Sequence[Moments], sizes: Sequence[int]) -> Moments:
-    """Moments of a whole from those of its disjoint parts of `sizes` pixels (Chan et al. 1979)."""
+    """Combine the moments of disjoint regions of `sizes` pixels into their union's (Chan et al. 1979)."""
     device = parts[0].mean.device
-    exact = torch.float32 if device.type == "mps" else torch.float64  # Apple's GPUs know no other
-    weights = torch.tensor([size / sum(sizes) for size in sizes], dtype=exact, device=device)
-    means = torch.stack([part.mean.to(exact) for part in parts], -1)
-    variances = torch.stack([part.variance.to(exact) for part in parts], -1)
+    dtype = torch.float32 if device.type == "mps" else torch.float64  # MPS has no float64
+    weights = torch.tensor([size / sum(sizes) for size in sizes], dtype=dtype, device=device)
+    means = torch.stack([part.mean.to(dtype) for part in parts], -1)
+    variances = torch.stack([part.variance.to(dtype) for part in parts], -1)
     mean = (means * weights).sum(-1)
     variance = ((variances + (means - mean[..., None]) ** 2) * weights).sum(-1)
     return Moments(mean.float(), variance.float())
@@ -77,26 +77,26 @@ def smooth(
 
         s_t = a · s_{t−1} + (1 − a) · m_t,  a = exp(−1 / time_constant);  at a cut s_t = m_t
 
-    One frame after the other, so how a video is divided into batches makes no difference.
+    Frames are processed in order, so the result doesn't depend on how a video is divided into batches.
 
     Args:
-        current: Of N consecutive frames.
+        current: The moments of N consecutive frames.
         previous: Smoothed moments of the frame before them, [1, C]; None at the start.
-        cuts: For each of the N frames: does a new shot begin here?
-        time_constant: In frames; 0 leaves every frame its own.
+        cuts: Whether each of the N frames begins a new shot.
+        time_constant: In frames; 0 turns smoothing off.
 
     Returns:
         The N smoothed moments, and the last of them ([1, C]) for the next call.
     """
     if time_constant <= 0:
         return current, Moments(current.mean[-1:], current.variance[-1:])
-    keep = math.exp(-1 / time_constant)
+    decay = math.exp(-1 / time_constant)
     means, variances = [], []
     for index, cut in enumerate(cuts):
         mean, variance = current.mean[index : index + 1], current.variance[index : index + 1]
         if previous is not None and not cut:
-            mean = torch.lerp(mean, previous.mean, keep)
-            variance = torch.lerp(variance, previous.variance, keep)
+            mean = torch.lerp(mean, previous.mean, decay)
+            variance = torch.lerp(variance, previous.variance, decay)
         previous = Moments(mean, variance)
         means.append(mean)
         variances.append(variance)
@@ -105,12 +105,9 @@ def smooth(
 
 
 def _use_fast_path(x: Tensor) -> bool:
-    """Whether torch's general kernels are the slow way: channels-last on the CPU, no gradient wanted."""
-    if (
-        x.device.type != "cpu"
-        or torch.compiler.is_compiling()
-        or (torch.is_grad_enabled() and x.requires_grad)
-    ):
+    """Whether `x` is channels-last on the CPU and needs no gradient, where torch's own kernels are slow."""
+    needs_grad = torch.is_grad_enabled() and x.requires_grad
+    if x.device.type != "cpu" or torch.compiler.is_compiling() or needs_grad:
         return False
     return x.is_contiguous(memory_format=torch.channels_last)
 
@@ -122,12 +119,12 @@ def _blockwise_moments(x: Tensor) -> Moments:
     """
     pixels = x.permute(0, 2, 3, 1).flatten(1, 2)
     count = pixels.shape[1]
-    near = pixels[:, :: max(count // _BLOCK, 1)].float().mean(1)
-    total = torch.zeros_like(near)
-    squares = torch.zeros_like(near)
+    pivot = pixels[:, :: max(count // _BLOCK, 1)].float().mean(1)
+    total = torch.zeros_like(pivot)
+    squares = torch.zeros_like(pivot)
     for block in torch.split(pixels, _BLOCK, 1):
-        offset = block.float() - near[:, None]
+        offset = block.float() - pivot[:, None]
         total += offset.sum(1)
         squares += offset.square_().sum(1)
     shift = total / count
-    return Moments(near + shift, (squares / count - shift.square()).clamp_(min=0))
+    return Moments(pivot + shift, (squares / count - shift.square()).clamp_(min=0))

@@ -27,7 +27,7 @@ class _SmoothedMoments:
 
 @dataclass(eq=False)
 class TranslatorStylizer(Stylizer):
-    """The paper's G for video: moments shared between tiles, and smoothed over time within a shot."""
+    """Runs the paper's generator on video, with moments shared by tiles and smoothed within a shot."""
 
     card: ModelCard
     network: Translator
@@ -38,9 +38,8 @@ class TranslatorStylizer(Stylizer):
     def __post_init__(self) -> None:
         self.multiple, self.paint_size = self.network.multiple, self.card.paint
         self.precision, self.bytes_per_pixel = precision_name(self.dtype), 1200.0 * self.dtype.itemsize
-        self.network.model[
-            -2
-        ].float()  # the last convolution decides the colours: 1 % of the work, no banding
+        # The last convolution is 1 % of the work, and running it in float32 prevents banding.
+        self.network.model[-2].float()
 
     @torch.inference_mode()
     def translate(
@@ -62,17 +61,17 @@ class TranslatorStylizer(Stylizer):
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, _SmoothedMoments]:
         assert state is None or isinstance(state, _SmoothedMoments), "a state of another stylizer"
-        before = None if state is None else state.moments
-        kept: list[Moments] = []
+        history = None if state is None else state.moments
+        latest: list[Moments] = []
 
         def adapt(number: int, measured: Moments) -> Moments:
-            previous = None if before is None else before[number]
+            previous = None if history is None else history[number]
             used, last = smooth(measured, previous, cuts, self.smoothing)
-            kept.append(last)
+            latest.append(last)
             return used
 
         if tile is None:
             styled = translate_whole(self.network, image, adapt)
         else:
             styled = translate_tiled(self.network, image, adapt, tile)
-        return styled, _SmoothedMoments(tuple(kept))
+        return styled, _SmoothedMoments(tuple(latest))

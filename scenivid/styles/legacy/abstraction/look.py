@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
@@ -19,7 +18,6 @@ from scenivid.imaging.oklab import (
     rgb_to_oklab,
     smooth_step,
 )
-from scenivid.styles.colour_lut import NODES as NODES
 from scenivid.styles.colour_lut import bake_lut
 
 Array = NDArray[np.float32]
@@ -100,25 +98,9 @@ class ColourLook:
 _KINDS = ("skin", "axis", "tones", "steep")
 """What says which change is made, not how much of it."""
 
-LOOKS: Mapping[str, ColourLook] = {
-    "aozora": ColourLook(
-        shade=0.17, middle=0.05, chroma=1.75, greens=0.35, skies=1.5, skin=0.9, limit=0.30, cooler=10,
-        together=0.35, shadow=(-0.012, -0.045), light=(0.006, 0.028),
-    ),
-    "cel": ColourLook(
-        shade=0.145, middle=0.06, chroma=1.15, skies=0.3, skin=0.95, limit=0.20, cooler=16,
-        together=0.35, shadow=(0.006, -0.036), light=(0.000, -0.002), tones=4, parted=0.7, steep=4,
-    ),
-    "gouache": ColourLook(
-        shade=0.12, middle=0.04, chroma=1.5, greens=0.1, skies=0.6, skin=0.75, limit=0.21, cooler=4,
-        axis=70, along=1.12, across=0.9, together=0.35, shadow=(0.014, -0.030), light=(0.012, 0.040),
-        tones=6, parted=0.6, steep=5,
-    ),
-}  # fmt: skip
-
 
 def colour_table(look: ColourLook) -> Array:
-    """sRGB of the look for every colour: [blue, green, red, 3], `NODES` of each from 0 to 1."""
+    """sRGB of the look for every colour: [blue, green, red, 3], `colour_lut.NODES` of each from 0 to 1."""
     return bake_lut(lambda rgb: coloured(rgb, look))
 
 

@@ -10,10 +10,10 @@ from numpy.typing import NDArray
 
 from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.colour_lut import apply_to_planes, lut_to_image
-from scenivid.styles.graph_weights import ArrayWeights
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.sequential import SequentialPainter, convolution
+from scenivid.styles.openvino_stylizer import ArrayWeights
 
 Array = NDArray[np.float32]
 _PLANES = 4

@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.styles.card import ModelCard
-from scenivid.styles.graph_weights import arrays_match, read_arrays
 from scenivid.styles.legacy.lite.shape import SLOPE, LiteParams, receptive_radius
+from scenivid.styles.openvino_stylizer import arrays_match, read_arrays
 
 Array = NDArray[np.float32]
 _ENLARGED = np.array([[0.25, 0.75, 0], [0, 0.75, 0.25]])

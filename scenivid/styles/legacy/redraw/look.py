@@ -106,20 +106,6 @@ class RedrawLook:
         )
 
 
-LOOKS = {
-    "aozora": RedrawLook(),
-    "cel": RedrawLook(
-        gamma=0.66, black=0.10, white=0.985, contrast=0.03, chroma=1.25, limit=0.22,
-        shadow=(0.000, -0.010), light=(0.000, 0.000), tones=3.0, parted=0.7, edges=0.8, ink=0.8,
-    ),
-    "gouache": RedrawLook(
-        tolerance=0.055, melted=6, gamma=0.66, black=0.12, white=0.97, contrast=0.03, chroma=1.5,
-        limit=0.23, shadow=(0.012, -0.060), light=(0.010, 0.035), tones=5.0, parted=0.75, edges=0.6,
-        fine=0.5, ink=0.0,
-    ),
-}  # fmt: skip
-
-
 def paint_small(rgb: Array, look: RedrawLook) -> Array:
     """The picture as the look has it."""
     for number in range(look.melted):

@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import PlanarImage, pad_planes
-from scenivid.styles.graph_weights import ArrayWeights
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
     AROUND,
@@ -25,6 +24,7 @@ from scenivid.styles.legacy.redraw.shape import (
     RedrawParams,
 )
 from scenivid.styles.legacy.sequential import SequentialPainter, convolution
+from scenivid.styles.openvino_stylizer import ArrayWeights
 
 Array = NDArray[np.float32]
 _RISE = np.asarray(smooth_step(np.linspace(0, 1, 256), 0, 1), np.float32)
