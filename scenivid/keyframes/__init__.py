@@ -1,1 +1,4 @@
-"""Frames that people paint themselves: exported, located in the film again, and learnt from."""
+"""Keyframe painting: exports frames to paint, locates the painted images in the video, and tracks them.
+
+The terms *exemplar*, *tracked frame* and *interval* are defined in `keyframes.rendering`.
+"""

@@ -1,14 +1,13 @@
-"""Registration of paintings: whether one shows a frame, and how it must be moved to lie exactly on it.
+"""Registers a painting to a frame: whether it shows the frame, and the affine transform that aligns them.
 
-Paintings don't share light or colours with their frames, but edges: the gradient at each place, relative to
-its surroundings. Such edge maps are aligned by maximising their correlation (ECC, Evangelidis & Psarakis
-2008), from several guesses of how a painting of another shape was cropped.
+A painting shares its edges with its frame, but not its lighting or colours. Locally normalized edge maps are
+therefore aligned by maximising their correlation (ECC, Evangelidis & Psarakis 2008), starting from several
+guesses of how the painting was cropped.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
 from typing import Any
@@ -17,179 +16,166 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
 
-Map = NDArray[np.float32]
-Move = NDArray[np.float32]
-"""Affine map [2, 3] from places in the frame to places in the painting, as shares of width and height."""
+Affine = NDArray[np.float32]
+"""Transform, [2, 3], from positions in the frame to the painting, both as fractions of width and height."""
 MIN_CORRELATION = 0.25
-"""Correlation from which a painting shows a frame: of the same shot 0.4 to 0.95, of others at most 0.15."""
-SIDES = (96, 256)
-"""Longer sides, in pixels, at which edge maps are aligned: first roughly, then exactly."""
-_STRETCHED = 1.02
-"""Ratio of two aspect ratios up to which a painting counts as stretched rather than cropped."""
-_SHAPE = 1.35
-"""Ratio of two aspect ratios that cropping may explain, at most."""
-_STILL = 0.6
-"""Displacement, in pixels of the frame, below which a painting counts as unmoved."""
-_ALL: Any = None
-"""No mask, which OpenCV takes and its stubs don't know."""
-_MOST_SCALE, _MOST_TURN, _MOST_SHIFT = 1.3, 0.06, 0.2
-"""Largest scale, shear or rotation, and shift (as a share of the side) that a painting may have on its
-frame."""
-_WHOLE: Move = np.eye(2, 3, dtype=np.float32)
+"""Correlation from which a painting shows a frame: 0.4 to 0.95 in the same shot, at most 0.15 in others."""
+COARSE_SIDE, _FINE_SIDE = 96, 256
+"""Longer sides, in pixels, of the edge maps in the first and the second pass of the alignment."""
+_MAX_STRETCH = 1.02
+"""Ratio of the two aspect ratios up to which a painting counts as stretched rather than cropped."""
+_MAX_CROP = 1.35
+"""Largest ratio of the two aspect ratios that cropping may explain."""
+_ALIGNED_PX = 0.6
+"""Displacement, in pixels of the frame, below which a painting counts as already aligned."""
+_MAX_SCALE, _MAX_SHEAR, _MAX_SHIFT = 1.3, 0.06, 0.2
+"""Largest plausible scale, shear or rotation, and shift (as a fraction of the side) of a painting."""
+_IDENTITY: Affine = np.eye(2, 3, dtype=np.float32)
 
 
 @dataclass(frozen=True, eq=False)
 class Alignment:
-    """The place of a painting on a frame."""
+    """The result of registering a painting to a frame."""
 
     correlation: float
-    """Correlation of edges, up to 1."""
-    move: Move
+    """Correlation of the aligned edge maps, up to 1."""
+    transform: Affine
 
 
-def aspect_ratios_match(before: Bitmap, after: Bitmap) -> bool:
-    """Whether the shapes allow that both show the same picture, one of them slightly cropped."""
-    return max(ratio := _shape_ratio(before, after), 1 / ratio) <= _SHAPE
+def aspect_ratios_match(frame: Bitmap, painting: Bitmap) -> bool:
+    """Return whether slight cropping can explain the difference between the two aspect ratios."""
+    return max(ratio := _aspect_quotient(frame, painting), 1 / ratio) <= _MAX_CROP
 
 
-def align(before: Bitmap, after: Bitmap) -> Alignment:
-    """Find a painting's place on a frame."""
-    rough, exact = ((edges_of(before, side), edges_of(after, side)) for side in SIDES)
-    found = max(
-        (_refined(*rough, guess) for guess in _guesses(before, after)), key=lambda one: one.correlation
-    )
-    return _refined(*exact, found.move)
+def align(frame: Bitmap, painting: Bitmap) -> Alignment:
+    """Register a painting to a frame, both RGB."""
+    coarse, fine = ((edge_map(frame, side), edge_map(painting, side)) for side in (COARSE_SIDE, _FINE_SIDE))
+    guesses = centred_guesses(frame, painting)
+    for scale, dx, dy in product((0.92, 1.08), (-0.04, 0.04), (-0.04, 0.04)):
+        guesses.append(_centred(scale, scale, dx, dy))
+    best = max((_refine(*coarse, guess) for guess in guesses), key=lambda result: result.correlation)
+    return _refine(*fine, best.transform)
 
 
-def likeness(before: Map, after: Map, move: Move = _WHOLE) -> float:
-    """Correlation of two edge maps where both are known."""
-    moved, known = _moved(after, before.shape, move)
-    if known.mean() < 0.5:
+def edge_correlation(frame: Plane, painting: Plane, transform: Affine) -> float:
+    """Correlate two edge maps where they overlap; the result is 0 if that is less than half of the frame."""
+    warped, overlap = _warp_affine(painting, frame.shape, transform)
+    if overlap.mean() < 0.5:
         return 0.0
-    first, second = before[known], moved[known]
+    first, second = frame[overlap], warped[overlap]
     first, second = first - first.mean(), second - second.mean()
     power = float(np.vdot(first, first)) * float(np.vdot(second, second))
     return float(np.vdot(first, second)) / math.sqrt(max(1e-9, power))
 
 
 def crop_to_overlap(
-    before: Bitmap, after: Bitmap, found: Alignment
+    frame: Bitmap, painting: Bitmap, alignment: Alignment
 ) -> tuple[Bitmap, Bitmap, tuple[slice, slice] | None]:
-    """Frame and painting aligned pixel by pixel, cropped to what both show.
+    """Warp a painting onto its frame, and crop both to their overlap.
 
     Returns:
-        Both, of one size; and if the painting had to be moved, the rows and columns of the frame that remain.
+        Both images, of one size, and the frame's rows and columns that remain; None if nothing was warped.
     """
-    height, width = before.shape[:2]
-    corners = _matrix([[0, 0, 1], [1, 0, 1], [0, 1, 1], [1, 1, 1]])
-    apart = (found.move - _WHOLE) @ corners.T * _matrix([[width], [height]])
-    if float(np.abs(apart).max()) < _STILL + 0.002 * max(height, width):
-        return before, resize_image(after, (height, width)), None
-    scale = np.sqrt(abs(np.linalg.det(found.move[:, :2])))
+    height, width = frame.shape[:2]
+    corners = np.array([[0, 0, 1], [1, 0, 1], [0, 1, 1], [1, 1, 1]], np.float32)
+    displacement = (alignment.transform - _IDENTITY) @ corners.T * np.array([[width], [height]], np.float32)
+    if float(np.abs(displacement).max()) < _ALIGNED_PX + 0.002 * max(height, width):
+        return frame, resize_image(painting, (height, width)), None
+    scale = np.sqrt(abs(np.linalg.det(alignment.transform[:, :2])))
     size = round(height / scale), round(width / scale)
-    if size[0] < after.shape[0]:
-        after = resize_image(after, size)
-    moved, known = _moved(after, (height, width), found.move, cv2.INTER_CUBIC)
-    rows, columns = _inside(known)
-    return before[rows, columns], np.ascontiguousarray(moved[rows, columns]), (rows, columns)
+    if size[0] < painting.shape[0]:
+        painting = resize_image(painting, size)
+    warped, overlap = _warp_affine(painting, (height, width), alignment.transform, cv2.INTER_CUBIC)
+    box = _inner_rectangle(overlap)
+    return frame[box], np.ascontiguousarray(warped[box]), box
 
 
-def edges_of(picture: Bitmap, side: int) -> Map:
-    """Edge map of a picture: its gradient relative to the surroundings, with `side` pixels on the longer
-    side."""
-    scale = side / max(picture.shape[:2])
-    size = tuple(max(8, round(length * scale)) for length in picture.shape[:2])
-    lab = cv2.cvtColor(resize_image(picture, size).astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
+def edge_map(image: Bitmap, long_side: int) -> Plane:
+    """Return the gradient magnitude of an RGB image, resized to `long_side`, divided by its local mean."""
+    scale = long_side / max(image.shape[:2])
+    size = tuple(max(8, round(length * scale)) for length in image.shape[:2])
+    lab = cv2.cvtColor(resize_image(image, size).astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
     lab = cv2.GaussianBlur(lab, (0, 0), 1.0)
-    steep = np.hypot(cv2.Sobel(lab, -1, 1, 0), cv2.Sobel(lab, -1, 0, 1)).max(2)
-    steep = cv2.GaussianBlur(steep, (0, 0), 1.0)
-    return np.asarray(steep / (cv2.GaussianBlur(steep, (0, 0), side / 12) + 2.0), np.float32)
+    edges = cv2.GaussianBlur(np.hypot(cv2.Sobel(lab, -1, 1, 0), cv2.Sobel(lab, -1, 0, 1)).max(2), (0, 0), 1.0)
+    return np.asarray(edges / (cv2.GaussianBlur(edges, (0, 0), long_side / 12) + 2.0), np.float32)
 
 
-def laid_on(before: Bitmap, after: Bitmap, move: Move) -> Bitmap:
-    """A painting as it lies on a frame, at the frame's size."""
-    return np.asarray(_moved(resize_image(after, before.shape[:2]), before.shape[:2], move)[0], np.uint8)
+def warp_to_frame(frame: Bitmap, painting: Bitmap, transform: Affine) -> Bitmap:
+    """Warp a painting onto a frame, without cropping; the result has the frame's size."""
+    size = frame.shape[:2]
+    return np.asarray(_warp_affine(resize_image(painting, size), size, transform)[0], np.uint8)
 
 
-def _matrix(rows: list[list[float]]) -> Move:
-    return np.array(rows, np.float32)
+def centred_guesses(frame: Bitmap, painting: Bitmap) -> list[Affine]:
+    """Return the transforms of an unshifted painting: stretched, or cropped or extended at two sides."""
+    ratio = _aspect_quotient(frame, painting)
+    if max(ratio, 1 / ratio) <= _MAX_STRETCH:
+        return [_IDENTITY]
+    return [_IDENTITY, _centred(1.0, ratio), _centred(1 / ratio, 1.0)]
 
 
-def _shape_ratio(before: Bitmap, after: Bitmap) -> float:
-    ratio: float = (after.shape[1] / after.shape[0]) / (before.shape[1] / before.shape[0])
-    return ratio
+def _centred(sx: float, sy: float, dx: float = 0.0, dy: float = 0.0) -> Affine:
+    """Return the transform that scales about the centre and then shifts."""
+    return np.array([[sx, 0, (1 - sx) / 2 + dx], [0, sy, (1 - sy) / 2 + dy]], np.float32)
 
 
-def plain_guesses(before: Bitmap, after: Bitmap) -> list[Move]:
-    """Places of an unmoved painting: stretched over the frame; or cropped, or extended, at two sides."""
-    ratio, guesses = _shape_ratio(before, after), [_WHOLE]
-    if max(ratio, 1 / ratio) > _STRETCHED:
-        for across, down in ((1.0, ratio), (1 / ratio, 1.0)):
-            guesses.append(_matrix([[across, 0, (1 - across) / 2], [0, down, (1 - down) / 2]]))
-    return guesses
+def _aspect_quotient(frame: Bitmap, painting: Bitmap) -> float:
+    return float((painting.shape[1] / painting.shape[0]) / (frame.shape[1] / frame.shape[0]))
 
 
-def _guesses(before: Bitmap, after: Bitmap) -> Iterator[Move]:
-    yield from plain_guesses(before, after)
-    for scale, right, down in product((0.92, 1.08), (-0.04, 0.04), (-0.04, 0.04)):
-        yield _matrix([[scale, 0, (1 - scale) / 2 + right], [0, scale, (1 - scale) / 2 + down]])
-
-
-def _refined(before: Map, after: Map, guess: Move) -> Alignment:
-    """The guess, or what ECC makes of it if that is better and no more than a little movement."""
-    start = Alignment(likeness(before, after, guess), guess)
-    to_pixels, from_pixels = _units(after.shape), np.linalg.inv(_units(before.shape))
+def _refine(frame: Plane, painting: Plane, guess: Affine) -> Alignment:
+    """Refine a guess by ECC on two edge maps; keep the guess unless the result is better and plausible."""
+    initial = Alignment(edge_correlation(frame, painting, guess), guess)
+    to_pixels, from_pixels = _to_pixels(painting.shape), np.linalg.inv(_to_pixels(frame.shape))
     warp = (to_pixels @ np.vstack([guess, [0, 0, 1]]) @ from_pixels)[:2].astype(np.float32)
-    ends = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 40, 1e-4)
+    criteria = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 40, 1e-4)
     try:
-        _, warp = cv2.findTransformECC(before, after, warp, cv2.MOTION_AFFINE, ends, _ALL, 3)
+        _, warp = cv.findTransformECC(frame, painting, warp, cv2.MOTION_AFFINE, criteria, None, 3)
     except cv2.error:  # it doesn't converge
-        return start
-    whole = np.linalg.inv(to_pixels) @ np.vstack([warp, [0, 0, 1]]) @ np.linalg.inv(from_pixels)
-    move = whole[:2].astype(np.float32)
-    if not _little(move):
-        return start
-    found = Alignment(likeness(before, after, move), move)
-    return found if found.correlation > start.correlation else start
+        return initial
+    normalized = np.linalg.inv(to_pixels) @ np.vstack([warp, [0, 0, 1]]) @ np.linalg.inv(from_pixels)
+    transform = normalized[:2].astype(np.float32)
+    if not _is_plausible(transform):
+        return initial
+    refined = Alignment(edge_correlation(frame, painting, transform), transform)
+    return refined if refined.correlation > initial.correlation else initial
 
 
-def _little(move: Move) -> bool:
-    scales = np.array([move[0, 0], move[1, 1]])
-    middle = move @ np.array([0.5, 0.5, 1]) - 0.5
-    turned = max(abs(move[0, 1]), abs(move[1, 0]))
+def _is_plausible(transform: Affine) -> bool:
+    scales, shift = transform.diagonal(), transform @ np.array([0.5, 0.5, 1]) - 0.5
     return bool(
-        scales.min() > 1 / _MOST_SCALE / _SHAPE
-        and scales.max() < _MOST_SCALE * _SHAPE
-        and turned < _MOST_TURN
-        and np.abs(middle).max() < _MOST_SHIFT
+        scales.min() > 1 / _MAX_SCALE / _MAX_CROP
+        and scales.max() < _MAX_SCALE * _MAX_CROP
+        and max(abs(transform[0, 1]), abs(transform[1, 0])) < _MAX_SHEAR
+        and np.abs(shift).max() < _MAX_SHIFT
     )
 
 
-def _units(shape: tuple[int, ...]) -> NDArray[np.float64]:
-    """From shares of width and height to the middles of pixels."""
+def _to_pixels(shape: tuple[int, ...]) -> NDArray[np.float64]:
+    """Return the matrix from fractions of width and height to the coordinates of pixel centres."""
     return np.array([[shape[1], 0, -0.5], [0, shape[0], -0.5], [0, 0, 1.0]])
 
 
-def _moved(
-    picture: Any, size: tuple[int, ...], move: Move, how: int = cv2.INTER_LINEAR
+def _warp_affine(
+    image: Any, size: tuple[int, ...], transform: Affine, interpolation: int = cv2.INTER_LINEAR
 ) -> tuple[Any, NDArray[np.bool_]]:
-    """A painting as it lies on a frame of a size, and where it does."""
-    warp = _units(picture.shape) @ np.vstack([move, [0, 0, 1]]) @ np.linalg.inv(_units(size))
-    flags, target = how | cv2.WARP_INVERSE_MAP, (size[1], size[0])
-    moved = cv2.warpAffine(picture, warp[:2], target, flags=flags, borderMode=cv2.BORDER_REPLICATE)
-    known = cv2.warpAffine(np.ones(picture.shape[:2], np.float32), warp[:2], target, flags=flags)
-    return moved, known > 0.999
+    """Warp an image onto a frame of the given height and width; also return the mask that it covers."""
+    warp = _to_pixels(image.shape) @ np.vstack([transform, [0, 0, 1]]) @ np.linalg.inv(_to_pixels(size))
+    flags, target = interpolation | cv2.WARP_INVERSE_MAP, (size[1], size[0])
+    warped = cv2.warpAffine(image, warp[:2], target, flags=flags, borderMode=cv2.BORDER_REPLICATE)
+    coverage = cv2.warpAffine(np.ones(image.shape[:2], np.float32), warp[:2], target, flags=flags)
+    return warped, coverage > 0.999
 
 
-def _inside(known: NDArray[np.bool_]) -> tuple[slice, slice]:
-    """Rows and columns of the large rectangle around the middle in which all is known."""
-    top, left, bottom, right = 0, 0, *known.shape
-    while top < bottom and left < right and not (area := known[top:bottom, left:right]).all():
-        sides = [1 - side.mean() for side in (area[0], area[-1], area[:, 0], area[:, -1])]
-        worst = int(np.argmax(sides))
+def _inner_rectangle(mask: NDArray[np.bool_]) -> tuple[slice, slice]:
+    """Shrink the frame's rectangle, worst side first, until it lies entirely inside the mask."""
+    top, left, bottom, right = 0, 0, *mask.shape
+    while top < bottom and left < right and not (area := mask[top:bottom, left:right]).all():
+        worst = int(np.argmax([1 - side.mean() for side in (area[0], area[-1], area[:, 0], area[:, -1])]))
         top, bottom = top + (worst == 0), bottom - (worst == 1)
         left, right = left + (worst == 2), right - (worst == 3)
     return slice(top, bottom), slice(left, right)

@@ -1,4 +1,4 @@
-"""The cache of tracked keyframes: an index for each video and set of images, and a file for each stretch."""
+"""The cache of tracking results: an index for each video and set of keyframes, and a file per interval."""
 
 from __future__ import annotations
 
@@ -13,73 +13,68 @@ from pathlib import Path
 
 from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
-from scenivid.keyframes.rendering import frame_cache
+from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.atomic import atomic_write
 from scenivid.machine.paths import cache_dir
 
-_INPUTS = 7
-"""Part of every digest. It must stay: a stopped run recognises the same inputs across releases by the
-digest."""
-_METHOD = "v8"
-"""Version of the method: videos that another version has cached are tracked again."""
-_KEPT_BYTES = 2 * 10**9
-"""Size to which the cache is reduced before each run."""
+_DIGEST_SALT = 7
+"""Part of every digest. It must not change: a resumed run recognises its inputs across releases by them."""
+_METHOD_VERSION = "v8"
+"""Videos that were cached by another version of the tracking method are tracked again."""
+_MAX_BYTES = 2 * 10**9
+"""Size to which the cache is trimmed before each run."""
 
 
 @dataclass(frozen=True)
-class Record:
-    """What is stored beside an index."""
+class IndexManifest:
+    """The JSON file next to an index, which marks it as complete. The fields are its keys."""
 
     notes: Sequence[str]
-    """What the user was told about the images."""
+    """The messages about the keyframes, which are logged again when the index is reused."""
     stretches: Sequence[str]
-    """Names of the files that the index needs."""
+    """Names of the interval files that the index refers to."""
 
 
-def file_for(source: Path, settings: StylizeSettings, parts: Sequence[object]) -> Path:
-    """The file for what is made of a video, read with these settings, and of some more values."""
-    own = (settings.start, settings.duration, settings.paint, settings.lut, settings.reading)
+def cache_path(source: Path, settings: StylizeSettings, key: Sequence[object]) -> Path:
+    """Return the cache file for a video, the settings that affect its decoding, and the values in `key`."""
+    decoding = (settings.start, settings.duration, settings.paint, settings.lut, settings.reading)
     digest = hashlib.sha256()
-    for part in (_INPUTS, str(source), stat_digest(source), repr(own), *parts):
+    for part in (_DIGEST_SALT, str(source), stat_digest(source), repr(decoding), *key):
         data = part if isinstance(part, bytes) else repr(part).encode()
         digest.update(f"{len(data)} ".encode() + data)
-    return cache_dir() / "painted" / f"{digest.hexdigest()[:24]}.{_METHOD}.npz"
+    return cache_dir() / "painted" / f"{digest.hexdigest()[:24]}.{_METHOD_VERSION}.npz"
 
 
-def record_of(index: Path) -> Record | None:
-    """None unless the index and all its stretches are in the cache."""
-    try:
-        record = Record(**json.loads(index.with_suffix(".json").read_text(encoding="utf-8")))
-        return (
-            record
-            if all(index.with_name(name).is_file() for name in (index.name, *record.stretches))
-            else None
-        )
-    except (OSError, ValueError, TypeError):
-        return None
+def load_manifest(index: Path) -> IndexManifest | None:
+    """Read the manifest of an index; return None unless the index and all its intervals are cached."""
+    with contextlib.suppress(OSError, ValueError, TypeError):
+        manifest = IndexManifest(**json.loads(index.with_suffix(".json").read_text(encoding="utf-8")))
+        if all(index.with_name(name).is_file() for name in (index.name, *manifest.stretches)):
+            return manifest
+    return None
 
 
-def save_record(record: Record, index: Path) -> None:
-    """Mark an index as complete."""
+def save_manifest(manifest: IndexManifest, index: Path) -> None:
+    """Write the manifest of an index, which marks it as complete."""
     with atomic_write(index.with_suffix(".json")) as part:
-        part.write_text(json.dumps(asdict(record)), encoding="utf-8")
+        part.write_text(json.dumps(asdict(manifest)), encoding="utf-8")
 
 
-def tidy(index: Path, record: Record) -> None:
-    """Remove what was used least recently, but not this index or its stretches."""
-    stretches = [index.with_name(name) for name in record.stretches]
-    with contextlib.suppress(OSError):  # another run may be tidying, too
-        # Rendered frames go first, and an index goes before the stretches that it needs.
-        for used in (*(one.with_suffix(frame_cache.SUFFIX) for one in stretches), index, *stretches):
+def trim(index: Path, manifest: IndexManifest) -> None:
+    """Evict the least recently used entries, except for this index and its intervals."""
+    intervals = [index.with_name(name) for name in manifest.stretches]
+    with contextlib.suppress(OSError):  # another run may be trimming, too
+        # Rendered frames are evicted first, and an index before the intervals that it refers to.
+        for used in (*(file.with_suffix(FRAME_CACHE_SUFFIX) for file in intervals), index, *intervals):
             if used.exists():
                 os.utime(used)
-        size, entries = 0, [*index.parent.glob("*.npz"), *index.parent.glob(f"*{frame_cache.SUFFIX}")]
-        for old in sorted(entries, key=lambda path: -path.stat().st_mtime_ns):
-            size += sum(file.stat().st_size for file in (old.iterdir() if old.is_dir() else [old]))
-            if size <= _KEPT_BYTES or old in (index, *stretches):
+        size, entries = 0, [*index.parent.glob("*.npz"), *index.parent.glob(f"*{FRAME_CACHE_SUFFIX}")]
+        for entry in sorted(entries, key=lambda path: -path.stat().st_mtime_ns):
+            size += sum(file.stat().st_size for file in (entry.iterdir() if entry.is_dir() else [entry]))
+            if size <= _MAX_BYTES or entry in (index, *intervals):
                 continue
-            if old.is_dir():
-                shutil.rmtree(old)
+            if entry.is_dir():
+                shutil.rmtree(entry)
             else:
-                old.with_suffix(".json").unlink(missing_ok=True)
-                old.unlink()
+                entry.with_suffix(".json").unlink(missing_ok=True)
+                entry.unlink()

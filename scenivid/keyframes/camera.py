@@ -1,4 +1,4 @@
-"""The motion of the camera, read from the places that most of a frame has taken."""
+"""Estimates the camera's motion between a frame and an exemplar from their correspondences, by RANSAC."""
 
 from __future__ import annotations
 
@@ -8,35 +8,31 @@ import numpy as np
 from scenivid.imaging.planes import Plane
 from scenivid.keyframes.rendering.correspondences import Mask
 
-_APART = 6
-"""Distance, in pixels, between the places that are asked."""
-_FEWEST = 50
-"""Places that tell a motion."""
-_AGREE = 1.0
-"""Distance, in pixels, up to which a place moves with the camera."""
-_SHARES = 0.45, 0.2
-"""Share of places that must agree: for a plane seen from another side, and for one that is only turned and
-enlarged."""
+_STRIDE_PX = 6
+_MIN_SAMPLES = 50
+_INLIER_PX = 1.0
+"""Reprojection error up to which a sample moves with the camera."""
+_MIN_HOMOGRAPHY_INLIERS, _MIN_SIMILARITY_INLIERS = 0.45, 0.2
+"""Fraction of inliers that a homography needs, and that the fallback, a similarity transform, needs."""
 
 
-def camera_offsets(shift: Plane, some: Mask) -> Plane | None:
-    """Where all places would lie if only the camera had moved, [2, h, w]; None if that can't be told.
+def camera_offsets(offset: Plane, mask: Mask) -> Plane | None:
+    """Fit the camera's motion to the masked offsets, [2, h, w].
 
-    Args:
-        shift: where places lie.
-        some: the places that are asked.
+    Returns:
+        The offsets that the camera's motion alone would cause, [2, h, w]; None if no model fits.
     """
-    row, column = np.nonzero(some[::_APART, ::_APART])
-    if len(row) < _FEWEST:
+    row, column = np.nonzero(mask[::_STRIDE_PX, ::_STRIDE_PX])
+    if len(row) < _MIN_SAMPLES:
         return None
-    here = _APART * np.stack([column, row], axis=1).astype(np.float32)
-    there = here + shift[:, ::_APART, ::_APART][:, row, column].T
-    move, agree = cv2.findHomography(here, there, cv2.RANSAC, _AGREE, maxIters=300)
-    if move is None or agree.mean() < _SHARES[0]:
-        turned, agree = cv2.estimateAffinePartial2D(here, there, ransacReprojThreshold=_AGREE)
-        if turned is None or agree.mean() < _SHARES[1]:
+    points = _STRIDE_PX * np.stack([column, row], axis=1).astype(np.float32)
+    targets = points + offset[:, ::_STRIDE_PX, ::_STRIDE_PX][:, row, column].T
+    homography, inliers = cv2.findHomography(points, targets, cv2.RANSAC, _INLIER_PX, maxIters=300)
+    if homography is None or inliers.mean() < _MIN_HOMOGRAPHY_INLIERS:
+        similarity, inliers = cv2.estimateAffinePartial2D(points, targets, ransacReprojThreshold=_INLIER_PX)
+        if similarity is None or inliers.mean() < _MIN_SIMILARITY_INLIERS:
             return None
-        move = np.vstack([turned, [0, 0, 1]])
-    rows, columns = np.indices(some.shape, np.float32)
-    at = cv2.perspectiveTransform(np.dstack([columns, rows]), move)
-    return np.stack([at[..., 0] - columns, at[..., 1] - rows])
+        homography = np.vstack([similarity, [0, 0, 1]])
+    rows, columns = np.indices(mask.shape, np.float32)
+    projected = cv2.perspectiveTransform(np.dstack([columns, rows]), homography)
+    return np.stack([projected[..., 0] - columns, projected[..., 1] - rows])

@@ -1,9 +1,11 @@
-"""Finds the frame that an image was painted over: by its metadata, its name, or its content."""
+"""Finds the frame that an image was painted over: by its metadata, its file name, or its content."""
 
 from __future__ import annotations
 
-import contextlib
+import math
+import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -14,110 +16,132 @@ from PIL import Image, UnidentifiedImageError
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, InputError
-from scenivid.keyframes.align import (
-    MIN_CORRELATION,
-    SIDES,
-    Alignment,
-    align,
-    aspect_ratios_match,
-    edges_of,
-    laid_on,
-    likeness,
-    plain_guesses,
-)
-from scenivid.keyframes.frame import TIME_KEY, StillFrame, picture_of, read_frame, time_in_name
-from scenivid.keyframes.numbering import parse_frame_number, sequence_numbers
-from scenivid.keyframes.resemblance import Edges
+from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes import align
+from scenivid.keyframes.frame import TIME_KEY, StillFrame, read_frame, read_frames, resize_image, time_in_name
 from scenivid.keyframes.scan import VideoScan
 from scenivid.pixels import Bitmap
 from scenivid.training.learn.pairs import read_keyframe
-from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.open import open_video
 
-_ROUNDED = Fraction(1, 1000)
-"""Seconds by which a time in a name may be later than its frame, since it is rounded."""
-_AROUND_S, _FARTHEST_S = Fraction(1, 4), Fraction(10)
-"""Least and most seconds on each side of the best thumbnail in which every frame is compared."""
-_NEARLY = 0.75
-"""Share of the best thumbnail's correlation from which others are searched around, too."""
-_DECISIVE = 0.1
-"""Lead by which the content must point to another frame for a number in the name to be overruled."""
-_FIGURE = 0.35
+ASPECT_TOLERANCE = 0.02
+"""Relative difference up to which two aspect ratios count as equal."""
+_ROUNDING_S = Fraction(1, 1000)
+"""A time in a file name is rounded, so it may be this much later than its frame."""
+_MIN_RADIUS_S, _MAX_RADIUS_S = Fraction(1, 4), Fraction(10)
+"""Time on each side of the best thumbnail within which every frame is compared."""
+_NEAR_BEST = 0.75
+"""Fraction of the best correlation from which another match counts as comparable."""
+_OVERRULE_MARGIN = 0.1
+"""`_EdgeOrientations.advantage` by which the content must indicate another frame to overrule a number."""
+_MIN_LAYER_CORRELATION = 0.35
 """Correlation from which a transparent image shows its frame. Figures reach 0.5 to 0.9, loose strokes 0.2."""
-_VOTERS = 8
-"""Images that decide whether numbers count from 0 or from 1."""
-_SAME_SHAPE = 0.02
-"""Relative difference of two aspect ratios that are the same."""
-_CANDIDATES = 6
-"""Glances that are compared closely after a rough search."""
+_MAX_VOTERS = 8
+"""Images that are examined to decide whether frame numbers count from 0 or from 1."""
+_MAX_CANDIDATES = 6
+"""Thumbnails that are registered to the image after the coarse search."""
+_MAX_SIDE = 512
+"""Longer side, in pixels, at which edge orientations are compared."""
+_HALF_EDGE = 24.0
+"""Sobel response (3 levels per pixel) at which an edge has half its full weight."""
+_NOISE = 5
+"""Difference between two frames, in 8-bit levels, that noise and compression can cause."""
+_MIN_CHANGE = 4
+"""Difference beyond the noise from which an area has changed. If none has, entire frames are compared."""
+_CORRELATION_NOISE = 0.012
+"""Difference between the correlations of entire frames that noise can cause."""
+
+
+@dataclass(frozen=True)
+class FrameNumber:
+    """A frame number in a file name, as in EbSynth projects: `00012.png`, `shot3_0012_v2.png`."""
+
+    value: int
+    padded: bool
+    """Whether it has leading zeros. Other numbers often count versions or files rather than frames."""
 
 
 @dataclass(frozen=True, eq=False)
 class FrameMatch:
-    """A frame that a picture shows."""
+    """The frame that a painted image shows."""
 
-    seen: StillFrame
-    found: Alignment | None
-    """How the image lies on it; None for a transparent one, which is never moved."""
-    by: str
-    """How the frame was found: by 'text', 'name', 'number' or 'content'."""
+    frame: StillFrame
+    alignment: align.Alignment | None
+    """None for a transparent image, which is never warped."""
+    method: str
+    """What identified the frame, in the words of the log message: 'its metadata', 'its content', …"""
 
 
-def numbering_base(paths: Sequence[Path], source: Path, film: VideoScan, look: StylizeSettings) -> int:
-    """Whether numbered images count from 0 or from 1; if they don't show it, from 1, as FFmpeg does."""
-    numbers = {path: found.value for path in paths if (found := parse_frame_number(path.name))}
+def parse_frame_number(name: str) -> FrameNumber | None:
+    """Find a file name's frame number. Precedence: a zero-padded number, the longest, the last."""
+    runs = [] if time_in_name(name) is not None else re.findall(r"[0-9]+", Path(name).stem)
+    if not runs:
+        return None
+    digits = max(reversed(runs), key=lambda run: (run[0] == "0", len(run)))
+    return FrameNumber(int(digits), digits[0] == "0")
+
+
+def numbering_base(paths: Sequence[Path], source: Path, scan: VideoScan, settings: StylizeSettings) -> int:
+    """Decide whether the numbers in the images' names count from 0 or 1. The default is 1, as in FFmpeg."""
+    numbers = {path: number.value for path in paths if (number := parse_frame_number(path.name))}
     if 0 in numbers.values():
         return 0
-    if sequence_numbers(film.names) or (look.duration is None and film.numbers.stop in numbers.values()):
+    if _sequence_indices(scan.names) or (settings.duration is None and scan.numbers.stop in numbers.values()):
         return 1
-    lead = 0.0
-    for path, number in list(numbers.items())[:_VOTERS]:
-        if number - 1 in film.numbers and number in film.numbers:
-            begin, end = film.time_of(number - 1), film.time_of(number)
-            earlier, *_, later = 2 * [seen.picture for seen in _frames(source, begin - _ROUNDED, end, look)]
-            painting = Edges.of(read_keyframe(path), earlier)
-            if painting.match(frame := Edges.of(later)) > _FIGURE / 2:
-                lead += painting.lead(frame, Edges.of(earlier))
-    return 0 if lead > 0 else 1
+    votes = 0.0
+    for path, value in list(numbers.items())[:_MAX_VOTERS]:
+        if value - 1 in scan.numbers and value in scan.numbers:
+            frames = _frames_between(
+                source, scan.time_of(value - 1) - _ROUNDING_S, scan.time_of(value), settings
+            )
+            earlier, *_, later = 2 * [frame.image for frame in frames]
+            painting = _EdgeOrientations(read_keyframe(path), earlier)
+            if painting.correlation(candidate := _EdgeOrientations(later)) > _MIN_LAYER_CORRELATION / 2:
+                votes += painting.advantage(candidate, _EdgeOrientations(earlier))
+    return 0 if votes > 0 else 1
 
 
 def locate_frame(
-    path: Path, painted: Bitmap, source: Path, film: VideoScan, look: StylizeSettings, first: int = 1
+    path: Path, painting: Bitmap, source: Path, scan: VideoScan, settings: StylizeSettings, base: int = 1
 ) -> FrameMatch:
     """Find the frame that an image was painted over.
 
     Args:
-        painted: see `read_keyframe`.
-        first: see `numbering_base`.
+        painting: the image at `path`, as `read_keyframe` returns it.
+        base: the result of `numbering_base`.
 
     Raises:
         DataError: the video has no such frame.
     """
-    _check_shape(path, painted, source, film)
+    _check_aspect_ratio(path, painting, source, scan)
 
-    def at(time: Fraction | None, by: str) -> FrameMatch | None:
-        with contextlib.suppress(InputError):  # the video is shorter
+    def match_at(time: Fraction | None, method: str) -> FrameMatch | None:
+        with suppress(InputError):  # the video is shorter
             if time is not None:
-                seen = read_frame(source, max(Fraction(0), time - _ROUNDED), replace(look, strict=False))
-                return _moment(seen, painted, by)
+                frame = read_frame(
+                    source, max(Fraction(0), time - _ROUNDING_S), replace(settings, strict=False)
+                )
+                return _match(frame, painting, method)
         return None
 
-    if timed := at(_time_inside(path), "text") or at(time_in_name(path.name), "name"):
-        return timed
-    number, numbered = parse_frame_number(path.name), None
-    if number is not None:
-        index = (sequence_numbers(film.names) or {number.value: number.value - first}).get(number.value, -1)
-        trimmed = (look.start, look.duration) != (None, None)
-        if index in film.numbers or (trimmed and number.padded and index >= 0):
-            numbered = at(film.time_of(index), "number")
-    trusted = numbered is not None and number is not None and number.padded
-    alike = _by_content(painted, source, film, look, _AROUND_S if trusted else _FARTHEST_S)
-    if numbered is not None and (alike is None or not _overrules(alike, numbered, painted)):
-        return numbered
-    if alike is not None and (found := _moment(alike, painted, "content")):
-        return found
-    part = "" if (look.start, look.duration) == (None, None) else " between --start and --duration"
-    if painted.shape[2] == 4:
+    if match := match_at(_time_in_metadata(path), "its metadata"):
+        return match
+    if match := match_at(time_in_name(path.name), "the time in its name"):
+        return match
+    trimmed = (settings.start, settings.duration) != (None, None)
+    by_number, radius_s = None, _MAX_RADIUS_S
+    if number := parse_frame_number(path.name):
+        index = (_sequence_indices(scan.names) or {number.value: number.value - base}).get(number.value, -1)
+        if index in scan.numbers or (trimmed and number.padded and index >= 0):
+            by_number = match_at(scan.time_of(index), "the number in its name")
+        if by_number and number.padded:
+            radius_s = _MIN_RADIUS_S
+    by_content = _search_by_content(painting, source, scan, settings, radius_s)
+    if by_number and not (by_content and _overrules(by_content, by_number, painting)):
+        return by_number
+    if by_content and (match := _match(by_content, painting, "its content")):
+        return match
+    part = " between --start and --duration" if trimmed else ""
+    if painting.shape[2] == 4:
         raise DataError(
             f"{path} is transparent and shows too little to find its frame in {source}{part}: "
             "put the frame's number or time in its name, such as 00012.png or key-0.500s.png"
@@ -128,113 +152,156 @@ def locate_frame(
     )
 
 
-def _check_shape(path: Path, painted: Bitmap, source: Path, film: VideoScan) -> None:
-    height, width = painted.shape[:2]
-    fits, advice = aspect_ratios_match(film.glances[0].small, painted), "paint over a whole frame"
-    if painted.shape[2] == 4:
-        fits = abs(width / height * film.height / film.width / film.aspect - 1) < _SAME_SHAPE
+def is_unpainted(frame: Bitmap, painting: Bitmap) -> bool:
+    """Return whether an image equals its frame or is entirely transparent. One small stroke is painting."""
+    if painting.shape[2] == 4:
+        return not painting[..., 3].any()
+    difference = cv2.absdiff(frame, painting)
+    return float(difference.mean()) < 1.5 and int(cv2.blur(difference, (5, 5)).max()) < 40
+
+
+class _EdgeOrientations:
+    """The edge orientations of an image, which a painting shares with its frame whatever its colours."""
+
+    def __init__(self, image: Bitmap, size_like: Bitmap | None = None) -> None:
+        height, width = (image if size_like is None else size_like).shape[:2]
+        scale = min(1.0, _MAX_SIDE / max(height, width))
+        small = resize_image(image, (round(height * scale), round(width * scale)))
+        self.blurred: Bitmap = cv.GaussianBlur(small, (3, 3), 0)
+        dx, dy = (cv2.Sobel(self.blurred, cv2.CV_32F, *axis) for axis in ((1, 0), (0, 1)))
+        mean = np.full((1, self.blurred.shape[2]), 1 / 3, np.float32)
+        xx, yy, xy = (cv2.transform(product, mean) for product in (dx * dx, dy * dy, dx * dy))
+        self.vectors: Plane = np.stack([xx - yy, 2 * xy]) / (xx + yy + np.float32(_HALF_EDGE**2))
+        """Cosine and sine of twice the gradient's angle, from length 0 in flat areas to 1, [2, h, w]."""
+
+    def correlation(self, frame: _EdgeOrientations, weight: Plane | float = 1.0) -> float:
+        """Correlate this painting's edges with a frame's, up to 1; transparent areas don't count."""
+        if self.blurred.shape[2] == 4:
+            weight = np.multiply(weight, self.blurred[..., 3] / 255, dtype=np.float32)
+        first, second = self.vectors * weight, frame.vectors * weight
+        power = float(np.vdot(first, self.vectors)) * float(np.vdot(second, frame.vectors))
+        return float(np.vdot(first, frame.vectors)) / math.sqrt(max(power, 1e-9))
+
+    def advantage(self, first: _EdgeOrientations, second: _EdgeOrientations) -> float:
+        """Return how much better this painting correlates with the first frame than the second; 0 for a tie.
+
+        Only areas where the frames differ count, so a blink or a shift by one pixel can decide.
+        """
+        difference = np.maximum.reduce(
+            cv2.split(cv2.blur(cv2.absdiff(first.blurred, second.blurred), (3, 3)))
+        )
+        weight: Plane = cv.blur(np.clip(difference.astype(np.float32) - _NOISE, 0, 20), (5, 5))
+        if self.blurred.shape[2] == 4:  # what moves behind a figure says nothing about it
+            weight *= cv2.erode(self.blurred[..., 3], np.ones((11, 11), np.uint8)) > 127
+        if np.count_nonzero(weight > _MIN_CHANGE) < 25:
+            overall = self.correlation(first) - self.correlation(second)
+            return overall if abs(overall) > _CORRELATION_NOISE else 0.0
+        return self.correlation(first, weight) - self.correlation(second, weight)
+
+
+def _sequence_indices(names: Sequence[str]) -> dict[int, int]:
+    """Map the numbers in an image sequence's names to frame indices; empty unless each name has its own."""
+    runs = [re.findall(r"[0-9]+", Path(name).stem) for name in names]
+    indices = {int(digits[-1]): index for index, digits in enumerate(runs) if digits}
+    return indices if len(indices) == len(names) else {}
+
+
+def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoScan) -> None:
+    height, width = painting.shape[:2]
+    fits, advice = align.aspect_ratios_match(scan.thumbnails[0].bgr, painting), "paint over a whole frame"
+    if painting.shape[2] == 4:
+        fits = abs(width / height * scan.height / scan.width / scan.sample_aspect - 1) < ASPECT_TOLERANCE
         advice = "export the transparent layer at the size of the canvas"
     if not fits:
         raise DataError(
-            f"{path} ({width}x{height}) has another aspect ratio than {source} ({film.width}x{film.height}): "
+            f"{path} ({width}x{height}) has another aspect ratio than {source} ({scan.width}x{scan.height}): "
             f"{advice}"
         )
 
 
-def _moment(seen: StillFrame, painted: Bitmap, by: str) -> FrameMatch | None:
-    """None if the image doesn't show the frame. A transparent one may be mere strokes: it always fits."""
-    found = None if painted.shape[2] == 4 else _fit(seen.picture, painted)
-    return FrameMatch(seen, found, by) if found or painted.shape[2] == 4 else None
+def _match(frame: StillFrame, painting: Bitmap, method: str) -> FrameMatch | None:
+    """Return None if the painting shows another frame. A layer may hold only strokes, so it passes."""
+    if painting.shape[2] == 4:
+        return FrameMatch(frame, None, method)
+    alignment = _try_align(frame.image, painting)
+    return FrameMatch(frame, alignment, method) if alignment else None
 
 
-def _overrules(alike: StillFrame, numbered: FrameMatch, painted: Bitmap) -> bool:
-    """Whether an image clearly shows another frame than its number names."""
-    picture = numbered.seen.picture
-    painting, named, other = Edges.of(painted, picture), Edges.of(picture), Edges.of(alike.picture)
-    # An image that a tool has shifted matches no frame well until it is aligned.
-    aligned = painting if numbered.found is None else Edges.of(laid_on(picture, painted, numbered.found.move))
-    return painting.lead(other, named) > _DECISIVE and painting.match(other) > _NEARLY * aligned.match(named)
-
-
-def _fit(seen: Bitmap, painted: Bitmap) -> Alignment | None:
-    if not aspect_ratios_match(seen, painted):
+def _try_align(image: Bitmap, painting: Bitmap) -> align.Alignment | None:
+    if not align.aspect_ratios_match(image, painting):
         return None
-    found = align(seen, painted)
-    return found if found.correlation >= MIN_CORRELATION else None
+    alignment = align.align(image, painting)
+    return alignment if alignment.correlation >= align.MIN_CORRELATION else None
 
 
-def _time_inside(path: Path) -> Fraction | None:
-    """The time that `scenivid frame` has written into a file, where a tool has kept it."""
-    with (
-        contextlib.suppress(OSError, ValueError, SyntaxError, UnidentifiedImageError),
-        Image.open(path) as image,
-    ):
+def _overrules(by_content: StillFrame, by_number: FrameMatch, painting: Bitmap) -> bool:
+    """Return whether a painting clearly shows another frame than the number in its name says."""
+    image = by_number.frame.image
+    named, candidate = _EdgeOrientations(image), _EdgeOrientations(by_content.image)
+    edges = aligned = _EdgeOrientations(painting, image)
+    if by_number.alignment:  # an image that an editor has shifted matches no frame well until it is aligned
+        aligned = _EdgeOrientations(align.warp_to_frame(image, painting, by_number.alignment.transform))
+    is_comparable = edges.correlation(candidate) > _NEAR_BEST * aligned.correlation(named)
+    return is_comparable and edges.advantage(candidate, named) > _OVERRULE_MARGIN
+
+
+def _time_in_metadata(path: Path) -> Fraction | None:
+    """Read the time that `scenivid frame` stores in a PNG file, if the image editor has kept it."""
+    with suppress(OSError, ValueError, SyntaxError, UnidentifiedImageError), Image.open(path) as image:
         return Fraction(str(image.info[TIME_KEY])) if TIME_KEY in image.info else None
     return None
 
 
-def _by_content(
-    painted: Bitmap, source: Path, film: VideoScan, look: StylizeSettings, reach_s: Fraction
+def _search_by_content(
+    painting: Bitmap, source: Path, scan: VideoScan, settings: StylizeSettings, radius_s: Fraction
 ) -> StillFrame | None:
-    """The frame that is most like a painting; of frames that look the same, the first."""
-    pictures, layer = (
-        [np.ascontiguousarray(one.small[..., ::-1]) for one in film.glances],
-        painted.shape[2] == 4,
-    )
-    guesses = plain_guesses(pictures[0], painted)
-    if layer:
-        rough = Edges.of(painted, pictures[0])
-        alike = [rough.match(Edges.of(one)) for one in pictures]
+    """Find the frame that matches a painting best, or the first of several identical ones.
+
+    The thumbnails are searched first, and then every frame within `radius_s` of the best thumbnail.
+    """
+    thumbnails = [np.ascontiguousarray(thumbnail.bgr[..., ::-1]) for thumbnail in scan.thumbnails]
+    transparent, guesses = painting.shape[2] == 4, align.centred_guesses(thumbnails[0], painting)
+    if transparent:
+        coarse = _EdgeOrientations(painting, thumbnails[0])
+        scores = [coarse.correlation(_EdgeOrientations(image)) for image in thumbnails]
     else:
-        edges = edges_of(painted, SIDES[0])
-        alike = [
-            max(likeness(edges_of(one, SIDES[0]), edges, guess) for guess in guesses) for one in pictures
-        ]
-    best = sorted(range(len(alike)), key=lambda number: -alike[number])[:_CANDIDATES]
-    found = next((number for number in best if layer or _fit(pictures[number], painted) is not None), None)
-    if found is None:
+        target, *maps = (align.edge_map(image, align.COARSE_SIDE) for image in (painting, *thumbnails))
+        scores = [max(align.edge_correlation(edges, target, guess) for guess in guesses) for edges in maps]
+    candidates = sorted(range(len(scores)), key=lambda index: -scores[index])[:_MAX_CANDIDATES]
+    index = next((i for i in candidates if transparent or _try_align(thumbnails[i], painting)), None)
+    if index is None:
         return None
-    chosen: tuple[StillFrame, Edges, Edges] | None = None
-    for seen in _frames(source, *_span(film, alike, found, reach_s), look):
-        frame = Edges.of(seen.picture)
-        if chosen is None:
-            laid = (Edges.of(laid_on(seen.picture, painted, guess)) for guess in guesses)
-            small = Edges.of(pictures[found], seen.picture)
-            chosen = seen, frame, max(laid, key=lambda one: one.match(small))
-        elif chosen[2].lead(frame, chosen[1]) > 0:
-            chosen = seen, frame, chosen[2]
-    return None if chosen is None or (layer and chosen[2].match(chosen[1]) < _FIGURE) else chosen[0]
+    frames = _frames_between(source, *_search_range(scan, scores, index, radius_s), settings)
+    if (best := next(frames, None)) is None:
+        return None
+    best_edges, thumbnail = _EdgeOrientations(best.image), _EdgeOrientations(thumbnails[index], best.image)
+    warped = [_EdgeOrientations(align.warp_to_frame(best.image, painting, guess)) for guess in guesses]
+    query = max(warped, key=lambda edges: edges.correlation(thumbnail))
+    for frame in frames:
+        if query.advantage(edges := _EdgeOrientations(frame.image), best_edges) > 0:
+            best, best_edges = frame, edges
+    return None if transparent and query.correlation(best_edges) < _MIN_LAYER_CORRELATION else best
 
 
-def _span(film: VideoScan, alike: Sequence[float], best: int, reach_s: Fraction) -> tuple[Fraction, Fraction]:
-    """The times between which to search: around the best thumbnail and similar ones of its shot."""
-    times, middle = [*(one.time for one in film.glances), film.end], film.glances[best]
+def _search_range(
+    scan: VideoScan, scores: Sequence[float], best: int, radius_s: Fraction
+) -> tuple[Fraction, Fraction]:
+    """Return the range of time that covers the best thumbnail and the comparable ones of its shot."""
+    times, centre = [*(thumbnail.time for thumbnail in scan.thumbnails), scan.end], scan.thumbnails[best]
     near = [
-        number
-        for number, one in enumerate(film.glances)
-        if one.shot == middle.shot
-        and abs(one.time - middle.time) <= reach_s
-        and alike[number] > alike[best] * _NEARLY
+        index
+        for index, thumbnail in enumerate(scan.thumbnails)
+        if thumbnail.shot == centre.shot
+        and abs(thumbnail.time - centre.time) <= radius_s
+        and scores[index] > scores[best] * _NEAR_BEST
     ]
-    begin = min(times[max(0, near[0] - 1)], middle.time - _AROUND_S)
-    return max(times[0], begin), min(film.end, max(times[near[-1] + 1], middle.time + _AROUND_S))
+    begin = min(times[max(0, near[0] - 1)], centre.time - _MIN_RADIUS_S)
+    return max(times[0], begin), min(scan.end, max(times[near[-1] + 1], centre.time + _MIN_RADIUS_S))
 
 
-def _frames(source: Path, begin: Fraction, end: Fraction, look: StylizeSettings) -> Iterator[StillFrame]:
-    """Those that begin from one time to another."""
+def _frames_between(
+    source: Path, begin: Fraction, end: Fraction, settings: StylizeSettings
+) -> Iterator[StillFrame]:
+    """Read the frames that begin from `begin` up to and including `end`."""
     begin = max(begin, Fraction(0))
-    last = end - begin + _ROUNDED  # that frame, too
-    with open_video(source, look.decoder, begin or None, last, look.reading) as reader:
-        grade, info = ColourConversion(reader.info, lut=look.lut), reader.info
-        for clip in reader.clips(1):
-            yield StillFrame(
-                picture_of(grade.before(clip), look, info.sample_aspect), clip.pts[0] - info.start
-            )
-
-
-def is_unpainted(before: Bitmap, after: Bitmap) -> bool:
-    """Whether an image is the frame itself or entirely transparent. One small stroke counts as painted."""
-    if after.shape[2] == 4:
-        return not after[..., 3].any()
-    apart = cv2.absdiff(before, after)
-    return float(apart.mean()) < 1.5 and int(cv2.blur(apart, (5, 5)).max()) < 40
+    return read_frames(source, begin, end - begin + _ROUNDING_S, settings)

@@ -1,4 +1,4 @@
-"""Prepares a video for being rendered from a few keyframes that somebody painted.
+"""Prepares a video for rendering from painted keyframes: locates them, tracks them and writes the index.
 
 The result is cached by the video and the images, so a run that is resumed or repeated gives the same frames.
 """
@@ -6,90 +6,78 @@ The result is cached by the video and the images, so a run that is resumed or re
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from typing import Any
+from tempfile import TemporaryDirectory
 
 import cv2
 import numpy as np
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, join_names
+from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes import cache
-from scenivid.keyframes.frame import painted_size, resize_image, squared
-from scenivid.keyframes.locate import FrameMatch, is_unpainted, locate_frame, numbering_base
+from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
+from scenivid.keyframes.locate import ASPECT_TOLERANCE, FrameMatch, is_unpainted, locate_frame, numbering_base
+from scenivid.keyframes.propagate import SampledKeyframe, find_least_certain, propagate_keyframes
 from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.keyframes.rendering.storage import save_index
-from scenivid.keyframes.scan import Progress, VideoScan, scan_video
-from scenivid.keyframes.stations import gathering
-from scenivid.keyframes.stretches import PaintedFrame, followed, least_certain
-from scenivid.keyframes.suggest import places_of, shown_in
+from scenivid.keyframes.scan import THUMBNAIL_SIDE, FrameSampler, Progress, VideoScan, scan_video
+from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.pixels import Bitmap
 from scenivid.training.learn.pairs import align_pair, list_images, read_keyframe
 
-MINUTES = 3.0
-"""Earlier versions had to learn for so long."""
-_STRANGE = 0.6
-"""Share of a shot that the painted frames must cover; below it the user is told."""
-_SAME = 0.02
-"""Relative difference of two shapes that are the same."""
-_NAMED = 4
-"""Shots listed in a message."""
+ProgressFactory = Callable[[str, str], AbstractContextManager[Progress]]
+"""Opens a progress display, given its title and its unit."""
+_MIN_COVERAGE = 0.6
+"""Fraction of a shot's content that the keyframes must cover; below it, another keyframe is recommended."""
+_MAX_LISTED_SHOTS = 4
 _log = logging.getLogger(__name__)
 
 
-Shown = Callable[[str, str], AbstractContextManager[Progress]]
-
-
-@contextmanager
-def _silent(title: str, unit: str) -> Iterator[Progress]:
-    yield lambda done, expected: None
-
-
 @dataclass(frozen=True, eq=False)
-class Placed:
-    """A painted image on the frame that it shows."""
+class _AlignedKeyframe:
+    """A painted image that is aligned with its frame."""
 
     path: Path
-    moment: FrameMatch
+    match: FrameMatch
     painting: Bitmap
-    """As large as the frame; see `read_keyframe`."""
-    known: Bitmap
+    """RGB or premultiplied RGBA, of the frame's size."""
+    coverage: Bitmap
     """255 where the image covers the frame, else 0."""
 
-    def example(self, size: tuple[int, int], transparent: bool) -> ExamplePair:
-        """At a height and width, and with alpha if any keyframe of the video is transparent."""
-        painting = resize_image(self.painting, size)
+    def to_example(self, size: tuple[int, int], transparent: bool) -> ExamplePair:
+        """Resize to a height and width, and add alpha if any keyframe of the video is `transparent`."""
+        painting, valid = resize_image(self.painting, size), resize_image(self.coverage, size) == 255
         if transparent and painting.shape[2] == 3:
             painting = np.dstack([painting, np.full(size, 255, np.uint8)])
-        return ExamplePair(
-            resize_image(self.moment.seen.picture, size), painting, resize_image(self.known, size) == 255
-        )
+        return ExamplePair(resize_image(self.match.frame.image, size), painting, valid)
 
 
 def keyframe_settings(
     source: Path | str,
     painted: Path | str,
     settings: StylizeSettings,
-    minutes: float = MINUTES,
-    shown: Shown = _silent,
+    minutes: float = 3.0,
+    shown: ProgressFactory = lambda title, unit: nullcontext(lambda done, total: None),
     *,
     over: str | None = None,
 ) -> StylizeSettings:
-    """The settings with which a video is rendered from its painted keyframes.
+    """Track painted keyframes through a video, and return the settings that render it from them.
 
-    Where each image was placed, and what happens to shots without one, is logged before tracking begins.
-    `keyframes_of(result.carried)` tells the same, and where another keyframe would help most.
+    The frame of each image, and what happens to shots without one, is logged before tracking begins.
+    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most.
 
     Args:
         painted: an image, or a folder of images, painted over frames of the video.
-        minutes: has no effect.
-        shown: reports progress; takes a title and a unit.
+        minutes: has no effect; it is accepted for compatibility.
+        shown: opens a progress display. It takes a title and a unit, and returns a context manager for a
+            callback that takes the frames done and their total.
         over: the style that shows through transparent keyframes, or 'none' for the video itself. Without it,
             ProRes and PNG outputs get the paint with its alpha, and all others show the video.
 
@@ -98,143 +86,139 @@ def keyframe_settings(
         InputError: the video can't be read.
         ConfigError: it is a pipe.
     """
-    source, paths = Path(source), sorted(list_images(Path(painted)), key=_saved)
-    index = cache.file_for(
-        source, settings, [part for path in paths for part in (path.name, path.read_bytes())]
-    )
-    record = cache.record_of(index)
-    if record is None:
-        cache.save_record(record := _prepared(source, paths, settings, shown, index), index)
+    source, paths = Path(source), sorted(list_images(Path(painted)), key=_save_order)
+    contents = [part for path in paths for part in (path.name, path.read_bytes())]
+    index = cache.cache_path(source, settings, contents)
+    if manifest := cache.load_manifest(index):
+        _log_notes([*manifest.notes, "these keyframes were already tracked in an earlier run"])
     else:
-        _say([*record.notes, "these keyframes were already tracked in an earlier run"])
-    cache.tidy(index, record)
+        cache.save_manifest(manifest := _build_index(source, paths, settings, shown, index), index)
+    cache.trim(index, manifest)
     keyframes = read_keyframes(index)
-    shows = over is not None and keyframes is not None and keyframes.transparent
-    return replace(settings, style=over if over is not None and shows else str(index), carried=index)
+    style = over if over is not None and keyframes and keyframes.transparent else str(index)
+    return replace(settings, style=style, carried=index)
 
 
-def _prepared(
-    source: Path, paths: Sequence[Path], settings: StylizeSettings, shown: Shown, index: Path
-) -> cache.Record:
-    """Place the images, track them, and write the index."""
-    with gathering(settings.paint) as film:
-        with shown(f"looking through {source.name}", "frames") as tell:
-            found = scan_video(source, settings, tell, film)
-        placed = _placed(paths, source, found, settings)
-        transparent = any(one.painting.shape[2] == 4 for one in placed)
-        notes = [*(_describe(one, found) for one in placed), *_shots(found, placed, transparent)]
-        _say(notes)
-        size, frames = painted_size(found.height, found.width, settings.paint), []
-        for one in placed:
-            example, time = one.example(size, transparent), one.moment.seen.time
-            frames.append(
-                PaintedFrame(film.add(example.before, time + found.start, found.shot_at(time)), example)
-            )
-        with shown("following the painting", "frames") as tell:
-            files, reused = followed(film, frames, partial(cache.file_for, source, settings), tell)
+def format_time(seconds: Fraction | float) -> str:
+    """Format a time as `--at` accepts it: 1:05.250."""
+    minutes, rest = divmod(float(seconds), 60)
+    return f"{int(minutes)}:{rest:06.3f}"
+
+
+def _build_index(
+    source: Path,
+    paths: Sequence[Path],
+    settings: StylizeSettings,
+    open_progress: ProgressFactory,
+    index: Path,
+) -> cache.IndexManifest:
+    """Locate the images in the video, track them, and write the index."""
+    with TemporaryDirectory(prefix="scenivid-") as folder:
+        sampler = FrameSampler(Path(folder), settings.paint)
+        with open_progress(f"looking through {source.name}", "frames") as progress:
+            scan = scan_video(source, settings, progress, sampler)
+        aligned = _locate_all(paths, source, scan, settings)
+        transparent = any(keyframe.painting.shape[2] == 4 for keyframe in aligned)
+        size = keyframe_size(scan.height, scan.width, settings.paint)
+        notes, placed, sampled = [], [], []
+        for keyframe in aligned:
+            example, time = keyframe.to_example(size, transparent), keyframe.match.frame.time
+            position = f"{format_time(time)} (frame {scan.number_at(time)})"
+            notes.append(f"{keyframe.path} is painted over {position}, according to {keyframe.match.method}")
+            placed.append(Keyframe(keyframe.path.name, float(time), scan.number_at(time)))
+            sample = sampler.add(example.source, time + scan.first_pts, scan.shot_at(time))
+            sampled.append(SampledKeyframe(sample, example))
+        notes += _describe_unpainted_shots(scan, aligned, transparent)
+        _log_notes(notes)
+        with open_progress("following the painting", "frames") as progress:
+            cache_path = partial(cache.cache_path, source, settings)
+            files, reused = propagate_keyframes(sampler, sampled, cache_path, progress)
     if reused:
-        _say([f"{reused} of {len(files)} stretches between keyframes are unchanged and reused"])
-    doubt = None
-    if worst := least_certain(files):
-        doubt = UncertainFrame(
-            float(worst[0] - found.start), found.number_at(worst[0] - found.start), round(worst[1], 3)
-        )
-    marks = [
-        Keyframe(one.path.name, float(one.moment.seen.time), found.number_at(one.moment.seen.time))
-        for one in placed
-    ]
-    save_index(files, Keyframes(tuple(marks), doubt, transparent), min(size), index)
-    return cache.Record(notes, [file.name for file in files])
+        _log.info("%d of %d intervals between keyframes are unchanged and reused", reused, len(files))
+    uncertain = None
+    if worst := find_least_certain(files):
+        time = worst[0] - scan.first_pts
+        uncertain = UncertainFrame(float(time), scan.number_at(time), round(worst[1], 3))
+    save_index(files, Keyframes(tuple(placed), uncertain, transparent), min(size), index)
+    return cache.IndexManifest(notes, [file.name for file in files])
 
 
-def _say(notes: Sequence[str]) -> None:
+def _log_notes(notes: Sequence[str]) -> None:
     for line in notes:
         _log.info("%s", line)
 
 
-def _placed(paths: Sequence[Path], source: Path, film: VideoScan, look: StylizeSettings) -> list[Placed]:
-    """The images in the order of the video; of several for one frame, the last."""
-    placed, first = dict[Fraction, Placed](), numbering_base(paths, source, film, look)
+def _locate_all(
+    paths: Sequence[Path], source: Path, scan: VideoScan, settings: StylizeSettings
+) -> list[_AlignedKeyframe]:
+    """Locate and align the images, and sort them by time. Of several for one frame, the last is used."""
+    by_time, base = dict[Fraction, _AlignedKeyframe](), numbering_base(paths, source, scan, settings)
     for path in paths:
-        picture = read_keyframe(path)
-        height, width = picture.shape[:2]
-        if film.aspect != 1 and abs(width / height * film.height / film.width - 1) < _SAME:
-            picture = resize_image(picture, squared(height, width, film.aspect))  # painted as it was stored
-        moment = locate_frame(path, picture, source, film, look, first)
-        one = _laid(path, picture, moment, source)
-        if is_unpainted(moment.seen.picture, one.painting):
+        image = read_keyframe(path)
+        height, width = image.shape[:2]
+        if scan.sample_aspect != 1 and abs(width / height * scan.height / scan.width - 1) < ASPECT_TOLERANCE:
+            # It was painted over a frame with non-square pixels.
+            image = resize_image(image, display_size(height, width, scan.sample_aspect))
+        match = locate_frame(path, image, source, scan, settings, base)
+        keyframe = _align_keyframe(path, image, match, source)
+        if is_unpainted(match.frame.image, keyframe.painting):
             _log.warning("%s is skipped: nothing is painted on it", path)
             continue
-        if former := placed.get(moment.seen.time):
-            _log.warning("%s is skipped: %s shows the same frame and was saved later", former.path, path)
-        placed[moment.seen.time] = one
-    if not placed:
+        if older := by_time.get(match.frame.time):
+            _log.warning("%s is skipped: %s shows the same frame and was saved later", older.path, path)
+        by_time[match.frame.time] = keyframe
+    if not by_time:
         raise DataError("none of the images is painted: paint over a frame exported by `scenivid frame`")
-    return [placed[time] for time in sorted(placed)]
+    return [by_time[time] for time in sorted(by_time)]
 
 
-def _laid(path: Path, picture: Bitmap, moment: FrameMatch, source: Path) -> Placed:
-    """An image aligned with its frame; where it doesn't reach, it shows the frame."""
-    frame = moment.seen.picture
-    known = np.full(frame.shape[:2], 255, np.uint8)
-    if moment.found is None:
-        return Placed(path, moment, resize_image(picture, known.shape), known)
-    pair, area = align_pair(frame, picture, str(path), str(source), moment.found)
-    if area is None:
-        return Placed(path, moment, pair.after, known)
-    painting, known = frame.copy(), np.zeros_like(known)
-    painting[area], known[area] = pair.after, 255
-    return Placed(path, moment, painting, known)
+def _align_keyframe(path: Path, image: Bitmap, match: FrameMatch, source: Path) -> _AlignedKeyframe:
+    """Warp a painted image onto its frame, which fills the parts that the image doesn't cover."""
+    frame = match.frame.image
+    coverage = np.full(frame.shape[:2], 255, np.uint8)
+    if match.alignment is None:
+        return _AlignedKeyframe(path, match, resize_image(image, coverage.shape), coverage)
+    pair, box = align_pair(frame, image, str(path), str(source), match.alignment)
+    if box is None:
+        return _AlignedKeyframe(path, match, pair.after, coverage)
+    painting, coverage = frame.copy(), np.zeros_like(coverage)
+    painting[box], coverage[box] = pair.after, 255
+    return _AlignedKeyframe(path, match, painting, coverage)
 
 
-def _saved(path: Path) -> tuple[int, int]:
-    """Sorts pictures by when they were saved; of two at once, `frame-2.png` is later than `frame.encode_png`."""
+def _save_order(path: Path) -> tuple[int, int]:
+    """Sort key for the order of saving; with equal times, `frame-2.png` comes after `frame.png`."""
     return path.stat().st_mtime_ns, len(path.name)
 
 
-def _describe(one: Placed, film: VideoScan) -> str:
-    by = {
-        "text": "its metadata",
-        "name": "the time in its name",
-        "number": "the number in its name",
-        "content": "its content",
-    }
-    time = one.moment.seen.time
-    where = f"{format_time(time)} (frame {film.number_at(time)})"
-    return f"{one.path} is painted over {where}, according to {by[one.moment.by]}"
-
-
-def _shots(film: VideoScan, placed: Sequence[Placed], transparent: bool) -> list[str]:
-    """What happens to shots without a keyframe."""
-    count = len(film.begins)
-    own = {film.shot_at(one.moment.seen.time) for one in placed}
-    if len(own) == count:
+def _describe_unpainted_shots(
+    scan: VideoScan, keyframes: Sequence[_AlignedKeyframe], transparent: bool
+) -> list[str]:
+    """Return the messages that say what happens to shots without a keyframe."""
+    count, painted = len(scan.shot_starts), {scan.shot_at(k.match.frame.time) for k in keyframes}
+    if len(painted) == count:
         return []
-    others = f"the other {count - len(own)}" if count - len(own) > 1 else "the other one"
+    others = count - len(painted)
+    summary = f"{len(painted)} of {count} shots have a keyframe; the other {others if others > 1 else 'one'}"
     if transparent:
-        return [f"{len(own)} of {count} shots have a keyframe; {others} will get paint where views repeat"]
-    lines = [f"{len(own)} of {count} shots have a keyframe; {others} will be drawn in the same manner"]
-    keys = [places_of(_small(one.moment.seen.picture)) for one in placed]
-    known = np.concatenate(keys)
-    like: dict[int, list[float]] = {}
-    for glance in film.glances:
-        if glance.shot not in own:
-            like.setdefault(glance.shot, []).append(float(shown_in([places_of(glance.small)], known).mean()))
-    strange = [shot for shot, shares in like.items() if np.mean(shares) < _STRANGE]
-    if strange:
-        times = [format_time(sum(film.span(shot)) / 2) for shot in strange]
-        lines.append(
-            f"the video at {join_names(times, _NAMED)} is unlike any keyframe: painting a frame there would help"
+        return [f"{summary} will get paint where views repeat"]
+    lines = [f"{summary} will be synthesized in the same style"]
+    reference = np.concatenate([_frame_descriptors(keyframe.match.frame.image) for keyframe in keyframes])
+    by_shot: dict[int, list[float]] = {}
+    for thumbnail in scan.thumbnails:
+        if thumbnail.shot not in painted:
+            coverage = cell_coverage([cell_descriptors(thumbnail.bgr)], reference)
+            by_shot.setdefault(thumbnail.shot, []).append(float(coverage.mean()))
+    if uncovered := [shot for shot, values in by_shot.items() if np.mean(values) < _MIN_COVERAGE]:
+        times = join_names(
+            [format_time(sum(scan.shot_range(shot)) / 2) for shot in uncovered], _MAX_LISTED_SHOTS
         )
+        lines.append(f"the video at {times} is unlike any keyframe: painting a frame there would help")
     return lines
 
 
-def _small(picture: Any) -> Any:
-    size = (128, max(8, round(128 * picture.shape[0] / picture.shape[1])))
-    return cv2.cvtColor(cv2.resize(picture, size, interpolation=cv2.INTER_AREA), cv2.COLOR_RGB2BGR)
-
-
-def format_time(seconds: Fraction | float) -> str:
-    """A time as `--at` takes it: 1:05.250."""
-    minutes, rest = divmod(float(seconds), 60)
-    return f"{int(minutes)}:{rest:06.3f}"
+def _frame_descriptors(image: Bitmap) -> Plane:
+    size = THUMBNAIL_SIDE, max(8, round(THUMBNAIL_SIDE * image.shape[0] / image.shape[1]))
+    return cell_descriptors(
+        cv.cvtColor(cv2.resize(image, size, interpolation=cv2.INTER_AREA), cv2.COLOR_RGB2BGR)
+    )

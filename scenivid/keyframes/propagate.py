@@ -1,210 +1,307 @@
-"""Follows painted keyframes through one stretch of a video: from a keyframe to the next, or to a cut.
+"""Divides a video into intervals at its keyframes and cuts, and propagates the keyframes through each.
 
-Where a large area appears that no keyframe shows, a slightly later frame is drawn in the keyframes' manner
-and tracked like a keyframe, so that the new area doesn't flicker. Small areas are left to
+Where a large area appears that no keyframe shows, a slightly later frame is synthesized in the keyframes'
+style and tracked like a keyframe, so that the new area doesn't flicker. Small areas are left to
 `keyframes.rendering.redraw`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import hashlib
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
+from functools import cached_property
+from itertools import groupby, pairwise
+from pathlib import Path
 
 import cv2
 import numpy as np
 
+from scenivid.imaging.planes import cv
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.correspondences import (
-    Correspondences,
-    Mask,
-    identity_map,
-    inside,
-    keys_of,
-    sample_exemplars,
-    sampled,
-    unlike,
-)
-from scenivid.keyframes.rendering.figure import figures
-from scenivid.keyframes.rendering.flow import texture_confidence
-from scenivid.keyframes.rendering.redraw import COVERING, Exemplar, changed, widened
-from scenivid.keyframes.rendering.storage import TrackedFrame, tracking_size
-from scenivid.keyframes.stations import FrameSampler, SampledFrame
-from scenivid.keyframes.synthesis import KeyframeSynthesizer
-from scenivid.keyframes.tracker import Tracked, Tracker, large
+from scenivid.keyframes.rendering.correspondences import Mask, identity_map, in_bounds, sample_exemplars, warp
+from scenivid.keyframes.rendering.flow import figure_mask, texture_confidence
+from scenivid.keyframes.rendering.redraw import OPAQUE_LABEL, Exemplar, detect_change, grow_mask, square
+from scenivid.keyframes.rendering.renderer import override_by_error, transition_order
+from scenivid.keyframes.rendering.storage import TrackedFrame, open_archive, save_interval, tracking_size
+from scenivid.keyframes.scan import FrameSampler, Progress, SampledFrame
+from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
+from scenivid.keyframes.tracker import Tracker, TrackingState, large_areas
 from scenivid.pixels import Bitmap
 
-_MET = 0.2
-"""Share of a frame that another shot must show for a keyframe to be recognised in it."""
-_NEW = 0.01
-"""Share of a frame that must be new for a later frame to be drawn."""
-_MUCH = 0.05
-"""The same for the station itself to be drawn."""
-_AHEAD = 5
-"""Stations from the first that shows something new to the one that is drawn."""
-_MARGIN = 13
-"""Side, in pixels, of the square that is drawn around each pixel that takes paint from a drawing."""
-_BETTER = 8.0
-"""Difference of values by which one of two keyframes must match better to be shown out of turn."""
-_FLAT = 0.2
-"""Weight of flat areas in `TrackedFrame.unmatched`, compared with 1.2 for detailed ones."""
+_MAX_EXAMPLES = 3
+"""Keyframes from which a shot that has none is synthesized."""
+_MIN_RECOGNISED = 0.2
+"""Fraction of a frame that must match a keyframe of another shot for that keyframe to be tracked."""
+_NEW_FRACTION = 0.01
+"""Fraction of a frame that must be new for a later frame to be synthesized."""
+_LOST_FRACTION = 0.05
+"""Fraction of a frame that must still be new after that for the frame itself to be synthesized."""
+_LOOKAHEAD = 5
+"""Sampled frames from the first that shows new content to the one that is synthesized."""
+_MARGIN_PX = 13
+"""Side of the square that is synthesized around each pixel that a tracked frame refers to."""
+_FLAT_WEIGHT = 0.2
+"""Weight of flat areas in `TrackedFrame.unmatched`, compared with 1.2 for textured ones."""
+_MIN_UNMATCHED = 0.002
+"""`TrackedFrame.unmatched` below which the keyframes count as showing all of a frame."""
+_NEAR_WORST = 0.97
+"""Fraction of the largest `TrackedFrame.unmatched` from which a frame counts as equally uncertain."""
+
+
+@dataclass(frozen=True, eq=False)
+class SampledKeyframe:
+    """A painted keyframe, and its entry among the frames to track."""
+
+    sample: SampledFrame
+    example: ExamplePair
+
+    @cached_property
+    def digest(self) -> bytes:
+        """A hash of its time and its paint."""
+        paint, valid = self.example.painting.tobytes(), self.example.valid.tobytes()
+        return hashlib.sha256(self.sample.name.encode() + paint + valid).digest()
 
 
 @dataclass(frozen=True)
 class KeyframeInterval:
-    """Consecutive stations of one shot. A keyframe belongs to the stretches on both of its sides."""
+    """Consecutive sampled frames of one shot. A keyframe belongs to the intervals on both of its sides."""
 
-    stops: tuple[SampledFrame, ...]
-    """In order of time."""
+    samples: tuple[SampledFrame, ...]
     begins_painted: bool
     ends_painted: bool
 
+    def cache_key(self) -> bytes:
+        """Describe the interval for its file's name. The text must not change, or cached files are lost."""
+        stops = [f"Stop(time={s.time!r}, shot={s.shot}, name={s.name!r})" for s in self.samples]
+        ends = f"begins_painted={self.begins_painted}, ends_painted={self.ends_painted}"
+        return f"Stretch(stops=({', '.join(stops)}{',' * (len(stops) == 1)}), {ends})".encode()
+
+
+def propagate_keyframes(
+    sampler: FrameSampler,
+    keyframes: Sequence[SampledKeyframe],
+    cache_path: Callable[[Sequence[object]], Path],
+    progress: Progress,
+) -> tuple[list[Path], int]:
+    """Track each interval that isn't cached; return the files of all, in order, and how many were cached.
+
+    Args:
+        keyframes: in order of time.
+        cache_path: names the file of an interval, given all values that it depends on.
+    """
+    intervals = list(_split_intervals(sampler, keyframes))
+    done, total = 0, sum(len(interval.samples) for interval, _ in intervals)
+
+    def with_progress(frames: Iterator[TrackedFrame]) -> Iterator[TrackedFrame]:
+        nonlocal done
+        for frame in frames:
+            yield frame
+            progress(done := done + 1, total)
+
+    files, reused, synthesizer, fitted_to = list[Path](), 0, None, list[SampledKeyframe]()
+    for interval, used in intervals:
+        files.append(file := cache_path([interval.cache_key(), *(keyframe.digest for keyframe in used)]))
+        if file.is_file():
+            reused += 1
+            progress(done := done + len(interval.samples), total)
+            continue
+        if synthesizer is None or used != fitted_to:
+            synthesizer, fitted_to = KeyframeSynthesizer([keyframe.example for keyframe in used]), used
+        propagator = IntervalPropagator(sampler, synthesizer)
+        save_interval(
+            propagator.exemplars(), with_progress(propagator.track(interval)), file, synthesizer.model
+        )
+    return files, reused
+
+
+def find_least_certain(files: Sequence[Path]) -> tuple[Fraction, float] | None:
+    """Return the time and `TrackedFrame.unmatched` of the frame that the keyframes cover least, if any."""
+    times, unmatched = list[str](), list[float]()
+    for file in files:
+        with open_archive(file) as entries:
+            times += entries["times"].tolist()
+            unmatched += entries["unmatched"].tolist()
+    if (worst := max(unmatched)) < _MIN_UNMATCHED:
+        return None
+    groups = groupby(range(len(times)), lambda index: unmatched[index] >= _NEAR_WORST * worst)
+    longest = max((list(run) for is_uncertain, run in groups if is_uncertain), key=len)
+    middle = longest[len(longest) // 2]
+    return Fraction(times[middle]), unmatched[middle]
+
 
 class IntervalPropagator:
-    """Follows one stretch. Its `stations` must be read to the end before its `artworks`."""
+    """Propagates keyframes through one interval. `track` must be exhausted before `exemplars` is read."""
 
-    def __init__(self, film: FrameSampler, manner: KeyframeSynthesizer) -> None:
-        """`manner`: that of the stretch's keyframes, in order of time; or of others, if it has none."""
-        self._film, self._manner, self._count = film, manner, len(manner.artworks)
-        guides = [one.guide for one in manner.artworks if one.guide is not None]
+    def __init__(self, sampler: FrameSampler, synthesizer: KeyframeSynthesizer) -> None:
+        """The synthesizer holds the interval's keyframes in order of time, or similar ones if it has none."""
+        keyframes = synthesizer.exemplars
+        self._sampler, self._synthesizer, self._keyframe_count = sampler, synthesizer, len(keyframes)
+        guides = [keyframe.guide for keyframe in keyframes if keyframe.guide is not None]
         self._size = size = tracking_size(*guides[0].shape[:2])
-        self._alphas = [
-            resize_image(one.paint[..., 3], size) for one in manner.artworks if one.paint.shape[2] == 4
-        ]
-        self._draws = not self._alphas or all(alpha.min() == 255 for alpha in self._alphas)
-        """Whether there are drawings: what appears beside a transparent keyframe's paint stays
-        transparent."""
+        self._alphas = [resize_image(k.paint[..., 3], size) for k in keyframes if k.paint.shape[2] == 4]
+        self._opaque = all(alpha.min() == 255 for alpha in self._alphas)
+        """Only opaque keyframes are completed by synthesis; new content in a layer stays transparent."""
         sources = [resize_image(np.ascontiguousarray(guide[..., :3]), size) for guide in guides]
-        self._figures = [] if self._draws else [figures(alpha) for alpha in self._alphas]
-        self._tracker = Tracker(sources, [_strokes(one, size) for one in manner.artworks], self._figures)
-        self._drawings: dict[int, tuple[SampledFrame, Mask]] = {}
-        """For each number after those of the keyframes: the frame to draw, and where it is used."""
+        self._figures = [] if self._opaque else [figure_mask(alpha) for alpha in self._alphas]
+        self._tracker = Tracker(sources, [_stroke_mask(k, size) for k in keyframes], self._figures)
+        self._requests: dict[int, tuple[SampledFrame, Mask]] = {}
+        """For each exemplar index after the keyframes: the frame to synthesize, and its pixels in use."""
 
-    def stations(self, stretch: KeyframeInterval) -> Iterator[TrackedFrame]:
-        """The stations, in any order."""
-        stops = stretch.stops if stretch.begins_painted or not stretch.ends_painted else stretch.stops[::-1]
-        painted = stretch.begins_painted or stretch.ends_painted
-        first = self._tracker.at(0) if painted else self._recognised(stops[0])
-        yield self._station(stops[0], first)
-        both = stretch.begins_painted and stretch.ends_painted
-        for stop, found in self._between(first, stops) if both else self._onwards(first, stops[1:]):
-            yield self._station(stop, found)
+    def track(self, interval: KeyframeInterval) -> Iterator[TrackedFrame]:
+        """Yield a tracked frame for each sampled frame, in any order."""
+        begins, ends = interval.begins_painted, interval.ends_painted
+        samples = interval.samples[::-1] if ends and not begins else interval.samples
+        first = self._tracker.start_at(0) if begins or ends else self._start_unpainted(samples[0])
+        yield self._to_tracked_frame(samples[0], first)
+        states = (
+            self._track_between(first, samples) if begins and ends else self._track_away(first, samples[1:])
+        )
+        for sample, state in states:
+            yield self._to_tracked_frame(sample, state)
 
-    def artworks(self) -> Iterator[Exemplar]:
-        """The keyframes, and then the drawings."""
-        yield from self._manner.artworks
-        height, width = self._manner.artworks[0].paint.shape[:2]
-        for stop, used in self._drawings.values():
-            where = cv2.dilate(used.view(np.uint8), np.ones((_MARGIN, _MARGIN), np.uint8)) > 0
-            yield self._manner.drawn(
-                resize_image(self._film.full_picture(stop), (height, width)), where & self._draws
-            )
+    def exemplars(self) -> Iterator[Exemplar]:
+        """Yield the keyframes, and then synthesize and yield the exemplars that tracking requested."""
+        yield from self._synthesizer.exemplars
+        size = self._synthesizer.exemplars[0].paint.shape[:2]
+        for sample, used in self._requests.values():
+            mask = cv2.dilate(used.view(np.uint8), square(_MARGIN_PX)) > 0
+            image = resize_image(self._sampler.load_full_image(sample), size)
+            yield self._synthesizer.synthesize(image, mask & self._opaque)
 
-    def _recognised(self, stop: SampledFrame) -> Tracked:
-        """The first station of a shot without a keyframe."""
-        picture = self._film.picture(stop)
-        found = (self._tracker.found_in(picture, number) for number in range(self._count))
-        best = max(found, key=lambda one: one.holds.mean())
-        return self._completed(stop, best) if best.holds.mean() > _MET else self._tracker.at(self._draw(stop))
+    def _start_unpainted(self, sample: SampledFrame) -> TrackingState:
+        """Start a shot without a keyframe: from the best keyframe of another shot, or else by synthesis."""
+        image = self._sampler.load_image(sample)
+        states = (self._tracker.match_keyframe(image, index) for index in range(self._keyframe_count))
+        best = max(states, key=lambda state: state.matched.mean())
+        if best.matched.mean() > _MIN_RECOGNISED:
+            return self._fill_lost(sample, best)
+        return self._tracker.start_at(self._request_synthesis(sample))
 
-    def _onwards(
-        self, last: Tracked, stops: Sequence[SampledFrame]
-    ) -> Iterator[tuple[SampledFrame, Tracked]]:
-        """Stations one after the other, away from a known one."""
-        ahead, number = set[SampledFrame](), 0
-        for index, stop in enumerate(stops):
-            last = self._tracker.step(last, self._film.picture(stop))
-            if stop not in ahead and self._lost(last).mean() > _NEW:
-                near = stops[index : index + _AHEAD]
-                ahead, number = set(near), self._draw(near[-1])
-                self._back(self._tracker.at(number), near)
-            if stop in ahead:
-                other = self._film.fetch(stop)
-                last = _with(last, other.own & self._lost(last), other)
-            yield stop, (last := self._completed(stop, last))
-            for unused in self._tracker.sources.keys() - {*range(self._count), number, *keys_of(last.places)}:
+    def _track_away(
+        self, state: TrackingState, samples: Sequence[SampledFrame]
+    ) -> Iterator[tuple[SampledFrame, TrackingState]]:
+        """Track away from a known frame, towards a scene cut or an end of the video."""
+        lookahead: Sequence[SampledFrame] = ()
+        latest = 0
+        for position, sample in enumerate(samples):
+            state = self._tracker.step(state, self._sampler.load_image(sample))
+            if sample not in lookahead and self._lost(state).mean() > _NEW_FRACTION:
+                lookahead = samples[position : position + _LOOKAHEAD]
+                latest = self._request_synthesis(lookahead[-1])
+                self._track_back(latest, lookahead)
+            if sample in lookahead:
+                backward = self._sampler.load_mapping(sample)
+                state = state.replace_where(backward.exact & self._lost(state), backward)
+            yield sample, (state := self._fill_lost(sample, state))
+            in_use = {*range(self._keyframe_count), latest, *state.mapping.used_indices()}
+            for unused in self._tracker.sources.keys() - in_use:
                 del self._tracker.sources[unused]
 
-    def _between(
-        self, last: Tracked, stops: Sequence[SampledFrame]
-    ) -> Iterator[tuple[SampledFrame, Tracked]]:
-        """Stations after one keyframe, up to the next.
+    def _track_between(
+        self, state: TrackingState, samples: Sequence[SampledFrame]
+    ) -> Iterator[tuple[SampledFrame, TrackingState]]:
+        """Track from one keyframe to the next, and switch between the two in `transition_order`.
 
-        The picture changes over from the darkest tones to the lightest, so that borders follow those of
-        objects. What only one of the two keyframes shows comes from that one.
+        Content that only one of the two keyframes shows always comes from that one.
         """
-        sources, begin, end = self._tracker.sources, stops[0].time, stops[-1].time
-        grey = cv2.GaussianBlur(cv2.cvtColor(sources[1], cv2.COLOR_RGB2GRAY), (0, 0), 3)
-        turns, around = cv2.equalizeHist(grey) / np.float32(255), np.ones((9, 9), np.uint8)
-        self._back(self._tracker.at(1), stops[1:])
-        for stop in stops[1:-1]:
-            last, other = self._tracker.step(last, self._film.picture(stop)), self._film.fetch(stop)
-            lead = unlike(last.picture, sample_exemplars(sources, last.places)) - unlike(
-                last.picture, sample_exemplars(sources, other)
-            )
-            ahead, behind = cv2.dilate(lead, around), -cv2.erode(lead, around)
-            due = sampled(turns, other.shift) < float((stop.time - begin) / (end - begin))
-            due = np.where(np.maximum(ahead, behind) > _BETTER, ahead > behind, due)
-            taken = other.own & (due | ~last.holds | (last.places.key >= self._count))
-            last = self._completed(stop, last, taken)
-            yield stop, _with(last, taken, other)
-        yield stops[-1], self._tracker.at(1)
+        tracker, begin, end = self._tracker, samples[0].time, samples[-1].time
+        switch_times = transition_order(tracker.sources[1]) / np.float32(255)
+        self._track_back(1, samples[1:])
+        for sample in samples[1:-1]:
+            state = tracker.step(state, self._sampler.load_image(sample))
+            backward = self._sampler.load_mapping(sample)
+            advantage = tracker.error(state.image, state.mapping) - tracker.error(state.image, backward)
+            due = warp(switch_times, backward.offset) < float((sample.time - begin) / (end - begin))
+            synthesized = state.mapping.index >= self._keyframe_count
+            switched = backward.exact & (override_by_error(due, advantage) | ~state.matched | synthesized)
+            state = self._fill_lost(sample, state, switched)
+            yield sample, state.replace_where(switched, backward)
+        yield samples[-1], tracker.start_at(1)
 
-    def _back(self, last: Tracked, stops: Sequence[SampledFrame]) -> None:
-        """Track the last of some stations back to the first, and store where its paint holds in each."""
-        self._film.put_by(stops[-1], last.places)
-        for stop in stops[-2::-1]:
-            last = self._tracker.step(last, self._film.picture(stop))
-            self._film.put_by(stop, replace(last.places, own=last.holds))
+    def _track_back(self, index: int, samples: Sequence[SampledFrame]) -> None:
+        """Track the exemplar of the last sample back to the first, and store each mapping for later."""
+        state = self._tracker.start_at(index)
+        self._sampler.save_mapping(samples[-1], state.mapping)
+        for sample in samples[-2::-1]:
+            state = self._tracker.step(state, self._sampler.load_image(sample))
+            self._sampler.save_mapping(sample, replace(state.mapping, exact=state.matched))
 
-    def _lost(self, found: Tracked) -> Mask:
-        """Where a drawing is needed."""
-        return (large(~found.holds) | ~inside(found.places.shift)) & self._draws
+    def _lost(self, state: TrackingState) -> Mask:
+        """Return where no tracked exemplar shows the frame's content, so that it needs synthesis."""
+        return (large_areas(~state.matched) | ~in_bounds(state.mapping.offset)) & self._opaque
 
-    def _completed(self, stop: SampledFrame, found: Tracked, covered: Mask | None = None) -> Tracked:
-        """A station with a drawing of its own if much is lost, not counting what something else covers."""
-        lost = self._lost(found) if covered is None else large(self._lost(found) & ~covered)
-        return (
-            _with(found, lost, identity_map(self._size, self._draw(stop))) if lost.mean() > _MUCH else found
-        )
+    def _fill_lost(
+        self, sample: SampledFrame, state: TrackingState, covered: Mask | None = None
+    ) -> TrackingState:
+        """Synthesize the lost areas from this very frame, if enough of them lie outside `covered`."""
+        lost = self._lost(state) if covered is None else large_areas(self._lost(state) & ~covered)
+        if lost.mean() <= _LOST_FRACTION:
+            return state
+        return state.replace_where(lost, identity_map(self._size, self._request_synthesis(sample)))
 
-    def _draw(self, stop: SampledFrame) -> int:
-        """Have a frame drawn; returns its number."""
-        number = self._count + len(self._drawings)
-        self._drawings[number] = stop, np.zeros(self._size, np.bool_)
-        self._tracker.sources[number] = self._film.picture(stop)
-        return number
+    def _request_synthesis(self, sample: SampledFrame) -> int:
+        """Register a frame as an exemplar that `exemplars` will synthesize, and return its index."""
+        index = self._keyframe_count + len(self._requests)
+        self._requests[index] = sample, np.zeros(self._size, np.bool_)
+        self._tracker.sources[index] = self._sampler.load_image(sample)
+        return index
 
-    def _station(self, stop: SampledFrame, found: Tracked) -> TrackedFrame:
-        """The station to store; notes which parts of drawings it uses."""
-        places, (height, width) = found.places, self._size
-        for number in self._drawings.keys() & keys_of(places):
-            row, column = np.nonzero(places.key == number)
-            along, down = np.rint(places.shift[:, row, column]).astype(np.intp)
-            self._drawings[number][1][
-                np.clip(row + down, 0, height - 1), np.clip(column + along, 0, width - 1)
-            ] = True
-        expected, within = sample_exemplars(self._tracker.sources, places), inside(places.shift)
-        change = widened(changed(found.picture, expected), 5) / np.float32(255)
-        reference = cv2.blendLinear(expected, found.picture, change * within, 1 - change * within)
-        weight = texture_confidence(found.picture) + _FLAT
-        if not self._draws:
-            keyframes = replace(places, key=np.minimum(places.key, self._count - 1))
-            weight *= sample_exemplars(self._alphas, keyframes)
-            reference = np.dstack([reference, sample_exemplars(self._figures, keyframes)])
-        unmatched = np.maximum(change, (places.key >= self._count) | ~within)
-        share = float((weight * unmatched).sum() / max(weight.sum(), 1))
-        return TrackedFrame(
-            stop.time, stop.shot, found.picture, places, np.asarray(reference, np.uint8), share
-        )
+    def _to_tracked_frame(self, sample: SampledFrame, state: TrackingState) -> TrackedFrame:
+        """Build the record to store, and mark the pixels of synthesized exemplars that it refers to."""
+        mapping, (height, width) = state.mapping, self._size
+        for index in self._requests.keys() & mapping.used_indices():
+            y, x = np.nonzero(mapping.index == index)
+            u, v = np.rint(mapping.offset[:, y, x]).astype(np.intp)
+            self._requests[index][1][np.clip(y + v, 0, height - 1), np.clip(x + u, 0, width - 1)] = True
+        predicted, inside = self._tracker.predict(mapping), in_bounds(mapping.offset)
+        change = grow_mask(detect_change(state.image, predicted), 5) / np.float32(255)
+        reference: Bitmap = cv.blendLinear(predicted, state.image, change * inside, 1 - change * inside)
+        weight = texture_confidence(state.image) + _FLAT_WEIGHT
+        if not self._opaque:
+            to_keyframes = replace(mapping, index=np.minimum(mapping.index, self._keyframe_count - 1))
+            weight *= sample_exemplars(self._alphas, to_keyframes)
+            reference = np.dstack([reference, sample_exemplars(self._figures, to_keyframes)])
+        unmatched = np.maximum(change, (mapping.index >= self._keyframe_count) | ~inside)
+        fraction = float((weight * unmatched).sum() / max(weight.sum(), 1))
+        return TrackedFrame(sample.time, sample.shot, state.image, mapping, reference, fraction)
 
 
-def _with(found: Tracked, where: Mask, other: Correspondences) -> Tracked:
-    return replace(found, places=found.places.where(where, other), holds=found.holds | where)
+def _split_intervals(
+    sampler: FrameSampler, keyframes: Sequence[SampledKeyframe]
+) -> Iterator[tuple[KeyframeInterval, list[SampledKeyframe]]]:
+    """Yield each interval with the keyframes that are propagated through it."""
+    by_sample = {keyframe.sample: keyframe for keyframe in keyframes}
+    for _, shot in groupby(sampler.samples, lambda sample: sample.shot):
+        samples = tuple(shot)
+        painted = {i: by_sample[sample] for i, sample in enumerate(samples) if sample in by_sample}
+        if not painted:
+            yield KeyframeInterval(samples, False, False), _most_similar(sampler, samples[0], keyframes)
+            continue
+        if (first := min(painted)) > 0:
+            yield KeyframeInterval(samples[: first + 1], False, True), [painted[first]]
+        for begin, end in pairwise(painted):
+            yield KeyframeInterval(samples[begin : end + 1], True, True), [painted[begin], painted[end]]
+        yield KeyframeInterval(samples[max(painted) :], True, False), [painted[max(painted)]]
 
 
-def _strokes(artwork: Exemplar, size: tuple[int, int]) -> Mask:
-    """Where an artwork has covering strokes, with a margin, at a smaller size."""
-    if artwork.labels is None:
+def _most_similar(
+    sampler: FrameSampler, sample: SampledFrame, keyframes: Sequence[SampledKeyframe]
+) -> list[SampledKeyframe]:
+    """Return the keyframes whose sources have the colour distributions nearest to a frame's, in order."""
+
+    def quantiles(frame: SampledFrame) -> Bitmap:
+        return np.sort(sampler.load_image(frame)[::4, ::4].reshape(-1, 3), axis=0)
+
+    target = quantiles(sample).astype(np.int16)
+    ranked = sorted(keyframes, key=lambda keyframe: float(np.abs(target - quantiles(keyframe.sample)).mean()))
+    return [keyframe for keyframe in keyframes if keyframe in ranked[:_MAX_EXAMPLES]]
+
+
+def _stroke_mask(exemplar: Exemplar, size: tuple[int, int]) -> Mask:
+    """Return where an exemplar has opaque strokes, with a margin, at the tracking size."""
+    if exemplar.labels is None:
         return np.zeros(size, np.bool_)
-    small: Bitmap = resize_image(255 * (artwork.labels >= COVERING).view(np.uint8), size)
-    return np.asarray(cv2.dilate(small, np.ones((5, 5), np.uint8)) > 0)
+    strokes = resize_image(255 * (exemplar.labels >= OPAQUE_LABEL).view(np.uint8), size)
+    return np.asarray(cv2.dilate(strokes, square(5)) > 0)

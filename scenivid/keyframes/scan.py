@@ -1,4 +1,4 @@
-"""An overview of a film: small pictures, evenly spaced, each with its time and shot."""
+"""One pass over a video, which finds its shots, takes thumbnails, and samples the frames to track."""
 
 from __future__ import annotations
 
@@ -11,133 +11,203 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
-from scenivid.keyframes.frame import squared
-from scenivid.keyframes.stations import FrameSampler
-from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector, thumbnail
+from scenivid.imaging.resampling import resize
+from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
+from scenivid.keyframes.rendering.correspondences import Correspondences
+from scenivid.keyframes.rendering.storage import tracking_size
+from scenivid.motion.consistency import working_size
+from scenivid.pixels import Bitmap, Pixels, convert_depth, interleave
+from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.container import is_pipe
 from scenivid.video.open import open_video
 
-MOST = 160
-"""Pictures that are kept, at most: beyond, every second one is dropped."""
-SIDE = 128
-"""Longer side of a small picture, in pixels."""
-
 Progress = Callable[[int, int | None], None]
+"""Receives the number of frames done, and the total if it is known."""
+THUMBNAIL_SIDE = 128
+"""Longer side of a thumbnail, in pixels."""
+_MAX_THUMBNAILS = 160
+"""Whenever there are more, every second one is dropped."""
+_FAST_GAP_S, _NORMAL_GAP_S, _STATIC_GAP_S = Fraction(1, 15), Fraction(1, 5), Fraction(4, 5)
+"""Time between sampled frames for fast motion, normal motion and a static scene."""
+_FAST_CHANGE, _STATIC_CHANGE = 14.0, 3.0
+"""Difference from the last sampled frame, in 8-bit levels: the mean over all cells above which motion is
+fast, and the maximum below which the scene is static."""
+_GRID = (32, 18)
+"""Columns and rows of those cells."""
+_JPEG = cv2.IMWRITE_JPEG_QUALITY, 98, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444
+"""Only the synthesis reads full-size frames, so a nearly lossless copy of a fifth of the size is enough."""
 
 
 @dataclass(frozen=True, eq=False)
 class ScanThumbnail:
-    """One frame of a film, shrunk."""
+    """A small copy of one frame."""
 
     time: Fraction
-    """Seconds after the film's first frame."""
+    """Seconds after the video's first frame."""
     shot: int
-    """Counted from 0."""
-    small: BgrThumbnail
-    """Blue, green and red, [h, w, 3]."""
+    bgr: Bitmap
+    """With square pixels, [h, w, 3]."""
 
 
 @dataclass(frozen=True, eq=False)
 class VideoScan:
-    """The overview of a film."""
+    """An overview of a video. Times are in seconds after its first frame; shots and frames count from 0."""
 
-    glances: tuple[ScanThumbnail, ...]
-    begins: tuple[Fraction, ...]
-    """When each shot begins."""
+    thumbnails: tuple[ScanThumbnail, ...]
+    """Evenly spaced over the frames that were read."""
+    shot_starts: tuple[Fraction, ...]
     end: Fraction
-    """When the last frame begins."""
+    """Time of the last frame that was read."""
     width: int
-    """Width of the film's frames, in pixels."""
     height: int
-    aspect: Fraction
-    """Width over height of a pixel."""
-    start: Fraction
-    """When the film's first frame is shown, by its own clock."""
+    sample_aspect: Fraction
+    first_pts: Fraction
+    """Presentation time of the video's first frame."""
     times: Sequence[float]
-    """When each frame that was read begins, in seconds after the video's first frame."""
+    """Time of each frame that was read."""
     rate_hz: Fraction
-    """Frames per second, by which frames outside the part that was read are counted."""
+    """Frame rate, by which frames outside the part that was read are counted."""
     names: tuple[str, ...]
     """File names of an image sequence; empty for a video file."""
 
     @property
     def numbers(self) -> range:
-        """Those of the frames that were read, counted from 0."""
+        """The numbers of the frames that were read."""
         first = round(self.times[0] * self.rate_hz)
         return range(first, first + len(self.times))
 
     def number_at(self, time: Fraction) -> int:
-        """The number of the frame that begins at a time."""
-        if not self.glances[0].time <= time <= self.end:
+        """Return the number of the frame that begins at a time."""
+        if not self.thumbnails[0].time <= time <= self.end:
             return round(time * self.rate_hz)
         return self.numbers[bisect_left(self.times, float(time))]
 
     def time_of(self, number: int) -> Fraction:
-        """When a frame begins, or would begin."""
-        return (
-            Fraction(self.times[self.numbers.index(number)])
-            if number in self.numbers
-            else number / self.rate_hz
-        )
+        """Return the time of a frame, which is extrapolated if the frame was not read."""
+        if number not in self.numbers:
+            return number / self.rate_hz
+        return Fraction(self.times[self.numbers.index(number)])
 
     def shot_at(self, time: Fraction) -> int:
-        """The shot that is seen at a time."""
-        return max(0, sum(begin <= time for begin in self.begins) - 1)
+        """Return the number of the shot that contains a time."""
+        return max(0, sum(start <= time for start in self.shot_starts) - 1)
 
-    def span(self, shot: int) -> tuple[Fraction, Fraction]:
-        """When a shot begins and ends."""
-        return self.begins[shot], self.begins[shot + 1] if shot + 1 < len(self.begins) else self.end
+    def shot_range(self, shot: int) -> tuple[Fraction, Fraction]:
+        """Return the times at which a shot begins and ends."""
+        return self.shot_starts[shot], (*self.shot_starts, self.end)[shot + 1]
+
+
+@dataclass(frozen=True)
+class SampledFrame:
+    """A frame that was selected for tracking. Its `FrameSampler` stores the pixels."""
+
+    time: Fraction
+    """Presentation time in seconds."""
+    shot: int
+
+    @property
+    def name(self) -> str:
+        """The stem of its files, which is also part of cache keys."""
+        return f"{self.time.numerator}-{self.time.denominator}"
+
+
+class FrameSampler:
+    """Selects frames to track, densely enough for optical flow to reach them from any frame in between.
+
+    They are stored on disk, so that memory use doesn't grow with the length of the video.
+    """
+
+    def __init__(self, folder: Path, inference_size: int | str = "auto") -> None:
+        """`folder` is empty and belongs to the caller; `inference_size` is `StylizeSettings.paint`."""
+        self.samples: list[SampledFrame] = []
+        """In order of time."""
+        self._folder, self._inference_size, self._last_cells = folder, inference_size, np.zeros(0, np.float32)
+
+    def offer(self, pixels: Pixels, small: Bitmap, time: Fraction, shot: int) -> None:
+        """Store a frame, RGB [3, H, W], if it is due, given how much its thumbnail `small` has changed."""
+        cells = cv2.resize(small, _GRID, interpolation=cv2.INTER_AREA).astype(np.float32)
+        if self.samples and self.samples[-1].shot == shot:
+            change = np.abs(cells - self._last_cells)
+            gap_s = _STATIC_GAP_S if change.max() < _STATIC_CHANGE else _NORMAL_GAP_S
+            if time - self.samples[-1].time < (_FAST_GAP_S if change.mean() > _FAST_CHANGE else gap_s):
+                return
+        self._last_cells = cells
+        size = keyframe_size(pixels.shape[1], pixels.shape[2], self._inference_size)
+        planes = np.stack([np.asarray(resize(plane, size)) for plane in pixels])
+        self.add(interleave(convert_depth(planes, np.uint8)), time, shot)
+
+    def add(self, image: Bitmap, time: Fraction, shot: int) -> SampledFrame:
+        """Store a frame, RGB [H, W, 3], replacing any that has the same time."""
+        index, sample = (
+            bisect_left(self.samples, time, key=lambda other: other.time),
+            SampledFrame(time, shot),
+        )
+        exists = index < len(self.samples) and self.samples[index].time == time
+        self.samples[index : index + exists] = [sample]
+        np.save(self._folder / f"{sample.name}.npy", resize_image(image, tracking_size(*image.shape[:2])))
+        cv2.imencode(".jpg", image, _JPEG)[1].tofile(self._folder / f"{sample.name}.jpg")
+        return sample
+
+    def load_image(self, sample: SampledFrame) -> Bitmap:
+        """Load a frame at the tracking size."""
+        return np.asarray(np.load(self._folder / f"{sample.name}.npy"))
+
+    def load_full_image(self, sample: SampledFrame) -> Bitmap:
+        """Load a frame at the size at which it was added."""
+        data = np.fromfile(self._folder / f"{sample.name}.jpg", np.uint8)
+        return np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR), np.uint8)
+
+    def save_mapping(self, sample: SampledFrame, mapping: Correspondences) -> None:
+        """Store a frame's correspondences from a backward pass, until the forward pass needs them."""
+        np.savez(self._folder / f"{sample.name}.npz", **vars(mapping))
+
+    def load_mapping(self, sample: SampledFrame) -> Correspondences:
+        """Load the correspondences that `save_mapping` stored for a frame."""
+        with np.load(self._folder / f"{sample.name}.npz") as arrays:
+            return Correspondences(**arrays)
 
 
 def scan_video(
     source: Path,
-    look: StylizeSettings,
+    settings: StylizeSettings,
     progress: Progress | None = None,
-    stations: FrameSampler | None = None,
+    sampler: FrameSampler | None = None,
 ) -> VideoScan:
-    """Look through a film, or the part of it that `look` asks for.
-
-    Args:
-        stations: look at each frame, too.
+    """Read the part of a video that the settings select, and offer each frame to `sampler`, if there is one.
 
     Raises:
-        InputError: it can't be read.
+        InputError: the video can't be read.
         ConfigError: it is a pipe, which can be read only once.
     """
     if str(source) == "-" or is_pipe(source):
         raise ConfigError(f"{source}: keyframes need a video that can be read twice: give a file, not a pipe")
-    cuts, kept, begins, every, number = CutDetector(), list[ScanThumbnail](), list[Fraction](), 1, 0
-    with open_video(source, look.decoder, look.start, look.duration, look.reading) as reader:
-        grade, info = ColourConversion(reader.info, lut=look.lut), reader.info
+    cuts, thumbnails, starts, stride = CutDetector(), list[ScanThumbnail](), list[Fraction](), 1
+    with open_video(source, settings.decoder, settings.start, settings.duration, settings.reading) as reader:
+        conversion, info = ColourConversion(reader.info, lut=settings.lut), reader.info
         time, times = Fraction(0), array("d")
-        for clip in reader.clips(1):
-            pixels = grade.before(clip).array[0]
-            small = thumbnail(pixels)
-            time = clip.pts[0] - info.start
+        for number, clip in enumerate(reader.clips(1)):
+            pixels = conversion.before(clip).array[0]
+            small, time = thumbnail(pixels), clip.pts[0] - info.start
             times.append(float(time))
             if cuts.is_cut(small):
-                begins.append(time)
-            if stations is not None:
-                stations.look(pixels, small, clip.pts[0], len(begins) - 1)
-            if number % every == 0:
-                kept.append(ScanThumbnail(time, len(begins) - 1, _smaller(small, info.sample_aspect)))
-            if len(kept) > MOST:
-                kept, every = kept[::2], 2 * every
-            number += 1
+                starts.append(time)
+            if sampler is not None:
+                sampler.offer(pixels, small, clip.pts[0], len(starts) - 1)
+            if number % stride == 0:
+                size = working_size(
+                    *display_size(small.shape[0], small.shape[1], info.sample_aspect), THUMBNAIL_SIDE
+                )
+                bgr = np.asarray(cv2.resize(small, size[::-1], interpolation=cv2.INTER_AREA), np.uint8)
+                thumbnails.append(ScanThumbnail(time, len(starts) - 1, bgr))
+            if len(thumbnails) > _MAX_THUMBNAILS:
+                thumbnails, stride = thumbnails[::2], 2 * stride
             if progress is not None:
-                progress(number, info.frames)
+                progress(number + 1, info.frames)
     shape = info.width, info.height, info.sample_aspect
-    return VideoScan(tuple(kept), tuple(begins), time, *shape, info.start, times, info.rate_hz, info.names)
-
-
-def _smaller(image: NDArray[np.uint8], aspect: Fraction) -> BgrThumbnail:
-    """With square pixels."""
-    height, width = squared(image.shape[0], image.shape[1], aspect)
-    scale = min(1.0, SIDE / max(height, width))
-    size = max(1, round(width * scale)), max(1, round(height * scale))
-    return np.asarray(cv2.resize(image, size, interpolation=cv2.INTER_AREA), np.uint8)
+    return VideoScan(
+        tuple(thumbnails), tuple(starts), time, *shape, info.start, times, info.rate_hz, info.names
+    )

@@ -1,8 +1,8 @@
-"""Which frames of a film to paint: those that together show most of what is in it.
+"""Suggests which frames of a video to paint: those that together cover most of its content.
 
-A frame covers another as far as each place of that one has a similar place anywhere in it: the same colours
-and about as much detail. Frames are chosen one by one, each for what it adds over the whole film
-(greedy maximisation of coverage, Nemhauser et al. 1978).
+A frame covers another to the extent that each cell of the other has a cell with similar colour and detail
+anywhere in it. Frames are chosen one at a time, each for the coverage that it adds over the entire video
+(greedy maximisation, Nemhauser et al. 1978).
 """
 
 from __future__ import annotations
@@ -14,43 +14,46 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.imaging.planes import Plane
 from scenivid.keyframes.frame import frame_file_name, read_frame, write_frame
 from scenivid.keyframes.scan import Progress, ScanThumbnail, VideoScan, scan_video
 from scenivid.machine import atomic
+from scenivid.pixels import Bitmap
 
-_PLACES = (12, 8)
-"""Columns and rows of the grid of places that are compared."""
-_UNLIKE = 12.0
-"""Distance in Lab at which the similarity of two places has fallen to 1/e."""
-_DETAIL = 1.5
-"""Weight of detail (the deviation of lightness within a place) relative to colour."""
-_EDGE_S = Fraction(1, 5)
-"""Seconds beside a cut from which no frame is chosen: frames there are often blends of two shots."""
-Array = NDArray[np.float32]
+_GRID = (12, 8)
+"""Columns and rows of the cells that are compared."""
+_SIMILARITY_SCALE = 12.0
+"""Distance in Lab at which the similarity of two cells has fallen to 1/e."""
+_DETAIL_WEIGHT = 1.5
+"""Weight of detail (the standard deviation of lightness within a cell) relative to colour."""
+_CUT_MARGIN_S = Fraction(1, 5)
+"""No frame this close to a cut is chosen, since such frames are often blends of two shots."""
 
 
 @dataclass(frozen=True, eq=False)
 class Suggestion:
-    """Frames to paint, in the order of the film."""
+    """The frames that were exported to be painted, in order of time."""
 
     files: tuple[Path, ...]
     times: tuple[Fraction, ...]
     shots: tuple[int, ...]
     """The shot of each frame, counted from 0."""
     shot_count: int
-    """Number of shots in the film."""
+    """Number of shots in the video."""
     shown: float
-    """Share of what the film shows that these frames cover, 0..1."""
+    """Fraction of the video's content that these frames cover, 0 to 1."""
 
 
 def suggest(
     source: Path, count: int, folder: Path, look: StylizeSettings, progress: Progress | None = None
 ) -> Suggestion:
-    """Choose frames and write them into a folder, as `save_frame` does.
+    """Choose `count` frames to paint, and export them into a folder as `scenivid frame` does.
+
+    Args:
+        look: the settings with which the video is read.
 
     Raises:
         InputError: the source can't be read.
@@ -62,48 +65,49 @@ def suggest(
     if folder.exists() and not folder.is_dir():
         raise ConfigError(f"{folder} is a file: --suggest needs a folder")
     atomic.check_output(folder, source, look.overwrite)
-    seen = scan_video(source, look, progress)
-    chosen, shown = choose(seen, count)
+    scan = scan_video(source, look, progress)
+    chosen, coverage = _choose(scan, count)
     files = []
-    for glance in chosen:
-        frame = read_frame(source, glance.time, look)
+    for thumbnail in chosen:
+        frame = read_frame(source, thumbnail.time, look)
         files.append(folder / frame_file_name(source, frame.time))
         write_frame(frame, source, files[-1])
-    times, shots = tuple(one.time for one in chosen), tuple(one.shot for one in chosen)
-    return Suggestion(tuple(files), times, shots, len(seen.begins), shown)
+    times, shots = tuple(t.time for t in chosen), tuple(t.shot for t in chosen)
+    return Suggestion(tuple(files), times, shots, len(scan.shot_starts), coverage)
 
 
-def choose(seen: VideoScan, count: int) -> tuple[list[ScanThumbnail], float]:
-    """The glances that together cover most of the film, in order, and the share they cover, 0..1."""
-    places = [places_of(glance.small) for glance in seen.glances]
-    allowed = [not _beside_a_cut(seen, glance) for glance in seen.glances]
-    best, chosen = np.zeros((len(places), _PLACES[0] * _PLACES[1]), np.float32), list[int]()
-    shows = {number: shown_in(places, places[number]) for number in range(len(places)) if allowed[number]}
-    for _ in range(min(count, len(shows))):
-        gains = {number: float(np.maximum(best, shows[number]).mean()) for number in shows}
-        chosen.append(max(gains, key=lambda number: gains[number]))
-        best = np.maximum(best, shows.pop(chosen[-1]))
-    return [seen.glances[number] for number in sorted(chosen)], float(best.mean())
-
-
-def places_of(small: NDArray[np.uint8]) -> Array:
-    """Lightness, colour and detail of each place of a small picture, [places, 4], in units of Lab."""
-    lab = cv2.cvtColor(small.astype(np.float32) / 255, cv2.COLOR_BGR2Lab)
-    mean = cv2.resize(lab, _PLACES, interpolation=cv2.INTER_AREA)
-    square = cv2.resize(lab[..., 0] ** 2, _PLACES, interpolation=cv2.INTER_AREA)
+def cell_descriptors(bgr: Bitmap) -> Plane:
+    """Return the mean Lab colour and the detail of each cell of a thumbnail, [cells, 4], in units of Lab."""
+    lab = cv2.cvtColor(bgr.astype(np.float32) / 255, cv2.COLOR_BGR2Lab)
+    mean = cv2.resize(lab, _GRID, interpolation=cv2.INTER_AREA)
+    square = cv2.resize(lab[..., 0] ** 2, _GRID, interpolation=cv2.INTER_AREA)
     detail = np.sqrt(np.maximum(square - mean[..., 0] ** 2, 0))
-    return np.dstack([mean, _DETAIL * detail]).reshape(-1, 4).astype(np.float32)
+    return np.dstack([mean, _DETAIL_WEIGHT * detail]).reshape(-1, 4).astype(np.float32)
 
 
-def shown_in(places: Sequence[Array], other: Array) -> Array:
-    """How similar each place of some pictures is to the best place in another, [pictures, places] in 0..1."""
-    near = np.empty((len(places), len(other)), np.float32)
-    norm = (other**2).sum(1)
-    for row, own in zip(near, places, strict=True):
-        row[:] = ((own**2).sum(1)[:, None] + norm - 2 * own @ other.T).min(1)
-    return np.exp(-np.maximum(near, 0) / _UNLIKE**2)
+def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
+    """Return each cell's similarity to its nearest neighbour in `reference`, 0 to 1, [frames, cells]."""
+    distances = np.empty((len(frames), len(reference)), np.float32)
+    norms = (reference**2).sum(1)
+    for row, cells in zip(distances, frames, strict=True):
+        row[:] = ((cells**2).sum(1)[:, None] + norms - 2 * cells @ reference.T).min(1)
+    return np.exp(-np.maximum(distances, 0) / _SIMILARITY_SCALE**2)
 
 
-def _beside_a_cut(seen: VideoScan, glance: ScanThumbnail) -> bool:
-    begin, end = seen.span(glance.shot)
-    return end - begin > 4 * _EDGE_S and min(glance.time - begin, end - glance.time) < _EDGE_S
+def _choose(scan: VideoScan, count: int) -> tuple[list[ScanThumbnail], float]:
+    """Return the thumbnails that together cover most of the video, in order, and their coverage, 0 to 1."""
+    cells = [cell_descriptors(thumbnail.bgr) for thumbnail in scan.thumbnails]
+    eligible = [i for i, thumbnail in enumerate(scan.thumbnails) if not _is_near_cut(scan, thumbnail)]
+    candidates = {index: cell_coverage(cells, cells[index]) for index in eligible}
+    covered, chosen = np.zeros((len(cells), _GRID[0] * _GRID[1]), np.float32), list[int]()
+    for _ in range(min(count, len(candidates))):
+        chosen.append(max(candidates, key=lambda index: float(np.maximum(covered, candidates[index]).mean())))
+        covered = np.maximum(covered, candidates.pop(chosen[-1]))
+    return [scan.thumbnails[index] for index in sorted(chosen)], float(covered.mean())
+
+
+def _is_near_cut(scan: VideoScan, thumbnail: ScanThumbnail) -> bool:
+    begin, end = scan.shot_range(thumbnail.shot)
+    return (
+        end - begin > 4 * _CUT_MARGIN_S and min(thumbnail.time - begin, end - thumbnail.time) < _CUT_MARGIN_S
+    )

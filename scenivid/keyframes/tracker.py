@@ -1,14 +1,14 @@
-"""Tracks a keyframe, and the drawings that complete it, from one station to the next.
+"""Tracks a keyframe, and the synthesized exemplars that complete it, from one sampled frame to the next.
 
-The keyframe's correspondences (the anchor) are tracked everywhere, even where something else is shown. At
-each station they are smoothed and then registered against the keyframe itself, so errors don't accumulate,
-and the keyframe returns wherever the source looks like it again.
+The correspondences with the keyframe (the *anchor*) are tracked everywhere, even where another exemplar is
+used. At each step they are smoothed and then registered against the keyframe itself, so drift doesn't
+accumulate, and the keyframe returns wherever the source looks like it again. Errors are in 8-bit levels.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -19,268 +19,261 @@ from scenivid.keyframes.rendering.correspondences import (
     Correspondences,
     Mask,
     compose,
-    flow,
     identity_map,
-    inside,
-    keys_of,
+    in_bounds,
     sample_exemplars,
-    sampled,
-    unlike,
+    warp,
 )
-from scenivid.keyframes.rendering.figure import with_figure
 from scenivid.keyframes.rendering.flow import (
-    SURROUNDINGS,
-    backdrop,
+    FILL_SIGMA,
+    estimate_flow,
     fill_flat_areas,
-    mean_around,
-    settled,
+    follow_figure,
+    local_error,
+    local_mean,
+    pin_background,
+    static_background,
     texture_confidence,
+    to_grey,
 )
-from scenivid.keyframes.rendering.redraw import changed, widened
+from scenivid.keyframes.rendering.redraw import detect_change, grow_mask, square
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
 
-_ALIKE = 26.0, 0.24
-"""Differences of values, of 255, and of shapes, 0 to 1, up to which a pixel still shows what was painted."""
-_DRAWN = 26.0, 0.16
-"""The same for what was drawn, which is cheap to draw again."""
-_SAME = 16.0, 0.18
-"""The same for the keyframe to return, or to be recognised in another shot."""
-_AROUND, _FAINT = 4.0, 4.0
-"""Standard deviation of the blur over differences of shapes, in pixels; strength of shapes that hardly
-show."""
-_STRETCHED = 5.0
+_PAINTED_LIMITS = 26.0, 0.24
+"""Colour error and structure error (0 to 1) up to which a pixel still matches a painted keyframe."""
+_SYNTHESIZED_LIMITS = 26.0, 0.16
+"""The limits for a synthesized exemplar, which is cheap to replace."""
+_REACQUIRE_LIMITS = 16.0, 0.18
+"""The limits for a keyframe to return where it was lost, or to be recognised in another shot."""
+_STRUCTURE_SIGMA, _STRUCTURE_FLOOR = 4.0, 4.0
+"""Standard deviation, in pixels, of the structure error's blur, and the contrast that is hardly visible."""
+_MAX_AREA_CHANGE = 5.0
 """Largest factor by which the area of paint may grow or shrink."""
-_AREA = 19
-"""Side, in pixels, of the smallest area that gets a drawing; smaller ones are redrawn in each frame."""
-_LITTLE = 0.03
-"""Share of a frame up to which drawings just follow the flow, which saves a third of the time."""
-_SMOOTH = 1.5
-"""Standard deviation of the blur over corrections, in pixels."""
-_RIPPLES = 4.0, 3.0
-"""Standard deviation of the blur that removes ripples from the anchor, and their largest height, in
-pixels."""
-_MISMATCH = 14.0
-"""Difference of values at which a correspondence has lost most of its weight."""
-_SMOOTHER = 1.0
-"""Difference of values by which the smoothed anchor may match worse and still be preferred."""
-_GAIN = 0.5
-"""Difference of values that a correction must remove; less would only fit the noise."""
-_CRUMPLED = 10.0
-"""Distance in pixels from its surroundings' shift beyond which a changed area is a separate object."""
+_MIN_SYNTHESIS_PX = 19
+"""Side of the smallest area that gets a synthesized exemplar; smaller ones are redrawn in each frame."""
+_MIN_REGISTERED_FRACTION = 0.03
+"""Up to this fraction of a frame, synthesized areas only follow the flow, which saves a third of the time."""
+_CORRECTION_SIGMA = 1.5
+"""Standard deviation, in pixels, of the blur of the corrections from registration."""
+_RIPPLE_SIGMA, _MAX_RIPPLE_PX = 4.0, 3.0
+"""Standard deviation, in pixels, of the blur that removes ripples from the anchor, and their largest size."""
+_MISMATCH_ERROR = 14.0
+"""Error at which a correspondence has lost most of its weight."""
+_SMOOTHING_TOLERANCE = 1.0
+"""Error by which the smoothed anchor may match worse and still be preferred."""
+_MIN_IMPROVEMENT = 0.5
+"""Error that a correction must remove; a smaller gain would only fit the noise."""
+_SEPARATE_OBJECT_PX = 10.0
+"""Difference from the surrounding offsets beyond which a changed area is a separate object."""
 _DAMPING = 6.0
-"""Squared slope of brightness, in values per pixel, below which sub-pixel corrections fade out."""
-_CLEAR = 0.95
-"""How surely the motion of a pixel must be visible for it to tell the camera's."""
-_WORSE, _NOISE = (1.25, 1.6), 2.0
-"""Ratio of the error with the camera's motion to that with a pixel's own, up to which the first is taken and
-from which the second is; and the difference of values that noise causes."""
+"""Squared luma gradient, in levels per pixel, below which sub-pixel corrections fade out."""
+_CAMERA_CONFIDENCE = 0.95
+"""The `texture_confidence` that a pixel needs to be used for estimating the camera's motion."""
+_CAMERA_ERROR_RATIOS = 1.25, 1.6
+"""Ratio of the error with the camera's motion to that with a pixel's own motion, up to which the first is
+used and from which the second is."""
+_NOISE = 2.0
+"""Error that noise causes."""
 
 
 @dataclass(frozen=True, eq=False)
-class Tracked:
-    """The state of tracking at one station."""
+class TrackingState:
+    """The state of tracking at one frame."""
 
-    picture: Bitmap
-    places: Correspondences
-    """Where each pixel takes its paint."""
-    holds: Mask
-    """Where that paint shows what the frame shows."""
+    image: Bitmap
+    mapping: Correspondences
+    """Where each pixel takes its paint from."""
+    matched: Mask
+    """Where the source of that paint still looks like the frame."""
     anchor: Correspondences | None
-    """Where each pixel lies in the keyframe; None if only drawings are tracked."""
+    """The position of each pixel in the keyframe; None if only synthesized exemplars are tracked."""
+
+    def replace_where(self, mask: Mask, mapping: Correspondences) -> TrackingState:
+        """Return a copy that uses `mapping`, and counts as matched, where the mask is set."""
+        return replace(self, mapping=self.mapping.replace_where(mask, mapping), matched=self.matched | mask)
 
 
 class Tracker:
-    """All images have the size of stations."""
+    """Tracks exemplars by their source frames. All images and masks have the tracking size."""
 
-    def __init__(
-        self, keyframes: Sequence[Bitmap], strokes: Sequence[Mask], figures: Sequence[Bitmap]
-    ) -> None:
-        """Track keyframes, given by their sources.
+    def __init__(self, sources: Sequence[Bitmap], strokes: Sequence[Mask], figures: Sequence[Bitmap]) -> None:
+        """Begin with the source frames of the painted keyframes.
 
         Args:
-            strokes: where each has covering strokes, which no drawing may replace.
-            figures: those of each if they are transparent; else empty.
+            strokes: where each keyframe has opaque strokes, which no synthesized exemplar may replace.
+            figures: the `figure_mask` of each keyframe if they are transparent; else empty.
         """
-        self._search, self._strokes, self._figures = Dis(Effort.BRISK), strokes, figures
-        self.sources = dict(enumerate(keyframes))
-        """The source of each keyframe and, under higher numbers, of the drawings in use."""
+        self._dis, self._strokes, self._figures = Dis(Effort.BRISK), strokes, figures
+        self.sources = dict(enumerate(sources))
+        """The source frame of each keyframe and, at higher indices, of each synthesized exemplar in use."""
 
-    def at(self, number: int) -> Tracked:
-        """The state at a keyframe or a drawing."""
-        places = identity_map(self.sources[number].shape[:2], number)
-        return Tracked(
-            self.sources[number], places, places.own, places if number < len(self._strokes) else None
-        )
+    def start_at(self, index: int) -> TrackingState:
+        """Return the state at an exemplar's own frame."""
+        mapping = identity_map(self.sources[index].shape[:2], index)
+        anchor = mapping if index < len(self._strokes) else None
+        return TrackingState(self.sources[index], mapping, mapping.exact, anchor)
 
-    def found_in(self, picture: Bitmap, number: int) -> Tracked:
-        """The state at a frame of another shot, which may resemble a keyframe."""
-        anchor = compose(
-            identity_map(picture.shape[:2], number), flow(self._search, picture, self.sources[number])
-        )
-        return Tracked(picture, anchor, self._match(picture, anchor).within(*_SAME), anchor)
+    def match_keyframe(self, image: Bitmap, index: int) -> TrackingState:
+        """Return the state at a frame of another shot, by matching it directly against a keyframe."""
+        flow = estimate_flow(self._dis, image, self.sources[index])
+        anchor = compose(identity_map(image.shape[:2], index), flow)
+        return TrackingState(image, anchor, self._errors(image, anchor).within(*_REACQUIRE_LIMITS), anchor)
 
-    def step(self, last: Tracked, picture: Bitmap) -> Tracked:
-        """The state at a frame that is close to the last one."""
-        sure = texture_confidence(picture)
-        way = settled(fill_flat_areas(flow(self._search, picture, last.picture), sure), sure)
-        places = compose(last.places, way)
-        drawn = places.key >= len(self._strokes)
-        holds = np.zeros_like(drawn)
-        if drawn.mean() > _LITTLE:
-            places = self._with_camera(picture, self._registered(picture, places, sure), sure)
-        if drawn.any():
-            holds = self._match(picture, places).within(*_DRAWN)
+    def step(self, last: TrackingState, image: Bitmap) -> TrackingState:
+        """Track from the last frame to a nearby one, forwards or backwards in time."""
+        confidence = texture_confidence(image)
+        flow = fill_flat_areas(estimate_flow(self._dis, image, last.image), confidence)
+        flow = pin_background(flow, confidence)
+        mapping = compose(last.mapping, flow)
+        synthesized = mapping.index >= len(self._strokes)
+        matched = np.zeros_like(synthesized)
+        if synthesized.mean() > _MIN_REGISTERED_FRACTION:
+            mapping = self._snap_to_camera(image, self._register(image, mapping, confidence), confidence)
+        if synthesized.any():
+            matched = self._errors(image, mapping).within(*_SYNTHESIZED_LIMITS)
         if last.anchor is None:
-            return Tracked(picture, places, holds, None)
-        anchor = self._anchored(picture, compose(last.anchor, way), sure)
-        number = int(anchor.key[0, 0])
+            return TrackingState(image, mapping, matched, None)
+        anchor = self._correct_drift(image, compose(last.anchor, flow), confidence)
+        index = int(anchor.index[0, 0])
         if self._figures:
-            anchor.shift[:] = with_figure(
-                anchor.shift, picture, self.sources[number], self._figures[number], sure
-            )
-        anchor.shift[:, backdrop(anchor.shift, sure)] = 0
-        match = self._match(picture, anchor)
-        strokes = sampled(self._strokes[number].view(np.uint8), anchor.shift, cv2.INTER_NEAREST)
-        kept = (strokes > 0) & match.within(_ALIKE[0], 1)
-        drawn = large(drawn & ~large(match.within(*_SAME)) & match.usable) | (drawn & ~match.usable)
-        drawn &= ~kept
-        holds = np.where(drawn, holds, kept | match.within(*_ALIKE))
-        return Tracked(picture, anchor.where(drawn, places), holds, anchor)
+            source, figure = self.sources[index], self._figures[index]
+            anchor.offset[:] = follow_figure(anchor.offset, image, source, figure, confidence)
+        anchor.offset[:, static_background(anchor.offset, confidence)] = 0
+        errors = self._errors(image, anchor)
+        strokes = warp(self._strokes[index].view(np.uint8), anchor.offset, cv2.INTER_NEAREST) > 0
+        strokes &= errors.within(_PAINTED_LIMITS[0], 1)
+        reacquired = large_areas(errors.within(*_REACQUIRE_LIMITS))
+        synthesized = large_areas(synthesized & ~reacquired & errors.usable) | (synthesized & ~errors.usable)
+        synthesized &= ~strokes
+        matched = np.where(synthesized, matched, strokes | errors.within(*_PAINTED_LIMITS))
+        return TrackingState(image, anchor.replace_where(synthesized, mapping), matched, anchor)
 
-    def _smoothed(self, picture: Bitmap, anchor: Correspondences, sure: Plane) -> Correspondences:
-        """The anchor without ripples, and continued from its surroundings where it doesn't match."""
-        within = inside(anchor.shift)
-        trust = np.exp(-np.square(unlike(picture, sample_exemplars(self.sources, anchor)) / _MISMATCH))
-        if (trust * within).mean() < 0.05:
+    def predict(self, mapping: Correspondences) -> Bitmap:
+        """Assemble the frame that `mapping` predicts from the exemplars' source frames."""
+        return sample_exemplars(self.sources, mapping)
+
+    def error(self, image: Bitmap, mapping: Correspondences, side: int = 7) -> Plane:
+        """Return the `local_error` between a frame and its prediction."""
+        return local_error(image, self.predict(mapping), side)
+
+    def _smooth(self, image: Bitmap, anchor: Correspondences, confidence: Plane) -> Correspondences:
+        """Remove ripples from the anchor, and fill it in from its surroundings where it doesn't match."""
+        inside = in_bounds(anchor.offset)
+        trust = np.exp(-np.square(self.error(image, anchor) / _MISMATCH_ERROR))
+        if (trust * inside).mean() < 0.05:
             return anchor
-        ripples = anchor.shift - np.stack([_blurred(part, _RIPPLES[0]) for part in anchor.shift])
-        shift = anchor.shift - ripples * (np.abs(ripples).max(axis=0) < _RIPPLES[1])
-        lost = np.clip(1.5 - 3 * trust, 0, 1) * within
-        shift += lost * (mean_around(shift, trust**2 * within * (sure + np.float32(0.1))) - shift)
-        return Correspondences(shift, anchor.key, anchor.own)
+        ripples = anchor.offset - np.stack([_fast_blur(plane, _RIPPLE_SIGMA) for plane in anchor.offset])
+        offset = anchor.offset - ripples * (np.abs(ripples).max(axis=0) < _MAX_RIPPLE_PX)
+        lost = np.clip(1.5 - 3 * trust, 0, 1) * inside
+        offset += lost * (local_mean(offset, trust**2 * inside * (confidence + np.float32(0.1))) - offset)
+        return replace(anchor, offset=offset)
 
-    def _registered(self, picture: Bitmap, places: Correspondences, sure: Plane) -> Correspondences:
-        """Places corrected by the flow to the sources as they look through them, wherever that helps."""
-        seen = sample_exemplars(self.sources, places)
-        off = [cv2.GaussianBlur(part * sure, (0, 0), _SMOOTH) for part in flow(self._search, picture, seen)]
-        other = compose(places, np.stack(off))
-        better = unlike(picture, sample_exemplars(self.sources, other)) < unlike(picture, seen) - _GAIN
-        return places.where(better & (places.key == other.key), other)
+    def _register(self, image: Bitmap, mapping: Correspondences, confidence: Plane) -> Correspondences:
+        """Correct a mapping by the flow from the frame to its prediction, wherever that lowers the error."""
+        predicted = self.predict(mapping)
+        flow = estimate_flow(self._dis, image, predicted)
+        correction = [cv2.GaussianBlur(plane * confidence, (0, 0), _CORRECTION_SIGMA) for plane in flow]
+        corrected = compose(mapping, np.stack(correction))
+        better = self.error(image, corrected) < local_error(image, predicted) - _MIN_IMPROVEMENT
+        return mapping.replace_where(better & (mapping.index == corrected.index), corrected)
 
-    def _anchored(self, picture: Bitmap, anchor: Correspondences, sure: Plane) -> Correspondences:
-        """The anchor of the last station, moved here, without the errors that it has gathered."""
-        fresh = self._registered(picture, self._smoothed(picture, anchor, sure), sure)
-        lead = unlike(picture, sample_exemplars(self.sources, anchor)) - unlike(
-            picture, sample_exemplars(self.sources, fresh)
-        )
-        anchor = anchor.where(cv2.blur(lead, (9, 9)) > -_SMOOTHER, fresh)
-        # The flow crumples an open eye to make it look shut. Such areas follow their surroundings.
-        change = widened(changed(picture, sample_exemplars(self.sources, anchor)), 9) / np.float32(255)
-        around = mean_around(anchor.shift, (change == 0) * (sure + np.float32(0.1))) - anchor.shift
-        anchor.shift[:] += around * (change * (np.abs(around).max(axis=0) < _CRUMPLED))
+    def _correct_drift(self, image: Bitmap, anchor: Correspondences, confidence: Plane) -> Correspondences:
+        """Remove the errors that the anchor has accumulated by following the flow from frame to frame."""
+        refined = self._register(image, self._smooth(image, anchor, confidence), confidence)
+        improvement = self.error(image, anchor) - self.error(image, refined)
+        anchor = anchor.replace_where(cv2.blur(improvement, (9, 9)) > -_SMOOTHING_TOLERANCE, refined)
+        # The flow crumples an open eye to make it look closed. Such areas follow their surroundings.
+        change = grow_mask(detect_change(image, self.predict(anchor)), 9) / np.float32(255)
+        delta = local_mean(anchor.offset, (change == 0) * (confidence + np.float32(0.1))) - anchor.offset
+        anchor.offset[:] += delta * (change * (np.abs(delta).max(axis=0) < _SEPARATE_OBJECT_PX))
+        unchanged = np.subtract(1, change, dtype=np.float32)
         for _ in range(2):
-            anchor = compose(
-                anchor,
-                _subpixel(
-                    picture, sample_exemplars(self.sources, anchor), np.subtract(1, change, dtype=np.float32)
-                ),
-            )
-        return self._with_camera(picture, anchor, sure)
+            anchor = compose(anchor, _subpixel_flow(image, self.predict(anchor), unchanged))
+        return self._snap_to_camera(image, anchor, confidence)
 
-    def _with_camera(self, picture: Bitmap, places: Correspondences, sure: Plane) -> Correspondences:
-        """Places that move with the camera wherever that explains the frame equally well.
+    def _snap_to_camera(self, image: Bitmap, mapping: Correspondences, confidence: Plane) -> Correspondences:
+        """Use the camera's motion wherever it explains the frame about as well as the pixels' own motion.
 
         Otherwise the errors of single pixels add up from frame to frame and bend strokes.
         """
-        still = places.shift.copy()
-        for number in keys_of(places):
-            mine = places.key == number
-            if (way := camera_offsets(places.shift, mine & (sure > _CLEAR))) is not None:
-                np.copyto(still, way, where=mine)
-        weight = np.square(np.square(sure)) + np.float32(1e-3)  # edges tell more than noise
-        error, other = (
-            _blurred(
-                weight * (unlike(picture, sample_exemplars(self.sources, one), 3) + _NOISE), SURROUNDINGS
-            )
-            for one in (places, Correspondences(still, places.key, places.own))
+        rigid = mapping.offset.copy()
+        for index in mapping.used_indices():
+            uses = mapping.index == index
+            if (
+                camera := camera_offsets(mapping.offset, uses & (confidence > _CAMERA_CONFIDENCE))
+            ) is not None:
+                np.copyto(rigid, camera, where=uses)
+        weight = np.square(np.square(confidence)) + np.float32(1e-3)  # edges count more than noise
+        error, rigid_error = (
+            _fast_blur(weight * (self.error(image, candidate, 3) + _NOISE), FILL_SIGMA)
+            for candidate in (mapping, replace(mapping, offset=rigid))
         )
-        least, most = _WORSE
-        share = np.clip((most - other / error) / (most - least), 0, 1)
-        return Correspondences(places.shift + share * (still - places.shift), places.key, places.own)
+        low, high = _CAMERA_ERROR_RATIOS
+        blend = np.clip((high - rigid_error / error) / (high - low), 0, 1)
+        return replace(mapping, offset=mapping.offset + blend * (rigid - mapping.offset))
 
-    def _match(self, picture: Bitmap, places: Correspondences) -> _Match:
-        seen = sample_exemplars(self.sources, places)
-        usable = inside(places.shift) & ~_distorted(places)
-        return _Match(unlike(_soft(picture), _soft(seen)), _shapes_apart(picture, seen), usable)
+    def _errors(self, image: Bitmap, mapping: Correspondences) -> _MatchErrors:
+        predicted = self.predict(mapping)
+        colour = local_error(cv.GaussianBlur(image, (0, 0), 2.0), cv.GaussianBlur(predicted, (0, 0), 2.0))
+        usable = in_bounds(mapping.offset) & ~_is_distorted(mapping)
+        return _MatchErrors(colour, _structure_error(image, predicted), usable)
 
 
-def large(mask: Mask) -> Mask:
-    """The areas of a mask that are large enough for a drawing."""
-    return np.asarray(
-        cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, np.ones((_AREA, _AREA), np.uint8)) > 0
-    )
+def large_areas(mask: Mask) -> Mask:
+    """Keep the areas of a mask that are large enough to get a synthesized exemplar."""
+    return np.asarray(cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, square(_MIN_SYNTHESIS_PX)) > 0)
 
 
 @dataclass(frozen=True, eq=False)
-class _Match:
-    """How a frame differs from the sources of its paint, at each pixel."""
+class _MatchErrors:
+    """The differences between a frame and its prediction, at each pixel."""
 
-    values: Plane
-    shapes: Plane
+    colour: Plane
+    structure: Plane
     usable: Mask
-    """Where the paint lies within its image and isn't distorted."""
+    """Where the paint comes from inside its exemplar and isn't distorted."""
 
-    def within(self, values: float, shapes: float) -> Mask:
-        return np.asarray(self.usable & (self.values < values) & (self.shapes < shapes))
+    def within(self, max_colour: float, max_structure: float) -> Mask:
+        return np.asarray(self.usable & (self.colour < max_colour) & (self.structure < max_structure))
 
 
-def _subpixel(picture: Bitmap, seen: Bitmap, weight: Plane) -> Plane:
-    """Flow of less than a pixel between nearly equal images, [2, h, w]: one step of Lucas & Kanade (1981)."""
-    now, then = (
-        cv2.GaussianBlur(cv2.cvtColor(one, cv2.COLOR_RGB2GRAY).astype(np.float32), (5, 5), 0)
-        for one in (picture, seen)
+def _subpixel_flow(image: Bitmap, predicted: Bitmap, weight: Plane) -> Plane:
+    """Estimate flow of up to one pixel between nearly equal images: one step of Lucas & Kanade (1981)."""
+    first, second = (
+        cv2.GaussianBlur(to_grey(rgb).astype(np.float32), (5, 5), 0) for rgb in (image, predicted)
     )
-    along, down = (cv2.Sobel(then, -1, *way, scale=1 / 8) for way in ((1, 0), (0, 1)))
-    apart = now - then
-    apart -= cv2.blur(apart, (15, 15))  # lighting
-    pairs = (along, along), (down, down), (along, down), (along, apart), (down, apart)
-    xx, yy, xy, xt, yt = (cv2.blur(cv2.blur(one * other * weight, (7, 7)), (7, 7)) for one, other in pairs)
+    dx, dy = (cv2.Sobel(second, -1, *axis, scale=1 / 8) for axis in ((1, 0), (0, 1)))
+    dt = first - second
+    dt -= cv2.blur(dt, (15, 15))  # lighting
+    products = dx * dx, dy * dy, dx * dy, dx * dt, dy * dt
+    xx, yy, xy, xt, yt = (cv2.blur(cv2.blur(product * weight, (7, 7)), (7, 7)) for product in products)
     xx, yy = xx + _DAMPING, yy + _DAMPING
     return np.asarray(np.clip(np.stack([yy * xt - xy * yt, xx * yt - xy * xt]) / (xx * yy - xy * xy), -1, 1))
 
 
-def _shapes_apart(one: Bitmap, other: Bitmap) -> Plane:
-    """How different light and dark shapes around each pixel are, however strong: 0 to 1."""
-    first, second = (_shapes(side) for side in (one, other))
-    apart = _blurred(np.abs(first - second), _AROUND)
-    strong = _blurred(np.abs(first) + np.abs(second), _AROUND)
-    return np.asarray(apart / (strong + _FAINT))
+def _structure_error(image: Bitmap, predicted: Bitmap) -> Plane:
+    """Return the local difference of two images' band-passed luma, relative to its contrast, 0 to 1."""
+    lumas = (cv.GaussianBlur(to_grey(rgb).astype(np.float32), (0, 0), 1.0) for rgb in (image, predicted))
+    first, second = (luma - _fast_blur(luma, 5.0) for luma in lumas)
+    contrast = _fast_blur(np.abs(first) + np.abs(second), _STRUCTURE_SIGMA)
+    return np.asarray(_fast_blur(np.abs(first - second), _STRUCTURE_SIGMA) / (contrast + _STRUCTURE_FLOOR))
 
 
-def _shapes(picture: Bitmap) -> Plane:
-    light = cv.GaussianBlur(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32), (0, 0), 1.0)
-    return np.asarray(light - _blurred(light, 5.0))
-
-
-def _blurred(plane: Plane, sigma: float) -> Plane:
-    """Nearly a Gaussian blur, from two box filters whose cost doesn't grow with their size."""
+def _fast_blur(plane: Plane, sigma: float) -> Plane:
+    """Approximate a Gaussian blur by two box filters, whose cost doesn't grow with their size."""
     side = 2 * round(1.22 * sigma) + 1
     return np.asarray(cv2.blur(cv2.blur(plane, (side, side)), (side, side)), np.float32)
 
 
-def _soft(picture: Bitmap) -> Bitmap:
-    return np.asarray(cv2.GaussianBlur(picture, (0, 0), 2.0), np.uint8)
-
-
-def _distorted(places: Correspondences) -> Mask:
-    """Where paint is stretched or pressed together too much to look like strokes."""
-    # Two paintings that meet say nothing of each other.
-    meeting = cv2.morphologyEx(places.key, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)) > 0
-    along, across, down, below = (
-        _blurred(cv.Sobel(part, -1, *way, scale=1 / 8) * ~meeting, 3.0)
-        for part in places.shift
-        for way in ((1, 0), (0, 1))
+def _is_distorted(mapping: Correspondences) -> Mask:
+    """Return where the mapping's Jacobian stretches or compresses paint too much to look like strokes."""
+    # Offsets into different exemplars can't be compared.
+    seam = cv2.morphologyEx(mapping.index, cv2.MORPH_GRADIENT, square(3)) > 0
+    ux, uy, vx, vy = (
+        _fast_blur(cv.Sobel(plane, -1, *axis, scale=1 / 8) * ~seam, 3.0)
+        for plane in mapping.offset
+        for axis in ((1, 0), (0, 1))
     )
-    area = np.abs((1 + along) * (1 + below) - across * down)
-    return np.asarray((area > _STRETCHED) | (area < 1 / _STRETCHED))
+    area = np.abs((1 + ux) * (1 + vy) - uy * vx)
+    return np.asarray((area > _MAX_AREA_CHANGE) | (area < 1 / _MAX_AREA_CHANGE))

@@ -1,4 +1,4 @@
-"""Frames to paint over: the right one, as styles see it, with its time; and those that show most."""
+"""Exporting frames to paint: the frame at a time, with its metadata, and suggested frames."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from scenivid.keyframes.frame import (
 from scenivid.keyframes.scan import scan_video
 from scenivid.keyframes.suggest import suggest
 
-LOOK = StylizeSettings()
+SETTINGS = StylizeSettings()
 
 
 def scenes(folder: Path) -> Path:
@@ -42,25 +42,25 @@ def scenes(folder: Path) -> Path:
     return folder
 
 
-def test_a_frame_is_the_one_that_begins_then_and_says_so(clip: Path, tmp_path: Path) -> None:
+def test_the_frame_at_a_time_is_exported_with_its_metadata(clip: Path, tmp_path: Path) -> None:
     frames, times = read(clip)
-    path, seen = save_frame(clip, Fraction(1, 10), tmp_path / "frame.png", LOOK)
+    path, frame = save_frame(clip, Fraction(1, 10), tmp_path / "frame.png", SETTINGS)
     number = next(number for number, time in enumerate(times) if time >= Fraction(1, 10))
     with Image.open(path) as image:
         assert np.array_equal(np.asarray(image), frames[number].permute(1, 2, 0).numpy())
         assert (
-            Fraction(image.info[TIME_KEY]) == times[number] == seen.time
+            Fraction(image.info[TIME_KEY]) == times[number] == frame.time
             and image.info[SOURCE_KEY] == "in.mkv"
         )
 
 
-def test_a_larger_frame_comes_at_the_size_at_which_it_is_painted(tmp_path: Path) -> None:
-    film = scenes(tmp_path / "film")
-    assert read_frame(film, Fraction(0), StylizeSettings(paint=64)).picture.shape == (64, 102, 3)
-    assert read_frame(film, Fraction(0), StylizeSettings(paint="full")).picture.shape == (120, 192, 3)
+def test_a_frame_is_exported_at_the_inference_size(tmp_path: Path) -> None:
+    video = scenes(tmp_path / "film")
+    assert read_frame(video, Fraction(0), StylizeSettings(paint=64)).image.shape == (64, 102, 3)
+    assert read_frame(video, Fraction(0), StylizeSettings(paint="full")).image.shape == (120, 192, 3)
 
 
-def test_the_name_tells_the_time_whatever_a_tool_adds() -> None:
+def test_the_time_in_a_name_survives_added_text() -> None:
     name = frame_file_name(Path("a 2.500s film.mp4"), Fraction(5005, 1000))
     assert name == "a 2.500s film-5.005s.png" and time_in_name(name) == Fraction("5.005")
     assert (
@@ -68,38 +68,38 @@ def test_the_name_tells_the_time_whatever_a_tool_adds() -> None:
     )
 
 
-def test_what_is_there_is_kept_and_other_kinds_are_refused(clip: Path, tmp_path: Path) -> None:
+def test_existing_files_and_invalid_requests_are_refused(clip: Path, tmp_path: Path) -> None:
     (tmp_path / "there.png").write_text("mine")
     with pytest.raises(OutputError, match="already exists"):
-        save_frame(clip, Fraction(0), tmp_path / "there.png", LOOK)
+        save_frame(clip, Fraction(0), tmp_path / "there.png", SETTINGS)
     with pytest.raises(ConfigError, match="lossless PNG"):
-        save_frame(clip, Fraction(0), tmp_path / "frame.jpg", LOOK)
+        save_frame(clip, Fraction(0), tmp_path / "frame.jpg", SETTINGS)
     with pytest.raises(InputError, match="no frame in the requested range"):
-        save_frame(clip, Fraction(9), tmp_path / "late.png", LOOK)
+        save_frame(clip, Fraction(9), tmp_path / "late.png", SETTINGS)
     with pytest.raises(ConfigError, match="needs a folder"):
-        suggest(clip, 2, tmp_path / "there.png", LOOK)
+        suggest(clip, 2, tmp_path / "there.png", SETTINGS)
     with pytest.raises(ConfigError, match="a pipe"):
-        scan_video(Path("-"), LOOK)
+        scan_video(Path("-"), SETTINGS)
     assert {path.name for path in tmp_path.iterdir()} == {"in.mkv", "there.png"}
 
 
 def test_suggested_frames_are_of_different_scenes(tmp_path: Path) -> None:
-    found = suggest(scenes(tmp_path / "film"), 2, tmp_path / "out", LOOK)
-    assert found.shot_count == 3 and len(found.files) == 2 and 1 in found.shots
-    assert {path.name for path in found.files} == {
-        frame_file_name(tmp_path / "film", time) for time in found.times
+    suggestion = suggest(scenes(tmp_path / "film"), 2, tmp_path / "out", SETTINGS)
+    assert suggestion.shot_count == 3 and len(suggestion.files) == 2 and 1 in suggestion.shots
+    assert {path.name for path in suggestion.files} == {
+        frame_file_name(tmp_path / "film", time) for time in suggestion.times
     }
-    one = suggest(tmp_path / "film", 1, tmp_path / "one", LOOK)
-    assert one.shots == (1,) and one.shown < found.shown <= 1
+    single = suggest(tmp_path / "film", 1, tmp_path / "one", SETTINGS)
+    assert single.shots == (1,) and single.shown < suggestion.shown <= 1
 
 
 def test_the_command_names_its_files(
     clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    for words, status in ((["--at", "0.1"], 0), (["--suggest", "1", "--json"], 0), ([], 2)):
+    for arguments, status in ((["--at", "0.1"], 0), (["--suggest", "1", "--json"], 0), ([], 2)):
         with pytest.raises(SystemExit) as stopped:
-            main(["frame", "in.mkv", *words])
+            main(["frame", "in.mkv", *arguments])
         assert stopped.value.code == status
     first, second = capsys.readouterr().out.splitlines()
     assert (tmp_path / first).is_file() and time_in_name(first) >= Fraction(1, 10)

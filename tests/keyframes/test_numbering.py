@@ -1,4 +1,4 @@
-"""Numbers in file names say which frame, and small differences tell similar frames apart."""
+"""Frame numbers in file names locate keyframes, and small differences distinguish similar frames."""
 
 import os
 from dataclasses import replace
@@ -10,24 +10,30 @@ import pytest
 from paintings import face, inked, save, scene, sequence
 
 from scenivid.engine import StylizeSettings
-from scenivid.keyframes.locate import is_unpainted, locate_frame, numbering_base
-from scenivid.keyframes.numbering import FrameNumber, parse_frame_number
+from scenivid.keyframes.locate import (
+    FrameNumber,
+    is_unpainted,
+    locate_frame,
+    numbering_base,
+    parse_frame_number,
+)
 from scenivid.keyframes.scan import scan_video
 from scenivid.training.learn.pairs import list_images, read_keyframe
 
-LOOK = StylizeSettings(device="cpu")
+SETTINGS = StylizeSettings(device="cpu")
+BY_NUMBER, BY_CONTENT = "the number in its name", "its content"
 FRAMES = [face(shut=number == 4, talks=number == 14) for number in range(16)]
 
 
-def placed(source, folder, look=LOOK):
-    """The frame of each image in a folder, and how it was found."""
-    video, paths = scan_video(source, look), list_images(folder)
-    first = numbering_base(paths, source, video, look)
-    moments = [locate_frame(path, read_keyframe(path), source, video, look, first) for path in paths]
-    return [(video.number_at(one.seen.time), one.by) for one in moments]
+def locate_all(source, folder, settings=SETTINGS):
+    """Return the frame number of each image in a folder, and what identified it."""
+    scan, paths = scan_video(source, settings), list_images(folder)
+    first = numbering_base(paths, source, scan, settings)
+    matches = [locate_frame(path, read_keyframe(path), source, scan, settings, first) for path in paths]
+    return [(scan.number_at(match.frame.time), match.method) for match in matches]
 
 
-def video(path):
+def write_video(path):
     writer = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"FFV1"), 24, FRAMES[0].shape[1::-1])
     for frame in FRAMES:
         writer.write(cv2.cvtColor(frame, cv2.COLOR_RGB2BGR))
@@ -54,28 +60,31 @@ def test_the_frame_number_is_found_among_other_digits(name, number):
 def test_the_images_show_whether_numbers_count_from_0_or_1(tmp_path, first):
     for number in (4, 9):  # frame 9 looks like its neighbours: the blink decides for both
         save(inked(FRAMES[number]), tmp_path / "keys" / f"{number + first:05d}.png")
-    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys") == [(4, "number"), (9, "number")]
+    assert locate_all(write_video(tmp_path / "in.mkv"), tmp_path / "keys") == [(4, BY_NUMBER), (9, BY_NUMBER)]
 
 
 def test_numbers_count_from_the_beginning_when_only_a_part_is_rendered(tmp_path):
     for number in (4, 14):
         save(inked(FRAMES[number]), tmp_path / "keys" / f"{number + 1:05d}.png")
-    part = replace(LOOK, start=Fraction(2, 24), duration=Fraction(5, 24))
-    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys", part) == [(4, "number"), (14, "number")]
+    part = replace(SETTINGS, start=Fraction(2, 24), duration=Fraction(5, 24))
+    assert locate_all(write_video(tmp_path / "in.mkv"), tmp_path / "keys", part) == [
+        (4, BY_NUMBER),
+        (14, BY_NUMBER),
+    ]
 
 
 def test_an_image_sequence_says_how_frames_are_numbered(tmp_path):
     save(inked(FRAMES[9]), tmp_path / "keys" / "painted_1010.png")
-    assert placed(sequence(FRAMES, tmp_path / "in", first=1001), tmp_path / "keys") == [(9, "number")]
+    assert locate_all(sequence(FRAMES, tmp_path / "in", first=1001), tmp_path / "keys") == [(9, BY_NUMBER)]
 
 
 def test_content_decides_without_a_number_or_against_one_that_counts_files(tmp_path):
     for name, number in (("a.png", 0), ("b.png", 4), ("take 2.png", 14)):
         save(inked(FRAMES[number]), tmp_path / "keys" / name)
-    assert placed(video(tmp_path / "in.mkv"), tmp_path / "keys") == [
-        (0, "content"),
-        (4, "content"),
-        (14, "content"),
+    assert locate_all(write_video(tmp_path / "in.mkv"), tmp_path / "keys") == [
+        (0, BY_CONTENT),
+        (4, BY_CONTENT),
+        (14, BY_CONTENT),
     ]
 
 
@@ -84,7 +93,10 @@ def test_in_a_pan_a_number_that_counts_files_is_overruled_and_a_shifted_image_ke
     frames = [wide[10:130, 2 * number : 2 * number + 160] for number in range(8)]
     save(inked(frames[6]), tmp_path / "keys" / "001.png")
     save(inked(wide[6:126, 6:166]), tmp_path / "keys" / "003.png")
-    assert placed(sequence(frames, tmp_path / "in"), tmp_path / "keys") == [(6, "content"), (3, "number")]
+    assert locate_all(sequence(frames, tmp_path / "in"), tmp_path / "keys") == [
+        (6, BY_CONTENT),
+        (3, BY_NUMBER),
+    ]
 
 
 def test_one_small_stroke_counts_as_painted():
@@ -101,4 +113,4 @@ def test_the_reported_cases_are_placed(case, source, keys, frames):
     folder = Path(os.environ.get("SCENIVID_TEST_DATA", "missing")) / "cases" / case
     if not folder.is_dir():
         pytest.skip("needs $SCENIVID_TEST_DATA")
-    assert [number for number, _ in placed(folder / source, folder / keys)] == frames
+    assert [number for number, _ in locate_all(folder / source, folder / keys)] == frames

@@ -1,4 +1,4 @@
-"""Strokes of painted frames appear in all others, where their pixels have moved to, as strong as ever."""
+"""The renderer moves the strokes of keyframes to any frame, without fading them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from scenivid.keyframes.rendering.correspondences import (
     identity_map,
     sample_exemplars,
 )
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer, TrackedFrame, save_interval
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+from scenivid.keyframes.rendering.storage import TrackedFrame, save_interval
 
 SIZE = (120, 200)
 CAMERA = pan(8, *SIZE, 2).numpy()
@@ -31,76 +32,84 @@ def painting(number: int) -> np.ndarray:
     return after
 
 
-def station(number: int, key: int = 0, shot: int = 0) -> TrackedFrame:
-    """A frame whose places are known, as the camera moves two pixels a frame."""
-    places = identity_map(SIZE, key)
-    places.shift[0] = 2 * number
-    return TrackedFrame(Fraction(number, 25), shot, FRAMES[number], places)
+def tracked_frame(number: int, index: int = 0, shot: int = 0) -> TrackedFrame:
+    """A tracked frame of a camera that moves two pixels per frame."""
+    mapping = identity_map(SIZE, index)
+    mapping.offset[0] = 2 * number
+    return TrackedFrame(Fraction(number, 25), shot, FRAMES[number], mapping)
 
 
-def apart(made: np.ndarray, number: int) -> float:
-    """How far a result is from the painting of that frame, over how far the bare frame is."""
-    aim = painting(number).transpose(2, 0, 1) / 255
-    return float(np.abs(made - aim)[..., 20:170].mean() / np.abs(CAMERA[number] - aim)[..., 20:170].mean())
+def relative_error(result: np.ndarray, number: int) -> float:
+    """A result's error against the painting of that frame, divided by the unpainted frame's error."""
+    expected = painting(number).transpose(2, 0, 1) / 255
+    return float(
+        np.abs(result - expected)[..., 20:170].mean() / np.abs(CAMERA[number] - expected)[..., 20:170].mean()
+    )
 
 
-def test_between_two_stations_strokes_lie_on_what_they_were_painted_on(tmp_path: Path) -> None:
-    save_interval([painting(0)], [station(6), station(0)], file := tmp_path / "film.npz")
-    film = KeyframeRenderer(file)
-    assert film.short_side == SIZE[0]
-    assert np.abs(film.painted(CAMERA[0], Fraction(0)) - painting(0).transpose(2, 0, 1) / 255).max() < 0.02
+def test_strokes_follow_the_scene_between_two_tracked_frames(tmp_path: Path) -> None:
+    save_interval([painting(0)], [tracked_frame(6), tracked_frame(0)], file := tmp_path / "interval.npz")
+    renderer = KeyframeRenderer(file)
+    assert renderer.short_side == SIZE[0]
+    assert (
+        np.abs(renderer.painted(CAMERA[0], Fraction(0)) - painting(0).transpose(2, 0, 1) / 255).max() < 0.02
+    )
     for number in (2, 3, 6):
-        assert apart(film.painted(CAMERA[number], Fraction(number, 25)), number) < 0.15
+        assert relative_error(renderer.painted(CAMERA[number], Fraction(number, 25)), number) < 0.15
 
 
 def test_a_frame_from_elsewhere_is_recognised_by_what_it_shows(tmp_path: Path) -> None:
     other = (texture(*SIZE, 9)[0].numpy().transpose(1, 2, 0) * 255).astype(np.uint8)
     later = TrackedFrame(Fraction(9), 1, other, identity_map(SIZE, 1))
-    save_interval([painting(0), other], [station(0), station(6), later], file := tmp_path / "film.npz")
-    assert apart(KeyframeRenderer(file).painted(CAMERA[1], Fraction(9)), 1) < 0.15
+    save_interval(
+        [painting(0), other], [tracked_frame(0), tracked_frame(6), later], file := tmp_path / "interval.npz"
+    )
+    assert relative_error(KeyframeRenderer(file).painted(CAMERA[1], Fraction(9)), 1) < 0.15
 
 
 def test_a_file_of_an_earlier_version_opens(tmp_path: Path) -> None:
     known = np.ones(SIZE, np.bool_)
     np.savez(tmp_path / "keys.npz", before0=FRAMES[0], after0=painting(0), known0=known)
     for _ in range(2):
-        assert apart(KeyframeRenderer(tmp_path / "keys.npz").painted(CAMERA[2], Fraction(7)), 2) < 0.15
+        assert (
+            relative_error(KeyframeRenderer(tmp_path / "keys.npz").painted(CAMERA[2], Fraction(7)), 2) < 0.15
+        )
 
 
 def test_a_missing_or_damaged_file_says_what_to_do(tmp_path: Path) -> None:
-    (tmp_path / "film.npz").write_bytes(b"PK nothing")
-    for name in ("film.npz", "none.npz"):
+    (tmp_path / "interval.npz").write_bytes(b"PK nothing")
+    for name in ("interval.npz", "none.npz"):
         with pytest.raises(CheckpointError, match=r"missing or damaged: give --painted again"):
             KeyframeRenderer(tmp_path / name)
 
 
-def two_things() -> Correspondences:
-    """The left one is painted in one picture, the right one in another, nine pixels off."""
-    shift = np.zeros((2, 20, 30), np.float32)
-    shift[0, :, 15:] = 9
-    return Correspondences(shift, np.repeat([0, 1], 15).astype(np.int16)[None].repeat(20, 0), shift[0] == 0)
+def two_objects() -> Correspondences:
+    """The left half refers to one exemplar, and the right half to another, with an offset of nine pixels."""
+    offset = np.zeros((2, 20, 30), np.float32)
+    offset[0, :, 15:] = 9
+    return Correspondences(offset, np.repeat([0, 1], 15).astype(np.int16)[None].repeat(20, 0), offset[0] == 0)
 
 
-def test_places_of_two_things_are_never_mixed() -> None:
+def test_offsets_of_two_objects_are_never_mixed() -> None:
     still = np.zeros((2, 60, 90), np.float32)
     for other, scale in (
-        (compose(two_things(), still[:, :20, :30] + 0.4), 1),
-        (compose_upsampled(two_things(), still), 3),
+        (compose(two_objects(), still[:, :20, :30] + 0.4), 1),
+        (compose_upsampled(two_objects(), still), 3),
     ):
-        steps = other.shift[0] / scale - (0.4 if scale == 1 else 0)
-        assert set(np.unique(steps.round(3))) == {0, 9} and set(np.unique(other.key)) == {0, 1}
+        steps = other.offset[0] / scale - (0.4 if scale == 1 else 0)
+        assert set(np.unique(steps.round(3))) == {0, 9} and set(np.unique(other.index)) == {0, 1}
 
 
 def test_in_a_larger_frame_borders_move_by_its_own_pixels() -> None:
     for step in range(4):
-        way = np.zeros((2, 60, 90), np.float32)
-        way[0] = -step
-        assert (compose_upsampled(two_things(), way).key.argmax(axis=1) == 45 + step).all()
+        flow = np.zeros((2, 60, 90), np.float32)
+        flow[0] = -step
+        assert (compose_upsampled(two_objects(), flow).index.argmax(axis=1) == 45 + step).all()
 
 
-def test_paint_comes_from_the_painting_that_a_place_names() -> None:
+def test_each_pixel_is_sampled_from_its_own_exemplar() -> None:
     dark, light = np.zeros((*SIZE, 3), np.uint8), np.full((*SIZE, 3), 200, np.uint8)
-    places = identity_map(SIZE, 3)
-    places.key[:, 100:] = 5
-    made = sample_exemplars({3: dark, 5: light}, places)
-    assert made[:, :100].max() == 0 and made[:, 100:].min() == 200
+    mapping = identity_map(SIZE, 3)
+    mapping.index[:, 100:] = 5
+    result = sample_exemplars({3: dark, 5: light}, mapping)
+    assert result[:, :100].max() == 0 and result[:, 100:].min() == 200

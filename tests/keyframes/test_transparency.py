@@ -23,9 +23,9 @@ def source(monkeypatch, tmp_path):
     sequence(FRAMES, tmp_path / "in")
 
 
-def stylize(*words):
+def stylize(*arguments):
     with pytest.raises(SystemExit) as stopped:
-        main(["stylize", "in", *words, "--device", "cpu"])
+        main(["stylize", "in", *arguments, "--device", "cpu"])
     return stopped.value.code
 
 
@@ -58,8 +58,8 @@ def test_a_figure_is_written_with_alpha_to_png_and_prores(capsys):
     assert stylize("out.mov", "--painted", "figure.png", "--codec", "prores") == 0
     with av.open("out.mov") as file:
         *_, prores = (frame.to_ndarray(format="rgba") for frame in file.decode(video=0))
-    for made in (last("out"), prores):
-        assert ((made[..., 3] > 127) != head(3)).mean() < 0.015
+    for result in (last("out"), prores):
+        assert ((result[..., 3] > 127) != head(3)).mean() < 0.015
     shut = inked(FRAMES[3])[EYES]
     assert (
         np.abs(last("out")[..., :3][EYES] - shut).mean()
@@ -67,16 +67,16 @@ def test_a_figure_is_written_with_alpha_to_png_and_prores(capsys):
     )
 
 
-def test_strokes_lie_over_the_video_or_a_style_and_cover_a_blink():
+def test_strokes_are_composited_over_the_video_or_a_style_and_cover_a_blink():
     glasses("000.png")
     moved = glasses("unused.png", right=3).view(np.uint8)
     square = np.ones((7, 7), np.uint8)
     inner, outer = cv2.erode(moved, square) > 0, cv2.dilate(moved, square) == 0
     for style in ("none", "cel"):
         assert stylize(style + "-out", "--painted", "000.png", "--style", style) == 0
-        made = last(style + "-out")
-        assert made.shape[2] == 3 and np.abs(made[inner] - CYAN).mean() < 3
-        assert (np.abs(made - FRAMES[3])[outer].mean() < 0.5) == (style == "none")
+        result = last(style + "-out")
+        assert result.shape[2] == 3 and np.abs(result[inner] - CYAN).mean() < 3
+        assert (np.abs(result - FRAMES[3])[outer].mean() < 0.5) == (style == "none")
 
 
 def test_opaque_and_transparent_keyframes_go_together(tmp_path):
@@ -90,22 +90,22 @@ def test_opaque_and_transparent_keyframes_go_together(tmp_path):
 def test_a_mask_limits_the_paint_and_its_alpha(tmp_path):
     mask = np.zeros((120, 160, 3), np.uint8)
     mask[:, :80] = 255
-    words = "--painted", figure(), "--mask", str(save(mask, tmp_path / "mask.png"))
-    assert stylize("alpha", *words) == 0
+    arguments = "--painted", figure(), "--mask", str(save(mask, tmp_path / "mask.png"))
+    assert stylize("alpha", *arguments) == 0
     assert last("alpha")[60, 70, 3] == 255 and not last("alpha")[:, 82:, 3].any()
     save(inked(FRAMES[0]), tmp_path / "opaque.png")
-    assert stylize("opaque", "--painted", "opaque.png", *words[2:]) == 0
-    apart = np.abs(last("opaque") - FRAMES[3])
-    assert apart[:, 82:].max() <= 1 and apart[:, :78].mean() > 15
+    assert stylize("opaque", "--painted", "opaque.png", *arguments[2:]) == 0
+    difference = np.abs(last("opaque") - FRAMES[3])
+    assert difference[:, 82:].max() <= 1 and difference[:, :78].mean() > 15
 
 
-def test_what_cant_work_says_what_to_do(tmp_path, capsys):
+def test_unusable_layers_give_errors_that_say_what_to_do(tmp_path, capsys):
     glasses("glasses.png")
     Image.open("glasses.png").crop((50, 40, 110, 64)).save("001.png")
     save(inked(FRAMES[0]), tmp_path / "opaque.png")
-    for words, status, says in (
+    for arguments, status, message in (
         (["glasses.png"], 1, "put the frame's number or time in its name"),
         (["001.png"], 1, "at the size of the canvas"),
         (["opaque.png", "--style", "cel"], 2, "no transparency"),
     ):
-        assert stylize("out", "--painted", *words) == status and says in capsys.readouterr().err
+        assert stylize("out", "--painted", *arguments) == status and message in capsys.readouterr().err

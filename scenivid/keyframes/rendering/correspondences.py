@@ -1,7 +1,7 @@
-"""Where the places of a frame lie in paintings of other frames.
+"""Dense correspondences from the pixels of a frame to positions in the exemplars.
 
-Paint is only ever sampled once, at such places: what moves from frame to frame are distances. These jump
-where one thing ends and another begins, so they are never mixed across such a border.
+Offsets are propagated from frame to frame instead of colours, so that paint is resampled only once. They are
+discontinuous at object boundaries, and are never interpolated across one.
 """
 
 from __future__ import annotations
@@ -15,229 +15,193 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
 
 Mask = NDArray[np.bool_]
-_JUMP = 0.75
-"""Difference, in pixels, between what the nearest neighbour says and the mean of all four: above it, a border
-lies between them."""
-_ROW = 128
-"""Places that are sampled side by side."""
-_THINGS = 3.0
-"""Difference, in pixels, from which neighbours belong to different things, not to one that is stretched."""
+_MAX_INTERPOLATION_PX = 0.75
+"""A bilinear offset that differs more than this from the nearest one has crossed an object boundary."""
+_DISCONTINUITY_PX = 3.0
+"""Difference between neighbouring offsets from which they belong to two objects, not to a stretched one."""
+_MAP_WIDTH = 128
+"""Scattered points are sampled in rows of this length, since OpenCV's maps have fewer than 32768 columns."""
 
 
 @dataclass(frozen=True, eq=False)
 class Correspondences:
-    """Where each pixel of a frame takes its paint."""
+    """The exemplar, and the position in it, from which each pixel of a frame takes its paint."""
 
-    shift: Plane
-    """Distance (along, down) to its place in a painting as large as the frame, in pixels, [2, h, w]."""
-    key: NDArray[np.int16]
-    """Which painting, [h, w]."""
-    own: Mask
-    """Whether the painting shows this very place, not just something like it, [h, w]."""
+    offset: Plane
+    """(u, v) in pixels, from the pixel to its position in an exemplar of the frame's size, [2, h, w]."""
+    index: NDArray[np.int16]
+    """Index of the exemplar, [h, w]."""
+    exact: Mask
+    """Whether the exemplar shows the same point of the scene, rather than a similar one, [h, w]."""
 
-    def where(self, mask: Mask, other: Correspondences) -> Correspondences:
-        """These, but `other` where the mask holds."""
+    def replace_where(self, mask: Mask, other: Correspondences) -> Correspondences:
+        """Return a copy that has the values of `other` where the mask is set."""
         return Correspondences(
-            np.where(mask, other.shift, self.shift),
-            np.where(mask, other.key, self.key),
-            np.where(mask, other.own, self.own),
+            np.where(mask, other.offset, self.offset),
+            np.where(mask, other.index, self.index),
+            np.where(mask, other.exact, self.exact),
         )
 
-
-def identity_map(size: tuple[int, ...], key: int) -> Correspondences:
-    """The places of a painted frame itself."""
-    return Correspondences(
-        np.zeros((2, *size), np.float32), np.full(size, key, np.int16), np.ones(size, np.bool_)
-    )
+    def used_indices(self) -> list[int]:
+        """Return the indices of the exemplars that at least one pixel refers to, in ascending order."""
+        low, high = int(self.index.min()), int(self.index.max())
+        return [n for n in range(low, high + 1) if n in (low, high) or (self.index == n).any()]
 
 
-def compose(places: Correspondences, flow: Plane) -> Correspondences:
-    """The places of another frame, whose pixels lie at `flow`, [2, h, w], in that of `places`."""
-    shift = np.stack([_unmixed(sampled(part, flow), _nearest(part, flow)) for part in places.shift])
-    return Correspondences(
-        shift + flow, _nearest(places.key, flow), _nearest(places.own.view(np.uint8), flow) > 0
-    )
+def identity_map(size: tuple[int, ...], index: int) -> Correspondences:
+    """Return the correspondences of an exemplar's own frame, whose offsets are zero."""
+    offset = np.zeros((2, *size), np.float32)
+    return Correspondences(offset, np.full(size, index, np.int16), np.ones(size, np.bool_))
 
 
-def compose_upsampled(places: Correspondences, way: Plane) -> Correspondences:
-    """The places of a frame, maybe a larger one, whose pixels lie at `way`, [2, H, W], in that of `places`.
+def compose(mapping: Correspondences, flow: Plane) -> Correspondences:
+    """Return the correspondences of another frame, given its flow, [2, h, w], to the frame of `mapping`."""
 
-    Where things meet, a pixel belongs to the one that has most of the four places around it.
+    def nearest(plane: NDArray[Any]) -> NDArray[Any]:
+        return warp(plane, flow, cv2.INTER_NEAREST)
+
+    def interpolate(plane: Plane) -> Plane:
+        linear, closest = warp(plane, flow), nearest(plane)
+        return np.where(cv2.absdiff(linear, closest) > _MAX_INTERPOLATION_PX, closest, linear)
+
+    offset = np.stack([interpolate(plane) for plane in mapping.offset])
+    return Correspondences(offset + flow, nearest(mapping.index), nearest(mapping.exact.view(np.uint8)) > 0)
+
+
+def compose_upsampled(mapping: Correspondences, flow: Plane) -> Correspondences:
+    """Like `compose`, for a flow, [2, H, W], that may be larger than `mapping`; the result has its size.
+
+    At an object boundary, a pixel joins the object with the largest weight among its four neighbours.
     """
-    scales = _scales(places, way)
-    rows, columns = (np.arange(0.5, side, dtype=np.float32) for side in way.shape[1:])
-    column = (way[0] + columns) / scales[0] - np.float32(0.5)
-    row = (way[1] + rows[:, None]) / scales[1] - np.float32(0.5)
+    scales = _scale_factors(mapping, flow)
+    rows, columns = (np.arange(0.5, side, dtype=np.float32) for side in flow.shape[1:])
+    x = (flow[0] + columns) / scales[0] - np.float32(0.5)
+    y = (flow[1] + rows[:, None]) / scales[1] - np.float32(0.5)
 
-    def fetched(part: NDArray[Any], how: int = cv2.INTER_NEAREST) -> NDArray[Any]:
-        return np.asarray(cv.remap(part, column, row, how, borderMode=cv2.BORDER_REPLICATE))
+    def remap(plane: NDArray[Any], interpolation: int = cv2.INTER_NEAREST) -> NDArray[Any]:
+        return np.asarray(cv.remap(plane, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE))
 
-    shift = np.stack([fetched(part, cv2.INTER_LINEAR) for part in places.shift])
-    shift *= scales
-    shift += way
-    made = Correspondences(shift, fetched(places.key), fetched(places.own.view(np.uint8)) > 0)
-    meeting = np.flatnonzero(fetched(_meeting(places).view(np.uint8)))
-    _put(made, meeting, places, way, _most_around)
-    return made
-
-
-def replace(made: Correspondences, where: Mask, places: Correspondences, way: Plane) -> None:
-    """Put into a result of `compose_upsampled` what it would be with other places, where the mask holds."""
-    _put(made, np.flatnonzero(where), places, way, _fetched)
+    offset = np.stack([remap(plane, cv2.INTER_LINEAR) for plane in mapping.offset])
+    offset *= scales
+    offset += flow
+    result = Correspondences(offset, remap(mapping.index), remap(mapping.exact.view(np.uint8)) > 0)
+    _fill(result, remap(_boundaries(mapping).view(np.uint8)), mapping, flow, _sample_by_majority)
+    return result
 
 
-def _put(
-    made: Correspondences,
-    at: NDArray[np.intp],
-    places: Correspondences,
-    way: Plane,
-    fetch: Callable[[Correspondences, Plane, Plane], Correspondences],
-) -> None:
-    """Fill some pixels of `made`, given by their flat indices, with `fetch(places, column, row)`."""
-    if not len(at):
-        return
-    scales, moves = _scales(places, way)[..., 0], way.reshape(2, -1).take(at, axis=1)
-    middles = np.stack(np.divmod(at, way.shape[2])[::-1], dtype=np.float32) + np.float32(0.5)
-    found = fetch(places, *((middles + moves) / scales - np.float32(0.5)))
-    for plane, values in zip(
-        (*made.shift, made.key, made.own),
-        (*(found.shift * scales + moves), found.key, found.own),
-        strict=True,
-    ):
-        plane.put(at, values)
+def compose_into(result: Correspondences, mask: Mask, mapping: Correspondences, flow: Plane) -> None:
+    """Overwrite `result` with `compose_upsampled(mapping, flow)` where the mask is set."""
+    _fill(result, mask, mapping, flow, _sample_mapping)
 
 
-def _fetched(places: Correspondences, column: Plane, row: Plane) -> Correspondences:
-    """`_most_around`, but faster wherever only one thing lies around a position."""
-    column, row = np.clip(column, 0, places.key.shape[1] - 1), np.clip(row, 0, places.key.shape[0] - 1)
-    shift = np.stack([at_places(part, column, row, cv2.INTER_LINEAR) for part in places.shift])
-    at = np.rint(row).astype(np.intp) * places.key.shape[1] + np.rint(column).astype(np.intp)
-    found, meeting = (
-        Correspondences(shift, places.key.take(at), places.own.take(at)),
-        np.flatnonzero(_meeting(places).take(at)),
-    )
-    exact = _most_around(places, column[meeting], row[meeting])
-    found.shift[:, meeting], found.key[meeting], found.own[meeting] = exact.shift, exact.key, exact.own
-    return found
-
-
-def sampled(picture: NDArray[Any], shift: Plane, how: int = cv2.INTER_LINEAR) -> NDArray[Any]:
-    """A picture or a plane, each pixel fetched from a distance, [2, h, w]; mirrored beyond its border."""
-    flags = how | cv2.WARP_RELATIVE_MAP
-    return np.asarray(cv.remap(picture, shift[0], shift[1], flags, borderMode=cv2.BORDER_REFLECT_101))
+def warp(image: NDArray[Any], offset: Plane, interpolation: int = cv2.INTER_LINEAR) -> NDArray[Any]:
+    """Sample out[y, x] = image[y + v, x + u] for offsets (u, v), [2, h, w], with a reflected border."""
+    flags = interpolation | cv2.WARP_RELATIVE_MAP
+    return np.asarray(cv.remap(image, offset[0], offset[1], flags, borderMode=cv2.BORDER_REFLECT_101))
 
 
 def sample_exemplars(
-    pictures: Sequence[Bitmap] | Mapping[int, Bitmap], places: Correspondences, how: int = cv2.INTER_LINEAR
+    images: Sequence[Bitmap] | Mapping[int, Bitmap],
+    mapping: Correspondences,
+    interpolation: int = cv2.INTER_LINEAR,
 ) -> Bitmap:
-    """Pictures of one size, by their number, each fetched where `places` name it."""
-    first, *others = keys_of(places)
-    made = sampled(pictures[first], places.shift, how)
-    for number in others:
-        at = np.flatnonzero(places.key == number)
-        (row, column), (along, down) = (
-            np.divmod(at, places.key.shape[1]),
-            places.shift.reshape(2, -1).take(at, axis=1),
-        )
-        made[row, column] = at_places(pictures[number], column + along, row + down, how)
-    return np.asarray(made, np.uint8)
+    """Assemble a frame from one image for each exemplar, all of the frame's size, as `mapping` directs."""
+    first, *others = mapping.used_indices()
+    result = warp(images[first], mapping.offset, interpolation)
+    for index in others:
+        pixels = np.flatnonzero(mapping.index == index)
+        y, x = np.divmod(pixels, mapping.index.shape[1])
+        u, v = mapping.offset.reshape(2, -1).take(pixels, axis=1)
+        result[y, x] = sample_points(images[index], x + u, y + v, interpolation)
+    return np.asarray(result, np.uint8)
 
 
-def at_places(picture: NDArray[Any], column: Plane, row: Plane, how: int) -> NDArray[Any]:
-    """A picture or a plane at some places, [n]; mirrored beyond its border."""
-    count = len(row)  # OpenCV samples rows of less than 32768
-    maps = [np.resize(part.astype(np.float32), (-(-count // _ROW), _ROW)) for part in (column, row)]
-    found = np.asarray(cv.remap(picture, *maps, how, borderMode=cv2.BORDER_REFLECT_101))
-    return found.reshape(-1, *picture.shape[2:])[:count]
+def sample_points(image: NDArray[Any], x: Plane, y: Plane, interpolation: int) -> NDArray[Any]:
+    """Sample an image at n positions, with a reflected border; returns [n] or [n, channels]."""
+    maps = [np.resize(axis.astype(np.float32), (-(-len(x) // _MAP_WIDTH), _MAP_WIDTH)) for axis in (x, y)]
+    values = np.asarray(cv.remap(image, *maps, interpolation, borderMode=cv2.BORDER_REFLECT_101))
+    return values.reshape(-1, *image.shape[2:])[: len(x)]
 
 
-def keys_of(places: Correspondences) -> list[int]:
-    """The numbers of the paintings that are used."""
-    least, most = int(places.key.min()), int(places.key.max())
-    return [
-        number for number in range(least, most + 1) if number in (least, most) or (places.key == number).any()
-    ]
+def in_bounds(offset: Plane) -> Mask:
+    """Return where offsets, [2, h, w], point to a position inside the image."""
+    height, width = offset.shape[1:]
+    x = offset[0] + np.arange(width, dtype=np.float32)
+    y = offset[1] + np.arange(height, dtype=np.float32)[:, None]
+    return np.asarray((x > -0.5) & (y > -0.5) & (x < width - 0.5) & (y < height - 0.5))
 
 
-def inside(shift: Plane) -> Mask:
-    """Whether pixels find their place within the picture."""
-    height, width = shift.shape[1:]
-    column = shift[0] + np.arange(width, dtype=np.float32)
-    row = shift[1] + np.arange(height, dtype=np.float32)[:, None]
-    return np.asarray((column > -0.5) & (row > -0.5) & (column < width - 0.5) & (row < height - 0.5))
+def _fill(
+    result: Correspondences,
+    mask: NDArray[Any],
+    mapping: Correspondences,
+    flow: Plane,
+    sample: Callable[[Correspondences, Plane, Plane], Correspondences],
+) -> None:
+    """Set the masked pixels of `result` to `sample(mapping, x, y)` at the positions that `flow` points to."""
+    if not len(pixels := np.flatnonzero(mask)):
+        return
+    scales, vectors = _scale_factors(mapping, flow)[..., 0], flow.reshape(2, -1).take(pixels, axis=1)
+    centres = np.stack(np.divmod(pixels, flow.shape[2])[::-1], dtype=np.float32) + np.float32(0.5)
+    samples = sample(mapping, *((centres + vectors) / scales - np.float32(0.5)))
+    for plane, values in zip(result.offset, samples.offset * scales + vectors, strict=True):
+        plane.put(pixels, values)
+    result.index.put(pixels, samples.index)
+    result.exact.put(pixels, samples.exact)
 
 
-def flow(search: Dis, one: Bitmap, other: Bitmap) -> Plane:
-    """Distance of each pixel of a picture to its place in another, [2, h, w]."""
-    return np.stack(cv2.split(search.between(_grey(one), _grey(other))))
+def _sample_mapping(mapping: Correspondences, x: Plane, y: Plane) -> Correspondences:
+    """Like `_sample_by_majority`, but with faster bilinear sampling away from object boundaries."""
+    height, width = mapping.index.shape
+    x, y = np.clip(x, 0, width - 1), np.clip(y, 0, height - 1)
+    offset = np.stack([sample_points(plane, x, y, cv2.INTER_LINEAR) for plane in mapping.offset])
+    nearest = np.rint(y).astype(np.intp) * width + np.rint(x).astype(np.intp)
+    index, exact = mapping.index.take(nearest), mapping.exact.take(nearest)
+    boundary = np.flatnonzero(_boundaries(mapping).take(nearest))
+    voted = _sample_by_majority(mapping, x[boundary], y[boundary])
+    offset[:, boundary], index[boundary], exact[boundary] = voted.offset, voted.index, voted.exact
+    return Correspondences(offset, index, exact)
 
 
-def unlike(one: Bitmap, other: Bitmap, side: int = 7) -> Plane:
-    """How far apart two pictures are around each pixel, mean difference of values from 0 to 255, [h, w]."""
-    apart = cv.transform(cv2.absdiff(one, other), np.full((1, 3), 1 / 3, np.float32))
-    return np.asarray(
-        cv.blur(apart.astype(np.float32), (side, side), borderType=cv2.BORDER_REPLICATE), np.float32
+def _sample_by_majority(mapping: Correspondences, x: Plane, y: Plane) -> Correspondences:
+    """Sample at n sub-pixel positions, using only the neighbours on the object with most bilinear weight."""
+    height, width = mapping.index.shape
+    x, y = np.clip(x, 0, width - 1), np.clip(y, 0, height - 1)
+    left, top = (
+        np.minimum(np.floor(x), np.float32(width - 2)),
+        np.minimum(np.floor(y), np.float32(height - 2)),
     )
+    corners = top.astype(np.intp) * width + left.astype(np.intp) + np.array([[0], [1], [width], [width + 1]])
+    fx, fy, points = x - left, y - top, np.arange(len(y))
+    weight = np.stack([(1 - fx) * (1 - fy), fx * (1 - fy), (1 - fx) * fy, fx * fy])
+    offset, index = mapping.offset.reshape(2, -1).take(corners, axis=1), mapping.index.take(corners)
+
+    def same_object(corner: NDArray[np.intp]) -> Mask:
+        flat = corner * len(y) + points
+        du, dv = (np.abs(axis - axis.take(flat)) for axis in offset)
+        return np.asarray((np.maximum(du, dv) < _DISCONTINUITY_PX) & (index == index.take(flat)))
+
+    nearest = weight.argmax(axis=0)
+    with_nearest = same_object(nearest)
+    runner_up = (weight * ~with_nearest).argmax(axis=0)
+    chosen = np.where((weight * with_nearest).sum(axis=0) < 0.5, runner_up, nearest)
+    weight *= same_object(chosen)
+    mean = (offset * weight).sum(axis=1) / weight.sum(axis=0)
+    exact = mapping.exact.take(corners[chosen, points])
+    return Correspondences(mean.astype(np.float32), index[chosen, points], exact)
 
 
-def _scales(places: Correspondences, way: Plane) -> Plane:
-    """Width and height of a frame over those of a smaller one, [2, 1, 1]."""
-    height, width = places.key.shape
-    return np.array([way.shape[2] / width, way.shape[1] / height], np.float32)[:, None, None]
+def _scale_factors(mapping: Correspondences, flow: Plane) -> Plane:
+    """The width and height of `flow` divided by those of `mapping`, [2, 1, 1]."""
+    height, width = mapping.index.shape
+    return np.array([flow.shape[2] / width, flow.shape[1] / height], np.float32)[:, None, None]
 
 
-def _meeting(places: Correspondences) -> Mask:
-    """Where the places around a pixel belong to different things."""
-    around = np.ones((3, 3), np.uint8)
-    steps = [cv2.morphologyEx(part, cv2.MORPH_GRADIENT, around) for part in (*places.shift, places.key)]
-    return np.asarray((steps[0] > _THINGS) | (steps[1] > _THINGS) | (steps[2] > 0))
-
-
-def _most_around(places: Correspondences, column: Plane, row: Plane) -> Correspondences:
-    """The places at positions between pixels, [n], each of the thing that has most of the four around it."""
-    height, width = places.key.shape
-    column, row = np.clip(column, 0, width - 1), np.clip(row, 0, height - 1)
-    left = np.minimum(np.floor(column), np.float32(width - 2))
-    top = np.minimum(np.floor(row), np.float32(height - 2))
-    first_of_four = top.astype(np.intp) * width + left.astype(np.intp)
-    four = first_of_four + np.array([[0], [1], [width], [width + 1]])
-    beside, below = column - left, row - top
-    weight = np.stack(
-        [(1 - beside) * (1 - below), beside * (1 - below), (1 - beside) * below, beside * below]
-    )
-    shift, key, every = (
-        places.shift.reshape(2, -1).take(four, axis=1),
-        places.key.take(four),
-        np.arange(len(row)),
-    )
-
-    def like(one: NDArray[np.intp]) -> Mask:
-        at = one * len(row) + every
-        along, down = (np.abs(part - part.take(at)) for part in shift)
-        return np.asarray((np.maximum(along, down) < _THINGS) & (key == key.take(at)))
-
-    first = weight.argmax(axis=0)
-    alike = like(first)
-    other = (weight * ~alike).argmax(axis=0)
-    chosen = np.where((weight * alike).sum(axis=0) < 0.5, other, first)
-    weight *= like(chosen)
-    mean = (shift * weight).sum(axis=1) / weight.sum(axis=0)
-    own = places.own.reshape(-1)[four[chosen, every]]
-    return Correspondences(mean.astype(np.float32), key[chosen, every], own)
-
-
-def _nearest(part: NDArray[Any], flow: Plane) -> NDArray[Any]:
-    return sampled(part, flow, cv2.INTER_NEAREST)
-
-
-def _unmixed(mean: NDArray[Any], nearest: NDArray[Any]) -> Plane:
-    """Means of neighbours, but the nearest one where they differ."""
-    return np.asarray(np.where(cv2.absdiff(mean, nearest) > _JUMP, nearest, mean), np.float32)
-
-
-def _grey(picture: Bitmap) -> Bitmap:
-    return np.asarray(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY), np.uint8)
+def _boundaries(mapping: Correspondences) -> Mask:
+    """Return where a 3 × 3 neighbourhood covers more than one object or exemplar."""
+    kernel = np.ones((3, 3), np.uint8)
+    du, dv, di = (cv2.morphologyEx(p, cv2.MORPH_GRADIENT, kernel) for p in (*mapping.offset, mapping.index))
+    return np.asarray((du > _DISCONTINUITY_PX) | (dv > _DISCONTINUITY_PX) | (di > 0))

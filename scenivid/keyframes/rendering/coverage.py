@@ -1,4 +1,4 @@
-"""Where a video's painted keyframes are, and where the next one is needed most."""
+"""The positions of a video's painted keyframes, and the frame where another one would help most."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from typing import Any
 
 import numpy as np
 
-ENTRY = "keyframes"
-"""The entry of a tracking file that holds `Keyframes.as_json`."""
+KEYFRAMES_ENTRY = "keyframes"
+"""Name of the entry in a tracking index that holds `Keyframes.as_json`."""
 
 
 @dataclass(frozen=True)
@@ -23,19 +23,19 @@ class Keyframe:
     time: float
     """Seconds after the video's first frame."""
     frame: int
-    """Counted from 0."""
+    """Frame number, counted from 0."""
 
 
 @dataclass(frozen=True)
 class UncertainFrame:
-    """A frame that the keyframes explain only in part."""
+    """A frame whose content the painted keyframes show only in part."""
 
     time: float
     """Seconds after the video's first frame."""
     frame: int
-    """Counted from 0."""
+    """Frame number, counted from 0."""
     unmatched: float
-    """Share of the frame's detail that no keyframe shows and that is therefore synthesized, 0 to 1."""
+    """Fraction of the frame's detail that no keyframe shows and that is therefore synthesized, 0 to 1."""
 
 
 @dataclass(frozen=True)
@@ -44,24 +44,26 @@ class Keyframes:
 
     placed: tuple[Keyframe, ...]
     least_certain: UncertainFrame | None
-    """Where another keyframe would help most; None if the keyframes explain everything."""
+    """The frame where another keyframe would help most; None if the keyframes show all content."""
     transparent: bool = False
-    """Whether any of them has transparency."""
+    """Whether any keyframe has transparency."""
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values, as `--json` prints them."""
-        return asdict(self) | {"placed": [asdict(one) for one in self.placed]}
+        """Return the fields as `--json` prints them."""
+        return asdict(self) | {"placed": [asdict(keyframe) for keyframe in self.placed]}
 
 
-def read_keyframes(carried: Path | None) -> Keyframes | None:
-    """The keyframes behind `StylizeSettings.carried`; None without it, or for an earlier release's file."""
-    if carried is None:
+def read_keyframes(index: Path | None) -> Keyframes | None:
+    """Read the keyframes from the tracking index that `StylizeSettings.carried` names.
+
+    Returns None if there is no index, or if an earlier release wrote it.
+    """
+    if index is None:
         return None
     try:
-        with Path(carried).open("rb") as file, np.load(file, allow_pickle=False) as entries:
-            held = json.loads(str(entries[ENTRY]))
+        with Path(index).open("rb") as file, np.load(file, allow_pickle=False) as entries:
+            data = json.loads(str(entries[KEYFRAMES_ENTRY]))
     except (OSError, ValueError, KeyError, EOFError, zipfile.BadZipFile):
-        return None  # `Carried` reports damage
-    doubt = held["least_certain"]
-    placed = tuple(Keyframe(**one) for one in held["placed"])
-    return Keyframes(placed, doubt and UncertainFrame(**doubt), held["transparent"])
+        return None  # `KeyframeRenderer` reports damaged files
+    placed, uncertain = tuple(Keyframe(**fields) for fields in data["placed"]), data["least_certain"]
+    return Keyframes(placed, uncertain and UncertainFrame(**uncertain), data["transparent"])

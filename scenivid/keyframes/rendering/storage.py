@@ -1,17 +1,20 @@
-"""The files that hold the result of tracking painted keyframes through a video.
+"""The .npz files that hold the result of tracking painted keyframes, and the cache of rendered frames.
 
-A video is divided into stretches at its keyframes and cuts. Each stretch has a file with its stations, its
-artworks and its regression, and depends on no other. An index in the same folder lists the stations of all
-stretches. A stretch's file is also an index of itself, which is the form that earlier releases wrote.
+Each interval has a file with its tracked frames, exemplars and regressor, and depends on no other. An index
+in the same folder lists the tracked frames of all intervals. An interval's file is also an index of itself,
+which is the form that earlier releases wrote.
 """
 
 from __future__ import annotations
 
 import json
+import os
+import shutil
+import threading
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -25,115 +28,133 @@ from scenivid.errors import CheckpointError
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.keyframes.rendering.correspondences import Correspondences, identity_map
-from scenivid.keyframes.rendering.coverage import ENTRY, Keyframes
+from scenivid.keyframes.rendering.coverage import KEYFRAMES_ENTRY, Keyframes
 from scenivid.keyframes.rendering.redraw import Exemplar
-from scenivid.keyframes.rendering.regression import Regression
+from scenivid.keyframes.rendering.regression import ColourRegressor
 from scenivid.machine.atomic import atomic_write
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
 
-Entries = Mapping[str, NDArray[Any]]
-_UNITS = 32
-"""Steps per pixel in which shifts are stored."""
-_GLANCE = (18, 32)
-"""Height and width of the thumbnails by which stations are recognised."""
+FRAME_CACHE_SUFFIX = ".frames"
+"""Suffix of the folder of rendered frames next to an interval's file."""
+_FRAME_CACHE_BYTES = 10**9
+"""Limit for one run: about 640 frames of 960 × 540. Compressing them would add a tenth to rendering time."""
+_MIN_FREE_BYTES = 5 * 10**9
+"""Free disk space below which no frame is cached."""
+_OFFSET_STEPS = 32
+"""Offsets are stored in fixed point, with this many steps per pixel."""
 
 
 @dataclass(frozen=True, eq=False)
 class TrackedFrame:
-    """A frame for which it is known where each pixel finds its paint."""
+    """A frame whose correspondences with the exemplars are known."""
 
     time: Fraction
     """Presentation time in seconds."""
     shot: int
-    """Counted from 0."""
-    picture: Bitmap
-    """At the size of `tracking_size`."""
-    places: Correspondences
+    image: Bitmap
+    """The source frame, RGB, at the `tracking_size`."""
+    mapping: Correspondences
     reference: Bitmap | None = None
-    """Stored in place of `picture`: the same, but with the keyframe's source where the two differ.
+    """Stored in place of `image`: the same, but with the keyframe's source where the two differ.
     Neighbouring frames are matched against it, so a blink in this frame doesn't distort their eyes. A fourth
-    channel holds the `figures` of transparent keyframes."""
+    channel holds the `figure_mask` of transparent keyframes."""
     unmatched: float = 0.0
-    """See `Doubt.unmatched`."""
+    """Fraction of the frame's detail that no keyframe shows, 0 to 1."""
+
+
+class FrameCache:
+    """A thread-safe disk cache of rendered frames, so that a new keyframe renders only its own intervals."""
+
+    def __init__(self) -> None:
+        self._bytes_left = _FRAME_CACHE_BYTES
+
+    def get(self, interval: Path, image: Bitmap, time: Fraction, render: Callable[[], Bitmap]) -> Bitmap:
+        """Return the cached result for a source frame, or call `render` and try to cache its result."""
+        name = f"{time.numerator}-{time.denominator}-{image.shape[1]}-{zlib.crc32(image.tobytes()):08x}.npy"
+        file = interval.with_suffix(FRAME_CACHE_SUFFIX) / name
+        with suppress(OSError, ValueError, EOFError):
+            return np.asarray(np.load(file, allow_pickle=False), np.uint8)
+        result = render()
+        with suppress(OSError):
+            if self._bytes_left > 0 and shutil.disk_usage(interval).free > _MIN_FREE_BYTES:
+                self._bytes_left -= result.nbytes
+                file.parent.mkdir(exist_ok=True)
+                temporary = file.with_name(f".{os.getpid()}-{threading.get_ident()}.npy")
+                np.save(temporary, result)
+                temporary.replace(file)
+        return result
 
 
 def tracking_size(height: int, width: int) -> tuple[int, int]:
-    """Height and width of the stations of a video with frames of this size."""
+    """Return the height and width at which frames of this size are tracked."""
     return working_size(height, width, Dis.long_side)
 
 
 def save_interval(
-    paintings: Iterable[Exemplar | Bitmap],
-    stations: Iterable[TrackedFrame],
+    exemplars: Iterable[Exemplar | Bitmap],
+    frames: Iterable[TrackedFrame],
     path: Path,
-    model: Regression | None = None,
+    model: ColourRegressor | None = None,
 ) -> None:
-    """Write a stretch: first the stations, one at a time and in any order, then the paintings.
+    """Write an interval's file, consuming `frames`, in any order, before `exemplars`.
 
     Args:
-        model: without one, nothing is redrawn.
+        model: without one, nothing is redrawn when the interval is rendered.
 
     Raises:
         OutputError: the file can't be written.
     """
-    index: dict[str, list[Any]] = {"times": [], "shots": [], "glances": [], "unmatched": []}
-    with _writing(path) as put:
-        for number, one in enumerate(stations):
-            units = np.rint(one.places.shift * _UNITS).astype(np.int16)
-            put(f"shift{number}", np.diff(units, axis=2, prepend=np.int16(0)))  # compresses far better
-            put(f"key{number}", 2 * one.places.key + one.places.own)
-            put(f"picture{number}", one.picture if one.reference is None else one.reference)
-            for values, value in zip(
-                index.values(), (str(one.time), one.shot, glance(one.picture), one.unmatched), strict=True
-            ):
-                values.append(value)
-        for number, painting in enumerate(paintings):
-            artwork = painting if isinstance(painting, Exemplar) else Exemplar(painting)
-            for name, image in (
-                ("painting", artwork.paint),
-                ("guide", artwork.guide),
-                ("labels", artwork.labels),
-            ):
+    rows = []
+    with _create_archive(path) as put:
+        for number, frame in enumerate(frames):
+            steps = np.rint(frame.mapping.offset * _OFFSET_STEPS).astype(np.int16)
+            put(f"shift{number}", np.diff(steps, axis=2, prepend=np.int16(0)))  # compresses far better
+            put(f"key{number}", 2 * frame.mapping.index + frame.mapping.exact)
+            put(f"picture{number}", frame.image if frame.reference is None else frame.reference)
+            rows.append((number, str(frame.time), frame.shot, index_thumbnail(frame.image), frame.unmatched))
+        for number, item in enumerate(exemplars):
+            exemplar = item if isinstance(item, Exemplar) else Exemplar(item)
+            images = {"painting": exemplar.paint, "guide": exemplar.guide, "labels": exemplar.labels}
+            for name, image in images.items():
                 if image is not None:
                     put(f"{name}{number}", image)
         if model is not None:
             for number, array in enumerate((model.bounds, *model.layers)):
                 put(f"model{number}", array)
-        order = sorted(range(len(index["times"])), key=lambda number: Fraction(index["times"][number]))
-        put("order", np.array(order))
-        for name, values in index.items():
-            put(name, np.array(values)[order])
+        rows.sort(key=lambda row: Fraction(row[1]))
+        for column, name in enumerate(("order", "times", "shots", "glances", "unmatched")):
+            put(name, np.array([row[column] for row in rows]))
 
 
-def save_index(stretches: Sequence[Path], keyframes: Keyframes, short_side: int, path: Path) -> None:
-    """Write the index of stretches that lie in its folder, in the order of the video.
+def save_index(intervals: Sequence[Path], keyframes: Keyframes, short_side: int, path: Path) -> None:
+    """Write the index of a video's interval files, which are in order of time and in the same folder.
 
     Raises:
-        CheckpointError: a stretch is damaged.
-        OutputError: the file can't be written.
+        CheckpointError: an interval's file is damaged.
+        OutputError: the index can't be written.
     """
-    index: dict[str, list[NDArray[Any]]] = {"order": [], "times": [], "glances": []}
-    for stretch in stretches:
-        with reading(stretch) as entries:
-            for name, values in index.items():
+    columns: dict[str, list[NDArray[Any]]] = {"order": [], "times": [], "glances": []}
+    for interval in intervals:
+        with open_archive(interval) as entries:
+            for name, values in columns.items():
                 values.append(entries[name])
-    with _writing(path) as put:
-        for name, values in index.items():
+    with _create_archive(path) as put:
+        for name, values in columns.items():
             put(name, np.concatenate(values))
-        put("shots", np.repeat(np.arange(len(stretches)), [len(order) for order in index["order"]]))
-        put("stretches", np.array([stretch.name for stretch in stretches]))
+        put("shots", np.repeat(np.arange(len(intervals)), [len(order) for order in columns["order"]]))
+        put("stretches", np.array([interval.name for interval in intervals]))
         put("short_side", np.array(short_side))
-        put(ENTRY, np.array(json.dumps(keyframes.as_json())))
+        put(KEYFRAMES_ENTRY, np.array(json.dumps(keyframes.as_json())))
 
 
 @contextmanager
-def reading(path: Path) -> Iterator[Entries]:
-    """The entries of a stretch or an index.
+def open_archive(path: Path) -> Iterator[Mapping[str, NDArray[Any]]]:
+    """Open an interval's file or an index, and give its arrays by name.
 
     Raises:
-        CheckpointError: it is missing or damaged.
+        CheckpointError: the file is missing or damaged.
     """
     try:
         with path.open("rb") as file, np.load(file, allow_pickle=False) as entries:
@@ -142,63 +163,64 @@ def reading(path: Path) -> Iterator[Entries]:
         raise CheckpointError(f"{path} is missing or damaged: give --painted again ({exc})") from exc
 
 
-def read_station(entries: Entries, number: int) -> tuple[Bitmap, Correspondences]:
-    """The image that frames are matched against, and its places."""
-    units, key = np.cumsum(entries[f"shift{number}"], axis=2, dtype=np.int16), entries[f"key{number}"]
-    return entries[f"picture{number}"], Correspondences(
-        units.astype(np.float32) / np.float32(_UNITS), key // 2, key % 2 == 1
-    )
+def read_tracked_frame(path: Path, number: int) -> tuple[Bitmap, Correspondences]:
+    """Read a tracked frame's reference image, which other frames are matched against, and its mapping."""
+    with open_archive(path) as entries:
+        steps, packed = np.cumsum(entries[f"shift{number}"], axis=2, dtype=np.int16), entries[f"key{number}"]
+        offset = steps.astype(np.float32) / np.float32(_OFFSET_STEPS)
+        return entries[f"picture{number}"], Correspondences(offset, packed // 2, packed % 2 == 1)
 
 
-def read_artwork(entries: Entries, number: int, size: tuple[int, int]) -> Exemplar:
-    """An artwork at a height and width."""
-    guide, labels = entries.get(f"guide{number}"), entries.get(f"labels{number}")
+def read_exemplar(path: Path, index: int, size: tuple[int, int]) -> Exemplar:
+    """Read an exemplar from an interval's file, and resize it to a height and width."""
+    with open_archive(path) as entries:
+        paint = rescale(entries[f"painting{index}"], size)
+        guide, labels = entries.get(f"guide{index}"), entries.get(f"labels{index}")
     if labels is not None:
         labels = cv.resize(labels, size[::-1], interpolation=cv2.INTER_NEAREST)
-    return Exemplar(
-        scaled(entries[f"painting{number}"], size), None if guide is None else scaled(guide, size), labels
-    )
+    return Exemplar(paint, None if guide is None else rescale(guide, size), labels)
 
 
-def read_model(entries: Entries) -> Regression | None:
-    """The regression of a stretch, if it has one."""
-    arrays = [entries[name] for name in sorted(entries) if name.startswith("model")]
-    return Regression(tuple(arrays[1:]), arrays[0]) if arrays else None
+def read_regressor(path: Path) -> ColourRegressor | None:
+    """Read the regressor from an interval's file; files of earlier releases have none."""
+    with open_archive(path) as entries:
+        arrays = [entries[name] for name in sorted(entries) if name.startswith("model")]
+    return ColourRegressor(tuple(arrays[1:]), arrays[0]) if arrays else None
 
 
-def upgrade(path: Path) -> None:
-    """Rewrite a file that holds only painted frames, as the first releases wrote it: each becomes a station.
+def upgrade_archive(path: Path) -> None:
+    """Convert a file of the first releases, which holds only keyframes, in place; other files are left alone.
 
     Raises:
-        CheckpointError: it is missing or damaged.
+        CheckpointError: the file is missing or damaged.
     """
-    stations, paintings = list[TrackedFrame](), list[Bitmap]()
-    with reading(path) as entries:
-        while (name := f"before{len(stations)}") in entries:
-            number, before = len(stations), entries[name]
-            size = tracking_size(*before.shape[:2])
-            stations.append(
-                TrackedFrame(Fraction(number), number, scaled(before, size), identity_map(size, number))
+    frames, paintings = list[TrackedFrame](), list[Bitmap]()
+    with open_archive(path) as entries:
+        while (name := f"before{len(frames)}") in entries:
+            number, source = len(frames), entries[name]
+            size = tracking_size(*source.shape[:2])
+            frames.append(
+                TrackedFrame(Fraction(number), number, rescale(source, size), identity_map(size, number))
             )
             paintings.append(entries[f"after{number}"])
-    if stations:
-        save_interval(paintings, stations, path)
+    if frames:
+        save_interval(paintings, frames, path)
 
 
-def glance(picture: Bitmap) -> Bitmap:
-    """The thumbnail by which a frame is recognised."""
-    return np.asarray(cv2.resize(picture, _GLANCE[::-1], interpolation=cv2.INTER_AREA), np.uint8)
+def index_thumbnail(image: Bitmap) -> Bitmap:
+    """Return the thumbnail by which a frame is recognised, [18, 32, 3]."""
+    return np.asarray(cv2.resize(image, (32, 18), interpolation=cv2.INTER_AREA), np.uint8)
 
 
-def scaled(picture: NDArray[Any], size: tuple[int, int]) -> Bitmap:
-    """An image at another height and width; it is enlarged with smooth edges."""
-    if picture.shape[0] >= size[0]:
-        return np.ascontiguousarray(resize(picture, size), np.uint8)
-    return np.asarray(cv2.resize(picture, size[::-1], interpolation=cv2.INTER_CUBIC), np.uint8)
+def rescale(image: NDArray[Any], size: tuple[int, int]) -> Bitmap:
+    """Resize an image to a height and width, with bicubic interpolation if it is enlarged."""
+    if image.shape[0] >= size[0]:
+        return np.ascontiguousarray(resize(image, size), np.uint8)
+    return np.asarray(cv2.resize(image, size[::-1], interpolation=cv2.INTER_CUBIC), np.uint8)
 
 
 @contextmanager
-def _writing(path: Path) -> Iterator[Callable[[str, NDArray[Any]], None]]:
+def _create_archive(path: Path) -> Iterator[Callable[[str, NDArray[Any]], None]]:
     with (
         atomic_write(path) as part,
         zipfile.ZipFile(part, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as file,
