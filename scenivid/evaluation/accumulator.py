@@ -1,174 +1,134 @@
-"""Running sums over a video: what one frame and one pair of frames add to each metric."""
+"""Accumulates the flicker and fidelity metrics of V videos, one frame at a time.
+
+The first video is the source and the last is the output. With three, the second is the per-frame result.
+"""
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.evaluation.fidelity import (
-    Gradients,
-    Values,
-    fine_energy,
-    gradients,
-    psnr,
-    sharpness,
-    ssim_luma,
-)
-from scenivid.evaluation.warping import Flow, Frames, masked_error, pair_flow, warp_error
+from scenivid.evaluation.fidelity import Values, fine_energy, gradient_products, psnr, sharpness, ssim_luma
+from scenivid.evaluation.lockstep import FrameSet
+from scenivid.evaluation.warping import Flow, Frames, error_maps, pair_flow, warp_error
 from scenivid.motion.farneback import farneback
 
-HEAT_GRID = (18, 32)
-"""Rows and columns of the map of where it flickers."""
-APART = 8
-"""Distance, in frames, of the pairs in e_warp_8: it shows slow boiling and drift, which neighbours hide."""
-PAIR_METRICS = ("e_warp", "e_warp_8", "near", "far", "tof", "change", "lpips", "clip", "dino")
-"""e_warp_8: as e_warp, of (t, t−8); near, far: L1 error of (t, t−1) and (t, first); change, lpips: between
-neighbours."""
-
-
-Vectors = NDArray[np.float32]
-"""Vectors of unit length, [V, D]."""
+Embeddings = NDArray[np.float32]
+"""Unit vectors, [V, D]."""
+FlowFunction = Callable[[FrameSet, FrameSet], Flow]
+"""Returns the source's flow from one frame to another."""
+_HEAT_GRID = (18, 32)
+"""Rows and columns of the heat map of the warping error."""
+_LONG_GAP = 8
+"""Distance, in frames, of the pairs in e_warp_8. It reveals slow boiling and drift, which neighbours hide."""
+_PAIR_METRICS = ("e_warp", "e_warp_8", "near", "far", "tof", "change", "lpips", "clip", "dino")
+"""e_warp_8 is e_warp of (t, t−8). near and far are the L1 warping errors of (t, t−1) and of (t, the shot's
+first frame). change and lpips compare neighbours without warping."""
 
 
 @dataclass(frozen=True)
 class MetricNetworks:
-    """The networks that judge frames; None where weights or a package are missing."""
+    """The networks of the perceptual metrics; each is None if its weights or its package are missing."""
 
     lpips: Callable[[Frames, Frames], Values] | None = None
-    clip: Callable[[Frames], Vectors] | None = None
-    dino: Callable[[Frames], Vectors] | None = None
-
-    @property
-    def seeing(self) -> dict[str, Callable[[Frames], Vectors]]:
-        """The networks that embed single frames, by name."""
-        return {name: see for name, see in (("clip", self.clip), ("dino", self.dino)) if see is not None}
+    clip: Callable[[Frames], Embeddings] | None = None
+    dino: Callable[[Frames], Embeddings] | None = None
 
 
 @dataclass(frozen=True, eq=False)
-class Shown:
-    """One instant of every video, and what its successors compare it with."""
-
-    frames: Frames
-    """[V, 3, H, W]; the first is the source, the last the output."""
-    embedded: Mapping[str, Vectors]
-    """The frames' embeddings by 'clip' and 'dino', as far as these are there."""
-    index: int
-    """Frame number."""
-    opening: Shown | None = None
-    """The first instant of the shot; None where this is it."""
-
-    @property
-    def first(self) -> Shown:
-        """The first instant of the shot."""
-        return self.opening or self
+class _EmbeddedFrames(FrameSet):
+    embeddings: Mapping[str, Embeddings]
+    """By 'clip' and 'dino', for the networks that are available."""
 
 
-FlowBetween = Callable[[Shown, Shown], Flow]
-"""Flow of the source from one instant to another."""
+class MetricAccumulator:
+    """Holds a curve for each metric of pairs of frames, and a sum over frames for each other metric."""
 
+    def __init__(self, videos: tuple[str, ...], flow: FlowFunction, networks: MetricNetworks) -> None:
+        """`videos` are the names 'source', optionally 'per_frame', and 'output'."""
+        self.videos, self.networks, self.has_per_frame = videos, networks, "per_frame" in videos
+        self.frames = 0
+        self.curves = {metric: {video: list[float | None]() for video in videos} for metric in _PAIR_METRICS}
+        """Metric → video → one value for each pair of neighbouring frames; None if it wasn't measured."""
+        self.visible: list[float] = []
+        """The fraction of pixels that count in e_warp, for each pair within a shot."""
+        self.sharpness, self.energy, self.gradients, self.ssim = np.zeros((4, len(videos)))
+        """Sums of `sharpness`, `fine_energy`, `gradient_products` and SSIM to the source, each [V]."""
+        self.psnr = self.lpips = self.colour_shift = 0.0
+        """Sums of PSNR, LPIPS and the difference of mean colours, of the output to the per-frame result."""
+        self.heat = np.zeros(_HEAT_GRID)
+        """Sum of the warping error maps of the second video."""
+        self._flow, self._recent = flow, deque[_EmbeddedFrames](maxlen=_LONG_GAP)
+        self._shot_start: _EmbeddedFrames | None = None
 
-@dataclass
-class Tally:
-    """Grows by one number a pair and metric; everything else is a sum."""
+    def add(self, frame_set: FrameSet, cut: bool) -> None:
+        """Measure the next frames. `cut` says that they begin a shot; no pair is measured across it."""
+        frames, encoders = frame_set.frames, {"clip": self.networks.clip, "dino": self.networks.dino}
+        self._add_fidelity(frames)
+        embeddings = {name: encode(frames) for name, encode in encoders.items() if encode}
+        current = _EmbeddedFrames(frame_set.index, frame_set.original, frames, embeddings)
+        if self._shot_start is not None:
+            values = {} if cut else self._measure_pair(self._shot_start, self._recent[-1], current)
+            for metric, curves in self.curves.items():
+                row: Sequence[float | None] = (
+                    values[metric].tolist() if metric in values else [None] * len(curves)
+                )
+                for curve, value in zip(curves.values(), row, strict=True):
+                    curve.append(value)
+        if self._shot_start is None or cut:
+            self._shot_start = current
+            self._recent.clear()
+        self._recent.append(current)
 
-    names: tuple[str, ...]
-    """'source', maybe 'per_frame', 'output'."""
-    curves: dict[str, dict[str, list[float | None]]] = field(init=False)
-    frames: int = 0
-    visible: list[float] = field(default_factory=list)
-    sharpness: Values = field(init=False)
-    """Σ over frames of each video's mean absolute gradient, [V]."""
-    energy: Values = field(init=False)
-    """Σ over frames of each video's high-frequency energy, [V]."""
-    gradients: dict[str, Gradients] = field(init=False)
-    ssim: Values = field(init=False)
-    """Σ SSIM of luma to the source, [V]."""
-    psnr: float = 0.0
-    """Σ PSNR of the output to the per-frame result."""
-    lpips: float = 0.0
-    """Σ LPIPS of the output to the per-frame result."""
-    colour: float = 0.0
-    """Σ mean |difference of mean colour| between the output and the per-frame result."""
-    heat: NDArray[np.float64] = field(init=False)
-
-    def __post_init__(self) -> None:
-        self.curves = {metric: {name: [] for name in self.names} for metric in PAIR_METRICS}
-        self.sharpness, self.energy, self.ssim = (np.zeros(len(self.names)) for _ in range(3))
-        self.gradients = {name: Gradients() for name in self.names}
-        self.heat = np.zeros(HEAT_GRID)
-
-    def add_frame(self, frames: Frames, networks: MetricNetworks) -> None:
-        """The guards, which look at one instant: [V, 3, H, W]."""
+    def _add_fidelity(self, frames: Frames) -> None:
         self.frames += 1
-        source = frames[:1]
         self.sharpness += sharpness(frames)
         self.energy += fine_energy(frames)
+        self.gradients += gradient_products(frames)
         self.ssim[0] += 1
-        self.ssim[1:] += ssim_luma(source, frames[1:])
-        for name, sums in zip(self.names, gradients(frames), strict=True):
-            self.gradients[name] += sums
-        if "per_frame" in self.names:
+        self.ssim[1:] += ssim_luma(frames[:1], frames[1:])
+        if self.has_per_frame:
             reference, output = frames[1:2], frames[-1:]
             self.psnr += float(psnr(output, reference)[0])
-            self.colour += float(np.abs(output.mean((2, 3)) - reference.mean((2, 3))).mean())
-            if networks.lpips:
-                self.lpips += float(networks.lpips(output, reference)[0])
+            self.colour_shift += float(np.abs(output.mean((2, 3)) - reference.mean((2, 3))).mean())
+            if self.networks.lpips:
+                self.lpips += float(self.networks.lpips(output, reference)[0])
 
-    def add_pair(
-        self,
-        before: Shown,
-        now: Shown,
-        flow: FlowBetween,
-        networks: MetricNetworks,
-        long_before: Shown | None = None,
-    ) -> None:
-        """What two neighbours of one shot show, and the frame `APART` frames before, where there is one."""
-        onward, back = flow(before, now), flow(now, before)
-        lai, near = pair_flow(onward, back), pair_flow(back, onward)
-        self.visible.append(lai.share)
-        error = masked_error(before.frames, now.frames, lai)
-        self._extend("e_warp", error.mean)
-        self.heat += cv2.resize(error.map[1], HEAT_GRID[::-1], interpolation=cv2.INTER_AREA)
-
-        apart = None
-        if long_before is not None:
-            onward, back = flow(long_before, now), flow(now, long_before)
-            apart = warp_error(long_before.frames, now.frames, pair_flow(onward, back))
-        self._extend("e_warp_8", apart)
-
-        l1 = warp_error(now.frames, before.frames, near, norm="absolute")
-        self._extend("near", l1)
-        if now.first is not before:
-            far = pair_flow(flow(now, now.first), flow(now.first, now))
-            l1 = warp_error(now.frames, now.first.frames, far, norm="absolute")
-        self._extend("far", l1)
-
-        motion = farneback(before.frames, now.frames)
-        self._extend("tof", np.sqrt(np.square(motion - motion[:1]).sum(3)).mean((1, 2)))
-        self._extend("change", np.abs(now.frames - before.frames).mean((1, 2, 3)))
-        self._extend("lpips", networks.lpips(before.frames, now.frames) if networks.lpips else None)
-        for metric in ("clip", "dino"):
-            there = metric in now.embedded
-            vectors = [shown.embedded[metric] for shown in (now, before, now.first) if there]
-            self._extend(metric, consistency(*vectors) if there else None)
-
-    def add_gap(self) -> None:
-        """Record a cut, across which neighbours aren't compared."""
-        for metric in PAIR_METRICS:
-            self._extend(metric, None)
-
-    def _extend(self, metric: str, values: NDArray[Any] | None) -> None:
-        plain: Sequence[float | None] = [None] * len(self.names) if values is None else values.tolist()
-        for name, value in zip(self.names, plain, strict=True):
-            self.curves[metric][name].append(value)
+    def _measure_pair(
+        self, first: _EmbeddedFrames, previous: _EmbeddedFrames, current: _EmbeddedFrames
+    ) -> dict[str, NDArray[Any]]:
+        """Return the metrics of two neighbours, each [V]; `first` is the first frame of their shot."""
+        flow, before, now = self._flow, previous.frames, current.frames
+        forward, backward = flow(previous, current), flow(current, previous)
+        pair = pair_flow(forward, backward)
+        maps = error_maps(before, now, pair)
+        self.visible.append(float(pair.visible.mean()))
+        self.heat += cv2.resize(maps[1], _HEAT_GRID[::-1], interpolation=cv2.INTER_AREA)
+        values = {"e_warp": pair.mean_error(maps), "change": np.abs(now - before).mean((1, 2, 3))}
+        if len(self._recent) == _LONG_GAP:
+            oldest = self._recent[0]
+            pair = pair_flow(flow(oldest, current), flow(current, oldest))
+            values["e_warp_8"] = warp_error(oldest.frames, now, pair)
+        values["near"] = values["far"] = warp_error(now, before, pair_flow(backward, forward), "absolute")
+        if first is not previous:
+            pair = pair_flow(flow(current, first), flow(first, current))
+            values["far"] = warp_error(now, first.frames, pair, "absolute")
+        motion = farneback(before, now)
+        values["tof"] = np.sqrt(np.square(motion - motion[:1]).sum(3)).mean((1, 2))
+        if self.networks.lpips:
+            values["lpips"] = self.networks.lpips(before, now)
+        for name, vectors in current.embeddings.items():
+            values[name] = consistency(vectors, previous.embeddings[name], first.embeddings[name])
+        return values
 
 
-def consistency(now: Vectors, before: Vectors, first: Vectors) -> Vectors:
-    """½(cos(now, before) + cos(now, first)) of unit vectors, negative cosines as 0 (VBench); [V]."""
-    both = (now * before).sum(1).clip(min=0) + (now * first).sum(1).clip(min=0)
-    return np.asarray(both / 2, np.float32)
+def consistency(current: Embeddings, previous: Embeddings, first: Embeddings) -> NDArray[np.float32]:
+    """Return ½(cos(current, previous) + cos(current, first)), with negative cosines as 0 (VBench), [V]."""
+    total = (current * previous).sum(1).clip(min=0) + (current * first).sum(1).clip(min=0)
+    return np.asarray(total / 2, np.float32)

@@ -14,70 +14,64 @@ from torch import Tensor
 
 from scenivid.errors import DataError
 from scenivid.evaluation.fidelity import ssim_luma
-from scenivid.evaluation.networks import (
-    Features,
-    load_inception,
-    load_lpips,
-    load_pooled_efficientnet,
-    resize_clean,
-    try_load,
-)
+from scenivid.evaluation.networks import Features, load_inception, load_lpips, resize_clean, try_load
 from scenivid.evaluation.results import NOT_AVAILABLE, VERSION, Row
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.distances import frechet_distance, kernel_distance
+from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.perceptual import PairDistance
 from scenivid.pixels import to_float
 from scenivid.video.reading.images.stills import frame_paths, read_image
 
 EFFNET_SIDE = 256
-"""Side, in pixels, of the square to which images are squeezed for EfficientNet, as FID does with 299."""
+"""Side, in pixels, of the square to which images are resized for EfficientNet, as FID does with 299."""
 _BATCH = 16
 """Images embedded at a time, which bounds memory."""
-_FEW = 2048
-"""Images below which a warning says that set distances are biased: as many as Inception has features."""
+_MIN_UNBIASED = 2048
+"""With fewer images than Inception has features, a warning says that the set distances are biased."""
 _COLUMNS = ("generated", "content")
 
 
 @dataclass(frozen=True)
 class ImagesSettings:
-    """How image folders are compared."""
+    """The options of `evaluate_images`."""
 
     device: str = "auto"
     published: bool = True
-    """FID, KID, LPIPS and ArtFID where their weights are available."""
+    """Whether to measure FID, KID, LPIPS and ArtFID, if their weights are available."""
     download: bool = True
-    """Fetch published weights that are not cached yet."""
+    """Whether to download published weights that are not cached yet."""
 
 
 @dataclass(frozen=True)
 class ImagesReport:
-    """Everything measured on three folders."""
+    """The metrics of a folder of generated images, as `evaluate_images` returns them."""
 
     generated: Path
     style: Path
     content: Path
     images: int
-    """Generated images."""
+    """Number of generated images."""
     style_images: int
     pairs: int
-    """Generated images whose content image was found."""
+    """Number of generated images whose content image was found."""
     rows: tuple[Row, ...]
-    """Columns 'generated' and 'content', the untouched source: the value to beat or to keep."""
+    """The metrics, with the columns 'generated' and, as a baseline, 'content' for the unstylized images."""
     warnings: tuple[str, ...]
 
     def value(self, key: str, column: str = "generated") -> float | None:
-        """One number: `report.value('fd_effnet')`."""
+        """Return the value of one metric in one column, as in `report.value('fd_effnet')`."""
         return next(row for row in self.rows if row.key == key).values.get(column)
 
     def table(self) -> list[tuple[str, str, str, str]]:
-        """(metric, generated, content, better) as text."""
+        """Return rows of text (metric, generated, content, better)."""
         return [
             (row.label, row.shown("generated", row.note), row.shown("content"), row.better)
             for row in self.rows
         ]
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain values: generated images' metrics at the top level by key, both columns under `metrics`."""
+        """Return the JSON data, with the 'generated' column at the top level and both in `metrics`."""
         return {
             "version": VERSION,
             "generated": str(self.generated),
@@ -92,7 +86,7 @@ class ImagesReport:
         }
 
     def to_json(self) -> str:
-        """`to_dict` as one line of strict JSON."""
+        """Return `to_dict` as one line of strict JSON."""
         return json.dumps(self.to_dict(), allow_nan=False)
 
 
@@ -111,184 +105,153 @@ def evaluate_images(
         DependencyError: EfficientNet's weights are not installed.
     """
     settings = settings or ImagesSettings()
-    generated, style, content = Path(generated), Path(style), Path(content)
+    folders = {"generated": Path(generated), "style": Path(style), "content": Path(content)}
     device = resolve_device(settings.device)
-    paths = {
-        "generated": frame_paths(generated),
-        "style": frame_paths(style),
-        "content": frame_paths(content),
-    }
-    for name, found in paths.items():
-        if len(found) < 2:
+    paths = {name: frame_paths(folder) for name, folder in folders.items()}
+    for name, files in paths.items():
+        if len(files) < 2:
             raise DataError(f"the {name} folder contains only one image: a set needs at least two")
     pairs, warnings = pair_by_name(paths["generated"], paths["content"])
     inception = try_load(load_inception, device, settings.download) if settings.published else None
     lpips = try_load(load_lpips, device, settings.download) if settings.published else None
-    tell = _Progress(progress, sum(map(len, paths.values())) + len(pairs))
-    effnet = load_pooled_efficientnet(device)
+    effnet, done, total = load_efficientnet(device), 0, sum(map(len, paths.values())) + len(pairs)
 
-    def squeezed(images: Tensor) -> Tensor:
-        small = torch.stack([resize_clean(image, EFFNET_SIDE) / 255 for image in images])
-        return effnet(small.to(device)).cpu()
+    def advance(count: int) -> None:
+        nonlocal done
+        if progress is not None:
+            progress(done := done + count, total)
 
-    features = {name: _vectors(found, squeezed, tell) for name, found in paths.items()}
-    rows = _set_rows("effnet", "EffNet", features)
+    @torch.no_grad()
+    def embed_effnet(images: Tensor) -> Tensor:
+        resized = torch.stack([resize_clean(image, EFFNET_SIDE) / 255 for image in images])
+        vectors = effnet.pooled(resized.to(device)).cpu()
+        advance(len(images))
+        return vectors
+
+    features = {name: _embed(files, embed_effnet) for name, files in paths.items()}
+    # clean-fid draws 100 subsets for KID; ten are enough where no published figure has to be met.
+    frechet, kernel = _set_distances(features, subsets=10)
+    rows = [
+        Row("fd_effnet", "FD-EffNet to style", "lower", frechet),
+        Row("kd_effnet", "KD-EffNet to style × 1000", "lower", kernel, scale=1000),
+    ]
     if inception is None:
-        rows += [Row(key, key.upper(), "lower", {}, note=NOT_AVAILABLE) for key in ("fid", "kid")]
+        rows += [Row(key, key.upper(), "lower", {}, NOT_AVAILABLE) for key in ("fid", "kid")]
     else:
-        rows += _set_rows("", "", {name: _vectors(found, inception, None) for name, found in paths.items()})
-    rows += _agreement(features["generated"], features["content"], [pair[2] for pair in pairs])
-    rows += _pair_rows([(one, other) for one, other, _ in pairs], lpips, tell)
-    rows.append(_artfid(rows))
-    if min(len(paths["generated"]), len(paths["style"])) < _FEW:
+        fid, kid = _set_distances(
+            {name: _embed(files, inception) for name, files in paths.items()}, subsets=100
+        )
+        rows += [Row("fid", "FID", "lower", fid), Row("kid", "KID × 1000", "lower", kid, scale=1000)]
+    rows += _agreement_rows(features["generated"], features["content"], pairs)
+    rows += _pairwise_rows([(paths["generated"][i], paths["content"][j]) for i, j in pairs], lpips, advance)
+    rows.append(_artfid_row(rows))
+    counts = len(paths["generated"]), len(paths["style"])
+    if min(counts) < _MIN_UNBIASED:
         warnings.append(
-            f"fewer than {_FEW} images: set distances are biased upwards; compare equal counts of images only"
+            f"fewer than {_MIN_UNBIASED} images: set distances are biased upwards; "
+            "compare equal counts of images only"
         )
     return ImagesReport(
-        generated,
-        style,
-        content,
-        len(paths["generated"]),
-        len(paths["style"]),
-        len(pairs),
-        tuple(rows),
-        tuple(warnings),
+        Path(generated), Path(style), Path(content), *counts, len(pairs), tuple(rows), tuple(warnings)
     )
 
 
 def pair_by_name(
     generated: Sequence[Path], content: Sequence[Path]
-) -> tuple[list[tuple[Path, Path, tuple[int, int]]], list[str]]:
-    """Match files by name without suffix; where no name matches but the counts agree, by natural order.
+) -> tuple[list[tuple[int, int]], list[str]]:
+    """Pair files by their names without suffix, or by natural order if none matches and the counts agree.
 
     Returns:
-        (generated, content, their indices) of each pair, and sentences about what was left out or assumed.
+        The indices of each pair in both sequences, and warnings about what was left out or assumed.
 
     Raises:
         DataError: nothing can be paired.
     """
     by_stem = {path.stem: index for index, path in enumerate(content)}
-    found = [(i, by_stem[path.stem]) for i, path in enumerate(generated) if path.stem in by_stem]
-    notes = []
-    if found and len(found) < len(generated):
-        notes.append(
-            f"{len(generated) - len(found)} generated images have no content image with the same name"
+    if pairs := [(i, by_stem[path.stem]) for i, path in enumerate(generated) if path.stem in by_stem]:
+        unpaired = len(generated) - len(pairs)
+        warning = f"{unpaired} generated images have no content image with the same name"
+        return pairs, [warning] if unpaired else []
+    if len(generated) != len(content):
+        raise DataError(
+            f"no generated image has the name of a content image (first: {generated[0].name}, "
+            f"{content[0].name}) and the counts differ ({len(generated)}, {len(content)}): "
+            "name each result like its source"
         )
-    if not found:
-        if len(generated) != len(content):
-            raise DataError(
-                f"no generated image has the name of a content image (first: {generated[0].name}, "
-                f"{content[0].name}) and the counts differ ({len(generated)}, {len(content)}): "
-                "name each result like its source"
-            )
-        notes.append("no names match: generated and content images are paired in natural order")
-        found = [(i, i) for i in range(len(generated))]
-    return [(generated[i], content[j], (i, j)) for i, j in found], notes
+    warning = "no names match: generated and content images are paired in natural order"
+    return [(i, i) for i in range(len(generated))], [warning]
 
 
-def _set_rows(key: str, label: str, features: dict[str, Tensor]) -> list[Row]:
-    """Fréchet and kernel distance to the style, of the generated images and of the untouched content."""
-    frechet = {name: frechet_distance(features[name], features["style"]) for name in _COLUMNS}
-    # clean-fid draws 100 subsets; ten are enough where no published figure has to be met.
-    kernel = {
-        name: kernel_distance(features[name], features["style"], 10 if key else 100) for name in _COLUMNS
-    }
-    return [
-        Row(f"fd_{key}" if key else "fid", f"FD-{label} to style" if key else "FID", "lower", {**frechet}),
-        Row(
-            f"kd_{key}" if key else "kid",
-            f"KD-{label} to style × 1000" if key else "KID × 1000",
-            "lower",
-            {**kernel},
-            scale=1000,
-        ),
-    ]
+def _set_distances(
+    features: dict[str, Tensor], subsets: int
+) -> tuple[dict[str, float | None], dict[str, float | None]]:
+    """Return the Fréchet and the kernel distances to the style, of the generated and the content images."""
+    return (
+        {name: frechet_distance(features[name], features["style"]) for name in _COLUMNS},
+        {name: kernel_distance(features[name], features["style"], subsets) for name in _COLUMNS},
+    )
 
 
-def _agreement(generated: Tensor, content: Tensor, indices: Sequence[tuple[int, int]]) -> list[Row]:
-    """Cosine of each image's features to its own content's and to the others', and how often its own wins."""
-    one = F.normalize(generated[[i for i, _ in indices]], dim=1)
-    other = F.normalize(content[[j for _, j in indices]], dim=1)
-    cosine, own = one @ other.T, torch.arange(len(indices))
+def _agreement_rows(generated: Tensor, content: Tensor, pairs: Sequence[tuple[int, int]]) -> list[Row]:
+    """Compare each image's features with those of its own content image and of the others, by cosine."""
+    generated = F.normalize(generated[[i for i, _ in pairs]], dim=1)
+    content = F.normalize(content[[j for _, j in pairs]], dim=1)
+    cosine, count = generated @ content.T, len(pairs)
     matched = float(cosine.diagonal().mean())
-    count = len(indices)
-    apart = float((cosine.sum() - cosine.diagonal().sum()) / (count * (count - 1))) if count > 1 else None
-    among = other @ other.T
-    natural = float((among.sum() - among.diagonal().sum()) / (count * (count - 1))) if count > 1 else None
-    found = float((cosine.argmax(dim=1) == own).float().mean()) if count > 1 else None
+    others: dict[str, float | None] = {"generated": None, "content": None}
+    retrieved: dict[str, float | None] = {"generated": None}
+    if count > 1:
+        for column, matrix in zip(_COLUMNS, (cosine, content @ content.T), strict=True):
+            others[column] = float((matrix.sum() - matrix.diagonal().sum()) / (count * (count - 1)))
+        retrieved["generated"] = float((cosine.argmax(dim=1) == torch.arange(count)).float().mean())
     return [
         Row("content_agreement", "content agreement (EffNet cosine)", "higher", {"generated": matched}),
+        Row("content_others", "  compared with other content images", "", others),
         Row(
-            "content_others",
-            "  compared with other content images",
-            "",
-            {"generated": apart, "content": natural},
-        ),
-        Row(
-            "content_found",
-            "  own content image is the nearest, %",
-            "higher",
-            {"generated": found},
-            scale=100,
-            digits=1,
+            "content_found", "  own content image is the nearest, %", "higher", retrieved, scale=100, digits=1
         ),
     ]
 
 
-def _pair_rows(pairs: Sequence[tuple[Path, Path]], lpips: PairDistance | None, tell: _Progress) -> list[Row]:
-    similar, apart = 0.0, 0.0
-    for generated, original in pairs:
-        image, source = _read(generated), _read(original)
+def _pairwise_rows(
+    pairs: Sequence[tuple[Path, Path]], lpips: PairDistance | None, advance: Callable[[int], None]
+) -> list[Row]:
+    """Measure the mean SSIM and LPIPS between each generated image and its content image."""
+    ssim, distance = 0.0, 0.0
+    for generated, content in pairs:
+        image, source = _read_tensor(generated), _read_tensor(content)
         if image.shape != source.shape:
             source = F.interpolate(source, image.shape[-2:], mode="bicubic", antialias=True).clamp(0, 1)
         if min(image.shape[-2:]) < 32:
             raise DataError(f"{generated} is smaller than 32×32: too small to compare")
-        similar += float(ssim_luma(source.numpy(), image.numpy())[0])
-        apart += float(lpips(image, source)) if lpips else 0.0
-        tell.step(1)
-    count = len(pairs)
+        ssim += float(ssim_luma(source.numpy(), image.numpy())[0])
+        distance += float(lpips(image, source)) if lpips else 0.0
+        advance(1)
+    values: dict[str, float | None] = {"generated": distance / len(pairs)} if lpips else {}
     return [
-        Row("ssim", "content SSIM (luma)", "higher", {"generated": similar / count, "content": 1.0}),
-        Row(
-            "lpips",
-            "LPIPS to content",
-            "lower",
-            {"generated": apart / count} if lpips else {},
-            note="" if lpips else NOT_AVAILABLE,
-        ),
+        Row("ssim", "content SSIM (luma)", "higher", {"generated": ssim / len(pairs), "content": 1.0}),
+        Row("lpips", "LPIPS to content", "lower", values, "" if lpips else NOT_AVAILABLE),
     ]
 
 
-def _artfid(rows: Sequence[Row]) -> Row:
-    """(1 + LPIPS(content, generated))·(1 + FID(style, generated)), Wright & Ommer 2022."""
+def _artfid_row(rows: Sequence[Row]) -> Row:
+    """Compute (1 + LPIPS(content, generated))·(1 + FID(style, generated)) (Wright & Ommer 2022)."""
     value = {row.key: row.values.get("generated") for row in rows}
     if value["lpips"] is None or value["fid"] is None:
-        return Row("artfid", "ArtFID", "lower", {}, note=NOT_AVAILABLE)
+        return Row("artfid", "ArtFID", "lower", {}, NOT_AVAILABLE)
     return Row("artfid", "ArtFID", "lower", {"generated": (1 + value["lpips"]) * (1 + value["fid"])})
 
 
-def _vectors(paths: Sequence[Path], features: Features, tell: _Progress | None) -> Tensor:
-    """[N, D]; images of different sizes are embedded one by one."""
-    found = []
+def _embed(paths: Sequence[Path], encode: Features) -> Tensor:
+    """Embed image files, [N, D]. Images of different sizes are embedded one at a time."""
+    vectors = []
     for start in range(0, len(paths), _BATCH):
-        images = [_read(path) for path in paths[start : start + _BATCH]]
-        alike = len({image.shape for image in images}) == 1
-        found += [features(torch.cat(images))] if alike else [features(image) for image in images]
-        if tell:
-            tell.step(len(images))
-    return torch.cat(found)
+        images = [_read_tensor(path) for path in paths[start : start + _BATCH]]
+        same_size = len({image.shape for image in images}) == 1
+        vectors += [encode(torch.cat(images))] if same_size else [encode(image) for image in images]
+    return torch.cat(vectors)
 
 
-def _read(path: Path) -> Tensor:
-    """[1, 3, H, W] in [0, 1]."""
+def _read_tensor(path: Path) -> Tensor:
+    """Read an image as [1, 3, H, W] in [0, 1]."""
     return to_float(torch.from_numpy(read_image(path))).permute(2, 0, 1)[None]
-
-
-class _Progress:
-    def __init__(self, tell: Callable[[int, int | None], None] | None, total: int) -> None:
-        self._tell, self._total, self._done = tell, total, 0
-
-    def step(self, count: int) -> None:
-        self._done += count
-        if self._tell is not None:
-            self._tell(self._done, self._total)

@@ -1,11 +1,12 @@
-"""Several versions of one video, frame by frame and side by side, in bounded memory."""
+"""Reads a source and its stylized versions in lockstep, one frame of each at a time, in bounded memory."""
 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import islice, zip_longest
 from pathlib import Path
 
 import cv2
@@ -13,6 +14,7 @@ import numpy as np
 
 from scenivid.errors import DataError, count_noun
 from scenivid.evaluation.warping import Frames
+from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
@@ -23,44 +25,40 @@ _BATCH = 4
 
 @dataclass(frozen=True)
 class Window:
-    """Which frames are looked at, and how large."""
+    """The range of frames that is measured, and their size."""
 
     start: Fraction | None = None
     """Where the source begins, in seconds after its first frame; the others are read from their beginning."""
     duration: Fraction | None = None
-    """Seconds of the source."""
+    """Length of the part of the source, in seconds."""
     max_frames: int | None = None
-    """Stop after this many."""
     long_side: int | None = None
-    """Shrink frames whose longer side exceeds this many pixels."""
+    """Frames whose longer side exceeds this many pixels are downscaled to it."""
 
 
 @dataclass(frozen=True, eq=False)
 class FrameSet:
-    """One instant, in every video."""
+    """The frames with one number from each of V videos."""
 
     index: int
-    """Number of the frame; the first is 0."""
+    """Frame number, counted from 0."""
     original: Clip
     """The source's frame as decoded (tone-mapped if HDR)."""
     frames: Frames
-    """[V, 3, H, W], in the order the videos were named."""
+    """[V, 3, H, W], in the order in which the videos were given."""
 
 
 @contextmanager
 def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepReader]:
-    """Open the source and its versions; the first path is the source.
+    """Open a source, which is the first path, and its stylized versions.
 
     Raises:
-        InputError: one can't be read.
+        InputError: a video can't be read.
         DataError: their frames differ in size, or in number as far as that is known before they are read.
     """
     with ExitStack() as stack:
-        starts = [(window.start, window.duration)] + [(None, None)] * (len(videos) - 1)
-        readers = [
-            stack.enter_context(open_video(path, start=start, duration=duration))
-            for path, (start, duration) in zip(videos, starts, strict=True)
-        ]
+        readers = [stack.enter_context(open_video(videos[0], start=window.start, duration=window.duration))]
+        readers += [stack.enter_context(open_video(path)) for path in videos[1:]]
         first = readers[0].info
         for reader in readers[1:]:
             if (reader.info.width, reader.info.height) != (first.width, first.height):
@@ -68,84 +66,50 @@ def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepRe
                     f"{reader.info.path} is {reader.info.width}×{reader.info.height} but {first.path} is "
                     f"{first.width}×{first.height}: flicker is measured on videos of the same size"
                 )
-        _check_lengths(readers, window.max_frames)
+        counts = [(reader.frames, reader.info.path) for reader in readers if reader.frames is not None]
+        shortest, longest = min(counts, default=(0, Path())), max(counts, default=(0, Path()))
+        if shortest[0] < longest[0] and (window.max_frames is None or shortest[0] < window.max_frames):
+            raise _length_error(shortest[1], shortest[0], f"{longest[1]} has {longest[0]}")
         yield LockstepReader(readers, window)
 
 
 class LockstepReader:
-    """Open readers that advance together."""
+    """Iterates over the frames of several videos. It raises `DataError` if one ends before the others."""
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
-        self._readers, self._window = readers, window
-        info = readers[0].info
-        self.size = _fitted((info.height, info.width), window.long_side)
-        """(H, W) of the frames handed out."""
-
-    @property
-    def expected(self) -> int | None:
-        """Frames to come, as far as the containers tell."""
-        counts = [reader.info.frames for reader in self._readers[1:]] + [self._window.max_frames]
-        known = [count for count in counts if count is not None]
-        return min(known) if known else None
+        self._readers, self._max_frames = readers, window.max_frames
+        size = readers[0].info.height, readers[0].info.width
+        self.size = size if window.long_side is None else working_size(*size, window.long_side)
+        """Height and width of the frames that it yields."""
+        counts = [*(reader.info.frames for reader in readers[1:]), window.max_frames]
+        self.expected = min((count for count in counts if count is not None), default=None)
+        """Number of frames that it will yield, if the containers state it."""
 
     def __iter__(self) -> Iterator[FrameSet]:
-        """Raises:
-        DataError: one video ends before the others.
-        """
-        streams = [_frames(reader) for reader in self._readers]
-        try:
-            index = 0
-            while index != self._window.max_frames:
-                clips = [next(stream, None) for stream in streams]
-                if all(clip is None for clip in clips):
-                    return
-                self._check(clips, index)
-                present = [clip for clip in clips if clip is not None]
-                yield FrameSet(index, present[0], np.stack([self._shrunk(clip) for clip in present]))
-                index += 1
-        finally:
-            for stream in streams:
-                stream.close()
+        with ExitStack() as stack:
+            streams = [stack.enter_context(closing(_single_frames(reader))) for reader in self._readers]
+            for index, clips in enumerate(islice(zip_longest(*streams), self._max_frames)):
+                if any(ended := [clip is None for clip in clips]):
+                    shorter, longer = (self._readers[ended.index(flag)].info.path for flag in (True, False))
+                    raise _length_error(shorter, index, f"{longer} is longer")
+                yield FrameSet(index, clips[0], np.stack([self._to_float(clip) for clip in clips]))
 
-    def _shrunk(self, clip: Clip) -> Frames:
-        """The one frame of a clip, [3, H, W]."""
-        height, width = self.size
+    def _to_float(self, clip: Clip) -> Frames:
+        """Convert a clip's only frame to floats in [0, 1] and to `size`, [3, H, W]."""
         planes = [np.float32(1 / np.iinfo(plane.dtype).max) * plane for plane in clip.array[0]]
         if planes[0].shape != self.size:
-            planes = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in planes]
+            planes = [cv2.resize(plane, self.size[::-1], interpolation=cv2.INTER_AREA) for plane in planes]
         return np.stack(planes)
 
-    def _check(self, clips: Sequence[Clip | None], index: int) -> None:
-        ended = [reader.info.path for reader, clip in zip(self._readers, clips, strict=True) if clip is None]
-        if ended:
-            longer = next(
-                r.info.path for r, clip in zip(self._readers, clips, strict=True) if clip is not None
-            )
-            raise _ended(ended[0], index, f"{longer} is longer")
 
-
-def _check_lengths(readers: Sequence[VideoReader], most: int | None) -> None:
-    counts = [(reader.frames, reader.info.path) for reader in readers if reader.frames is not None]
-    shortest, longest = min(counts, default=(0, Path())), max(counts, default=(0, Path()))
-    if shortest[0] < longest[0] and (most is None or shortest[0] < most):
-        raise _ended(shortest[1], shortest[0], f"{longest[1]} has {longest[0]}")
-
-
-def _ended(path: Path, count: int, other: str) -> DataError:
+def _length_error(path: Path, count: int, contrast: str) -> DataError:
     return DataError(
-        f"{path} ends after {count_noun(count, 'frame')} but {other}: "
+        f"{path} ends after {count_noun(count, 'frame')} but {contrast}: "
         "they don't show the same frames; for a part of the source give --start and --duration"
     )
 
 
-def _frames(reader: VideoReader) -> Generator[Clip, None, None]:
+def _single_frames(reader: VideoReader) -> Generator[Clip, None, None]:
     for clip in reader.sdr_clips(_BATCH):
         for index in range(len(clip)):
             yield Clip(clip.array[index : index + 1], clip.pts[index : index + 1])
-
-
-def _fitted(size: tuple[int, int], long_side: int | None) -> tuple[int, int]:
-    if long_side is None or max(size) <= long_side:
-        return size
-    scale = long_side / max(size)
-    return max(1, round(size[0] * scale)), max(1, round(size[1] * scale))

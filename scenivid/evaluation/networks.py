@@ -1,7 +1,8 @@
-"""Loads published networks for measuring: LPIPS, CLIP, DINO, Inception; missing ones are left out.
+"""Loads the published networks of the perceptual metrics: LPIPS, CLIP, DINO and Inception.
 
-A loader that can't have its weights raises; nothing is random. All images are float RGB in [0, 1],
-[N, 3, H, W]; no gradients; results come back to the CPU.
+A loader raises `CheckpointError` if its weights are unavailable or belong to another network, and
+`DependencyError` if its package is missing; it never falls back to random weights. The networks take float
+RGB in [0, 1], [N, 3, H, W], compute no gradients, and return their results on the CPU.
 """
 
 from __future__ import annotations
@@ -16,12 +17,12 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 from numpy.typing import NDArray
+from PIL import Image
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.perception import dino, perceptual
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.weights.catalogue import ALEXNET, CLIP, DINO, INCEPTION
 from scenivid.weights.download import fetch_published, load_published
 from scenivid.weights.entry import PublishedWeights
@@ -30,8 +31,7 @@ from scenivid.weights.torch_file import open_script
 _log = logging.getLogger(__name__)
 
 Features = Callable[[Tensor], Tensor]
-"""Images [N, 3, H, W] in [0, 1] → vectors [N, D]."""
-
+"""Maps images, [N, 3, H, W] in [0, 1], to vectors, [N, D]."""
 _SIDE = 224
 """Side, in pixels, of the images that CLIP and DINO take."""
 _T = TypeVar("_T")
@@ -40,9 +40,9 @@ _T = TypeVar("_T")
 def load_networks(device: torch.device, download: bool = True) -> MetricNetworks:
     """Load each network whose published weights are cached or can be fetched; log what is missing."""
     networks = MetricNetworks(
-        lpips=_on_arrays(try_load(load_lpips, device, download)),
-        clip=_on_arrays(try_load(load_clip, device, download)),
-        dino=_on_arrays(try_load(load_dino, device, download)),
+        lpips=_with_numpy(try_load(load_lpips, device, download)),
+        clip=_with_numpy(try_load(load_clip, device, download)),
+        dino=_with_numpy(try_load(load_dino, device, download)),
     )
     missing = [name.upper() for name, network in vars(networks).items() if network is None]
     if missing:
@@ -50,14 +50,14 @@ def load_networks(device: torch.device, download: bool = True) -> MetricNetworks
     return networks
 
 
-def _on_arrays(network: Callable[..., Tensor] | None) -> Callable[..., NDArray[Any]] | None:
+def _with_numpy(network: Callable[..., Tensor] | None) -> Callable[..., NDArray[Any]] | None:
     if network is None:
         return None
     return lambda *images: network(*map(torch.from_numpy, images)).numpy()
 
 
 def try_load(load: Callable[[torch.device, bool], _T], device: torch.device, download: bool) -> _T | None:
-    """The result of `load`, or None if weights or a package are missing; --verbose says which file to get."""
+    """Call a loader, or return None if its weights or package are missing; --verbose logs the reason."""
     try:
         return load(device, download)
     except (CheckpointError, DependencyError) as error:
@@ -65,74 +65,36 @@ def try_load(load: Callable[[torch.device, bool], _T], device: torch.device, dow
         return None
 
 
-def _fetch_for(package: str, weights: PublishedWeights, download: bool) -> None:
-    """Have the weights before `package` is imported: that takes seconds, in vain where there are none.
-
-    Raises:
-        CheckpointError: the weights can't be had.
-    """
+def _prefetch(package: str, weights: PublishedWeights, download: bool) -> None:
+    """Fetch the weights before `package` is imported, which takes seconds and is useless without them."""
     if find_spec(package) is not None:
         fetch_published(weights, download)
 
 
-def load_pooled_efficientnet(device: torch.device) -> Features:
-    """EfficientNet-Lite0's pooled vector [N, 1280] at the images' own size."""
-    return torch.no_grad()(load_efficientnet(device).pooled)
-
-
 def load_lpips(device: torch.device, download: bool = True) -> perceptual.PairDistance:
-    """LPIPS 0.1 on AlexNet: one number a pair, [N]; errors as in `perceptual.load_lpips`."""
-    _fetch_for("lpips", ALEXNET, download)
+    """Load LPIPS 0.1 with AlexNet, which gives one distance for each pair of images, [N]."""
+    _prefetch("lpips", ALEXNET, download)
     network = perceptual.load_lpips("alex", device, download=download)
-
-    @torch.no_grad()
-    def distance(first: Tensor, second: Tensor) -> Tensor:
-        return network(first.to(device), second.to(device)).cpu()
-
-    return distance
+    return torch.no_grad()(lambda first, second: network(first.to(device), second.to(device)).cpu())
 
 
 def load_clip(device: torch.device, download: bool = True) -> Features:
-    """CLIP ViT-B/32's embedding of the central square, unit length, [N, 512].
+    """Load CLIP ViT-B/32, which embeds the centre crop of each image as a unit vector, [N, 512]."""
+    _prefetch("open_clip", CLIP, download)
+    from scenivid.perception import clip_encoder  # imports open_clip, which is slow
 
-    Raises:
-        CheckpointError: the weights can't be had, or are another network's.
-    """
-    _fetch_for("open_clip", CLIP, download)
-    from scenivid.perception import clip_encoder  # imports open_clip: only where its weights are wanted
-
-    encoder = clip_encoder.load_clip(device, download=download)
-
-    @torch.no_grad()
-    def features(images: Tensor) -> Tensor:
-        return encoder.embed(_central(images.to(device))).cpu()
-
-    return features
+    return partial(_embed_centre, clip_encoder.load_clip(device, download=download).embed, device)
 
 
 def load_dino(device: torch.device, download: bool = True) -> Features:
-    """DINOv2-small's class token for the central square, unit length, [N, 384].
-
-    Raises:
-        DependencyError: timm is missing.
-        CheckpointError: the weights can't be had, or are another network's.
-    """
-    _fetch_for("timm", DINO, download)
+    """Load DINOv2-small, which embeds the centre crop of each image as a unit class token, [N, 384]."""
+    _prefetch("timm", DINO, download)
     encoder = dino.load_dino(device, download=download, side=_SIDE)
-
-    @torch.no_grad()
-    def features(images: Tensor) -> Tensor:
-        return encoder.global_embedding(_central(images.to(device))).cpu()
-
-    return features
+    return partial(_embed_centre, encoder.global_embedding, device)
 
 
 def load_inception(device: torch.device, download: bool = True) -> Features:
-    """FID's Inception v3 pooled vector [N, 2048], fed as clean-fid does (`resize_clean`, then (x−128)/128).
-
-    Raises:
-        CheckpointError: the weights can't be had or read.
-    """
+    """Load FID's Inception v3, which gives pooled features, [N, 2048], with clean-fid's preprocessing."""
     path, script = load_published(INCEPTION, partial(open_script, device=device), download)
     layers = getattr(script.eval(), "layers", None)
     if layers is None:
@@ -148,28 +110,25 @@ def load_inception(device: torch.device, download: bool = True) -> Features:
 
 
 def resize_clean(image: Tensor, side: int = 299) -> Tensor:
-    """clean-fid's resize: each channel in float through PIL's antialiased bicubic filter, clipped to 0..255.
+    """Resize as clean-fid does: each channel in float, with Pillow's antialiased bicubic filter.
 
     Args:
         image: [3, H, W] in [0, 1].
 
     Returns:
-        [3, side, side] in 0..255, not rounded.
+        [3, side, side] clipped to 0..255, not rounded.
     """
-    from PIL import Image
-
-    def channel(values: Tensor) -> np.ndarray:
-        picture = Image.fromarray(np.ascontiguousarray((values * 255).float().cpu().numpy()))
-        return np.asarray(picture.resize((side, side), Image.Resampling.BICUBIC)).clip(0, 255)
-
-    return torch.from_numpy(np.stack([channel(values) for values in image]))
+    channels = [Image.fromarray(plane) for plane in np.ascontiguousarray((image * 255).float().cpu().numpy())]
+    resized = [np.asarray(channel.resize((side, side), Image.Resampling.BICUBIC)) for channel in channels]
+    return torch.from_numpy(np.stack(resized).clip(0, 255))
 
 
-def _central(images: Tensor) -> Tensor:
-    """Short side to 224, antialiased, and the central square of that: [N, 3, 224, 224]."""
+@torch.no_grad()
+def _embed_centre(encode: Features, device: torch.device, images: Tensor) -> Tensor:
+    """Resize the shorter side to 224 pixels with antialiasing, and encode the central square."""
     height, width = images.shape[-2:]
     scale = _SIDE / min(height, width)
     size = (max(_SIDE, round(height * scale)), max(_SIDE, round(width * scale)))
-    small = F.interpolate(images, size, mode="bicubic", antialias=True).clamp(0, 1)
+    small = F.interpolate(images.to(device), size, mode="bicubic", antialias=True).clamp(0, 1)
     top, left = (size[0] - _SIDE) // 2, (size[1] - _SIDE) // 2
-    return small[..., top : top + _SIDE, left : left + _SIDE]
+    return encode(small[..., top : top + _SIDE, left : left + _SIDE]).cpu()

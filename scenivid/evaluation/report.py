@@ -1,20 +1,35 @@
-"""One self-contained HTML page about a flicker measurement, with its JSON beside it."""
+"""Writes a flicker measurement as a self-contained HTML page, with its JSON next to it.
+
+The page shows crops of consecutive frames, space-time slices, and line charts as inline SVG, which need
+neither a plotting library nor a script.
+"""
 
 from __future__ import annotations
 
 import base64
 import io
 import json
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from html import escape
 from importlib import resources
+from itertools import groupby, islice
 from pathlib import Path
 
-from scenivid.errors import DependencyError, OutputError
-from scenivid.evaluation.pictures import Pictures, extract_figures
-from scenivid.evaluation.plots import COLOURS, NAMES, line_chart
-from scenivid.evaluation.results import COLUMNS, FlickerReport
-from scenivid.pixels import Bitmap
+import cv2
+import jinja2
+import numpy as np
+from PIL import Image
 
-PAGE, DATA = "flicker.html", "flicker.json"
+from scenivid.errors import OutputError
+from scenivid.evaluation.lockstep import open_lockstep
+from scenivid.evaluation.results import COLUMNS, Curve, FlickerReport
+from scenivid.evaluation.warping import Frames
+from scenivid.pixels import Bitmap, interleave
+
+_HTML_FILE, _JSON_FILE = "flicker.html", "flicker.json"
+_COLOURS = {"source": "#8a8f98", "per_frame": "#e08a2e", "output": "#2b7de0"}
 _CHARTS = (
     ("e_warp", "Warping error of each pair of frames", "E_warp × 1000", 1000.0),
     ("far", "Warping error to the first frame of the shot (L1)", "× 1000", 1000.0),
@@ -23,87 +38,174 @@ _CHARTS = (
     ("clip", "CLIP consistency", "cosine", 1.0),
     ("dino", "DINO consistency", "cosine", 1.0),
 )
-_TILES = (
-    ("e_warp_over_per_frame", "of the per-frame flicker is left", 100.0, "%", 0),
-    ("excess_removed", "of the avoidable flicker is removed", 100.0, "%", 0),
-    ("e_warp_over_source", "times the source's own warping error", 1.0, "×", 2),
-    ("sharpness_ratio", "of the sharpness is kept", 100.0, "%", 0),
+_HEADLINES = (
+    ("e_warp_over_per_frame", "of the per-frame flicker is left", "{:.0%}"),
+    ("excess_removed", "of the avoidable flicker is removed", "{:.0%}"),
+    ("e_warp_over_source", "times the source's own warping error", "{:.2f}×"),
+    ("sharpness_ratio", "of the sharpness is kept", "{:.0%}"),
 )
+_STRIP_FRAMES, _SLICE_FRAMES = 8, 320
+_CROP_WIDTH, _SLICE_WIDTH, _POSTER_WIDTH = 220, 420, 480
+_WIDTH, _HEIGHT = 760, 240
+_LEFT, _RIGHT, _TOP, _BOTTOM = 64, 12, 12, 30
+"""The size of a chart, and the margins of its plot area."""
+_LOG_AXIS_RATIO = 30.0
+"""Ratio between the medians of a chart's curves above which its axis is logarithmic."""
+
+
+@dataclass(frozen=True)
+class CropBox:
+    """A rectangle in a frame, in pixels."""
+
+    top: int
+    left: int
+    height: int
+    width: int
+
+
+@dataclass(frozen=True, eq=False)
+class ReportFigures:
+    """The images of a report, as uint8 RGB. Lists are in the order source, per-frame result, output."""
+
+    box: CropBox
+    strip_frames: range
+    strips: list[list[Bitmap]]
+    """For each video, the crops of `box` from the frames in `strip_frames`."""
+    slice_row: int
+    slice_frames: range
+    slices: list[Bitmap]
+    """For each video, the pixels of `slice_row` from each frame in `slice_frames`, from top to bottom."""
+    poster: Bitmap
+    """The output's entire frame at the start of the strips."""
 
 
 def write_report(report: FlickerReport, folder: Path) -> Path:
-    """Write `flicker.html` (works offline, nothing beside it is needed) and `flicker.json` into `folder`.
+    """Write `flicker.html`, which works offline, and `flicker.json` into a folder; return the page's path.
 
-    The videos are read a second time for the pictures.
-
-    Returns:
-        The page.
+    The videos are read a second time for the figures.
 
     Raises:
-        DependencyError: jinja2 or Pillow is missing.
         OutputError: the folder can't be written.
-        InputError: a video is gone by now.
+        InputError: a video can no longer be read.
     """
-    page = render(report, extract_figures(report))
+    page, data = _render(report, extract_figures(report)), report.to_dict()
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        (folder / DATA).write_text(json.dumps(report.to_dict(), indent=2, allow_nan=False), encoding="utf-8")
-        (folder / PAGE).write_text(page, encoding="utf-8")
+        (folder / _JSON_FILE).write_text(json.dumps(data, indent=2, allow_nan=False), encoding="utf-8")
+        (folder / _HTML_FILE).write_text(page, encoding="utf-8")
     except OSError as exc:
         raise OutputError(f"the report can't be written to {folder}: {exc.strerror or exc}") from exc
-    return folder / PAGE
+    return folder / _HTML_FILE
 
 
-def render(report: FlickerReport, pictures: Pictures) -> str:
-    """The page as text."""
-    try:
-        import jinja2
-    except ImportError as exc:
-        raise DependencyError("the report needs jinja2: pip install 'scenivid[eval]'") from exc
+def extract_figures(report: FlickerReport) -> ReportFigures:
+    """Read the videos again, and crop the region and the frames where the warping error was largest."""
+    videos = [path for path in (report.source, report.per_frame, report.styled) if path is not None]
+    box, row_errors = worst_region(report), np.array(report.heat).mean(1)
+    row = min(report.height - 1, int((float(row_errors.argmax()) + 0.5) * report.height / len(row_errors)))
+    curves = report.curves["e_warp"]
+    worst = int(np.argmax([value or 0.0 for value in curves.get("per_frame", curves["output"])]))
+    strip_frames, slice_frames = (
+        _centred_range(worst, n, report.frames) for n in (_STRIP_FRAMES, _SLICE_FRAMES)
+    )
+    crops, lines, poster = [], [], None
+    with open_lockstep(videos, report.window) as reader:
+        for frame_set in islice(reader, max(strip_frames.stop, slice_frames.stop)):
+            if frame_set.index in slice_frames:
+                lines.append(frame_set.frames[:, :, row].copy())
+            if frame_set.index in strip_frames:
+                region = frame_set.frames[
+                    ..., box.top : box.top + box.height, box.left : box.left + box.width
+                ]
+                crops.append([_to_bitmap(image, _CROP_WIDTH) for image in region])
+            if frame_set.index == strip_frames.start:
+                poster = _to_bitmap(frame_set.frames[-1], _POSTER_WIDTH)
+    assert poster is not None
+    strips = [list(strip) for strip in zip(*crops, strict=True)]
+    slices = [_to_bitmap(image, _SLICE_WIDTH, len(lines)) for image in np.stack(lines, axis=2)]
+    return ReportFigures(box, strip_frames, strips, row, slice_frames, slices, poster)
+
+
+def worst_region(report: FlickerReport) -> CropBox:
+    """Find the box, a third of the height by a quarter of the width, with the largest warping error."""
+    heat = np.array(report.heat)
+    rows, columns = heat.shape
+    means = np.lib.stride_tricks.sliding_window_view(heat, (rows // 3, columns // 4)).mean((2, 3))
+    row, column = divmod(int(means.argmax()), means.shape[1])
+    height, width = report.height // 3, report.width // 4
+    top = min(row * report.height // rows, report.height - height)
+    return CropBox(top, min(column * report.width // columns, report.width - width), height, width)
+
+
+def line_chart(curves: Mapping[str, Curve], unit: str, title: str) -> str:
+    """Return an SVG element that plots each video's curve over the frame number, with gaps at None."""
+    present = [sorted(value for value in curve if value is not None) for curve in curves.values()]
+    if not any(present):
+        return ""
+    medians = [values[len(values) // 2] for values in present if values and values[0] > 0]
+    logarithmic = len(medians) == len(curves) and max(medians) / min(medians) > _LOG_AXIS_RATIO
+    ticks = _axis_ticks([value for values in present for value in values], logarithmic)
+    low, high, count = ticks[0], ticks[-1], max(len(curve) for curve in curves.values())
+
+    def x(index: int) -> float:
+        return _LEFT + (_WIDTH - _LEFT - _RIGHT) * index / max(1, count - 1)
+
+    def y(value: float) -> float:
+        t = math.log(value / low) / math.log(high / low) if logarithmic else (value - low) / (high - low)
+        return _TOP + (_HEIGHT - _TOP - _BOTTOM) * (1 - min(1.0, max(0.0, t)))
+
+    parts = [
+        f'<svg viewBox="0 0 {_WIDTH} {_HEIGHT}" role="img" aria-label="{escape(title)}" '
+        'xmlns="http://www.w3.org/2000/svg">'
+    ]
+    for tick in ticks:
+        parts.append(
+            f'<line class="grid" x1="{_LEFT}" x2="{_WIDTH - _RIGHT}" y1="{y(tick):.1f}" y2="{y(tick):.1f}"/>'
+            f'<text x="{_LEFT - 6}" y="{y(tick) + 4:.1f}" text-anchor="end">{tick:.3g}</text>'
+        )
+    step = next(s * 10**p for p in range(9) for s in (1, 2, 5) if count / (s * 10**p) <= 10)
+    for index in range(0, count, step):
+        parts.append(f'<text x="{x(index):.1f}" y="{_HEIGHT - 10}" text-anchor="middle">{index}</text>')
+    parts.append(
+        f'<text transform="translate(12 {(_HEIGHT - _BOTTOM) / 2:.0f}) rotate(-90)" text-anchor="middle">'
+        f"{escape(unit)}</text>"
+    )
+    for video, curve in curves.items():
+        points = ["" if value is None else f"{x(i):.1f},{y(value):.1f}" for i, value in enumerate(curve)]
+        for line in (" ".join(run) for has_values, run in groupby(points, bool) if has_values):
+            parts.append(
+                f'<polyline fill="none" stroke="{_COLOURS[video]}" stroke-width="1.6" points="{line}"/>'
+            )
+    return "".join([*parts, "</svg>"])
+
+
+def _render(report: FlickerReport, figures: ReportFigures) -> str:
     source = (resources.files("scenivid.evaluation") / "report.html").read_text(encoding="utf-8")
-    template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
-    columns = [column for column in COLUMNS if column != "per_frame" or report.per_frame]
-    return template.render(
+    environment = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined)
+    environment.filters["data_uri"] = _data_uri
+    videos = [video for video in COLUMNS if video != "per_frame" or report.per_frame]
+    return environment.from_string(source).render(
         report=report,
-        columns=[{"key": column, "name": NAMES[column], "colour": COLOURS[column]} for column in columns],
-        tiles=_tiles(report),
+        figures=figures,
+        columns=[
+            {"key": video, "name": video.replace("_", "-"), "colour": _COLOURS[video]} for video in videos
+        ],
+        tiles=[
+            {"value": pattern.format(value), "caption": caption}
+            for key, caption, pattern in _HEADLINES
+            if (value := report.value(key)) is not None and (key != "sharpness_ratio" or report.per_frame)
+        ],
         charts=[
-            {"title": title, "svg": line_chart(_scaled(report, key, scale), unit, title)}
+            {"title": title, "svg": line_chart(_scaled_curves(report, key, scale), unit, title)}
             for key, title, unit, scale in _CHARTS
             if key in report.curves
         ],
-        rows=[
-            {
-                "guard": row.guard,
-                "label": row.label.strip(),
-                "part": row.label.startswith(" "),
-                "cells": [row.shown(column, row.note if column == "output" else "") for column in columns],
-                "better": row.better,
-            }
-            for row in report.rows
-        ],
-        strips=[[_uri(crop, "JPEG") for crop in strip] for strip in pictures.strips],
-        slices=[_uri(picture, "PNG") for picture in pictures.slices],
-        poster=_uri(pictures.poster, "JPEG"),
-        box=pictures.box,
-        times=pictures.times,
-        line=pictures.line,
-        span=pictures.span,
-        data=DATA,
+        json_file=_JSON_FILE,
     )
 
 
-def _tiles(report: FlickerReport) -> list[dict[str, str]]:
-    tiles = []
-    for key, words, scale, unit, digits in _TILES:
-        value = report.value(key)
-        if value is not None and not (key == "sharpness_ratio" and report.per_frame is None):
-            tiles.append({"value": f"{value * scale:.{digits}f}{unit}", "words": words})
-    return tiles
-
-
-def _scaled(report: FlickerReport, key: str, scale: float) -> dict[str, list[float | None]]:
-    """Curves as shown; the source's tOF is zero by definition and left out."""
+def _scaled_curves(report: FlickerReport, key: str, scale: float) -> dict[str, Curve]:
+    """Scale a metric's curves for display. The source's tOF is zero by definition, and is left out."""
     return {
         video: [None if value is None else value * scale for value in curve]
         for video, curve in report.curves[key].items()
@@ -111,12 +213,35 @@ def _scaled(report: FlickerReport, key: str, scale: float) -> dict[str, list[flo
     }
 
 
-def _uri(picture: Bitmap, form: str) -> str:
-    """uint8 [H, W, 3] as a data URI."""
-    try:
-        from PIL import Image
-    except ImportError as exc:
-        raise DependencyError("the report needs Pillow: pip install 'scenivid[eval]'") from exc
+def _axis_ticks(values: Sequence[float], logarithmic: bool) -> list[float]:
+    """Return the positions of the grid lines, of which the first and the last are the axis limits."""
+    if logarithmic:
+        first, last = math.floor(math.log10(min(values))), math.ceil(math.log10(max(values)))
+        return [10.0**power for power in range(first, max(last, first + 1) + 1)]
+    high = max(values) or 1.0
+    low = 0.0 if min(values) < 0.7 * high else min(values) - 0.1 * (high - min(values) or high)
+    min_step = (high - low) / 4
+    step = 10.0 ** math.floor(math.log10(min_step))
+    step *= next(factor for factor in (1, 2, 5, 10) if factor * step >= min_step)
+    low = math.floor(low / step) * step
+    return [low + index * step for index in range(math.ceil((high - low) / step - 1e-9) + 1)]
+
+
+def _centred_range(centre: int, count: int, frames: int) -> range:
+    """Return `count` frame numbers around `centre`, shifted to fit into a video of `frames` frames."""
+    start = max(0, min(centre - count // 2 + 1, frames - count))
+    return range(start, min(frames, start + count))
+
+
+def _to_bitmap(image: Frames, max_width: int, height: int | None = None) -> Bitmap:
+    """Convert [3, H, W] to uint8. A wider image is downscaled, in proportion unless `height` is given."""
+    if image.shape[2] > max_width:
+        size = max_width, height or max(1, round(image.shape[1] * max_width / image.shape[2]))
+        image = np.stack([cv2.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in image])
+    return interleave(np.rint(image.clip(0, 1) * 255).astype(np.uint8))
+
+
+def _data_uri(image: Bitmap, image_format: str) -> str:
     buffer = io.BytesIO()
-    Image.fromarray(picture).save(buffer, form, quality=92)
-    return f"data:image/{form.lower()};base64,{base64.b64encode(buffer.getvalue()).decode()}"
+    Image.fromarray(image).save(buffer, image_format, quality=92)
+    return f"data:image/{image_format.lower()};base64,{base64.b64encode(buffer.getvalue()).decode()}"

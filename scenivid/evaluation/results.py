@@ -1,4 +1,4 @@
-"""Results of a flicker measurement: rows of a table, curves of a plot, JSON."""
+"""The result of a flicker measurement, and its rows of metrics, as a table and as JSON."""
 
 from __future__ import annotations
 
@@ -10,28 +10,29 @@ from typing import Any
 
 from scenivid.evaluation.lockstep import Window
 
+Curve = Sequence[float | None]
+"""One value for each pair of neighbouring frames; None where the pair was not measured."""
 NOT_AVAILABLE = "n/a (weights not available)"
 COLUMNS = ("source", "per_frame", "output")
-"""The three videos side by side."""
 VERSION = 1
-"""Version of the JSON figures; those without one have version 1. New keys don't change it."""
+"""Version of the JSON format; reports without one have version 1. New keys don't change it."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """One metric. A value that doesn't exist is None, and `note` says why where that isn't obvious."""
+    """The values of one metric. A missing value is None, and `note` says why if that isn't obvious."""
 
     key: str
     label: str
     better: str
-    """'lower', 'higher', '1' (close to one) or ''."""
+    """Which values are better: 'lower', 'higher', '1' (close to one), or '' for neither."""
     values: dict[str, float | None]
-    """Numbers by column; a column may be absent."""
+    """The value in each column of the report; a column may be absent."""
     note: str = ""
     guard: bool = False
-    """A fidelity guard, to be read beside the flicker rows."""
+    """Whether this is a fidelity metric, which reveals blurring or freezing that lowers the flicker."""
     digits: int = 3
-    """Digits after the point, for people."""
+    """Decimal places for display."""
     scale: float = 1.0
     """Factor by which values are multiplied for display; the label says so."""
 
@@ -41,48 +42,48 @@ class Row:
         return any(value is not None for value in self.values.values())
 
     def shown(self, column: str, missing: str = "") -> str:
-        """The value as people read it: '12.3', or `missing`, or '–'."""
+        """Format a column's value for display; if it has none, return `missing` or '–'."""
         value = self.values.get(column)
         return f"{value * self.scale:.{self.digits}f}" if value is not None else missing or "–"
 
     def to_dict(self, columns: Sequence[str]) -> dict[str, Any]:
-        """Plain values by column, with what is better and why a value is missing."""
-        plain: dict[str, Any] = {column: self.values.get(column) for column in columns}
-        return plain | {"better": self.better} | ({"note": self.note} if self.note else {})
+        """Return the values of the given columns, `better` and any `note`, for JSON."""
+        values: dict[str, Any] = {column: self.values.get(column) for column in columns}
+        return values | {"better": self.better} | ({"note": self.note} if self.note else {})
 
 
 @dataclass(frozen=True)
 class FlickerReport:
-    """Everything measured on one output."""
+    """The flicker and fidelity metrics of one stylized video, as `evaluate_flicker` returns them."""
 
     source: Path
     styled: Path
     per_frame: Path | None
     frames: int
     width: int
-    """Pixels of the measured frames."""
+    """Width of the frames as they were measured, in pixels."""
     height: int
     flow: str
-    """Estimator behind E_warp."""
+    """Name of the optical flow estimator that E_warp used."""
     cuts: tuple[int, ...]
-    """Frames that begin a new shot, the first frame left out; pairs across them don't count."""
+    """Numbers of the frames that follow a scene cut. Pairs of frames across a cut are not measured."""
     visible: float
-    """Mean share of pixels that the mask lets count, 0..1."""
+    """Mean fraction of the pixels that are neither occluded nor at a motion boundary, 0 to 1."""
     gain: float | None
-    """Contrast gain of the per-frame result over the source (`fidelity.Gradients.gain`)."""
+    """Contrast of the per-frame result divided by the source's, as a least-squares fit of gradients."""
     rows: tuple[Row, ...]
     curves: dict[str, dict[str, tuple[float | None, ...]]]
-    """Metric → video → one value a pair of frames; None across a cut."""
+    """Metric → video → one value for each pair of neighbouring frames; None across a cut."""
     window: Window
-    """Which frames were measured, to look at the same ones again."""
+    """The frames that were measured, so that they can be read again."""
     heat: tuple[tuple[float, ...], ...]
-    """Map of where it flickers: squared warp error of the per-frame result (else the output), coarse."""
+    """A coarse map of the mean squared warping error of the per-frame result, or else of the output."""
     warnings: tuple[str, ...]
     seconds: float
     """Wall time of the measurement."""
 
     def value(self, key: str, column: str = "output") -> float | None:
-        """One number: `report.value('e_warp')`.
+        """Return the value of one metric in one column, as in `report.value('e_warp')`.
 
         Raises:
             KeyError: no such metric.
@@ -93,21 +94,14 @@ class FlickerReport:
         raise KeyError(f"unknown metric {key!r}; available: {', '.join(row.key for row in self.rows)}")
 
     def table(self) -> list[tuple[str, str, str, str, str]]:
-        """(metric, source, per-frame, output, better) as text, flicker rows before guards."""
-        rows = sorted(self.rows, key=lambda row: row.guard)
+        """Return rows of text (metric, source, per-frame, output, better), with fidelity metrics last."""
         return [
-            (
-                row.label,
-                row.shown("source"),
-                row.shown("per_frame"),
-                row.shown("output", row.note),
-                row.better,
-            )
-            for row in rows
+            (r.label, r.shown("source"), r.shown("per_frame"), r.shown("output", r.note), r.better)
+            for r in sorted(self.rows, key=lambda row: row.guard)
         ]
 
     def omissions(self) -> list[str]:
-        """The metrics without any value, in one line for each reason."""
+        """List the metrics that were not measured, in one line for each reason."""
         labels: dict[str, list[str]] = {}
         for row in self.rows:
             if not row.measured:
@@ -115,7 +109,7 @@ class FlickerReport:
         return [f"not measured{reason}: {'; '.join(names)}" for reason, names in labels.items()]
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain values. The output's metrics stand at the top level by key, every column under `metrics`."""
+        """Return the JSON data, with the output's metrics at the top level and all columns in `metrics`."""
         return {
             "version": VERSION,
             "source": str(self.source),
@@ -139,5 +133,5 @@ class FlickerReport:
         }
 
     def to_json(self) -> str:
-        """`to_dict` as one line of strict JSON (no NaN, no infinity)."""
+        """Return `to_dict` as one line of strict JSON (no NaN, no infinity)."""
         return json.dumps(self.to_dict(), allow_nan=False)

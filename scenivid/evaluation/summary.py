@@ -1,38 +1,224 @@
-"""Sums up a flicker measurement in one sentence."""
+"""Turns accumulated metrics into a report, as docs/metrics.md defines it, and a report into one sentence."""
 
 from __future__ import annotations
 
-from scenivid.evaluation.results import FlickerReport
-from scenivid.evaluation.summary_rows import SHARPNESS_FLOOR
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path
 
-_AS_STEADY, _NEARLY = 1.1, 2.0
-"""Warping errors, relative to the source's, up to which a result counts as equally steady, or as nearly
-so."""
-_UNSEEN = 1 / 255**2
-"""Mean square of one step of 8 bits: a smaller error is invisible, whatever the source's is."""
+from scenivid.evaluation.accumulator import MetricAccumulator
+from scenivid.evaluation.lockstep import Window
+from scenivid.evaluation.results import NOT_AVAILABLE, Curve, FlickerReport, Row
+
+_SHARPNESS_FLOOR = 0.97
+"""Sharpness, relative to the per-frame result, below which the flicker metrics flatter the output."""
+_MIN_EXCESS = 0.1
+"""Fraction of the per-frame result's flicker that must exceed the source's; with less, the ratio is noise."""
+_TRIM = 2
+"""Frames that tOF and tLP leave out at both ends (Chu et al. 2020)."""
+_AS_STABLE, _NEARLY_STABLE = 1.1, 2.0
+"""Warping errors, relative to the source's, up to which a result is as stable, or nearly as stable."""
+_INVISIBLE = 1 / 255**2
+"""The square of one 8-bit level. A smaller warping error is invisible, whatever the source's is."""
+_NEEDS_PER_FRAME = "n/a (needs the per-frame result)"
+
+
+def summarise(
+    metrics: MetricAccumulator,
+    paths: Mapping[str, Path],
+    size: tuple[int, int],
+    flow: str,
+    window: Window,
+    seconds: float,
+) -> FlickerReport:
+    """Build the report. `paths` has the keys `metrics.videos`; `size` is the measured height and width."""
+    rows = (*_warping_rows(metrics), *_temporal_rows(metrics), *_fidelity_rows(metrics))
+    pairs = max(1, len(metrics.visible))
+    visible = sum(metrics.visible) / pairs
+    return FlickerReport(
+        source=paths["source"],
+        styled=paths["output"],
+        per_frame=paths.get("per_frame"),
+        frames=metrics.frames,
+        width=size[1],
+        height=size[0],
+        flow=flow,
+        cuts=tuple(t + 1 for t, value in enumerate(metrics.curves["e_warp"]["source"]) if value is None),
+        visible=visible,
+        gain=_contrast_gain(metrics) if metrics.has_per_frame else None,
+        rows=rows,
+        curves={
+            metric: {video: tuple(curve) for video, curve in curves.items()}
+            for metric, curves in metrics.curves.items()
+            if any(value is not None for value in curves["output"])
+        },
+        window=window,
+        heat=tuple(map(tuple, (metrics.heat / pairs).tolist())),
+        warnings=tuple(_warnings(rows, metrics, visible)),
+        seconds=seconds,
+    )
 
 
 def describe_flicker(report: FlickerReport) -> str:
-    """Whether the output is as steady as the source, and as sharp as what it is compared with."""
-    error, own = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
-    steady = error <= max(_AS_STEADY * own, _UNSEEN)
-    if own >= _UNSEEN and error < own / _AS_STEADY:
-        first = f"The result is more stable than the source ({error / own:.2f} times its warping error)"
-    elif steady:
-        first = "The result is as stable as the source"
-    elif own < _UNSEEN:
-        first = "The result flickers where the source doesn't"
-    elif error <= _NEARLY * own:
-        first = (
-            f"The result is a little less stable than the source ({error / own:.1f} times its warping error)"
-        )
+    """Say in one sentence whether the output is as stable as the source, and as sharp as its reference."""
+    error, source = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
+    stable = error <= max(_AS_STABLE * source, _INVISIBLE)
+    if source >= _INVISIBLE and error < source / _AS_STABLE:
+        first = f"is more stable than the source ({error / source:.2f} times its warping error)"
+    elif stable:
+        first = "is as stable as the source"
+    elif source < _INVISIBLE:
+        first = "flickers where the source doesn't"
+    elif error <= _NEARLY_STABLE * source:
+        first = f"is a little less stable than the source ({error / source:.1f} times its warping error)"
     else:
-        first = f"The result flickers: {error / own:.1f} times the source's warping error"
-    sharpness = report.value("sharpness_ratio")
-    if sharpness is None:
-        return f"{first}."
-    sharp = sharpness >= SHARPNESS_FLOOR
-    other = "the same style frame by frame" if report.per_frame else "the source"
+        first = f"flickers: {error / source:.1f} times the source's warping error"
+    if (sharpness := report.value("sharpness_ratio")) is None:
+        return f"The result {first}."
+    sharp = sharpness >= _SHARPNESS_FLOOR
+    reference = "the same style frame by frame" if report.per_frame else "the source"
     hint = "" if report.per_frame else "; --per-frame distinguishes stylization from blur"
-    second = f"as sharp as {other}" if sharp else f"less sharp than {other} ({sharpness:.0%}{hint})"
-    return f"{first}, {'and' if steady == sharp else 'but'} {'' if steady else 'it is '}{second}."
+    second = f"as sharp as {reference}" if sharp else f"less sharp than {reference} ({sharpness:.0%}{hint})"
+    return f"The result {first}, {'and' if stable == sharp else 'but'} {'' if stable else 'it is '}{second}."
+
+
+def _warping_rows(metrics: MetricAccumulator) -> list[Row]:
+    error, error_8, near, far = (_means(metrics.curves[key]) for key in ("e_warp", "e_warp_8", "near", "far"))
+    long = {video: _add(near[video], far[video]) for video in metrics.videos}
+    over_source = {video: _ratio(value, error["source"]) for video, value in error.items()}
+    static_note = "" if error["source"] else "n/a (the source has no warping error)"
+    scaled = partial(Row, scale=1000)
+
+    def over_per_frame(key: str, label: str, values: Mapping[str, float | None]) -> Row:
+        ratios = {video: _ratio(values[video], values.get("per_frame")) for video in metrics.videos[1:]}
+        return Row(key, label, "lower", ratios, "" if metrics.has_per_frame else _NEEDS_PER_FRAME)
+
+    return [
+        scaled("e_warp", "E_warp × 1000", "lower", error, digits=4),
+        scaled("e_warp_8", "E_warp over 8 frames × 1000", "lower", error_8, _length_note(error_8), digits=4),
+        over_per_frame("e_warp_8_over_per_frame", "E_warp over 8 frames / per-frame", error_8),
+        scaled("e_warp_long", "E_warp long (L1) × 1000", "lower", long, digits=2),
+        scaled("e_warp_near", "  of it (t, t−1)", "lower", near, digits=2),
+        scaled("e_warp_first", "  of it (t, 1)", "lower", far, digits=2),
+        Row("e_warp_over_source", "E_warp / source", "lower", over_source, static_note),
+        over_per_frame("e_warp_over_per_frame", "E_warp / per-frame", error),
+        _excess_row(metrics, error["source"], error.get("per_frame"), error["output"]),
+    ]
+
+
+def _excess_row(
+    metrics: MetricAccumulator, source: float | None, per_frame: float | None, output: float | None
+) -> Row:
+    """Compute (E(per-frame) − E(output)) / (E(per-frame) − g²·E(source)), where g is the contrast gain.
+
+    At 1, the output is as stable as the source would be at the style's contrast. Flicker doesn't follow the
+    source's gradients, so it can't raise g: the result is, if anything, too low.
+    """
+    value, note = None, _NEEDS_PER_FRAME
+    if source is not None and per_frame is not None and output is not None:
+        excess = per_frame - _contrast_gain(metrics) ** 2 * source
+        note = "n/a (the per-frame result hardly flickers more than the source)"
+        if excess > _MIN_EXCESS * per_frame:
+            value, note = (per_frame - output) / excess, ""
+    label = "flicker excess removed, %"
+    return Row("excess_removed", label, "higher", {"output": value}, note, digits=1, scale=100)
+
+
+def _contrast_gain(metrics: MetricAccumulator) -> float:
+    """Return the per-frame result's gain, as `gradient_products` defines it; 0 for a flat source."""
+    source, per_frame = metrics.gradients[:2].tolist()
+    return float(per_frame / source) if source > 0 else 0.0
+
+
+def _temporal_rows(metrics: MetricAccumulator) -> Iterator[Row]:
+    tof = _means(metrics.curves["tof"], _TRIM)
+    yield Row("tof", "tOF, px", "lower", tof, _length_note(tof))
+    if metrics.networks.lpips is None:
+        yield Row("tlp", "tLP", "lower", {}, NOT_AVAILABLE)
+    else:
+        curves = metrics.curves["lpips"]
+        tlp = _means({video: _tlp(curve, curves["source"]) for video, curve in curves.items()}, _TRIM)
+        yield Row("tlp", "tLP", "lower", tlp, _length_note(tlp))
+    # VBench's score is (255 − mean|f_t − f_{t+1}|) / 255 for values up to 255, which is 1 − mean for ours.
+    scores = {video: _subtract(1, change) for video, change in _means(metrics.curves["change"]).items()}
+    relative = {video: _subtract(score, scores["source"]) for video, score in scores.items()}
+    yield Row("vbench_flicker", "VBench flicker score", "higher", scores, digits=4)
+    yield Row(
+        "vbench_minus_source", "VBench flicker − source's × 1000", "higher", relative, digits=2, scale=1000
+    )
+    for key in ("clip", "dino"):
+        values, note = (
+            (_means(metrics.curves[key]), "") if getattr(metrics.networks, key) else ({}, NOT_AVAILABLE)
+        )
+        yield Row(f"{key}_consistency", f"{key.upper()} consistency", "higher", values, note, digits=4)
+
+
+def _tlp(curve: Curve, source: Curve) -> Curve:
+    """Return 100·|LPIPS(O_{t−1}, O_t) − LPIPS(I_{t−1}, I_t)| for each pair (Chu et al. 2020)."""
+    return [None if a is None or b is None else 100 * abs(a - b) for a, b in zip(curve, source, strict=True)]
+
+
+def _fidelity_rows(metrics: MetricAccumulator) -> list[Row]:
+    sharpness = dict(zip(metrics.videos, (metrics.sharpness / metrics.frames).tolist(), strict=True))
+    ssim = dict(zip(metrics.videos, (metrics.ssim / metrics.frames).tolist(), strict=True))
+    reference, name = (1, "per-frame") if metrics.has_per_frame else (0, "source")
+    guard, note = partial(Row, guard=True), "" if metrics.has_per_frame else _NEEDS_PER_FRAME
+
+    def ratio(key: str, label: str, values: Sequence[float], power: float = 1) -> Row:
+        value = (values[-1] / values[reference]) ** power if values[reference] else None
+        return guard(key, f"{label} / {name}", "1", {"output": value}, "n/a (flat image)")
+
+    def mean(total: float, measured: bool = True) -> dict[str, float | None]:
+        return {"output": total / metrics.frames if metrics.has_per_frame and measured else None}
+
+    has_lpips, colour = metrics.networks.lpips is not None, mean(metrics.colour_shift)
+    lpips, lpips_note = mean(metrics.lpips, has_lpips), note if has_lpips else NOT_AVAILABLE
+    return [
+        guard("sharpness", "sharpness (mean |gradient|) × 1000", "", sharpness, digits=2, scale=1000),
+        ratio("sharpness_ratio", "sharpness", list(sharpness.values())),
+        ratio("energy_ratio", "high frequencies", metrics.energy.tolist(), 0.5),
+        ratio("detail_ratio", "detail that follows the source", metrics.gradients.tolist()),
+        guard("psnr", "PSNR to per-frame, dB", "higher", mean(metrics.psnr), note, digits=2),
+        guard("lpips", "LPIPS to per-frame", "lower", lpips, lpips_note, digits=4),
+        guard("ssim", "content SSIM (luma) to source", "higher", ssim, digits=4),
+        guard("colour_shift", "mean colour difference to per-frame, /255", "lower", colour, note, scale=255),
+    ]
+
+
+def _warnings(rows: Sequence[Row], metrics: MetricAccumulator, visible: float) -> Iterator[str]:
+    ratio = next(row for row in rows if row.key == "sharpness_ratio").values["output"]
+    if metrics.has_per_frame and ratio is not None and ratio < _SHARPNESS_FLOOR:
+        yield (
+            f"the output has {ratio:.0%} of the per-frame result's sharpness (floor {_SHARPNESS_FLOOR:.0%}): "
+            "blur lowers every flicker metric"
+        )
+    if metrics.visible and visible < 0.5:
+        yield (
+            f"only {visible:.0%} of the pixels are measured: the rest are masked as occlusions or motion "
+            "boundaries"
+        )
+
+
+def _means(curves: Mapping[str, Curve], trim: int = 0) -> dict[str, float | None]:
+    """Average each video's curve without its missing values, and without `trim` pairs at both ends."""
+    means: dict[str, float | None] = {}
+    for video, curve in curves.items():
+        values = [value for value in curve[trim : len(curve) - trim] if value is not None]
+        means[video] = sum(values) / len(values) if values else None
+    return means
+
+
+def _length_note(values: Mapping[str, float | None]) -> str:
+    return "n/a (too short)" if values["output"] is None else ""
+
+
+def _add(first: float | None, second: float | None) -> float | None:
+    return None if first is None or second is None else first + second
+
+
+def _subtract(first: float | None, second: float | None) -> float | None:
+    return None if first is None or second is None else first - second
+
+
+def _ratio(value: float | None, reference: float | None) -> float | None:
+    return value / reference if value is not None and reference else None

@@ -1,4 +1,4 @@
-"""Guards against other implementations and known values."""
+"""The fidelity metrics match other implementations and known values."""
 
 from __future__ import annotations
 
@@ -6,7 +6,14 @@ import numpy as np
 import pytest
 import torch
 
-from scenivid.evaluation.fidelity import PSNR_CAP_DB, fine_energy, gradients, psnr, sharpness, ssim_luma
+from scenivid.evaluation.fidelity import (
+    PSNR_CAP_DB,
+    fine_energy,
+    gradient_products,
+    psnr,
+    sharpness,
+    ssim_luma,
+)
 from scenivid.imaging.tensors import mean3
 from scenivid.pixels import luma
 
@@ -47,12 +54,9 @@ def test_sharpness_counts_gradients_and_scales_with_contrast() -> None:
 def test_gain_is_the_contrast_of_what_follows_the_source() -> None:
     source = torch.rand(1, 3, 40, 40)
     frames = torch.cat([source, 1.3 * source - 0.2, 0.7 * source + 0.3 * torch.rand(1, 3, 40, 40)])
-    one, scaled, noisy = gradients(frames.numpy())
-    assert one.gain == pytest.approx(1.0)
-    assert scaled.gain == pytest.approx(1.3, abs=1e-4)
-    assert noisy.gain == pytest.approx(0.7, abs=0.03)
-    assert (scaled + scaled).gain == pytest.approx(scaled.gain)
-    assert gradients(np.zeros((2, 3, 4, 4)))[1].gain == 0.0
+    own, scaled, noisy = gradient_products(frames.numpy())
+    assert scaled / own == pytest.approx(1.3, abs=1e-4)
+    assert noisy / own == pytest.approx(0.7, abs=0.03)
 
 
 def test_high_frequencies_fall_with_blur_and_scale_with_contrast() -> None:

@@ -1,4 +1,4 @@
-"""The whole measurement on small folders of frames whose figures are known."""
+"""`evaluate_flicker` on small image sequences whose metrics are known."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def test_noise_does_not_raise_the_gain(tmp_path: Path) -> None:
     assert gain == pytest.approx(0.8, abs=0.02)
 
 
-def test_blur_and_freeze_win_flicker_and_fail_the_guards(tmp_path: Path) -> None:
+def test_blur_and_freeze_win_flicker_and_fail_the_fidelity_metrics(tmp_path: Path) -> None:
     source = panning(6, step=2)
     styled = _flickering(source)
     a, b = save(tmp_path / "a", source), save(tmp_path / "b", styled)
@@ -84,7 +84,7 @@ def test_blur_and_freeze_win_flicker_and_fail_the_guards(tmp_path: Path) -> None
     assert report.value("tof") > 1  # type: ignore[operator]
 
 
-def test_tof_is_farneback_beside_farneback_without_the_ends(tmp_path: Path) -> None:
+def test_tof_compares_farneback_flows_without_the_ends(tmp_path: Path) -> None:
     source, styled = panning(8, step=2), panning(8, step=1)
     report = evaluate_flicker(save(tmp_path / "a", source), save(tmp_path / "b", styled), None, QUICK)
 
@@ -172,7 +172,7 @@ def test_lengths_are_compared_before_anything_is_measured(tmp_path: Path) -> Non
     assert evaluate_flicker(source, short, None, first).frames == 4
 
 
-def test_the_verdict_says_whether_it_is_steady_and_sharp(tmp_path: Path) -> None:
+def test_the_summary_says_whether_the_result_is_stable_and_sharp(tmp_path: Path) -> None:
     source = panning(6)
     a, flickering = save(tmp_path / "a", source), save(tmp_path / "b", _flickering(source))
     blurred = save(tmp_path / "c", torch.nn.functional.avg_pool2d(source, 7, 1, 3))
@@ -184,7 +184,7 @@ def test_the_verdict_says_whether_it_is_steady_and_sharp(tmp_path: Path) -> None
     assert "less sharp than the source" in describe_flicker(evaluate_flicker(a, blurred, None, QUICK))
 
 
-def test_limits_start_and_size_are_obeyed(tmp_path: Path) -> None:
+def test_limits_start_and_size_are_applied(tmp_path: Path) -> None:
     from fractions import Fraction
 
     source = panning(8)
@@ -210,3 +210,8 @@ def test_error_over_eight_frames_sees_what_neighbours_hide(tmp_path: Path) -> No
         save(tmp_path / "c", source[:6]), save(tmp_path / "d", drifting[:6]), None, QUICK
     )
     assert short.value("e_warp_8") is None
+
+
+def test_a_flat_source_has_a_gain_of_zero(tmp_path: Path) -> None:
+    flat = save(tmp_path / "flat", torch.full((2, 3, 32, 32), 0.5))
+    assert evaluate_flicker(flat, flat, flat, FlickerSettings(device="cpu", perceptual=False)).gain == 0

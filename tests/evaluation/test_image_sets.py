@@ -43,9 +43,9 @@ def test_own_content_agrees_and_the_style_itself_is_at_distance_zero(tmp_path: P
 def test_pairs_go_by_name_then_by_natural_order() -> None:
     generated = [Path("g/a2.png"), Path("g/a10.png"), Path("g/x.png")]
     pairs, notes = pair_by_name(generated, [Path("c/a10.jpg"), Path("c/a2.jpg")])
-    assert [pair[2] for pair in pairs] == [(0, 1), (1, 0)] and "1 generated" in notes[0]
+    assert pairs == [(0, 1), (1, 0)] and "1 generated" in notes[0]
     pairs, notes = pair_by_name(generated, [Path("c/1.png"), Path("c/2.png"), Path("c/3.png")])
-    assert [pair[2] for pair in pairs] == [(0, 0), (1, 1), (2, 2)] and "natural order" in notes[0]
+    assert pairs == [(0, 0), (1, 1), (2, 2)] and "natural order" in notes[0]
     with pytest.raises(DataError, match="name each result like its source"):
         pair_by_name(generated, [Path("c/1.png")])
 

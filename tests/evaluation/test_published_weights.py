@@ -34,8 +34,8 @@ def cache(tmp_path: Path) -> Iterator[Path]:
 
 
 def test_without_weights_every_network_is_missing_and_none_is_random(cache: Path) -> None:
-    found = load_networks(CPU, download=False)
-    assert found.lpips is None and found.clip is None and found.dino is None
+    loaded = load_networks(CPU, download=False)
+    assert loaded.lpips is None and loaded.clip is None and loaded.dino is None
     with pytest.raises(CheckpointError, match=r"put it at .*inception-2015-12-05\.pt"):
         networks.load_inception(CPU, download=False)
 
@@ -98,11 +98,11 @@ def test_inception_is_fed_as_published(cache: Path) -> None:
         networks.load_inception(CPU, download=False)
 
 
-def rows(network: torch.nn.Module) -> dict[str, torch.Tensor]:
-    """Weights of its shapes, whose rows are alike: a large network's take no time and no room."""
+def random_weights(network: torch.nn.Module) -> dict[str, torch.Tensor]:
+    """Random weights with identical rows, which need little time and memory even for a large network."""
     return {
-        name: (0.02 * torch.randn(held.shape[-1:])).expand(held.shape)
-        for name, held in network.state_dict().items()
+        name: (0.02 * torch.randn(tensor.shape[-1:])).expand(tensor.shape)
+        for name, tensor in network.state_dict().items()
     }
 
 
@@ -110,7 +110,7 @@ def rows(network: torch.nn.Module) -> dict[str, torch.Tensor]:
 def test_clip_gives_unit_vectors_and_refuses_foreign_files(cache: Path, unlearnt: None) -> None:
     import open_clip
 
-    clip = rows(open_clip.create_model("ViT-B-32-quickgelu", pretrained=None))
+    clip = random_weights(open_clip.create_model("ViT-B-32-quickgelu", pretrained=None))
     torch.save({**clip, "input_resolution": torch.tensor(224)}, cache / CLIP.file)
     images = torch.rand(2, 3, 90, 120)
     vectors = networks.load_clip(CPU, download=False)(images)

@@ -13,23 +13,20 @@ import torch
 from make_frames import panning, save
 
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.evaluation.pictures import extract_figures, worst_region
-from scenivid.evaluation.plots import line_chart
-from scenivid.evaluation.report import write_report
+from scenivid.evaluation.report import extract_figures, line_chart, worst_region, write_report
 from scenivid.evaluation.results import FlickerReport
-
-pytest.importorskip("jinja2")
-pytest.importorskip("PIL")
 
 
 @pytest.fixture
 def report(tmp_path: Path) -> FlickerReport:
     """A clip whose per-frame result flickers in its lower right corner only."""
     source = panning(12, height=72, width=96)
-    wild = source.clone()
-    wild[..., 48:, 72:] += 0.2 * (torch.arange(12) % 2).reshape(-1, 1, 1, 1)
-    calm = 0.5 * source + 0.5 * wild
-    paths = [save(tmp_path / name, frames) for name, frames in (("s&s", source), ("p", wild), ("o", calm))]
+    flickering = source.clone()
+    flickering[..., 48:, 72:] += 0.2 * (torch.arange(12) % 2).reshape(-1, 1, 1, 1)
+    reduced = 0.5 * source + 0.5 * flickering
+    paths = [
+        save(tmp_path / name, frames) for name, frames in (("s&s", source), ("p", flickering), ("o", reduced))
+    ]
     settings = FlickerSettings(device="cpu", perceptual=False, max_frames=11)
     return evaluate_flicker(paths[0], paths[2], paths[1], settings)
 
@@ -55,7 +52,7 @@ class _Page(HTMLParser):
         assert self.open.pop() == tag
 
 
-def test_the_page_stands_alone_and_carries_every_figure(report: FlickerReport, tmp_path: Path) -> None:
+def test_the_page_is_self_contained_and_shows_every_metric(report: FlickerReport, tmp_path: Path) -> None:
     page = write_report(report, tmp_path / "out" / "deep")
     text = page.read_text(encoding="utf-8")
     parsed = _Page()
@@ -70,19 +67,19 @@ def test_the_page_stands_alone_and_carries_every_figure(report: FlickerReport, t
     assert data["excess_removed"] == pytest.approx(report.value("excess_removed"))
 
 
-def test_pictures_show_where_and_when_it_flickers(report: FlickerReport) -> None:
+def test_figures_show_where_and_when_it_flickers(report: FlickerReport) -> None:
     box = worst_region(report)
     assert box.top + box.height > 60 and box.left + box.width > 90
-    pictures = extract_figures(report)
-    assert len(pictures.strips) == len(pictures.slices) == 3
-    assert [len(strip) for strip in pictures.strips] == [8, 8, 8] and max(pictures.times) <= 10
-    assert pictures.slices[0].shape == (11, 96, 3)
-    assert pictures.line > 44
-    source, wild, _ = (slice_[:, 80:].mean((1, 2)) for slice_ in pictures.slices)
-    assert np.abs(np.diff(wild)).mean() > 20 + np.abs(np.diff(source)).mean()
+    figures = extract_figures(report)
+    assert len(figures.strips) == len(figures.slices) == 3
+    assert [len(strip) for strip in figures.strips] == [8, 8, 8] and max(figures.strip_frames) <= 10
+    assert figures.slices[0].shape == (11, 96, 3)
+    assert figures.slice_row > 44
+    source, flickering, _ = (slice_[:, 80:].mean((1, 2)) for slice_ in figures.slices)
+    assert np.abs(np.diff(flickering)).mean() > 20 + np.abs(np.diff(source)).mean()
 
 
-def test_a_chart_breaks_its_line_at_a_gap_and_turns_logarithmic_when_curves_lie_apart() -> None:
+def test_a_chart_breaks_its_line_at_a_gap_and_turns_logarithmic_for_distant_curves() -> None:
     chart = line_chart({"output": [1.0, 2.0, None, 2.0, 1.0]}, "px", "a <b>")
     assert chart.count("<polyline") == 2 and "a &lt;b&gt;" in chart
     chart = line_chart({"source": [0.001] * 3, "output": [1.0] * 3}, "", "t")

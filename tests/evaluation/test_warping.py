@@ -68,7 +68,7 @@ def test_error_and_mask_equal_the_published_formula(size: float) -> None:
     expected, mask = _published(*images, forward.astype(np.float64), backward.astype(np.float64))
     pair = pair_flow(forward, backward)
     assert np.array_equal(pair.visible, mask > 0)
-    assert 0 < pair.share < 1  # the case exercises both sides of the mask
+    assert 0 < pair.visible.mean() < 1  # the case exercises both sides of the mask
     assert warp_error(first, second, pair) == pytest.approx(expected, abs=1e-6)
 
 
@@ -85,7 +85,7 @@ def test_static_video_has_exactly_no_error() -> None:
 
 
 def test_known_value_on_a_translation() -> None:
-    """A picture shifted 3 px a frame costs nothing; one shown 0.1 brighter on odd frames costs 0.1²."""
+    """An image shifted by 3 px per frame costs nothing; one shown 0.1 brighter on odd frames costs 0.1²."""
     wide = torch.rand(1, 3, 16, 80)
     source = torch.cat([wide[..., 3 * t : 3 * t + 40] for t in range(5)])
 
@@ -106,13 +106,13 @@ def test_known_value_on_a_translation() -> None:
     assert warp_error(now, after, pair, norm="absolute") == pytest.approx(0.1, rel=1e-5)
 
 
-def test_an_all_hidden_pair_counts_nothing() -> None:
+def test_a_fully_occluded_pair_has_no_error() -> None:
     pair = pair_flow(np.full((8, 8, 2), 5, np.float32), np.full((8, 8, 2), 5, np.float32))
-    assert pair.share == 0
+    assert pair.visible.mean() == 0
     assert warp_error(*_images(2, 1, 3, 8, 8), pair) == 0.0
 
 
-def test_fetch_copies_whole_pixels_and_mixes_halves() -> None:
+def test_warping_copies_at_integer_offsets_and_interpolates_between() -> None:
     image, still = _images(3, 9, 12), np.zeros((9, 12, 2), np.float32)
     assert np.array_equal(warp_backward(image, still), image)
     shifted = warp_backward(image, still + np.float32([2, -1]))
