@@ -15,29 +15,31 @@ from scenivid.styles.onnx.export import UnitRange, trace
 from scenivid.styles.onnx.session import open_session
 
 
-def _conv(inside: int, outside: int, kernel: int = 3, stride: int = 1, groups: int = 1) -> nn.Sequential:
+def _conv(
+    in_channels: int, out_channels: int, kernel: int = 3, stride: int = 1, groups: int = 1
+) -> nn.Sequential:
     padding = nn.ReflectionPad2d(kernel // 2)
-    layer = nn.Conv2d(inside, outside, kernel, stride, groups=groups, bias=False)
-    return nn.Sequential(padding, layer, nn.GroupNorm(1, outside), nn.LeakyReLU(0.2))
+    layer = nn.Conv2d(in_channels, out_channels, kernel, stride, groups=groups, bias=False)
+    return nn.Sequential(padding, layer, nn.GroupNorm(1, out_channels), nn.LeakyReLU(0.2))
 
 
-class _Inverted(nn.Module):
+class _InvertedResidual(nn.Module):
     """Inverted residual block of twice the width."""
 
-    def __init__(self, inside: int, outside: int) -> None:
+    def __init__(self, in_channels: int, out_channels: int) -> None:
         super().__init__()
-        wide = 2 * inside
+        hidden = 2 * in_channels
         self.layers = nn.Sequential(
-            _conv(inside, wide, 1),
-            _conv(wide, wide, 3, groups=wide),
-            nn.Conv2d(wide, outside, 1, bias=False),
-            nn.GroupNorm(1, outside),
+            _conv(in_channels, hidden, 1),
+            _conv(hidden, hidden, 3, groups=hidden),
+            nn.Conv2d(hidden, out_channels, 1, bias=False),
+            nn.GroupNorm(1, out_channels),
         )
-        self.same = inside == outside
+        self.residual = in_channels == out_channels
 
     def forward(self, x: Tensor) -> Tensor:
         y: Tensor = self.layers(x)
-        return x + y if self.same else y
+        return x + y if self.residual else y
 
 
 class Generator(nn.Module):
@@ -48,7 +50,7 @@ class Generator(nn.Module):
         self.down = nn.Sequential(
             _conv(3, 32, 7), _conv(32, 64, 3, 2), _conv(64, 64), _conv(64, 128, 3, 2), _conv(128, 128)
         )
-        blocks = [_Inverted(128, 256), *(_Inverted(256, 256) for _ in range(3))]
+        blocks = [_InvertedResidual(128, 256), *(_InvertedResidual(256, 256) for _ in range(3))]
         self.middle = nn.Sequential(_conv(128, 128), *blocks, _conv(256, 128))
         self.at_half = nn.Sequential(_conv(128, 128), _conv(128, 128))
         self.at_full = nn.Sequential(_conv(128, 64), _conv(64, 64), _conv(64, 32, 7))

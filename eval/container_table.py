@@ -1,4 +1,4 @@
-"""Write the tables of what comes out of what people bring, and of what survives in every awkward container.
+"""Write two Markdown tables of what the output preserves: for typical sources, and for unusual containers.
 
     python eval/container_table.py tables.md
 
@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 TESTS = Path(__file__).resolve().parents[1] / "tests" / "video" / "writing"
 TABLES = {
-    "What people bring": ("test_brought_files.py", "SCENIVID_BROUGHT_TABLE"),
+    "Typical sources": ("test_brought_files.py", "SCENIVID_BROUGHT_TABLE"),
     "Containers, copied as they are": ("test_container_table.py", "SCENIVID_CONTAINER_TABLE"),
 }
 
@@ -27,14 +27,14 @@ def main() -> int:
         return 2
     target = Path(sys.argv[1]).resolve()
     with TemporaryDirectory() as folder:
-        places = {variable: Path(folder) / variable for _, variable in TABLES.values()}
-        words = [sys.executable, "-m", "pytest", "-q", *(str(TESTS / name) for name, _ in TABLES.values())]
-        environment = os.environ | {name: str(place) for name, place in places.items()}
-        status = subprocess.run(words, env=environment, check=False).returncode
+        paths = {variable: Path(folder) / variable for _, variable in TABLES.values()}
+        command = [sys.executable, "-m", "pytest", "-q", *(str(TESTS / name) for name, _ in TABLES.values())]
+        environment = os.environ | {name: str(path) for name, path in paths.items()}
+        status = subprocess.run(command, env=environment, check=False).returncode
         parts = [
-            f"## {title}\n{places[variable].read_text(encoding='utf-8')}"
+            f"## {title}\n{paths[variable].read_text(encoding='utf-8')}"
             for title, (_, variable) in TABLES.items()
-            if places[variable].exists()
+            if paths[variable].exists()
         ]
     target.write_text("\n".join(parts), encoding="utf-8")
     return status

@@ -1,4 +1,4 @@
-"""Spoilt files for eval/fuzz.py: small sound ones of every kind, and seeded ways to spoil them."""
+"""Test cases for eval/fuzz.py: small valid files of every kind, and seeded mutations of them."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ _EXTREMES = (b"\xff" * 4, b"\x7f\xff\xff\xff", b"\x80\0\0\0", b"\0" * 4, b"\xff\
 
 
 @dataclass(frozen=True)
-class Sound:
-    """A file that can be read."""
+class ValidFile:
+    """An uncorrupted file."""
 
     name: str
     kind: str
@@ -53,26 +53,26 @@ class Sound:
 
 @dataclass(frozen=True)
 class Case:
-    """One spoilt file."""
+    """One corrupted file."""
 
     name: str
     kind: str
     data: bytes
     frames: int
-    """Of the sound file that it was made from."""
-    how: str
+    """Frames in the valid file that it was derived from."""
+    mutation: str
 
 
-def sound_files(folder: Path) -> list[Sound]:
-    """One small file of every kind, made in `folder`."""
-    pictures = _pictures()
-    found = []
-    for name, (codec, pixels, sound) in _VIDEOS.items():
-        _write_video(folder / name, codec, pixels, sound, pictures)
-        found.append(Sound(name, "video", (folder / name).read_bytes(), FRAMES))
+def valid_files(folder: Path) -> list[ValidFile]:
+    """Write one small file of every kind into `folder`."""
+    images = _images()
+    files = []
+    for name, (codec, pixels, audio_codec) in _VIDEOS.items():
+        _write_video(folder / name, codec, pixels, audio_codec, images)
+        files.append(ValidFile(name, "video", (folder / name).read_bytes(), FRAMES))
     for name in _STILLS:
-        cv2.imwrite(str(folder / name), pictures[0])
-        found.append(Sound(name, "still", (folder / name).read_bytes(), 1))
+        cv2.imwrite(str(folder / name), images[0])
+        files.append(ValidFile(name, "still", (folder / name).read_bytes(), 1))
     params = LiteParams(
         widths=(16, 16, 16), encode_blocks=(0, 0), middle_dilations=(1,), decode_blocks=(0, 0)
     )
@@ -80,43 +80,43 @@ def sound_files(folder: Path) -> list[Sound]:
     save_checkpoint(folder / "s.safetensors", network, ModelCard("s", "lite", asdict(params)))
     torch.save(network.state_dict(), folder / "s.pth")
     for name in ("s.safetensors", "s.pth"):
-        found.append(Sound(name, "weights", (folder / name).read_bytes(), 0))
-    return [*found, Sound("n.onnx", "network", _network(), 0)]
+        files.append(ValidFile(name, "weights", (folder / name).read_bytes(), 0))
+    return [*files, ValidFile("n.onnx", "network", _network(), 0)]
 
 
-def case(sound: list[Sound], seed: int, index: int) -> Case:
-    """The `index`-th case of a seed; the same for the same sound files."""
+def case(valid: list[ValidFile], seed: int, index: int) -> Case:
+    """Generate case number `index` of a seed, reproducibly for the same valid files."""
     rng = default_rng((seed, index))
-    original = sound[int(rng.integers(len(sound)))]
-    ways = list(_WAYS)
+    original = valid[int(rng.integers(len(valid)))]
+    mutations = list(_MUTATIONS)
     if original.kind == "weights":
-        ways += ["card"] * 4
-    how = ways[int(rng.integers(len(ways)))]
-    if how == "card":
+        mutations += ["card"] * 4
+    mutation = mutations[int(rng.integers(len(mutations)))]
+    if mutation == "card":
         data = _card(original.data, rng)
-    elif how == "spliced":
-        data = _spliced(original.data, sound[int(rng.integers(len(sound)))].data, rng)
+    elif mutation == "spliced":
+        data = _spliced(original.data, valid[int(rng.integers(len(valid)))].data, rng)
     else:
-        data = _WAYS[how](original.data, rng)
+        data = _MUTATIONS[mutation](original.data, rng)
     name = original.name
     if rng.random() < 0.05 and original.kind in ("video", "still"):  # under a false name
-        name = Path(name).stem + Path(sound[int(rng.integers(len(sound)))].name).suffix
-    return Case(name, original.kind, data, original.frames, how)
+        name = Path(name).stem + Path(valid[int(rng.integers(len(valid)))].name).suffix
+    return Case(name, original.kind, data, original.frames, mutation)
 
 
 def _flipped(data: bytes, rng: Generator) -> bytes:
-    spoilt = bytearray(data)
-    for place in rng.integers(0, len(data), int(rng.integers(1, 17))):
-        spoilt[place] ^= 1 << int(rng.integers(8))
-    return bytes(spoilt)
+    mutated = bytearray(data)
+    for position in rng.integers(0, len(data), int(rng.integers(1, 17))):
+        mutated[position] ^= 1 << int(rng.integers(8))
+    return bytes(mutated)
 
 
 def _overwritten(data: bytes, rng: Generator) -> bytes:
-    spoilt = bytearray(data)
+    mutated = bytearray(data)
     for _ in range(int(rng.integers(1, 4))):
-        place = int(rng.integers(0, max(1, len(data) - 4)))
-        spoilt[place : place + 4] = _EXTREMES[int(rng.integers(len(_EXTREMES)))]
-    return bytes(spoilt[: len(data)])
+        position = int(rng.integers(0, max(1, len(data) - 4)))
+        mutated[position : position + 4] = _EXTREMES[int(rng.integers(len(_EXTREMES)))]
+    return bytes(mutated[: len(data)])
 
 
 def _head(data: bytes, rng: Generator) -> bytes:
@@ -131,12 +131,12 @@ def _tail(data: bytes, rng: Generator) -> bytes:
 
 
 def _zeroed(data: bytes, rng: Generator) -> bytes:
-    begin, length = _stretch(data, rng)
+    begin, length = _random_range(data, rng)
     return data[:begin] + bytes(length) + data[begin + length :]
 
 
 def _noisy(data: bytes, rng: Generator) -> bytes:
-    begin, length = _stretch(data, rng)
+    begin, length = _random_range(data, rng)
     return data[:begin] + rng.bytes(length) + data[begin + length :]
 
 
@@ -145,12 +145,12 @@ def _cut(data: bytes, rng: Generator) -> bytes:
 
 
 def _removed(data: bytes, rng: Generator) -> bytes:
-    begin, length = _stretch(data, rng)
+    begin, length = _random_range(data, rng)
     return data[:begin] + data[begin + length :]
 
 
 def _repeated(data: bytes, rng: Generator) -> bytes:
-    begin, length = _stretch(data, rng)
+    begin, length = _random_range(data, rng)
     return data[: begin + length] + data[begin:]
 
 
@@ -162,7 +162,7 @@ def _spliced(data: bytes, other: bytes, rng: Generator) -> bytes:
     return data[: int(rng.integers(1, len(data)))] + other[int(rng.integers(len(other))) :]
 
 
-_WAYS: dict[str, Callable[[bytes, Generator], bytes]] = {
+_MUTATIONS: dict[str, Callable[[bytes, Generator], bytes]] = {
     "flipped": _flipped,
     "overwritten": _overwritten,
     "head": _head,
@@ -178,35 +178,35 @@ _WAYS: dict[str, Callable[[bytes, Generator], bytes]] = {
 
 
 def _card(data: bytes, rng: Generator) -> bytes:
-    """A sound file whose card holds one odd value."""
+    """Replace one value of the model card by an unusual one."""
     if data[8:9] != b"{":
         return _flipped(data, rng)
     length = int.from_bytes(data[:8], "little")
     header = json.loads(data[8 : 8 + length])
     card = json.loads(header["__metadata__"]["scenivid"])
     odd: list[Any] = [None, -1, 0, 10**7, 1e308, "", "x" * 5000, [], [1] * 5000, {}, True, "[/a]", "\x1b[2J"]
-    places = [card, card["params"]]
-    place = places[int(rng.integers(2))]
-    place[list(place)[int(rng.integers(len(place)))]] = odd[int(rng.integers(len(odd)))]
+    sections = [card, card["params"]]
+    section = sections[int(rng.integers(2))]
+    section[list(section)[int(rng.integers(len(section)))]] = odd[int(rng.integers(len(odd)))]
     text = json.dumps(card) if rng.random() < 0.9 else "[" * 50_000
     header["__metadata__"]["scenivid"] = text
-    made = json.dumps(header).encode()
-    return len(made).to_bytes(8, "little") + made + data[8 + length :]
+    encoded = json.dumps(header).encode()
+    return len(encoded).to_bytes(8, "little") + encoded + data[8 + length :]
 
 
-def _stretch(data: bytes, rng: Generator) -> tuple[int, int]:
+def _random_range(data: bytes, rng: Generator) -> tuple[int, int]:
     length = min(int(2 ** rng.uniform(1, 13)), max(1, len(data) // 3))
     return int(rng.integers(0, max(1, len(data) - length))), length
 
 
-def _pictures() -> list[np.ndarray]:
+def _images() -> list[np.ndarray]:
     rng = default_rng(0)
     scene = cv2.resize(rng.integers(0, 255, (9, 16, 3), dtype=np.uint8), (160, 72))
     return [np.ascontiguousarray(scene[:48, 3 * n : 3 * n + 64]) for n in range(FRAMES)]
 
 
 def _network() -> bytes:
-    """Image to image: a convolution and its opposite."""
+    """Build a small image-to-image ONNX model."""
     make, float_ = onnx.helper, onnx.TensorProto.FLOAT
     shape: list[str | int | None] = [1, 3, "h", "w"]
     kernel = default_rng(0).normal(0, 0.1, (3, 3, 3, 3)).astype(np.float32)
@@ -226,24 +226,26 @@ def _network() -> bytes:
     return data
 
 
-def _write_video(path: Path, codec: str, pixels: str, sound: str | None, pictures: list[np.ndarray]) -> None:
+def _write_video(
+    path: Path, codec: str, pixels: str, audio_codec: str | None, images: list[np.ndarray]
+) -> None:
     with av.open(str(path), "w") as file:
         video = cast(VideoStream, file.add_stream(codec, rate=25))
         context = video.codec_context
         context.width, context.height, context.pix_fmt = 64, 48, pixels
-        audio = cast(AudioStream, file.add_stream(sound, rate=48_000)) if sound else None
+        audio = cast(AudioStream, file.add_stream(audio_codec, rate=48_000)) if audio_codec else None
         if audio is not None:
             audio.codec_context.layout = "mono"
-        for picture in pictures:
-            file.mux(video.encode(av.VideoFrame.from_ndarray(picture, "bgr24")))
+        for image in images:
+            file.mux(video.encode(av.VideoFrame.from_ndarray(image, "bgr24")))
         file.mux(video.encode())
         if audio is None:
             return
         tone = (8000 * np.sin(np.arange(24_000) / 9)).astype(np.int16)[None]
         frame = av.AudioFrame.from_ndarray(tone, "s16", "mono")
         frame.sample_rate, frame.pts = 48_000, 0
-        made = audio.codec_context
-        resampler = av.AudioResampler(made.format, "mono", 48_000, made.frame_size or None)
+        encoder = audio.codec_context
+        resampler = av.AudioResampler(encoder.format, "mono", 48_000, encoder.frame_size or None)
         for part in [*resampler.resample(frame), *resampler.resample(None)]:
             file.mux(audio.encode(part))
         file.mux(audio.encode())

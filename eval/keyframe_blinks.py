@@ -1,9 +1,9 @@
-"""Whether blinks and open mouths show through a painted keyframe, and the painting returns afterwards.
+"""Measure whether blinks and open mouths show through a painted keyframe, and whether it then returns.
 
     python eval/keyframe_blinks.py CLIP... --landmarks FOLDER [--release CHECKOUT] [--keep FOLDER]
 
 Each clip shows one face. Its first frame with open eyes and a closed mouth is painted with the filter of
-painted_frame.py and three bold strokes, and `scenivid stylize --painted` renders the clip. FOLDER holds
+keyframe_strokes.py and three bold strokes, and `scenivid stylize --painted` renders the clip. FOLDER holds
 MediaPipe's face_detection_full_range.tflite and face_landmark.tflite, which only this script uses: they find
 the events and align the crops of each eye and of the mouth. The reference for a frame is the same filter
 applied to that frame. Printed for each event:
@@ -26,15 +26,15 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from keyframe_strokes import RATE_HZ, Picture, Plane, frames_of, painted, render, write
+from keyframe_strokes import RATE_HZ, Image, Plane, paint_keyframe, read_video, render, write
 
 PARTS = {"right eye": (33, 133, 159, 145), "left eye": (362, 263, 386, 374), "mouth": (61, 291, 13, 14)}
 """Landmarks of each part: its two corners, and the middle of its upper and lower lid or lip."""
 EYE_SHUT, EYE_OPEN = 0.72, 0.88
-"""Opening of an eye during an event and at rest, as a share of its opening in the clip's widest fifth.
+"""Opening of an eye during an event and at rest, as a fraction of its opening in the clip's widest fifth.
 The landmarks of a shut eye stay about 0.6 apart."""
 MOUTH_OPEN, MOUTH_SHUT = 0.12, 0.05
-"""Distance between the lips during an event and at rest, as a share of the width of the mouth."""
+"""Distance between the lips during an event and at rest, as a fraction of the width of the mouth."""
 RESTING = 3
 """Frames that are compared on each side of an event."""
 CROP = 64, 40
@@ -53,7 +53,7 @@ class Event:
     after: Sequence[int]
 
 
-def landmarks(frames: Sequence[Picture], folder: Path) -> Plane:
+def landmarks(frames: Sequence[Image], folder: Path) -> Plane:
     """Landmarks of the face in each frame, [T, 468, 2], in pixels."""
     import openvino
 
@@ -71,7 +71,7 @@ def landmarks(frames: Sequence[Picture], folder: Path) -> Plane:
     return np.array(found[2:], np.float32)
 
 
-def face_in(frame: Picture, folder: Path) -> tuple[Plane, float]:
+def face_in(frame: Image, folder: Path) -> tuple[Plane, float]:
     """Centre and side of a square around the most likely face in the upper square of a frame."""
     side = min(frame.shape[:2])
     network = cv2.dnn.readNetFromTFLite(str(folder / "face_detection_full_range.tflite"))
@@ -115,7 +115,7 @@ def events(points: Plane, key: int) -> Iterator[Event]:
                 )
 
 
-def with_strokes(painting: Picture, points: Plane) -> Picture:
+def with_strokes(painting: Image, points: Plane) -> Image:
     """A painting with a stroke on the forehead, one on a cheek, and a ring beside the head."""
     width, at = max(2, round(float(np.ptp(points[:, 0])) / 22)), np.rint(points).astype(int).tolist()
     cv2.line(painting, at[108], at[337], (30, 30, 230), width, cv2.LINE_AA)
@@ -124,12 +124,12 @@ def with_strokes(painting: Picture, points: Plane) -> Picture:
     return painting
 
 
-def crop_of(picture: Picture, points: Plane, part: str) -> Plane:
+def crop_of(image: Image, points: Plane, part: str) -> Plane:
     """A part of the face, blurred and aligned by its corners."""
     left, right = (points[index] for index in PARTS[part][:2])
     angle = float(np.arctan2(*(right - left)[::-1]))
     place = placed((left + right) / 2, 1.4 * float(np.linalg.norm(right - left)), angle, CROP)
-    soft = cv2.GaussianBlur(picture, (0, 0), BLUR_PX)
+    soft = cv2.GaussianBlur(image, (0, 0), BLUR_PX)
     return np.asarray(
         cv2.warpAffine(soft, place, CROP, flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP), np.float32
     )
@@ -137,30 +137,30 @@ def crop_of(picture: Picture, points: Plane, part: str) -> Plane:
 
 def measure(clip: Path, folder: Path, words: argparse.Namespace) -> None:
     """Render one clip and print its events."""
-    frames = [shrunk(frame) for frame in frames_of(clip)]
+    frames = [downscale(frame) for frame in read_video(clip)]
     points = landmarks(frames, words.landmarks)
     key = int(np.all([phases(points, part)[2] for part in PARTS], axis=0).argmax())
     folder.mkdir(parents=True, exist_ok=True)
-    source, picture, output = (
+    source, image, output = (
         folder.resolve() / name for name in ("source.mkv", f"key-{key / RATE_HZ:.3f}s.png", "made.mkv")
     )
     if not words.reuse:
         write(frames, source)
-        cv2.imwrite(str(picture), with_strokes(painted(frames[key]), points[key]))
-        seconds, megabytes = render(source, picture, output, words.release, ())
+        cv2.imwrite(str(image), with_strokes(paint_keyframe(frames[key]), points[key]))
+        seconds, megabytes = render(source, image, output, words.release, ())
         print(f"{clip.stem}: keyframe {key}, {seconds:.1f} s, {megabytes:.0f} MB")
-    made, references = frames_of(output), dict[int, Picture]()
+    result, references = read_video(output), dict[int, Image]()
 
     def psnr(part: str, numbers: Sequence[int], against: int | None = None) -> float:
         errors = []
         for number in numbers:
             other = number if against is None else against
             if other not in references:
-                references[other] = painted(frames[other])
-            apart = crop_of(made[number], points[number], part) - crop_of(
+                references[other] = paint_keyframe(frames[other])
+            difference = crop_of(result[number], points[number], part) - crop_of(
                 references[other], points[other], part
             )
-            errors.append(np.square(apart).mean())
+            errors.append(np.square(difference).mean())
         return float(10 * np.log10(255**2 / np.mean(errors))) if errors else np.nan
 
     for event in events(points, key):
@@ -172,7 +172,7 @@ def measure(clip: Path, folder: Path, words: argparse.Namespace) -> None:
         print(f"{clip.stem:8} {part:10} {event.peak:5} {figures}", flush=True)
 
 
-def shrunk(frame: Picture) -> Picture:
+def downscale(frame: Image) -> Image:
     """A frame at the size at which keyframes are painted: at most 540 pixels on the shorter side."""
     scale = min(1.0, 540 / min(frame.shape[:2]))
     return np.asarray(cv2.resize(frame, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), np.uint8)

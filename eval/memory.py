@@ -1,4 +1,4 @@
-"""Peak memory of stylize on a short and on a long clip: it must not grow with length.
+"""Measure the peak memory of `stylize` on a short and a long clip; it must not grow with length.
 
     python eval/memory.py [--frames 300 3000] [--size 640x360] [stylize options …]
 
@@ -27,7 +27,7 @@ sys.exit(status)
 
 
 def make_clip(path: Path, frames: int, width: int, height: int) -> None:
-    """Drifting soft noise, H.264, 25 frames a second."""
+    """Write a clip of drifting noise, as H.264 at 25 frames per second."""
     base = np.random.default_rng(0).random((height // 8, width // 8 + frames // 4 + 2, 3)) * 255
     with av.open(str(path), "w") as file:
         stream = file.add_stream("libx264", rate=25, options={"preset": "veryfast", "crf": "23"})
@@ -56,9 +56,9 @@ def main() -> None:
         for frames in known.frames:
             clip, output = Path(folder) / f"{frames}.mp4", Path(folder) / f"{frames}-out.mp4"
             make_clip(clip, frames, width, height)
-            words = ["stylize", str(clip), str(output), *options]
+            arguments = ["stylize", str(clip), str(output), *options]
             done = subprocess.run(
-                [sys.executable, "-c", RUN, *words], check=True, capture_output=True, text=True
+                [sys.executable, "-c", RUN, *arguments], check=True, capture_output=True, text=True
             )
             peak = int(done.stdout.split()[-1]) / 1024
             first = first or peak

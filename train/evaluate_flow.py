@@ -1,4 +1,4 @@
-"""End-point error of flow estimators on ground truth: DIS, Farnebäck and RAFT in one run.
+"""Measure the end-point error of DIS, Farnebäck and RAFT against ground-truth optical flow.
 
     python train/evaluate_flow.py --heldout data/open/heldout --pairs DIR [DIR ...] [--weights FILE]
 
@@ -85,7 +85,7 @@ def main() -> None:
     )
     parser.add_argument("--heldout", type=Path, required=True)
     parser.add_argument("--pairs", type=Path, nargs="*", default=[])
-    parser.add_argument("--weights", type=Path, help="raft-small weights (default: the embedded ones)")
+    parser.add_argument("--weights", type=Path, help="raft-small weights (default: the built-in ones)")
     parser.add_argument("--count", type=int, default=60, help="synthetic scenes")
     arguments = parser.parse_args()
     sets = {folder.name: [load_pair(folder)] for folder in arguments.pairs}

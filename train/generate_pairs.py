@@ -1,6 +1,8 @@
-"""Paint the pairs of a recipe of `scenivid train lite`, all of them; a run that waits for them takes them in.
+"""Generate all training pairs of a `scenivid train lite` recipe, for a run that is waiting for them.
 
-python train/generate_pairs.py --recipe train/recipes/lite-cel.toml --out runs/cel
+    python train/generate_pairs.py --recipe train/recipes/lite-cel.toml --out runs/cel
+
+It can run in a second process, next to the training.
 """
 
 from __future__ import annotations

@@ -1,17 +1,16 @@
-"""The figures that a new painting is judged by: quiet detail, crisp edges, whole faces, legible letters.
+"""Measure styles side by side: shimmer, edge strength, and how well faces and letters are preserved.
 
     python train/measure_styles.py aozora cel runs/new/gouache.safetensors --photos data/open/heldout \\
         --people data/people --detector face_detection_full_range.tflite
 
-- moved: how much the painting changes when the camera moves by parts of a pixel, over the source's own
-  change, each view painted alone; of a tiled roof, bricks, leaves, and the median over photographs. 1 is as
-  quiet as the source.
-- pulse: how much fixed places of those three change over a pan of 20 pixels, of 255, where it is worst.
-- edges: the strongest 5 % of gradients over the photograph's, the median over the same photographs.
-- faces: how many of 24, 32, 48 and 64 px are found again (portraits, shrunk), and how many in photographs as
-  they are, from 24 px on; and of those from 40 px on, how many have eyes and mouth in place.
-  Without --detector they are left out.
-- letters: share of the characters of 12 px height that are read back, beside what is read in the photograph.
+- moved: how much the result changes when the camera moves by fractions of a pixel, divided by the source's
+  own change, with each view stylized alone; for a tiled roof, bricks, leaves, and the median over
+  photographs. 1 is as stable as the source.
+- pulse: how much fixed points of those three change over a pan of 20 pixels, in 8-bit levels, at worst.
+- edges: the strongest 5 % of gradients, divided by the photograph's; the median over the same photographs.
+- faces: how many faces are still detected, in portraits scaled to 24, 32, 48 and 64 px and in photographs
+  from 24 px on; and how many of those from 40 px on have their eyes and mouth in place. It needs --detector.
+- letters: the fraction of characters, 12 px high, that OCR reads, compared with the unstylized photograph.
 
 Photographs for `moved` and `edges` are those whose shorter side has 1000 px or more.
 """
@@ -30,7 +29,7 @@ from typing import Any
 import numpy as np
 import torch
 from measure.faces import Detector, Pixels, crowd, drift, open_detector, portraits
-from measure.images import Apply, load_photos, stylised
+from measure.images import Apply, load_photos, stylize_image
 from measure.shimmer import PAN, TEXTURES, VIEW, as_image, change, pulse, views
 from torch import Tensor
 
@@ -39,7 +38,7 @@ from scenivid.pixels import luma, to_float, to_pixels
 FACES = 24, 32, 48, 64
 """Widths of the shrunk portraits' faces, in pixels."""
 FEATURED, IN_PLACE = 40, 0.1
-"""Width in pixels from which on eyes and mouths have to stay, and within which share of it."""
+"""Face width, in pixels, from which eyes and mouth must stay in place, to within this fraction of it."""
 LETTERS = 12
 """Height of capitals, in pixels."""
 
@@ -47,7 +46,7 @@ LARGE = 1000
 """Shorter side, in pixels, of the photographs that views are made from."""
 
 Column = dict[str, float | str]
-"""What is measured of one style, by name."""
+"""The metrics of one style, by name."""
 
 
 def large_photos(folder: Path, count: int) -> list[Any]:
@@ -60,41 +59,43 @@ def strongest_edges(image: Tensor) -> float:
     """Mean of the strongest 5 % of gradients of luma."""
     light = luma(image)
     across, down = light.diff(dim=-1)[..., 1:, :], light.diff(dim=-2)[..., :, 1:]
-    slopes = torch.hypot(across, down).flatten()
-    return float(slopes.topk(max(1, len(slopes) // 20)).values.mean())
+    gradients = torch.hypot(across, down).flatten()
+    return float(gradients.topk(max(1, len(gradients) // 20)).values.mean())
 
 
-def quiet_and_crisp(paint: Apply, textures: dict[str, list[Tensor]], photos: list[list[Tensor]]) -> Column:
-    """`moved`, `pulse` and `edges`, of the views of each picture."""
+def shimmer_and_edges(
+    stylize: Apply, textures: dict[str, list[Tensor]], photos: list[list[Tensor]]
+) -> Column:
+    """`moved`, `pulse` and `edges`, from the views of each image."""
     row: Column = {}
-    for name, seen in textures.items():
-        pan = [paint(view) for view in seen]
-        row[f"moved: {name}"] = round(change(pan) / change(seen), 2)
+    for name, frames in textures.items():
+        pan = [stylize(view) for view in frames]
+        row[f"moved: {name}"] = round(change(pan) / change(frames), 2)
         row[f"pulse: {name}"] = round(pulse(pan), 1)
     if photos:
-        painted = [[paint(view) for view in seen] for seen in photos]
-        pairs = list(zip(painted, photos, strict=True))
-        row["moved: photos"] = round(median(change(made) / change(seen) for made, seen in pairs), 2)
-        edges = (strongest_edges(made[0]) / strongest_edges(seen[0]) for made, seen in pairs)
+        results = [[stylize(view) for view in frames] for frames in photos]
+        pairs = list(zip(results, photos, strict=True))
+        row["moved: photos"] = round(median(change(result) / change(frames) for result, frames in pairs), 2)
+        edges = (strongest_edges(result[0]) / strongest_edges(frames[0]) for result, frames in pairs)
         row["edges"] = round(median(edges), 2)
     return row
 
 
-def faces_kept(paint: Apply, detect: Detector, people: list[Pixels], photos: list[Pixels]) -> Column:
+def faces_kept(stylize: Apply, detect: Detector, people: list[Pixels], photos: list[Pixels]) -> Column:
     """`faces`, as 'kept of all'."""
-    pictures = {f"faces: {width} px": [crowd(people, width)] for width in FACES} if people else {}
+    images = {f"faces: {width} px": [crowd(people, width)] for width in FACES} if people else {}
     row: Column = {}
     moved: list[float] = []
-    for name, shown in (pictures | {"faces: photos": photos}).items():
-        found, all_of_them = 0, 0
-        least = FACES[0] if name == "faces: photos" else 0
-        for picture in shown:
-            before = [face for face in detect(picture) if face.width >= least]
-            after = detect(_pixels(paint(_image(picture)))) if before else []
+    for name, group in (images | {"faces: photos": photos}).items():
+        found, total = 0, 0
+        min_width = FACES[0] if name == "faces: photos" else 0
+        for image in group:
+            before = [face for face in detect(image) if face.width >= min_width]
+            after = detect(_pixels(stylize(_image(image)))) if before else []
             found += len(drift(before, after))
             moved += drift([face for face in before if face.width >= FEATURED], after)
-            all_of_them += len(before)
-        row[name] = f"{found} of {all_of_them}"
+            total += len(before)
+        row[name] = f"{found} of {total}"
     row["faces: in place"] = f"{sum(far <= IN_PLACE for far in moved)} of {len(moved)}"
     return row
 
@@ -112,9 +113,9 @@ def table(columns: dict[str, Column]) -> str:
     rows = list(dict.fromkeys(name for column in columns.values() for name in column))
     lines = [
         ["", *columns],
-        *([name, *(str(one.get(name, "")) for one in columns.values())] for name in rows),
+        *([name, *(str(item.get(name, "")) for item in columns.values())] for name in rows),
     ]
-    wide = [max(len(line[place]) for line in lines) for place in range(len(lines[0]))]
+    wide = [max(len(line[index]) for line in lines) for index in range(len(lines[0]))]
     return "\n".join(
         "  ".join([line[0].ljust(wide[0]), *map(str.rjust, line[1:], wide[1:])]) for line in lines
     )
@@ -134,23 +135,23 @@ def main() -> None:
     args = parser.parse_args()
     logging.disable(logging.INFO)
     began = time.monotonic()
-    applies: dict[str, Apply] = {name: partial(stylised, name) for name in args.styles}
+    stylizers: dict[str, Apply] = {name: partial(stylize_image, name) for name in args.styles}
     textures = {name: views(make(), PAN) for name, make in TEXTURES.items()}
     photos = [views(photo, 2) for photo in large_photos(args.photos, args.count)]
-    columns = {name: quiet_and_crisp(paint, textures, photos) for name, paint in applies.items()}
-    columns["photograph"] = {f"pulse: {name}": round(pulse(seen), 1) for name, seen in textures.items()}
+    columns = {name: shimmer_and_edges(stylize, textures, photos) for name, stylize in stylizers.items()}
+    columns["photograph"] = {f"pulse: {name}": round(pulse(frames), 1) for name, frames in textures.items()}
     if args.detector:
         detect = open_detector(args.detector)
         found = [_pixels(photo) for folder in args.people for _, photo in load_photos(folder, 720)]
         found = [photo for photo in found if detect(photo)]
-        people = [one for photo in found for one in portraits(detect, photo)]
-        for name, paint in applies.items():
-            columns[name] |= faces_kept(paint, detect, people, found)
+        people = [item for photo in found for item in portraits(detect, photo)]
+        for name, stylize in stylizers.items():
+            columns[name] |= faces_kept(stylize, detect, people, found)
     if not args.no_letters:
-        from measure_legibility import legible
+        from measure_legibility import legibility
 
-        shown: dict[str, Apply] = applies | {"photograph": lambda image: image}
-        for name, by_size in legible(shown, args.photos, args.count, [LETTERS]).items():
+        group: dict[str, Apply] = stylizers | {"photograph": lambda image: image}
+        for name, by_size in legibility(group, args.photos, args.count, [LETTERS]).items():
             columns[name][f"letters: {LETTERS} px"] = round(float(np.mean(by_size[LETTERS])), 2)
     print(table(columns))
     print(f"{time.monotonic() - began:.0f} s")

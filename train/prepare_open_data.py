@@ -1,4 +1,4 @@
-"""Build the open data set of the embedded styles from Debian packages and wheels.
+"""Build the open data set of the built-in styles from Debian packages and wheels.
 
     python train/prepare_open_data.py data/open                # fetches the packages with `apt-get download`
     python train/prepare_open_data.py data/open --debs FOLDER  # uses the .deb and .whl files already there

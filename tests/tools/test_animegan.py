@@ -1,4 +1,4 @@
-"""The network that ours is timed beside."""
+"""The AnimeGANv2 generator that the speed benchmark uses as a baseline."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What others do against flicker: our versions solve their equations, and steady a still scene."""
+"""The baseline methods solve their equations, and reduce the flicker of a static scene."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from deflickering.artefacts import FLICKERS
+from deflickering.baselines import METHODS, laplacian, solve, taa
 from make_frames import panning, save, texture
 from scripts import load_script
-from suite.artefacts import FLICKERS
-from suite.baselines import METHODS, clipped, laplacian, solve
 
 from scenivid.evaluation.warping import PairFlow
 
@@ -18,38 +18,42 @@ def still(frames: int = 10) -> np.ndarray:
     return np.repeat(texture(48, 64).numpy(), frames, axis=0)
 
 
-def unmoved(height: int, width: int) -> PairFlow:
+def zero_flow(height: int, width: int) -> PairFlow:
     return PairFlow(np.zeros((height, width, 2), np.float32), np.ones((height, width), bool))
 
 
-def jumps(frames: np.ndarray) -> float:
+def mean_change(frames: np.ndarray) -> float:
     return float(np.abs(np.diff(frames[3:], axis=0)).mean())
 
 
 @pytest.mark.parametrize("kind", FLICKERS)
-def test_a_still_scene_flickers_on_purpose_and_each_method_steadies_it(kind: str) -> None:
+def test_each_method_reduces_artificial_flicker_in_a_static_scene(kind: str) -> None:
     source = still()
-    painted = 1 - source
-    spoilt = FLICKERS[kind](source, painted, np.random.default_rng(0))
-    assert spoilt.shape == painted.shape and spoilt.dtype == np.float32 and jumps(spoilt) > 1e-3
-    back = [unmoved(48, 64)] * (len(source) - 1)
+    stylized = 1 - source
+    flickering = FLICKERS[kind](source, stylized, np.random.default_rng(0))
+    assert (
+        flickering.shape == stylized.shape
+        and flickering.dtype == np.float32
+        and mean_change(flickering) > 1e-3
+    )
+    backward = [zero_flow(48, 64)] * (len(source) - 1)
     for name, method in METHODS.items():
-        steadied = np.stack(list(method(source, spoilt, back)))
-        assert np.array_equal(steadied[0], spoilt[0])
-        assert jumps(steadied) < 0.99 * jumps(spoilt), name
+        result = np.stack(list(method(source, flickering, backward)))
+        assert np.array_equal(result[0], flickering[0])
+        assert mean_change(result) < 0.99 * mean_change(flickering), name
 
 
 def test_the_solver_solves_its_equation() -> None:
-    draw = np.random.default_rng(0)
-    trust = draw.random((48, 64), np.float32) * (draw.random((48, 64)) > 0.3)
-    wanted = (trust * draw.standard_normal((48, 64))).astype(np.float32)
-    found = solve(trust, wanted)
-    assert np.linalg.norm(trust * found - laplacian(found) - wanted) < 1e-3 * np.linalg.norm(wanted)
+    rng = np.random.default_rng(0)
+    weight = rng.random((48, 64), np.float32) * (rng.random((48, 64)) > 0.3)
+    rhs = (weight * rng.standard_normal((48, 64))).astype(np.float32)
+    solution = solve(weight, rhs)
+    assert np.linalg.norm(weight * solution - laplacian(solution) - rhs) < 1e-3 * np.linalg.norm(rhs)
 
 
-def test_clipping_keeps_the_past_among_the_colours_around() -> None:
+def test_taa_clamps_the_history_to_the_neighbourhood() -> None:
     frames = np.stack([np.zeros((3, 16, 16), np.float32), np.ones((3, 16, 16), np.float32)])
-    assert (list(clipped(frames, frames, [unmoved(16, 16)]))[1] == 1).all()
+    assert (list(taa(frames, frames, [zero_flow(16, 16)]))[1] == 1).all()
 
 
 def test_the_table_has_a_row_for_each_method(
@@ -62,5 +66,5 @@ def test_the_table_has_a_row_for_each_method(
     assert script.main() == 0
     rows = capsys.readouterr().out.splitlines()[2:]
     assert len(rows) == 2 + len(METHODS)
-    figures = [[float(cell) for cell in row.split("|")[2:-1]] for row in rows]
-    assert figures[0][0] == 1 and all(row[0] < 0.9 for row in figures[1:])
+    values = [[float(cell) for cell in row.split("|")[2:-1]] for row in rows]
+    assert values[0][0] == 1 and all(row[0] < 0.9 for row in values[1:])

@@ -1,4 +1,4 @@
-"""The fuzzer: its cases are reproducible, and it notices what it is there for."""
+"""The fuzzer: its cases are reproducible, and it detects each kind of failure."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ def fuzz(monkeypatch: pytest.MonkeyPatch) -> ModuleType:
 
 def test_cases_follow_from_the_seed_alone(fuzz: ModuleType, tmp_path: Path) -> None:
     cases = sys.modules["fuzz_cases"]
-    sound = cases.sound_files(tmp_path)
-    assert max(len(file.data) for file in sound) < 300_000
-    first = [cases.case(sound, 1, index) for index in range(60)]
-    assert first == [cases.case(sound, 1, index) for index in range(60)]
-    assert first != [cases.case(sound, 2, index) for index in range(60)]
-    assert {made.kind for made in first} == {"video", "still", "weights", "network"}
+    valid = cases.valid_files(tmp_path)
+    assert max(len(file.data) for file in valid) < 300_000
+    first = [cases.case(valid, 1, index) for index in range(60)]
+    assert first == [cases.case(valid, 1, index) for index in range(60)]
+    assert first != [cases.case(valid, 2, index) for index in range(60)]
+    assert {sample.kind for sample in first} == {"video", "still", "weights", "network"}
 
 
 @pytest.mark.parametrize(
@@ -44,23 +44,23 @@ def test_cases_follow_from_the_seed_alone(fuzz: ModuleType, tmp_path: Path) -> N
         ("sys.exit(1)", "no error said"),
     ],
 )
-def test_what_should_never_happen_is_noticed(
+def test_each_kind_of_failure_is_detected(
     does: str, finding: str, fuzz: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def command(words: list[str]) -> None:
-        exec("import os, sys, time\nfrom pathlib import Path\n" + does, {"words": words})
+    def command(arguments: list[str]) -> None:
+        exec("import os, sys, time\nfrom pathlib import Path\n" + does, {"words": arguments})
         sys.exit(0)
 
     monkeypatch.setattr(fuzz, "command_line", command)
-    made = fuzz.Case("a.png", "still", b"x", 1, "flipped")
+    sample = fuzz.Case("a.png", "still", b"x", 1, "flipped")
     assert (
-        fuzz.run_case(made, tmp_path / "case", patience=0.5 if finding == "hang" else 60).finding == finding
+        fuzz.run_case(sample, tmp_path / "case", patience=0.5 if finding == "hang" else 60).finding == finding
     )
     assert not list(tmp_path.iterdir())
 
 
 @pytest.mark.slow
-def test_spoilt_files_are_read_or_refused(fuzz: ModuleType, tmp_path: Path) -> None:
+def test_corrupted_files_are_read_or_refused(fuzz: ModuleType, tmp_path: Path) -> None:
     """In a process of its own: torch's threads, which other tests have begun, don't survive a fork."""
     command = [sys.executable, str(ROOT / "eval" / "fuzz.py"), "--cases", "40", "--seed", "7"]
     done = subprocess.run([*command, "--out", str(tmp_path)], capture_output=True, text=True, check=False)

@@ -1,4 +1,4 @@
-"""The script that paints a recipe's pairs: all of them, where the run looks for them."""
+"""The script that generates a recipe's training pairs."""
 
 from __future__ import annotations
 
@@ -15,12 +15,14 @@ from scenivid.training.lite.run import open_stores
 from scenivid.training.recipe import load_recipe
 
 
-def test_everything_is_painted_where_the_run_looks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_pairs_are_written_where_the_run_reads_them(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     pixels = np.random.default_rng(0).integers(0, 255, (8, 12, 3), dtype=np.uint8)
     (tmp_path / "photos").mkdir()
     for number in range(2):
-        picture = Image.fromarray(pixels).resize((160, 120), Image.Resampling.BICUBIC)
-        picture.rotate(90 * number).save(tmp_path / "photos" / f"{number}.png")
+        image = Image.fromarray(pixels).resize((160, 120), Image.Resampling.BICUBIC)
+        image.rotate(90 * number).save(tmp_path / "photos" / f"{number}.png")
     settings = [
         f"photos={tmp_path / 'photos'}",
         "pairs.size=64",
@@ -29,10 +31,10 @@ def test_everything_is_painted_where_the_run_looks(tmp_path: Path, monkeypatch: 
         "crop=64",
     ]
     recipe = ROOT / "train/recipes/lite-cel.toml"
-    words = ["paint_pairs.py", "--recipe", str(recipe), "--out", str(tmp_path / "run")]
+    argv = ["generate_pairs.py", "--recipe", str(recipe), "--out", str(tmp_path / "run")]
     for setting in settings:
-        words += ["--set", setting]
-    monkeypatch.setattr(sys, "argv", words)
+        argv += ["--set", setting]
+    monkeypatch.setattr(sys, "argv", argv)
     load_script("train/generate_pairs.py").main()
     stores = open_stores(load_recipe(Recipe, recipe, settings), tmp_path / "run")
     assert [len(store.pairs()) for store in stores] == [2, 1, 1]

@@ -1,1 +1,1 @@
-"""How a style is measured: what `measure_painting.py` and others here share."""
+"""The measurements behind train/measure_styles.py."""

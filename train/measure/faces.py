@@ -1,6 +1,6 @@
-"""Faces kept: how many faces of a picture are still found, at their place, once it is painted.
+"""Counts the faces of an image that are still detected, at the same position, after it is stylized.
 
-MediaPipe's full-range detector (Apache-2.0), a TFLite file, finds them in square parts of several sizes.
+MediaPipe's full-range detector (Apache-2.0), a TFLite file, searches square windows of several sizes.
 """
 
 from __future__ import annotations
@@ -15,23 +15,23 @@ from numpy.typing import NDArray
 
 Pixels = NDArray[np.uint8]
 """RGB, [H, W, 3]."""
-PARTS = 192, 320, 512
-"""Sides of the parts that are searched, in pixels."""
-_SEEN = 192
-"""Side of the detector's picture; its answers come for 48 × 48 places."""
-_SURE = 0.6
-"""Score from which something is a face."""
-_SAME = 0.3
+WINDOWS = 192, 320, 512
+"""Sides of the windows that are searched, in pixels."""
+_INPUT_SIDE = 192
+"""Side of the detector's input, for which it has 48 × 48 anchors."""
+_MIN_SCORE = 0.6
+"""Score from which a detection counts."""
+_SAME_FACE_IOU = 0.3
 """Overlap, intersection over union, above which two boxes are one face."""
 CANVAS = 540, 960
-"""Height and width of a picture of many portraits."""
-_AROUND = 2.6
+"""Height and width of a montage of portraits."""
+_PORTRAIT_SIDE = 2.6
 """Side of a portrait, in sides of its face."""
 
 
 @dataclass(frozen=True)
 class Face:
-    """A box, in pixels, and how sure the detector is."""
+    """A box, in pixels, and the detector's score."""
 
     left: float
     top: float
@@ -64,38 +64,38 @@ def open_detector(weights: Path) -> Detector:
     network = cv2.dnn.readNetFromTFLite(str(weights))
 
     def detect(image: Pixels) -> list[Face]:
-        found = []
-        for side in sorted({min(side, *image.shape[:2]) for side in PARTS}):
-            rows, columns = (_begins(length, side) for length in image.shape[:2])
+        detections = []
+        for side in sorted({min(side, *image.shape[:2]) for side in WINDOWS}):
+            rows, columns = (_window_starts(length, side) for length in image.shape[:2])
             for top in rows:
                 for left in columns:
-                    part = image[top : top + side, left : left + side]
-                    found += [_in_frame(box, side, left, top) for box in _boxes(network, part)]
+                    window = image[top : top + side, left : left + side]
+                    detections += [_in_frame(box, side, left, top) for box in _boxes(network, window)]
         kept: list[Face] = []
-        for face in sorted(found, key=lambda face: -face.score):
-            if all(face.overlap(other) < _SAME for other in kept):
+        for face in sorted(detections, key=lambda face: -face.score):
+            if all(face.overlap(other) < _SAME_FACE_IOU for other in kept):
                 kept.append(face)
         return kept
 
     return detect
 
 
-def _begins(length: int, side: int) -> list[int]:
-    return sorted({min(place, length - side) for place in range(0, length, side // 2)})
+def _window_starts(length: int, side: int) -> list[int]:
+    return sorted({min(index, length - side) for index in range(0, length, side // 2)})
 
 
-def _boxes(network: cv2.dnn.Net, part: Pixels) -> NDArray[np.float64]:
-    """Left, top, right, bottom, score, then x and y of both eyes and the mouth, [N, 11], in parts."""
-    small = cv2.resize(np.ascontiguousarray(part), (_SEEN, _SEEN), interpolation=cv2.INTER_AREA)
+def _boxes(network: cv2.dnn.Net, window: Pixels) -> NDArray[np.float64]:
+    """Left, top, right, bottom, score, then x and y of both eyes and the mouth, [N, 11], in window sides."""
+    small = cv2.resize(np.ascontiguousarray(window), (_INPUT_SIDE, _INPUT_SIDE), interpolation=cv2.INTER_AREA)
     network.setInput(cv2.dnn.blobFromImage(small, 1 / 127.5, mean=(127.5,) * 3))
     outputs = [out.reshape(48 * 48, -1) for out in network.forward(network.getUnconnectedOutLayersNames())]
     logits, boxes = sorted(outputs, key=lambda out: out.shape[1])
     scores = 1 / (1 + np.exp(-logits[:, 0].astype(np.float64).clip(-50, 50)))
-    (sure,) = np.nonzero(scores > _SURE)
-    anchor = (np.stack([sure % 48, sure // 48], 1) + 0.5) / 48
-    middle, *landmarks = (boxes[sure, at : at + 2] / _SEEN + anchor for at in (0, 4, 6, 10))
-    half = boxes[sure, 2:4] / _SEEN / 2
-    return np.concatenate([middle - half, middle + half, scores[sure, None], *landmarks], 1)
+    (confident,) = np.nonzero(scores > _MIN_SCORE)
+    anchor = (np.stack([confident % 48, confident // 48], 1) + 0.5) / 48
+    middle, *landmarks = (boxes[confident, at : at + 2] / _INPUT_SIDE + anchor for at in (0, 4, 6, 10))
+    half = boxes[confident, 2:4] / _INPUT_SIDE / 2
+    return np.concatenate([middle - half, middle + half, scores[confident, None], *landmarks], 1)
 
 
 def _in_frame(box: NDArray[np.float64], side: int, left: int, top: int) -> Face:
@@ -110,36 +110,36 @@ def drift(before: list[Face], after: list[Face]) -> list[float]:
     return [
         float(np.abs(np.subtract(face.landmarks, other.landmarks)).max()) / face.width
         for face, other in pairs
-        if face.overlap(other) > _SAME
+        if face.overlap(other) > _SAME_FACE_IOU
     ]
 
 
-def portraits(detect: Detector, photo: Pixels, least: int = 64) -> list[Pixels]:
-    """The faces of a photograph of at least so many pixels, in squares with what is around them."""
-    cut = []
+def portraits(detect: Detector, photo: Pixels, min_width: int = 64) -> list[Pixels]:
+    """Crop squares around the faces of a photograph that are at least `min_width` pixels wide."""
+    crops = []
     for face in detect(photo):
         x, y = (face.left + face.right) / 2, (face.top + face.bottom) / 2
-        half = round(face.width * _AROUND / 2)
+        half = round(face.width * _PORTRAIT_SIDE / 2)
         left, top = round(x) - half, round(y) - half
         inside = (
             left >= 0 and top >= 0 and left + 2 * half <= photo.shape[1] and top + 2 * half <= photo.shape[0]
         )
-        if face.width >= least and inside:
-            cut.append(photo[top : top + 2 * half, left : left + 2 * half])
-    return cut
+        if face.width >= min_width and inside:
+            crops.append(photo[top : top + 2 * half, left : left + 2 * half])
+    return crops
 
 
 def crowd(people: list[Pixels], width: int) -> Pixels:
-    """Portraits side by side, each a little tilted, darker or brighter, with faces of that many pixels."""
-    side, rng = round(width * _AROUND), np.random.default_rng(0)
+    """Tile portraits, with random tilt and brightness, so that their faces are `width` pixels wide."""
+    side, rng = round(width * _PORTRAIT_SIDE), np.random.default_rng(0)
     canvas = np.full((*CANVAS, 3), 128, np.uint8)
     rows, columns = (length // side for length in CANVAS)
-    for place in range(rows * columns):
-        one = people[place % len(people)][:, :: rng.choice((-1, 1))]
-        middle = one.shape[1] / 2, one.shape[0] / 2
+    for index in range(rows * columns):
+        portrait = people[index % len(people)][:, :: rng.choice((-1, 1))]
+        middle = portrait.shape[1] / 2, portrait.shape[0] / 2
         tilt = cv2.getRotationMatrix2D(middle, rng.uniform(-10, 10), 1)
-        tilted = cv2.warpAffine(one, tilt, one.shape[1::-1], borderMode=cv2.BORDER_REFLECT)
+        tilted = cv2.warpAffine(portrait, tilt, portrait.shape[1::-1], borderMode=cv2.BORDER_REFLECT)
         small = cv2.resize(tilted, (side, side), interpolation=cv2.INTER_AREA) * rng.uniform(0.6, 1.1)
-        top, left = place // columns * side, place % columns * side
+        top, left = index // columns * side, index % columns * side
         canvas[top : top + side, left : left + side] = small.clip(0, 255)
     return canvas

@@ -1,4 +1,4 @@
-"""E_warp of short clips in memory; `scenivid eval flicker` measures that of films, frame by frame."""
+"""E_warp of short clips in memory. `scenivid eval flicker` measures it on files, frame by frame."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ FlowFunction = Callable[[Any, Any], Any]
 
 
 def motion_of(source: Any, flow: FlowFunction) -> list[PairFlow]:
-    """Flow and mask of each pair (t, t+1), [T, 3, H, W] in [0, 1] → T−1 pairs.
+    """Return the flow and mask of each of the T−1 pairs (t, t+1) of a clip, [T, 3, H, W] in [0, 1].
 
     Compute it once and pass it to `e_warp` for each result made from the same source.
 

@@ -1,1 +1,1 @@
-"""The open data set: its sources, their licences, and how pictures are taken out of them."""
+"""The open data set: its source packages, their licences, and the extraction of their images."""

@@ -1,4 +1,4 @@
-"""From a package to pictures: unpacked, filtered, freed of doubles, held out by name."""
+"""Extracts a package's images: unpacks, filters and deduplicates them, and assigns the held-out set."""
 
 from __future__ import annotations
 
@@ -37,10 +37,12 @@ def find_archive(source: Source, debs: Path) -> Path:
 
 
 def unpack(source: Source, archive: Path, folder: Path) -> None:
-    """Lay an archive's files out in `folder`."""
+    """Extract an archive into `folder`."""
     if source.wheel:
-        with zipfile.ZipFile(archive) as held:
-            held.extractall(folder, [name for name in held.namelist() if name.startswith(source.folder)])
+        with zipfile.ZipFile(archive) as wheel_file:
+            wheel_file.extractall(
+                folder, [name for name in wheel_file.namelist() if name.startswith(source.folder)]
+            )
     else:
         subprocess.run(["dpkg", "-x", str(archive), str(folder)], check=True)
 
@@ -49,7 +51,7 @@ def fingerprint(image: Image.Image) -> int:
     """64-bit difference hash: near duplicates differ in a few bits."""
     grey = list(image.convert("L").resize((9, 8), Image.Resampling.BOX).tobytes())
     bits = (grey[row * 9 + col] > grey[row * 9 + col + 1] for row in range(8) for col in range(8))
-    return sum(bit << place for place, bit in enumerate(bits))
+    return sum(bit << position for position, bit in enumerate(bits))
 
 
 def is_heldout(name: str) -> bool:
@@ -58,10 +60,10 @@ def is_heldout(name: str) -> bool:
 
 
 def pictures(path: Path, frames: int) -> Iterator[tuple[str, Image.Image]]:
-    """What a file shows, as RGB, at most MAX_SIDE on its longer side; nothing where it is too small.
+    """Yield the images of a file as RGB, at most MAX_SIDE on the longer side; none if it is too small.
 
     Yields:
-        What to add to the file's name, and the image.
+        A suffix for the file's name, and the image.
     """
     if path.suffix in VIDEOS:
         yield from _frames(path, frames)
@@ -85,7 +87,7 @@ def _frames(path: Path, count: int) -> Iterator[tuple[str, Image.Image]]:
                 yield f"-{number:05d}", frame.to_image()
 
 
-def _fits(original: str, patterns: tuple[str, ...]) -> bool:
+def _matches(original: str, patterns: tuple[str, ...]) -> bool:
     """Whether a path, with or without its suffix, is like one of the patterns."""
     bare = str(Path(original).with_suffix(""))
     return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns for name in (original, bare))
@@ -99,9 +101,9 @@ def collect(source: Source, unpacked: Path, out: Path, seen: list[int]) -> list[
     kept = []
     for path in sorted(folder.rglob("*")):
         original = path.relative_to(folder).as_posix()
-        if path.suffix.lower() not in (*PICTURES, *VIDEOS) or not _fits(original, source.keep):
+        if path.suffix.lower() not in (*PICTURES, *VIDEOS) or not _matches(original, source.keep):
             continue
-        if _fits(original, source.drop):
+        if _matches(original, source.drop):
             continue
         known = licence_of(text, path.relative_to(unpacked).as_posix())
         licence, holder = known or (source.fallback or "unknown", "see the package's copyright file")
@@ -109,12 +111,12 @@ def collect(source: Source, unpacked: Path, out: Path, seen: list[int]) -> list[
             print(f"left out: {source.package}: {original}: licence {licence}")
             continue
         for suffix, image in pictures(path, source.frames):
-            mark = fingerprint(image)
-            if not suffix and any((mark ^ other).bit_count() <= DUPLICATE_BITS for other in seen):
+            image_hash = fingerprint(image)
+            if not suffix and any((image_hash ^ other).bit_count() <= DUPLICATE_BITS for other in seen):
                 continue
-            seen.append(mark)
+            seen.append(image_hash)
             name = file_name(source, original, suffix)
-            heldout = _fits(original, source.heldout) or is_heldout(name)
+            heldout = _matches(original, source.heldout) or is_heldout(name)
             kind = "heldout" if source.kind == "photos" and heldout and not suffix else source.kind
             image.save(out / kind / name, quality=95, subsampling=0)
             kept.append(Kept(kind, name, source.package, original, licence, holder))
@@ -122,7 +124,7 @@ def collect(source: Source, unpacked: Path, out: Path, seen: list[int]) -> list[
 
 
 def file_name(source: Source, original: str, suffix: str) -> str:
-    """Name of a picture in the data set."""
+    """Name of an image in the data set."""
     stem = re.sub(r"/contents/images/[^/]*$", "", original).replace("/", "-")
     name = re.sub(r"[^\w.-]+", "_", f"{source.package.split('==')[0]}-{Path(stem).name}")
     return re.sub(r"\.(jpe?g|png|avi|mp4)$", "", name) + suffix + ".jpg"

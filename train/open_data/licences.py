@@ -1,4 +1,4 @@
-"""Licences of the open data set: read from packages, listed for people."""
+"""Reads the licences of the open data set from its packages, and lists them in LICENCES.md."""
 
 from __future__ import annotations
 

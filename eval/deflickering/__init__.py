@@ -1,0 +1,1 @@
+"""Baselines, artificial flicker and synthetic clips for eval/compare_deflickering.py."""

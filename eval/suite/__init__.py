@@ -1,1 +1,0 @@
-"""Suites: clips, styles and flows that are measured together, and the page of results."""
