@@ -23,9 +23,3 @@ class Grading:
         planes[:3] = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix, clamped=True)
         apply_to_planes(self._table, planes)
         canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes[:3], canvas.matrix, canvas.step == 1)
-
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: None) -> None:
-        """Do nothing: this layer has no state."""

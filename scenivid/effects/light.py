@@ -45,10 +45,9 @@ def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
 
 
 class Glow:
-    """Bloom around highlights and a soft diffusion, as in the compositing of anime."""
+    """Bloom around highlights and a soft diffusion, as in anime, with a strength of 0..1."""
 
     def __init__(self, strength: float) -> None:
-        """`strength`: 0..1."""
         self._strength = strength
 
     def __call__(self, scene: Scene) -> None:
@@ -69,9 +68,3 @@ class Glow:
         for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
             plane += resize_linear(part, plane.shape)
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
-
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: None) -> None:
-        """Do nothing: this layer has no state."""

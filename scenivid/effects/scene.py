@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cached_property
-from typing import Any, Protocol
+from typing import Any, Protocol, runtime_checkable
 
 import cv2
 import numpy as np
@@ -143,6 +143,11 @@ class Layer(Protocol):
 
     def __call__(self, scene: Scene, /) -> None:
         """Draw on `scene.result`."""
+
+
+@runtime_checkable
+class StatefulLayer(Layer, Protocol):
+    """A layer that carries something from one frame to the next."""
 
     def state(self) -> object:
         """A snapshot for `--resume`, of the types that `engine.segments.states` can store."""

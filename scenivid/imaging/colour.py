@@ -19,9 +19,9 @@ from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve
 
 Plane = npt.NDArray[Any]
-"""[H, W]."""
+"""One channel of an image, [H, W], or a stack of them."""
 _STRIP = 64 * 1024
-"""Pixels in a strip, about: its rows stay in the processor's cache."""
+"""Approximate number of pixels that are converted at a time, so that they stay in the processor's cache."""
 
 
 @dataclass(frozen=True)
@@ -47,23 +47,23 @@ MATRICES = {
     "smpte240m": Matrix(0.212, 0.087),
     "bt2020nc": Matrix(0.2627, 0.0593),
 }
-"""By FFmpeg's name; the numbers that stand for them in files: `video.colour_tags`."""
+"""Colour matrices by FFmpeg's names. `video.colour_tags` has their numeric codes in files."""
 
 
 @dataclass(frozen=True)
 class Levels:
-    """How numbers hold values: number = offset + scale · value."""
+    """How a value is quantized: stored number = offset + scale · value."""
 
     scale: float
     offset: float
 
 
 FLOATS = Levels(1.0, 0.0)
-"""Values as they are."""
+"""Unquantized floats."""
 LIMITED_LUMA, LIMITED_CHROMA = Levels(219.0, 16.0), Levels(224.0, 128.0)
-"""Bytes of limited range."""
+"""8-bit video in limited (TV) range."""
 FULL_LUMA, FULL_CHROMA = Levels(255.0, 0.0), Levels(255.0, 128.0)
-"""Bytes of full range."""
+"""8-bit video in full (PC) range."""
 
 
 def levels(full_range: bool) -> tuple[Levels, Levels]:
@@ -90,7 +90,7 @@ def to_planes(rgb: Plane, matrix: Matrix, whole: bool = False) -> tuple[Plane, P
 
     Args:
         rgb: float32 in [0, 1], [3, H, W], contiguous.
-        whole: whether chroma stays at full size.
+        whole: whether chroma keeps the full size (4:4:4).
 
     Returns:
         Luma [H, W] and chroma, [2, H, W], or [2, ⌈H/2⌉, ⌈W/2⌉] of means of 2 × 2 pixels.
@@ -139,14 +139,14 @@ def to_rgb(luma: Plane, chroma: Plane, matrix: Matrix, clamped: bool = False) ->
 
 
 def _strips(height: int, width: int) -> Iterator[slice]:
-    """Rows that stay in the processor's cache with what is made from them; even but for the last."""
+    """Divide the rows into strips that fit the processor's cache. All but the last have an even height."""
     rows = max(2, _STRIP // width // 2 * 2)
     for top in range(0, height, rows):
         yield slice(top, min(top + rows, height))
 
 
 def _upsample_chroma(plane: Plane, height: int, width: int) -> Plane:
-    """2 × enlargement with the same centres for odd sizes, whose last sample is half beyond the border."""
+    """Upsample chroma by 2. With an odd frame size, its last sample lies half outside the frame."""
     rows, columns = plane.shape
     even = cv2.resize(plane, (2 * columns, 2 * rows), interpolation=cv2.INTER_LINEAR)
     if 0 <= 2 * rows - height <= 1 and 0 <= 2 * columns - width <= 1:
@@ -164,19 +164,16 @@ RGB_TO_YCBCR = np.array(
 )
 """RGB to luma, Cb and Cr of BT.709, [3, 3]."""
 YCBCR_TO_RGB = np.linalg.inv(RGB_TO_YCBCR.astype(np.float64)).astype(np.float32)
-"""The inverse."""
 
 
 def rgb_to_ycbcr(image: Plane) -> Plane:
     """RGB to luma, Cb and Cr of BT.709, [h, w, 3]."""
-    planes: Plane = cv.transform(image, RGB_TO_YCBCR)
-    return planes
+    return np.asarray(cv.transform(image, RGB_TO_YCBCR))
 
 
 def ycbcr_to_rgb(planes: Plane) -> Plane:
     """The inverse of `rgb_to_ycbcr`."""
-    image: Plane = cv.transform(planes, YCBCR_TO_RGB)
-    return image
+    return np.asarray(cv.transform(planes, YCBCR_TO_RGB))
 
 
 LUMA = RGB_TO_YCBCR[0]
@@ -184,10 +181,9 @@ LUMA = RGB_TO_YCBCR[0]
 
 
 def luma_of(rgb: Plane) -> Plane:
-    """[h, w, 3] to [h, w]."""
-    luma: Plane = cv.transform(rgb, LUMA[None])
-    return luma
+    """The BT.709 luma of an RGB image: [h, w, 3] to [h, w]."""
+    return np.asarray(cv.transform(rgb, LUMA[None]))
 
 
 RGB_MATRIX = MATRICES["bt709"]
-"""Matrix that turns RGB sources into planes; any would do."""
+"""The matrix with which RGB sources are converted to planes. The choice is arbitrary."""

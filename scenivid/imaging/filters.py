@@ -1,4 +1,4 @@
-"""Small image operations that the compositing layers share."""
+"""Blurs, gradients, blends and soft thresholds of NumPy images."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize
@@ -57,9 +58,9 @@ def stairs(edges: Sequence[float], heights: Sequence[float], width: float) -> Pl
 
 
 _THIRDS = np.full(3, 1 / 3, np.float32)
-"""A separable filter takes two thirds of the time of `cv2.blur`, which sums in float64."""
+"""The kernel of `mean3`. A separable filter takes two thirds of the time of `cv2.blur`."""
 _STRIP = 48
-"""Rows worked on at a time, so that they stay in the processor's cache."""
+"""Rows that `blend` processes at a time, so that they stay in the processor's cache."""
 
 
 def box_blur(plane: Plane, size: tuple[int, int]) -> Plane:
@@ -75,7 +76,7 @@ def mean3(plane: Plane, out: Plane | None = None) -> Plane:
 
 
 def blend(now: Plane, past: Plane, share: Plane, out: Plane | None = None) -> Plane:
-    """now + share · (past − now); `out` may be `past`."""
+    """Interpolate per pixel: now + share · (past − now). `out` may be `past`."""
     mixed: Plane = np.empty_like(past) if out is None else out
     rows = _STRIP if past.ndim == 2 and past.shape == share.shape else len(past)
     for top in range(0, len(past), rows):
@@ -90,3 +91,36 @@ def weighted_sum(planes: Sequence[Plane], weights: Plane) -> Plane:
     """Weighted sum of three planes."""
     total = cv.addWeighted(planes[0], float(weights[0]), planes[1], float(weights[1]), 0)
     return np.asarray(cv.addWeighted(total, 1, planes[2], float(weights[2]), 0, dst=total), np.float32)
+
+
+def ramp(value: float | NDArray[Any], start: float, end: float) -> float:
+    """0 at `start` and 1 at `end`, linear between them and constant beyond."""
+    return min(max(float((value - start) / (end - start)), 0.0), 1.0)
+
+
+def ramps(values: NDArray[Any], start: float, end: float) -> NDArray[Any]:
+    """Apply `ramp` to each element of an array."""
+    scaled: NDArray[Any] = values - float(start)
+    scaled *= float(1 / (end - start))
+    return np.asarray(scaled.clip(0, 1, out=scaled))
+
+
+def fast_blur(image: NDArray[Any], sigma: float) -> NDArray[Any]:
+    """A Gaussian blur for small grids; wide ones are two box filters, which is faster than resampling."""
+    if sigma > 2.5:
+        side = 2 * round(1.22 * sigma - 0.4) + 1
+        return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))
+    side = 2 * int(2.5 * sigma + 0.5) + 1
+    return np.asarray(cv.GaussianBlur(image, (side, side), sigma))
+
+
+def gradient(image: NDArray[Any]) -> NDArray[Any]:
+    """The magnitude of the gradient, per pixel."""
+    across, down = (cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
+    # The last bit of cv2.magnitude depends on where the arrays lie in memory, which --resume would show.
+    return np.asarray(np.sqrt(across * across + down * down))
+
+
+def blur_within(image: NDArray[Any], weight: NDArray[Any], sigma: float) -> NDArray[Any]:
+    """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
+    return np.asarray(fast_blur(image * weight, sigma) / (fast_blur(weight, sigma) + 1e-5))

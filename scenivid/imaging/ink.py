@@ -1,4 +1,4 @@
-"""Ink on colour: how a style's line field is drawn over its flat colours, cheaply, at full size."""
+"""Draws the outlines that a model predicts over its flat colours, for tensors."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ DEFAULT_INK = 0.6
 TINT = (0.20, 0.15, 0.21)
 """Red, green and blue that remain under a full line, whatever lies below: ink is slightly violet."""
 LOCAL = 0.24
-"""Share of the colour below that a full line adds to that, so that lines look richer than grey."""
+"""How much of the underlying colour is added to `TINT`, so that lines look richer than grey."""
 
 
 def compose(flat: Tensor, line: Tensor, ink: float = DEFAULT_INK) -> Tensor:
@@ -44,7 +44,7 @@ def _tint(dtype: torch.dtype, device: torch.device) -> Tensor:
 
 
 def apply_ink(styled: Tensor, ink: float | None = None) -> Tensor:
-    """What a stylizer gave as a picture: its lines, if it has any, drawn over its colours.
+    """Convert a model's output to RGB, drawing its outlines, if it has any, over its colours.
 
     Args:
         styled: [N, 3, H, W], or [N, 4, H, W] with a line field.

@@ -1,8 +1,8 @@
-"""Bars and margins: black or white lines around a picture that are no part of it.
+"""Detection of letterbox bars and margins: black or white borders that are not part of the image.
 
-They are of one level, end at a straight edge, and come in pairs of about one width; a few lines may stand
-alone. What lies within them, such as subtitles, doesn't end them. They are found at the first frame of a shot
-that shows their edge, if nothing else was seen there before. From then on they can only become narrower.
+Bars have one level, end at a straight edge, and come in pairs of about equal width, unless they are very
+thin. Subtitles inside a bar don't end it. Bars are detected in the first frame of a shot that shows their
+edge, and from then on can only become narrower.
 """
 
 from __future__ import annotations
@@ -15,37 +15,38 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
+from scenivid.imaging.colour import LUMA_709
 from scenivid.pixels import Pixels
 
 _BLACK, _WHITE = 32, 224
 """Luma up to which a bar is black, and from which a margin is white."""
 _NOISE = 12
-"""Difference from a bar's level that codecs and scans make."""
+"""Deviation from a bar's level that compression and scanning can cause."""
 _STRAY = 0.02
-"""Share of a line's pixels that may differ more, and the line is still clean."""
+"""Fraction of a line's pixels that may deviate by more than `_NOISE` in an empty bar."""
 _LIT = 0.5
-"""Share of other pixels from which lines belong to the picture: letters cover less of most."""
+"""Fraction of deviating pixels from which a line is part of the image. Subtitles mostly cover less."""
 _ENTERED = 0.25
-"""The same for lines of a bar that is known already."""
+"""The same fraction for a bar that has already been detected."""
 _MAX_WIDTH = 0.4
-"""Widest bar, as a share of the side: an upright film in a wide one has 0.34."""
+"""Widest bar, as a fraction of the side. A vertical video in a 16:9 frame has 0.34."""
 _MAX_UNPAIRED = 0.01
-"""Widest bar without a partner."""
+"""Widest bar without an opposite one, as a fraction of the side."""
 _UNEVEN = 0.12
-"""Difference of two partners, as a share of the wider one."""
+"""Largest difference between opposite bars, as a fraction of the wider one."""
 _SMEARED = 4
 """Lines over which an edge may spread."""
 _SAMPLES = 480
-"""Pixels of a line that are looked at, about."""
+"""Approximate number of pixels that are sampled in a line."""
 _MIN_SIDE = 48
-"""Shorter side of frames that can have bars, in pixels."""
+"""Frames with a shorter side than this, in pixels, never have bars."""
 _INNER = 2
-"""Lines of the picture beside a bar that may be darker than the rest of it."""
+"""Lines next to a bar that scaling may have darkened."""
 
 
 @dataclass(frozen=True)
 class Bars:
-    """Widths in pixels; all 0 for none."""
+    """The widths of a frame's bars in pixels; all are 0 if it has none."""
 
     top: int = 0
     bottom: int = 0
@@ -56,11 +57,11 @@ class Bars:
         return any(astuple(self))
 
     def content(self, size: tuple[int, int], of: tuple[int, int] | None = None) -> tuple[slice, slice]:
-        """Rows and columns that surely show the picture.
+        """Rows and columns that surely show the image.
 
         Args:
             size: height and width of the frame.
-            of: those of a copy that the rows and columns are for; None for the frame.
+            of: height and width of a resized copy, if the slices are wanted for that.
         """
         copy = of or size
         return (
@@ -76,17 +77,17 @@ def _within(first: int, last: int, length: int, copy: int) -> slice:
 
 @dataclass(frozen=True)
 class LumaSampler:
-    """The luma of a frame, of which only parts are needed."""
+    """Computes parts of a frame's luma on demand."""
 
     size: tuple[int, int]
     """Height and width."""
     part: Callable[[slice, slice], NDArray[np.uint8]]
-    """Gives some rows and columns, 0 (black) to 255 (white)."""
+    """Returns the luma of the given rows and columns, 0 (black) to 255 (white)."""
 
 
 def rgb_luma_sampler(planes: Pixels) -> LumaSampler:
-    """The luma of RGB, [3, H, W]."""
-    weights = np.array([0.2126, 0.7152, 0.0722]) * (255 / np.iinfo(planes.dtype).max)
+    """A sampler for integer RGB, [3, H, W]."""
+    weights = np.array(LUMA_709) * (255 / np.iinfo(planes.dtype).max)
 
     def part(rows: slice, columns: slice) -> NDArray[np.uint8]:
         red, green, blue = (
@@ -100,17 +101,17 @@ def rgb_luma_sampler(planes: Pixels) -> LumaSampler:
 
 @dataclass(frozen=True)
 class BarDetector:
-    """What is known of the bars of a film after some of its frames."""
+    """The state of bar detection after some frames of a video."""
 
     bars: Bars = Bars()
-    """Those of the last frame."""
+    """The bars of the last frame."""
     settled: bool = False
-    """Whether an edge, or the picture itself, has been seen at the border since the shot began."""
+    """Whether an edge, or the image itself, has been seen at the border since the shot began."""
     last_seen: Bars = Bars()
-    """The last that were seen: in the dark, they are taken to be there still."""
+    """The last bars that were detected. In dark frames, they are assumed to persist."""
 
     def after(self, luma: LumaSampler, cut: bool) -> BarDetector:
-        """The same after one more frame; `cut`: it begins a shot."""
+        """The state after one more frame; `cut` says whether it begins a shot."""
         if cut or not self.settled:
             found = _detect(luma)
             if found is not None:
@@ -124,23 +125,23 @@ class BarDetector:
         return BarDetector(narrower, True, narrower)
 
     def as_array(self) -> NDArray[np.int64]:
-        """This as numbers, to be saved."""
+        """The state as integers, for saving."""
         return np.array([*astuple(self.bars), self.settled, *astuple(self.last_seen)])
 
     @classmethod
     def of_array(cls, numbers: NDArray[np.int64]) -> BarDetector:
-        """What `as_array` returned."""
+        """The inverse of `as_array`."""
         values = numbers.tolist()
         return cls(Bars(*values[:4]), bool(values[4]), Bars(*values[5:]))
 
 
 def detect_bars(luma: LumaSampler) -> Bars:
-    """The bars or margins of a single picture."""
+    """The bars or margins of a single image."""
     return BarDetector().after(luma, True).bars
 
 
 def _detect(luma: LumaSampler) -> Bars | None:
-    """The bars of a frame, looked at alone; None where it is too dark at the border to tell."""
+    """The bars of one frame; None if its border is too dark to tell."""
     height, width = luma.size
     if min(height, width) < _MIN_SIDE:
         return Bars()
@@ -185,24 +186,24 @@ def _pair(luma: LumaSampler, axis: int, across: slice) -> tuple[int, int] | None
 
 
 def _lines(luma: LumaSampler, axis: int, lines: slice, across: slice) -> NDArray[np.uint8]:
-    """Rows, or columns as rows."""
+    """Rows for axis 0, and transposed columns for axis 1."""
     return luma.part(lines, across) if axis == 0 else luma.part(across, lines).T
 
 
 def _uniform(line: NDArray[np.uint8]) -> bool:
-    """Whether a line may be one of a bar."""
+    """Whether a line is evenly black or white."""
     level = np.median(line)
     return bool((level <= _BLACK or level >= _WHITE) and _deviating(line, level)[0] <= _STRAY)
 
 
 def _deviating(lines: NDArray[np.uint8], level: np.floating) -> NDArray[np.float64]:
-    """Share of pixels of each line that aren't of a level."""
+    """The fraction of each line's pixels that deviate from a level."""
     low, high = max(0, int(level) - _NOISE), min(255, int(level) + _NOISE)
     return np.asarray(((lines < low) | (lines > high)).mean(axis=1))
 
 
 def _edge(lines: NDArray[np.uint8]) -> tuple[int | None, bool]:
-    """Width of the bar that lines begin with, None where it doesn't end sharply; and whether it is clean."""
+    """The width of the bar at the start of `lines` (None without a sharp edge), and whether it is empty."""
     other = _deviating(lines, np.median(lines[0]))
     lit = np.flatnonzero(sliding_window_view(other, _SMEARED).min(axis=1) >= _LIT)
     if not len(lit):
@@ -217,7 +218,7 @@ def _edge(lines: NDArray[np.uint8]) -> tuple[int | None, bool]:
 
 
 def _strips(bars: Bars, size: tuple[int, int]) -> list[tuple[int, slice, int]]:
-    """Axis and lines of each bar, and its line beside the picture."""
+    """Axis and lines of each bar, and its line next to the image."""
     height, width = size
     strips = [
         (0, slice(0, bars.top), max(0, bars.top - _SMEARED)),
@@ -229,7 +230,7 @@ def _strips(bars: Bars, size: tuple[int, int]) -> list[tuple[int, slice, int]]:
 
 
 def _are_empty(bars: Bars, luma: LumaSampler) -> bool:
-    """Whether there is nothing at all within them."""
+    """Whether the bars contain nothing, not even subtitles."""
     for axis, lines, _ in _strips(bars, luma.size):
         length = luma.size[1 - axis]
         part = _lines(luma, axis, lines, slice(0, length, max(1, length // _SAMPLES)))
@@ -239,7 +240,7 @@ def _are_empty(bars: Bars, luma: LumaSampler) -> bool:
 
 
 def _bars_persist(bars: Bars, luma: LumaSampler) -> bool:
-    """Whether the picture still ends at known bars: their outermost and innermost lines tell."""
+    """Whether the image still ends at these bars, judged by their outermost and innermost lines."""
     for axis, lines, inner in _strips(bars, luma.size):
         whole = slice(0, luma.size[1 - axis])
         outer = lines.start if lines.start == 0 else lines.stop - 1

@@ -1,6 +1,6 @@
-"""Oklab: a colour space where equal steps look alike and lightness is apart from colour.
+"""Oklab: a colour space where equal steps look alike and lightness is separate from colour.
 
-For NumPy and torch alike: pictures are arrays or tensors of either, [..., 3, h, w], RGB in [0, 1].
+Images are NumPy arrays or torch tensors, [..., 3, h, w], RGB in [0, 1].
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def oklab_to_linear(lab: Image) -> Image:
 
 
 def linear_to_srgb(linear: Image) -> Image:
-    """The curve of sRGB."""
+    """Apply the sRGB transfer function."""
     curved = 1.055 * power(linear.clip(0.0031308, None), 1 / 2.4) - 0.055
     return module_of(linear).where(linear <= 0.0031308, 12.92 * linear, curved)
 
@@ -50,13 +50,13 @@ def oklab_to_rgb(lab: Image) -> Image:
 
 
 def to_gamut(lab: Image) -> Image:
-    """(L, a, b) to sRGB in [0, 1]: what lies outside is pulled towards its own grey; hue and light stay."""
+    """(L, a, b) to sRGB in [0, 1]: colours outside the gamut are desaturated, keeping hue and lightness."""
     light = lab[..., :1, :, :].clip(0, 1)
     return pull_into_gamut(oklab_to_rgb(lab), linear_to_srgb(cube(light)))
 
 
 def pull_into_gamut(rgb: Image, grey: Image) -> Image:
-    """Colours drawn so far towards their own grey, [..., 1, h, w], that they lie within [0, 1]."""
+    """Move colours towards the grey of their lightness, [..., 1, h, w], until they are within [0, 1]."""
     xp = module_of(rgb)
     above = (1 - grey) / (rgb - grey).clip(1e-6, None)
     below = grey / (grey - rgb).clip(1e-6, None)
@@ -76,7 +76,7 @@ def off_hue(across: Image, up: Image, degrees: float, width: float) -> Image:
     """How far colours are from a hue: 0 at it, -1 at `width` degrees from it. Its exponential is a soft mask.
 
     Args:
-        across, up: a and b over the chroma.
+        across, up: a and b divided by the chroma.
     """
     cosine = across * math.cos(math.radians(degrees)) + up * math.sin(math.radians(degrees))
     return (cosine - 1) / (1 - math.cos(math.radians(width)))
@@ -102,7 +102,7 @@ def smooth_step(value: Image, low: float, high: float) -> Image:
 
 
 def module_of(image: Any) -> Any:
-    """The module whose array it is; neither is imported for it."""
+    """The module, numpy or torch, that an array belongs to, without importing either."""
     return sys.modules[type(image).__module__.partition(".")[0]]
 
 
@@ -114,11 +114,11 @@ def _transform(image: Image, rows: Rows) -> Image:
 
 def _inverse(rows: Rows) -> Rows:
     (a, b, c), (d, e, f), (g, h, i) = rows
-    whole = a * (e * i - f * h) - b * (d * i - f * g) + c * (d * h - e * g)
+    determinant = a * (e * i - f * h) - b * (d * i - f * g) + c * (d * h - e * g)
     return (
-        ((e * i - f * h) / whole, (c * h - b * i) / whole, (b * f - c * e) / whole),
-        ((f * g - d * i) / whole, (a * i - c * g) / whole, (c * d - a * f) / whole),
-        ((d * h - e * g) / whole, (b * g - a * h) / whole, (a * e - b * d) / whole),
+        ((e * i - f * h) / determinant, (c * h - b * i) / determinant, (b * f - c * e) / determinant),
+        ((f * g - d * i) / determinant, (a * i - c * g) / determinant, (c * d - a * f) / determinant),
+        ((d * h - e * g) / determinant, (b * g - a * h) / determinant, (a * e - b * d) / determinant),
     )
 
 

@@ -27,14 +27,14 @@ _NAMES = "luma", "chroma", "line"
 
 @dataclass(frozen=True, eq=False)
 class Planes:
-    """One frame; contiguous float32 arrays."""
+    """One frame as contiguous float32 planes."""
 
     luma: Plane
-    """[H, W], 0..1."""
+    """Brightness from 0 to 1, [H, W]."""
     chroma: Plane
     """Cb and Cr, −0.5..0.5: means of 2×2 pixels, [2, ⌈H/2⌉, ⌈W/2⌉], or of each pixel, [2, H, W]."""
     line: Plane | None = None
-    """Ink, [H, W], 0..1, of a stylised frame whose style has any."""
+    """The strength of outlines, 0..1, [H, W], if the style draws any."""
 
     @property
     def arrays(self) -> list[Plane]:
@@ -52,7 +52,7 @@ class Planes:
 
 @dataclass(frozen=True, eq=False)
 class PlaneMotion:
-    """Where each pixel was in the frame before, at the size at which it was searched (any size)."""
+    """Backward optical flow with its confidence, at the resolution at which it was estimated."""
 
     flow: Plane
     """From the current frame to the previous one, (u, v) in pixels of this field, [h, w, 2]."""
@@ -71,7 +71,7 @@ def check_finite(frame: Planes) -> None:
     """Refuse frames with NaN or infinity. Cheap: a sum of each plane, less than 0.1 ms at 960×540.
 
     Raises:
-        InputError: NaN or infinity; such a frame must not be remembered.
+        InputError: NaN or infinity; such a frame must not enter the history.
     """
     for name, plane in (("luma", frame.luma), ("chroma", frame.chroma), ("line", frame.line)):
         if plane is not None and not is_finite(plane):
@@ -85,12 +85,12 @@ def is_finite(values: Plane) -> bool:
 
 
 def copy_state(state: State) -> State:
-    """The state in arrays of its own, which stay as they are when the stage goes on."""
+    """Copy a state, so that the stage can keep modifying its arrays."""
     return {name: np.array(array) for name, array in state.items()}
 
 
 def planes_to_state(planes: Planes, prefix: str = "") -> dict[str, Plane]:
-    """Planes as entries of a state."""
+    """Name the planes, so that they can be saved in a `State`."""
     return {prefix + name: plane for name, plane in zip(_NAMES, planes.arrays, strict=False)}
 
 

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import math
+from typing import Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 
 AREA_FACTOR = 2.0
-"""Factor up to which planes are shrunk by linear sampling: far faster than means of areas, and nearly the
-same."""
+"""Downscaling factor from which area averaging is used. Below it, linear sampling is alike and far faster."""
 
 
 def block_means(plane: Plane) -> Plane:
-    """Means of 8×8 pixels, [h, w] → [⌈h/8⌉, ⌈w/8⌉]."""
+    """Average blocks of 8×8 pixels: [h, w] to [⌈h/8⌉, ⌈w/8⌉]."""
     return resize(plane, (-(-plane.shape[0] // 8), -(-plane.shape[1] // 8)))
 
 
@@ -29,7 +30,7 @@ def block_products(plane: Plane, other: Plane) -> Plane:
 
 
 def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
-    """[h, w] or [h, w, c] to `size` (height, width): means of areas to shrink, else linear."""
+    """Resize [h, w] or [h, w, c] to `size` (height, width), by area averaging or linear interpolation."""
     while all(now % 2 == 0 and now >= 2 * then for now, then in zip(plane.shape[:2], size, strict=True)):
         half = (plane.shape[1] // 2, plane.shape[0] // 2)  # step by step is far faster than at once
         plane = cv.resize(plane, half, interpolation=cv2.INTER_AREA)
@@ -47,8 +48,8 @@ def resize_linear(plane: Plane, size: tuple[int, ...], out: Plane | None = None)
     return other
 
 
-def halve(plane: Plane) -> Plane:
-    """Means of 2×2 pixels, the border repeated; sides round up."""
+def halve(plane: NDArray[Any]) -> NDArray[Any]:
+    """Average blocks of 2×2 pixels. An odd side is rounded up by repeating the border."""
     height, width = plane.shape
     if height % 2 or width % 2:
         plane = cv2.copyMakeBorder(plane, 0, height % 2, 0, width % 2, cv2.BORDER_REPLICATE)

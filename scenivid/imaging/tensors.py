@@ -1,4 +1,4 @@
-"""Small image filters that flow checks and temporal coherence share. Shapes are [N, C, H, W], float."""
+"""Filters and resampling of float tensors, [N, C, H, W]. What Apple's GPUs (MPS) lack runs on the CPU."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def slope(image: Tensor) -> Tensor:
 
 
 def downsample(image: Tensor, factor: int) -> Tensor:
-    """Shrink by `factor` to means of areas; sides round up, so that nothing vanishes."""
+    """Downscale by `factor` with area averaging. Sides are rounded up."""
     height, width = image.shape[-2:]
     return resize_area(image, (-(-height // factor), -(-width // factor)))
 

@@ -26,7 +26,7 @@ ERROR_SCALE = 0.03
 
 @dataclass(frozen=True, eq=False)
 class Motion:
-    """Where each pixel of N frames was in the frame before."""
+    """Backward optical flow and its confidence for a batch of N frames."""
 
     flow: Tensor
     """From the current frame to the previous one, (u, v) in full-size pixels, float32, [N, 2, H, W]."""
@@ -73,7 +73,7 @@ def estimate_motion(estimator: FlowEstimator | None, current: Tensor, previous: 
 
 
 def _both(estimator: FlowEstimator, now: Tensor, before: Tensor) -> tuple[Tensor, Tensor]:
-    """Flow from `now` to `before` and back, the estimator's own way if it has one."""
+    """Flow from `now` to `before` and back, with the estimator's `both` if it has one."""
     if hasattr(estimator, "both"):
         backward, forward = estimator.both(now, before)
         return backward, forward

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 Field = NDArray[np.float32]
-"""(u, v) in pixels, [H, W, 2]."""
+"""Optical flow: (u, v) in pixels, [H, W, 2]."""
 _SMALLEST = 32
 """Least side in pixels: below it DIS has no pyramid level left to search on."""
 
@@ -37,7 +37,7 @@ class Effort(Enum):
 
 
 class Dis:
-    """DIS flow."""
+    """The DIS optical flow estimator, for arrays and tensors."""
 
     name = "dis"
     long_side = 384
@@ -74,13 +74,13 @@ class Dis:
 
 
 def _in_parallel(searches: Sequence[tuple[Effort, Grey, Grey]]) -> list[Field]:
-    """Searches, one on each core: a single one would hold up a fast graphics card."""
+    """Run the estimates on all cores; a single thread would hold up a fast GPU."""
     with ThreadPoolExecutor(min(len(searches), cores.available_cores())) as pool:
         return list(pool.map(lambda search: Dis(search[0]).between(*search[1:]), searches))
 
 
 def _stacked(fields: Sequence[Field], device: torch.device) -> Tensor:
-    """[H, W, 2] each, as [N, 2, H, W]."""
+    """Stack flow fields, [H, W, 2] each, into a tensor, [N, 2, H, W]."""
     return torch.from_numpy(np.stack(fields)).permute(0, 3, 1, 2).contiguous().to(device)
 
 

@@ -48,7 +48,7 @@ def open_estimator(
     """The estimator called `name`; None for 'none'.
 
     'auto' never downloads: on CUDA raft-large or raft-small if its published weights are in torch's cache,
-    else DIS; on the CPU always DIS. The embedded raft-small is never chosen: it is slower than DIS and no
+    else DIS; on the CPU always DIS. The built-in raft-small is never chosen: it is slower than DIS and no
     better. The choice is logged.
 
     Args:

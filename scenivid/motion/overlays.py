@@ -1,4 +1,4 @@
-"""Finds what is fixed to the screen while the camera moves: subtitles, logos, a game's counters."""
+"""Finds overlays that are fixed to the screen while the camera moves: subtitles, logos, a game's counters."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def static_overlays(now: Plane, before: Plane, view: Homography) -> Mask | None:
         view: the camera's motion, from `now` to `before`.
 
     Returns:
-        255 there and 0 elsewhere, with soft edges, [H, W]; None if there is no such place.
+        255 there and 0 elsewhere, with soft edges, [H, W]; None if there is no overlay.
     """
     height, width = now.shape
     matrix = in_pixels(view, height, width)

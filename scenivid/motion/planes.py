@@ -1,4 +1,4 @@
-"""Motion of planes on a CPU: DIS both ways at a small size, with the checks of `motion.consistency`."""
+"""Optical flow of planes on the CPU: DIS in both directions, with the checks of `motion.consistency`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.colour import YCBCR_TO_RGB
+from scenivid.imaging.colour import LUMA_601, YCBCR_TO_RGB
 from scenivid.imaging.filters import mean3, weighted_sum
 from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, cv
 from scenivid.imaging.resampling import resize
@@ -21,46 +21,43 @@ from scenivid.motion.sampler import ALONG_FLOW
 
 _MISPLACED_PX = 0.35
 """Error of the flow, in pixels, that the photometric check forgives; the same as in `motion.consistency`."""
-_LUMA_601 = np.array([0.299, 0.587, 0.114], np.float32) * 255
+_TO_GREY = np.array(LUMA_601, np.float32) * 255
 
 
 @dataclass(frozen=True, eq=False)
 class MotionFrame:
-    """A source frame at the size at which motion is searched."""
+    """A source frame at the size at which optical flow is estimated."""
 
     rgb: Plane
-    """[3, h, w] in [0, 1]."""
+    """Floats in [0, 1], [3, h, w]."""
 
     @cached_property
     def grey(self) -> NDArray[np.uint8]:
-        """Its luma, as the search wants it, [h, w]."""
-        return _grey(self.rgb)
+        """The 8-bit luma that DIS takes, [h, w]."""
+        return np.asarray(cv.convertScaleAbs(weighted_sum(list(self.rgb), _TO_GREY)), np.uint8)
 
 
 @dataclass(frozen=True, eq=False)
 class FlowMatch:
-    """The pixels of a frame, found in another frame."""
+    """The optical flow from a frame to another frame, before the forward–backward check."""
 
     flow: Plane
-    """Offset of each pixel to its place in the other frame, (u, v) in pixels, [2, h, w]."""
+    """Offset of each pixel to its position in the other frame, (u, v) in pixels, [2, h, w]."""
     moved: Plane
-    """The other frame, moved onto this one, [3, h, w]."""
+    """The other frame, warped onto this one, [3, h, w]."""
     likeness: Plane
     """How well `moved` explains this frame, 0..1, [h, w]."""
     found: Plane
-    """The flow before motion too small to be certain was set to 0."""
+    """The flow as estimated, before values at the noise level were set to 0."""
 
 
 class Matcher:
-    """Finds the pixels of frames in other frames of the same size. One thread at a time."""
+    """Estimates optical flow between frames of one size. It is not thread-safe."""
 
     def __init__(
         self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
     ) -> None:
-        """Args:
-        height, width: of the frames, any.
-        estimator: 'dis', or 'none', which takes nothing to move.
-        """
+        """`estimator` is 'dis', or 'none' for a flow of zero."""
         self._search = Dis(effort) if estimator == "dis" else None
         self._check = Dis(Effort.ROUGH)
         side = self._search.long_side if self._search else STILL_SIDE
@@ -68,13 +65,13 @@ class Matcher:
         self._still_px = STILL_PX * max(self._size) / max(height, width)
 
     def frame(self, source: Planes) -> MotionFrame:
-        """A source frame, shrunk for the motion search."""
+        """Downscale a source frame to the size of the flow."""
         small = [resize(plane, self._size) for plane in (source.luma, *source.chroma)]
         now = np.stack([weighted_sum(small, row) for row in YCBCR_TO_RGB])
         return MotionFrame(np.clip(now, 0, 1, out=now))
 
     def match(self, one: MotionFrame, other: MotionFrame) -> FlowMatch:
-        """Find the pixels of `one` in `other`."""
+        """Estimate the flow from `one` to `other`."""
         if self._search is None:
             flow = np.zeros((2, *self._size), np.float32)
             return FlowMatch(flow, other.rgb, _similarity(one.rgb, other.rgb), flow)
@@ -84,7 +81,7 @@ class Matcher:
         return FlowMatch(flow, moved, _similarity(one.rgb, moved), found)
 
     def motion(self, one: MotionFrame, other: MotionFrame, match: FlowMatch) -> PlaneMotion:
-        """The match of `one` in `other` as motion, checked by the flow in the other direction."""
+        """Add a confidence to the match of `one` in `other`, using the flow in the opposite direction."""
         flow, confidence, assumed = match.flow, match.likeness, None
         if self._search is not None:
             forth = _parts(self._check.between(other.grey, one.grey))
@@ -97,21 +94,16 @@ class Matcher:
 
 
 class MotionAnalyser:
-    """Motion of each frame against the one before. One thread at a time."""
+    """Estimates the flow from each frame to the previous one. It is not thread-safe."""
 
     def __init__(
         self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
     ) -> None:
-        """As of `Matcher`."""
         self._matcher = Matcher(height, width, estimator, effort)
         self._last: MotionFrame | None = None
 
     def step(self, source: Planes, cut: bool = False) -> PlaneMotion | None:
-        """Motion from `source` to the previous one; None at the first frame and at a cut.
-
-        Args:
-            source: the frame before stylisation; not kept.
-        """
+        """Motion from `source` to the previous one; None at the first frame and at a cut."""
         now = self._matcher.frame(source)
         before, self._last = self._last, now
         if before is None or cut:
@@ -133,7 +125,7 @@ def _parts(flow: Plane) -> Plane:
 
 
 def _warp(planes: Plane, flow: Plane) -> Plane:
-    """[c, h, w] sampled along a flow, [2, h, w]; the border repeated."""
+    """Warp [c, h, w] along a flow, [2, h, w], repeating the border."""
     moved = np.empty_like(planes)
     for plane, out in zip(planes, moved, strict=True):
         cv.remap(plane, *flow, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
@@ -157,11 +149,6 @@ def _forward_backward_check(back: Plane, forth: Plane) -> Plane:
     inside = cv.bitwise_and(cv.inRange(across, -0.5, width - 0.5), cv.inRange(down, -0.5, height - 0.5))
     trust *= inside != 0
     return np.asarray(trust, np.float32)
-
-
-def _grey(image: Plane) -> NDArray[np.uint8]:
-    """RGB [3, h, w] in [0, 1] to 8-bit luma (Rec. 601), as `Dis` has it."""
-    return np.asarray(cv.convertScaleAbs(weighted_sum(list(image), _LUMA_601)), np.uint8)
 
 
 def _zero_noise(flow: Plane, threshold_px: float) -> Plane:
@@ -201,6 +188,6 @@ def _gradient_square(image: Plane) -> Plane:
 
 
 def _sum_of_squares(image: Plane) -> Plane:
-    """Over channels, [c, h, w] to [h, w]."""
+    """Sum the squares over the channels: [c, h, w] to [h, w]."""
     square: Plane = np.einsum("chw,chw->hw", image, image)
     return square

@@ -1,4 +1,4 @@
-"""RAFT (Teed & Deng 2020) in torchvision's implementation, with published, own or embedded weights."""
+"""RAFT (Teed & Deng 2020) in torchvision's implementation, with published, built-in or the user's weights."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _BUILT_IN = {"raft-small": "raft_small.safetensors"}
 _MULTIPLE = 8
 """Frames are padded to multiples of this side, in pixels: RAFT works at an eighth of the size."""
 _SMALLEST = 128
-"""Least side in pixels: RAFT's fourth correlation level needs it."""
+"""Smallest side in pixels: RAFT's fourth correlation level needs it."""
 _UPDATES = 12
 """Refinement steps of each flow field, torchvision's default: fewer are faster and less exact."""
 _PAIRS_AT_ONCE = 16
@@ -97,7 +97,7 @@ def cached_weights(name: str) -> Path | None:
 
 
 def built_in_weights(name: str) -> Path | None:
-    """Weights that ship with this package, or None."""
+    """The weights that ship with this package, or None."""
     if name not in _BUILT_IN:
         return None
     path = Path(str(resources.files("scenivid.weights") / _BUILT_IN[name]))

@@ -21,7 +21,7 @@ def bidirectional_flow(network: Any, now: Tensor, before: Tensor, updates: int) 
     Args:
         network: torchvision's RAFT.
         now, before: [N, 3, H, W] in [-1, 1], H and W multiples of 8, at least 128.
-        updates: how many.
+        updates: the number of refinement steps.
 
     Returns:
         Two fields (u, v) in pixels, float32, [N, 2, H, W].
@@ -49,7 +49,7 @@ def bidirectional_flow(network: Any, now: Tensor, before: Tensor, updates: int) 
 
 
 def _pyramid(one: Tensor, other: Tensor, levels: int) -> list[Tensor]:
-    """Correlation of each place with every place, at halved sizes of the other: [N·h·w, 1, h', w'] each."""
+    """The all-pairs correlation pyramid, [N·h·w, 1, h', w'] at each level."""
     count, channels, rows, columns = one.shape
     volume = torch.matmul(one.flatten(2).transpose(1, 2), other.flatten(2)) / channels**0.5
     pyramid = [volume.view(count * rows * columns, 1, rows, columns)]
@@ -58,11 +58,11 @@ def _pyramid(one: Tensor, other: Tensor, levels: int) -> list[Tensor]:
     return pyramid
 
 
-def _lookup(pyramid: list[Tensor], places: Tensor, radius: int) -> Tensor:
-    """Correlations around `places`, [N, 2, h, w] in pixels: [N, levels · (2 · radius + 1)², h, w]."""
-    count, _, rows, columns = places.shape
-    around = _window(radius, places.device)
-    centres = places.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
+def _lookup(pyramid: list[Tensor], points: Tensor, radius: int) -> Tensor:
+    """Correlations around `points`, [N, 2, h, w] in pixels: [N, levels · (2 · radius + 1)², h, w]."""
+    count, _, rows, columns = points.shape
+    around = _window(radius, points.device)
+    centres = points.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
     found = []
     for level, volume in enumerate(pyramid):
         x, y = (centres / 2**level + around).unbind(-1)
@@ -73,7 +73,7 @@ def _lookup(pyramid: list[Tensor], places: Tensor, radius: int) -> Tensor:
 
 
 def _upsample_flow(flow: Tensor, mask: Tensor | None) -> Tensor:
-    """Eight times as large; as the mask's shares of neighbours say, if there is one."""
+    """Upsample by 8: bilinearly, or as a convex combination of neighbours if there is a mask."""
     count, _, rows, columns = flow.shape
     if mask is None:
         return 8 * F.interpolate(flow, (8 * rows, 8 * columns), mode="bilinear", align_corners=True)

@@ -15,13 +15,10 @@ _SECOND = np.array([[1, -2, 1]], np.float32), np.array([[1], [-2], [1]], np.floa
 
 
 class FlowSampler:
-    """Sampling of planes of one size along a flow field."""
+    """Warps planes of one height and width along a flow field."""
 
     def __init__(self, size: tuple[int, int], cubic: bool = True) -> None:
-        """Args:
-        size: height and width of the planes.
-        cubic: whether `fetch_cubic` will be asked for; where `fetch` looks then differs by up to 0.01 pixels.
-        """
+        """`cubic` enables `fetch_cubic`, and then shifts the samples of `fetch` by up to 0.01 pixels."""
         self._size, self._cubic = size, cubic
         self._shift = np.zeros((2, *size), np.float32)
         self._bend = np.zeros((2, *size), np.float32)
@@ -53,7 +50,7 @@ class FlowSampler:
         return fetched
 
     def fetch_cubic(self, plane: Plane, out: Plane) -> Plane:
-        """`motion.warp`'s 'cubic' into `out`, which isn't `plane`.
+        """Sample as `motion.warp` does in mode 'cubic', into `out`, which must not be `plane`.
 
         On one axis, with Δ² the second difference, Catmull-Rom at a fraction f between pixels is linear
         sampling of p − ½·f(1 − f)·Δ²p. Neighbours move alike, so that Δ² may as well be taken afterwards.

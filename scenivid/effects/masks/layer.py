@@ -118,12 +118,6 @@ class UserMask:
             _report(scene, kept)
         scene.result.mix(scene.source, self._last[1])
 
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: None) -> None:
-        """Do nothing: frames are found by their time."""
-
     def close(self) -> None:
         """Close the file; the next frame opens it again."""
         if self._video is not None:

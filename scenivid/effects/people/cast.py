@@ -8,17 +8,7 @@ import cv2
 import numpy as np
 
 from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    blur_within,
-    fast_blur,
-    gradient,
-    invert,
-    map_points,
-    ramp,
-    ramps,
-)
+from scenivid.effects.people.geometry import Array, View, invert, map_points
 from scenivid.effects.people.paints import (
     PAINT_STEPS,
     SETTLED,
@@ -32,6 +22,7 @@ from scenivid.effects.people.paints import (
     skin_colour,
 )
 from scenivid.effects.people.parsing import Parts, PartsUpdate
+from scenivid.imaging.filters import blur_within, fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, SKIN
@@ -51,7 +42,7 @@ class Person:
     """One head, with or without a visible face."""
 
     centre: Array
-    """In the frame; between the eyes if there is a face."""
+    """The head's position in the frame; between the eyes if there is a face."""
     unit: float
     """Pixels per unit of head coordinates."""
     down: Array
@@ -59,7 +50,7 @@ class Person:
     mouth_x: float = 0.0
     """The middle of the mouth in head coordinates; it moves sideways as the head turns."""
     paints: dict[int, Paint] = field(default_factory=dict)
-    """By class of the parser. That of the skin is measured on the face, which stays in view."""
+    """A paint for each class of the parser. That of the skin is measured on the face."""
     skin_gains: Array = field(default_factory=lambda: np.ones(3))
     """The colour of all lit skin divided by the face's, in the first frames. Arms are often lighter."""
     full_beard: float = 0.0

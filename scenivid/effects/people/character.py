@@ -16,30 +16,31 @@ from scenivid.effects.people.features import (
     draw_nose,
     mouth_contents,
 )
-from scenivid.effects.people.geometry import Array, ramp
+from scenivid.effects.people.geometry import Array
 from scenivid.effects.people.glasses import Glasses, draw_glasses, measure_glasses, wears_glasses
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.palette import FacePalette
 from scenivid.effects.people.traits import FaceTraits, eye_patches, measure
+from scenivid.imaging.filters import ramp
 
 T = TypeVar("T", FaceTraits, Glasses)
 
 _SETTLED = 6.0
-"""Frontal, open-eyed frames after which the sheet is fixed."""
+"""Frontal, open-eyed frames after which the traits are fixed."""
 
 
 @dataclass(frozen=True, eq=False)
 class Character:
     """Everything about a face that is carried from frame to frame, apart from the landmarks."""
 
-    sheet: FaceTraits
+    traits: FaceTraits
     glasses: Glasses | None
     evidence: float
-    """The number of good frames that `sheet` and `glasses` average."""
+    """The number of good frames that `traits` and `glasses` average."""
     mouth: Array
-    """`mouth_contents`."""
+    """The visible teeth and the dark gap, as from `mouth_contents`."""
     eyes: Array
-    """`next_openness`."""
+    """How open the eyes are, as from `next_openness`."""
     gaze: Array
 
 
@@ -48,31 +49,36 @@ def observe(before: Character | None, head: Head, source: Canvas) -> Character:
     face, mouth = head.face, mouth_contents(head)
     worn = wears_glasses(head) > (0.45 if before is None else 0.7 if before.glasses is None else 0.35)
     if before is None or worn != (before.glasses is not None):
-        sheet = measure(head, eye_patches(source, face), worn)
+        traits = measure(head, eye_patches(source, face), worn)
         glasses = measure_glasses(head) if worn else None
         return Character(
-            sheet,
+            traits,
             glasses,
             _quality(face, None),
             mouth,
-            next_openness(face, sheet, None),
+            next_openness(face, traits, None),
             next_gaze(face, None),
         )
-    sheet, glasses, evidence = before.sheet, before.glasses, before.evidence
+    traits, glasses, evidence = before.traits, before.glasses, before.evidence
     if evidence < _SETTLED:
-        evidence += (weight := _quality(face, sheet))
-        sheet = _blended(sheet, measure(head, eye_patches(source, face), worn), weight / evidence)
+        evidence += (weight := _quality(face, traits))
+        traits = _blended(traits, measure(head, eye_patches(source, face), worn), weight / evidence)
         glasses = glasses and _blended(glasses, measure_glasses(head), weight / evidence)
     change = abs(mouth - before.mouth).max()
     mouth = before.mouth + (mouth - before.mouth) * (0.15 + 0.7 * ramp(change, 0.1, 0.3))
     return Character(
-        sheet, glasses, evidence, mouth, next_openness(face, sheet, before.eyes), next_gaze(face, before.gaze)
+        traits,
+        glasses,
+        evidence,
+        mouth,
+        next_openness(face, traits, before.eyes),
+        next_gaze(face, before.gaze),
     )
 
 
-def _quality(face: Face, sheet: FaceTraits | None) -> float:
+def _quality(face: Face, traits: FaceTraits | None) -> float:
     """How much a frame says about a person's looks: little during a blink or in a turn."""
-    usual = max(sheet.eye_opening if sheet else 0.0, 0.2)
+    usual = max(traits.eye_opening if traits else 0.0, 0.2)
     return max(ramp(face.openings.min() / usual, 0.6, 0.85), 0.02) * max(ramp(abs(face.yaw), 0.7, 0.3), 0.1)
 
 
@@ -97,20 +103,20 @@ def draw_mouth_and_nose(
         strength: from the filmed proportions, 0, to anime's, 1.
         skin, lower_face: the coverage of the skin, without and with the facial hair.
     """
-    sheet = character.sheet
-    draw_cheeks(cel, face, sheet, palette, skin)
-    draw_lines(cel, face, sheet, palette, skin)
-    draw_nose(cel, face, sheet, palette, skin)
-    draw_mouth(cel, face, sheet, palette, character.mouth, strength, lower_face)
+    traits = character.traits
+    draw_cheeks(cel, face, traits, palette, skin)
+    draw_lines(cel, face, traits, palette, skin)
+    draw_nose(cel, face, traits, palette, skin)
+    draw_mouth(cel, face, traits, palette, character.mouth, strength, lower_face)
 
 
 def draw_upper_face(
     cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float, skin: Mask
 ) -> None:
     """Draw brows, eyes and glasses, with the arguments of `draw_mouth_and_nose`."""
-    sheet, glasses = character.sheet, character.glasses
-    draw_brows(cel, face, sheet, palette, skin)
+    traits, glasses = character.traits, character.glasses
+    draw_brows(cel, face, traits, palette, skin)
     if glasses is None or glasses.darkness < 1:
-        draw_eyes(cel, face, sheet, palette, character.eyes[:2], character.gaze, strength, skin)
+        draw_eyes(cel, face, traits, palette, character.eyes[:2], character.gaze, strength, skin)
     if glasses is not None:
         draw_glasses(cel, face, glasses, palette)

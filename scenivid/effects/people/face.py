@@ -12,19 +12,20 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, ramp, rotation
+from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, rotation
+from scenivid.imaging.filters import ramp
 
 # Indices into MediaPipe's face mesh.
 JAW = [234, 93, 132, 58, 172, 136, 150, 149, 176, 148, 152, 377, 400, 378, 379, 365, 397, 288, 361, 323, 454]
 CROWN = [356, 389, 251, 284, 332, 297, 338, 10, 109, 67, 103, 54, 21, 162, 127]
 OVAL = JAW + CROWN
 EYE_CORNERS = [[33, 133], [263, 362]]
-"""Outer, then inner."""
+"""The outer and the inner corner of each eye."""
 EYE_RINGS = [
     [33, 7, 163, 144, 145, 153, 154, 155, 133, 246, 161, 160, 159, 158, 157, 173],
     [263, 249, 390, 373, 374, 380, 381, 382, 362, 466, 388, 387, 386, 385, 384, 398],
 ]
-"""In the order of `Face.eyes`."""
+"""The mesh points around each eye, in the order of `Face.eyes`."""
 BROW_TOPS = [[107, 66, 105, 63, 70], [336, 296, 334, 293, 300]]
 BROW_BOTTOMS = [[55, 65, 52, 53, 46], [285, 295, 282, 283, 276]]
 MOUTH_TOP = [78, 191, 80, 81, 82, 13, 312, 311, 310, 415, 308]

@@ -7,12 +7,13 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
 from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
-from scenivid.effects.people.geometry import Array, Patch, curve, ellipse, ramp, ramps
+from scenivid.effects.people.geometry import Array, Patch, curve, ellipse
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.paints import mix
 from scenivid.effects.people.palette import SKIN_SHADOW, FacePalette
 from scenivid.effects.people.traits import BAGS, FOLDS, FaceTraits
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp, ramps
 
 _JOWLS = [[57, 202, 211], [287, 422, 431]]
 
@@ -22,9 +23,9 @@ def pen(cel: Cel) -> float:
     return max(0.02, 0.85 * cel.pixel)
 
 
-def draw_cheeks(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
+def draw_cheeks(cel: Cel, face: Face, traits: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """A soft blush, on young faces more than on old ones."""
-    amount = (0.25 + 0.55 * sheet.lashes) * ramp(sheet.age, 0.6, 0.1)
+    amount = (0.25 + 0.55 * traits.lashes) * ramp(traits.age, 0.6, 0.1)
     radii = np.hypot(*np.meshgrid(*[np.linspace(-1.3, 1.3, 17, dtype=np.float32)] * 2))
     spot = ramps(radii, 1.0, 0.1)
     for cheek, outwards in ((face.mesh[[118, 50]], -1), (face.mesh[[347, 280]], 1)):
@@ -37,13 +38,13 @@ def draw_cheeks(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, s
         )
 
 
-def draw_nose(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
+def draw_nose(cel: Cel, face: Face, traits: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """A short stroke and a sliver of shadow at the tip. Older faces also get the bridge and the nostrils."""
     mesh, width = face.mesh, pen(cel)
     turn = float(np.clip(5 * face.yaw + 0.7, -1, 1))
     ridge = mesh[[197, 195, 5, 4, 1]]
     ridge[:, 0] += turn * np.array([0.035, 0.035, 0.045, 0.06, 0.03])
-    start = mix(ridge[2], ridge[1], max(sheet.age, ramp(abs(face.yaw), 0.25, 0.6)))
+    start = mix(ridge[2], ridge[1], max(traits.age, ramp(abs(face.yaw), 0.25, 0.6)))
     line = curve(
         [
             start,
@@ -65,11 +66,11 @@ def draw_nose(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, ski
         cel.fill(
             stroke(curve(points), [0.2, 1.1, 0.2], width),
             palette.line,
-            shown * (0.35 + 0.55 * sheet.age),
+            shown * (0.35 + 0.55 * traits.age),
             skin,
         )
         outline = stroke(curve(mix(mesh[rim], mesh[1], 0.12)), [0.1, 0.9, 0.2], width)
-        cel.fill(outline, palette.line, shown * 0.7 * ramp(sheet.age, 0.3, 0.9), skin)
+        cel.fill(outline, palette.line, shown * 0.7 * ramp(traits.age, 0.3, 0.9), skin)
     cel.fill(
         ellipse(mesh[4] - (0.03 * turn, 0.04), 0.018, 0.026),
         mix(palette.skin, palette.white, 0.45),
@@ -78,11 +79,11 @@ def draw_nose(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, ski
     )
 
 
-def draw_lines(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, skin: Mask) -> None:
+def draw_lines(cel: Cel, face: Face, traits: FaceTraits, palette: FacePalette, skin: Mask) -> None:
     """The few strokes by which an animator shows age."""
     mesh, width, colour = face.mesh, pen(cel), mix(palette.line, palette.shade, 0.15)
-    folds, bags, forehead = sheet.lines
-    folds = max(folds, 0.4 * face.smile * ramp(sheet.age, 0.05, 0.3))
+    folds, bags, forehead = traits.lines
+    folds = max(folds, 0.4 * face.smile * ramp(traits.age, 0.05, 0.3))
     for fold, bag, jowl, corner, outwards in zip(FOLDS, BAGS, _JOWLS, (226, 446), (-1, 1), strict=True):
         shown = ramp(outwards * face.yaw, 0.6, 0.3)
         cel.fill(
@@ -92,7 +93,7 @@ def draw_lines(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, sk
             skin,
         )
         cel.fill(stroke(curve(mesh[bag] + (0, 0.06)), [0.1, 0.9, 0.6, 0.1], width), colour, 0.8 * bags, skin)
-        old = shown * ramp(sheet.age, 0.55, 0.95)
+        old = shown * ramp(traits.age, 0.55, 0.95)
         cel.fill(stroke(curve(mesh[bag] + (0, 0.03)), [0.1, 1, 1, 0.1], 0.07), palette.shade, 0.6 * old, skin)
         cel.fill(stroke(curve(mesh[jowl]), [0.1, 0.9, 0.1], width), colour, 0.7 * old, skin)
         for slope in (0.02, 0.09):
@@ -103,7 +104,7 @@ def draw_lines(cel: Cel, face: Face, sheet: FaceTraits, palette: FacePalette, sk
         cel.fill(
             stroke(path, [0.1, 0.8, 0.5, 0.8, 0.1], width),
             colour,
-            0.7 * max(forehead, ramp(sheet.age, 0.7, 1.2)),
+            0.7 * max(forehead, ramp(traits.age, 0.7, 1.2)),
             skin,
         )
 
@@ -123,7 +124,7 @@ def mouth_contents(head: Head) -> Array:
 def draw_mouth(
     cel: Cel,
     face: Face,
-    sheet: FaceTraits,
+    traits: FaceTraits,
     palette: FacePalette,
     contents: Array,
     strength: float,
@@ -135,7 +136,7 @@ def draw_mouth(
     """
     mesh, width = face.mesh, pen(cel)
     centre = (mesh[13] + mesh[14]) / 2
-    shrink = np.array([1 - (0.24 - 0.1 * sheet.age) * strength, 1])
+    shrink = np.array([1 - (0.24 - 0.1 * traits.age) * strength, 1])
     top, bottom, upper, lower = (
         centre + (mesh[one] - centre) * shrink for one in (MOUTH_TOP, MOUTH_BOTTOM, LIP_TOP, LIP_BOTTOM)
     )
@@ -151,9 +152,9 @@ def draw_mouth(
     top, bottom = (curve(mix(middle, one, 1.15 * parted)[[0, 1, 3, 5, 7, 9, 10]]) for one in (top, bottom))
     upper, lower = curve(upper), curve(lower)
 
-    lipstick = ramp(np.log(sheet.lips[0] / sheet.lips[1]), 0.3, 0.65)
+    lipstick = ramp(np.log(traits.lips[0] / traits.lips[1]), 0.3, 0.65)
     lips = palette.of(
-        sheet.lips / max(float(sheet.lips @ LUMA), 0.1) ** 0.3 * mix((0.97, 0.9, 0.88), 1, lipstick)
+        traits.lips / max(float(traits.lips @ LUMA), 0.1) ** 0.3 * mix((0.97, 0.9, 0.88), 1, lipstick)
     )
     cel.fill(between(upper, top), lips * (0.92, 0.88, 0.9), 0.1 + 0.8 * lipstick, skin)
     cel.fill(between(bottom, lower), lips, 0.4 + 0.5 * lipstick, skin)

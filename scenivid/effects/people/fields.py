@@ -13,25 +13,13 @@ from scenivid.effects.people.cast import (
     ownership,
     unlike_skin,
 )
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    blur_within,
-    compose,
-    fast_blur,
-    gradient,
-    invert,
-    ramp,
-    ramps,
-    translation,
-    warp_affine,
-    window_of,
-)
+from scenivid.effects.people.geometry import Array, View, compose, invert, translation, warp_affine, window_of
 from scenivid.effects.people.hair import hair_fields
 from scenivid.effects.people.history import filter_into
 from scenivid.effects.people.paints import FLOOR, PAINT_STEPS, Paint, centre_of, mix, tones_of
 from scenivid.effects.people.parsing import Parts, PartsUpdate
 from scenivid.effects.people.strokes import Direction, smooth_along, structure, tangents, valleys
+from scenivid.imaging.filters import blur_within, fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
@@ -170,7 +158,7 @@ def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Arr
     beard = parts.probabilities[FACIAL_HAIR].copy()
     window = window_of(beard > FAINT_BEARD[1], round(1.2 * unit))
     if window is None or person.full_beard == 1:
-        return 1.25 * beard
+        return np.asarray(1.25 * beard)
     shift = translation(window[1].start, window[0].start)
     reflection = compose(invert(shift), compose(person.reflection(parts.grid), shift))
 
@@ -193,7 +181,7 @@ def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Arr
         along = cv.morphologyEx(along, cv2.MORPH_CLOSE, np.ones((2 * int(0.05 * unit) + 1,) * 2, np.uint8))
         found = mix(found, ramps(zone, *FAINT_BEARD) * ramps(along + 0.18 * zone, 0.5, 0.9), dense)
     beard[window] = mix(found, 1.25 * beard[window], person.full_beard)
-    return beard
+    return np.asarray(beard)
 
 
 def _add_hair(

@@ -9,21 +9,11 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, Mask, stroke
 from scenivid.effects.people.face import JAW, LIP_BOTTOM, LIP_TOP, Face
-from scenivid.effects.people.geometry import (
-    Array,
-    Patch,
-    View,
-    blur_within,
-    bounds,
-    curve,
-    fast_blur,
-    invert,
-    map_points,
-    ramps,
-)
+from scenivid.effects.people.geometry import Array, Patch, View, bounds, curve, invert, map_points
 from scenivid.effects.people.palette import SKIN_INK, SKIN_SHADOW
 from scenivid.effects.people.parsing import Parts
 from scenivid.effects.people.shapes import Material, Shapes
+from scenivid.imaging.filters import blur_within, fast_blur, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 
@@ -42,7 +32,7 @@ class Figures:
     """The people of one frame, ready to be drawn."""
 
     frame: Cel
-    """In square pixels of the frame."""
+    """The frame to draw on, with coordinates in square pixels."""
     parts: Parts
     shapes: Shapes
 
@@ -112,7 +102,7 @@ class Figures:
         self.frame.multiply(ink, _INK)
 
     def _draw_skin(self, faces: Faces) -> tuple[Mask, Mask]:
-        """Returns its coverage, and that of its lines."""
+        """Draw the skin, and return its coverage and that of its lines."""
         region = self.shapes.skin
         edge = self._distance(region.edge)
         cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
@@ -159,7 +149,7 @@ class Figures:
         return cover, ink
 
     def _draw_hair(self, region: Material) -> tuple[Mask, Mask]:
-        """Returns its coverage and its signed distance."""
+        """Draw hair or a beard, and return its coverage and its signed distance."""
         edge = self._distance(region.edge)
         cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
         self._paint(cover, region.colour)

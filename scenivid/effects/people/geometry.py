@@ -1,4 +1,4 @@
-"""Small geometric tools: views into a frame, curves and soft thresholds."""
+"""Small geometric tools: views into a frame, affine maps, curves and signed distances."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from scenivid.effects.canvas import Box, Canvas
+from scenivid.imaging.filters import gradient
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 
@@ -194,34 +195,6 @@ def ellipse(centre: ArrayLike, width: float, height: float) -> Array:
 _CIRCLE = np.array([(np.cos(angle), np.sin(angle)) for angle in np.arange(40) * np.pi / 20])
 
 
-def ramp(value: float | Array, start: float, end: float) -> float:
-    """0 at `start` and 1 at `end`, linear between them and constant beyond."""
-    return min(max(float((value - start) / (end - start)), 0.0), 1.0)
-
-
-def ramps(values: Array, start: float, end: float) -> Array:
-    """`ramp` of each element."""
-    scaled: Array = values - float(start)
-    scaled *= float(1 / (end - start))
-    return np.asarray(scaled.clip(0, 1, out=scaled))
-
-
-def fast_blur(image: Array, sigma: float) -> Array:
-    """A Gaussian blur for small grids; wide ones are two box filters, which is faster than resampling."""
-    if sigma > 2.5:
-        side = 2 * round(1.22 * sigma - 0.4) + 1
-        return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))
-    side = 2 * int(2.5 * sigma + 0.5) + 1
-    return np.asarray(cv.GaussianBlur(image, (side, side), sigma))
-
-
-def gradient(image: Array) -> Array:
-    """The magnitude of the gradient, per pixel."""
-    across, down = (cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
-    # The last bit of cv2.magnitude depends on where the arrays lie in memory, which --resume would show.
-    return np.asarray(np.sqrt(across * across + down * down))
-
-
 def sample_at(image: Array, points: Array) -> Array:
     """An image at points [n, 2] or [m, n, 2], interpolated."""
     places = np.asarray(points, np.float32).reshape(-1, points.shape[-2], 2)
@@ -241,8 +214,3 @@ def window_of(where: Array, margin: int = 0) -> tuple[slice, slice] | None:
         return None
     rows = slice(max(y - margin, 0), min(y + height + margin, where.shape[0]))
     return rows, slice(max(x - margin, 0), min(x + width + margin, where.shape[1]))
-
-
-def blur_within(image: Array, weight: Array, sigma: float) -> Array:
-    """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
-    return np.asarray(fast_blur(image * weight, sigma) / (fast_blur(weight, sigma) + 1e-5))

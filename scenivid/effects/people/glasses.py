@@ -9,21 +9,12 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, stroke
 from scenivid.effects.people.face import EYE_CORNERS, Face
-from scenivid.effects.people.geometry import (
-    Array,
-    compose,
-    curve,
-    ellipse,
-    fast_blur,
-    gradient,
-    invert,
-    map_points,
-    ramp,
-)
+from scenivid.effects.people.geometry import Array, compose, curve, ellipse, invert, map_points
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.paints import mix, saturate
 from scenivid.effects.people.palette import FacePalette
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import fast_blur, gradient, ramp
 from scenivid.perception.people_parser import GLASSES
 
 _RAYS = ellipse((0, 0), 1, 1)
@@ -37,9 +28,9 @@ class Glasses:
     """Two mirrored lenses. Lengths are in head units, and colours are divided by the skin's."""
 
     centres: Array
-    """In the plane of the lenses, [2, 2]."""
+    """The centre of each lens in their plane, [2, 2]."""
     radii: Array
-    """Of the rim's outer edge along `_RAYS`."""
+    """The distances to the rim's outer edge along `_RAYS`."""
     thickness: float
     colour: Array
     tint: Array

@@ -10,9 +10,10 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, blur_within, distance, fast_blur, ramp, ramps
+from scenivid.effects.people.geometry import Array, distance
 from scenivid.effects.people.paints import mix
 from scenivid.effects.people.strokes import neighbours, smooth_along, structure, tangents
+from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps
 from scenivid.imaging.planes import cv
 
 _LOCK, _CURL = 0.4, 0.58

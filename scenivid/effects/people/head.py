@@ -8,10 +8,11 @@ from functools import cached_property
 import numpy as np
 
 from scenivid.effects.people.face import CHEEKS, TO_GRID, Face
-from scenivid.effects.people.geometry import Array, fast_blur, map_points, ramp, sample_at
+from scenivid.effects.people.geometry import Array, map_points, sample_at
 from scenivid.effects.people.paints import opponent_colours
 from scenivid.effects.people.parsing import Parts
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import fast_blur, ramp
 
 _FLOOR = 0.06
 """For `opponent_colours`; low, so that contrasts are nearly the same for every skin tone."""
@@ -28,7 +29,7 @@ class Head:
 
     face: Face
     source: Array
-    """RGB."""
+    """The source on the head grid, RGB."""
     parts: Parts
 
     def at(self, image: Array, points: Array) -> Array:

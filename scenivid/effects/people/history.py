@@ -13,13 +13,12 @@ from scenivid.effects.people.geometry import (
     Patch,
     View,
     compose,
-    fast_blur,
     invert,
     map_points,
-    ramps,
     sample_at,
     warp_affine,
 )
+from scenivid.imaging.filters import fast_blur, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.sampler import ALONG_FLOW

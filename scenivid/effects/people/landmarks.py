@@ -7,8 +7,9 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import EYE_CORNERS, RIGID, Face
-from scenivid.effects.people.geometry import Array, View, ramps
+from scenivid.effects.people.geometry import Array, View
 from scenivid.effects.people.parsing import PartsUpdate
+from scenivid.imaging.filters import ramps
 from scenivid.perception.people import EYE_SIDE, FACE_SIDE, MESH_SIDE, PeopleModels
 
 _TILE_UNITS = 9.0

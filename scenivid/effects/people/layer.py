@@ -14,7 +14,7 @@ from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import draw_mouth_and_nose, draw_upper_face, observe
 from scenivid.effects.people.fields import carry_fields, measure_shapes, plain_tones
 from scenivid.effects.people.figure import Figures, shape_jaw
-from scenivid.effects.people.geometry import Array, View, compose, invert, ramp, warp_affine
+from scenivid.effects.people.geometry import Array, View, compose, invert, warp_affine
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.history import filter_into
 from scenivid.effects.people.landmarks import tiles_due
@@ -25,6 +25,7 @@ from scenivid.effects.people.shapes import Shapes, blend_shapes, carry_shapes, t
 from scenivid.effects.people.tracking import FaceTrack, follow
 from scenivid.effects.people.visibility import SMALLEST_UNIT, check_visibility
 from scenivid.effects.scene import Scene
+from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import HAIR, SKIN

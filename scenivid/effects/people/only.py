@@ -6,10 +6,11 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.effects.people.geometry import View, compose, invert, ramps, warp_affine
+from scenivid.effects.people.geometry import View, compose, invert, warp_affine
 from scenivid.effects.people.layer import People
 from scenivid.effects.people.parsing import Parser, Parts, parse
 from scenivid.effects.scene import Scene
+from scenivid.imaging.filters import ramps
 
 
 class Only:

@@ -8,8 +8,9 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
-from scenivid.effects.people.geometry import Array, ramp
+from scenivid.effects.people.geometry import Array
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
 
 FLOOR = 0.15
@@ -47,7 +48,7 @@ class Paint:
     """The lit side of one material."""
 
     filmed: Array
-    """RGB in the source."""
+    """The material's RGB in the source."""
     styled: Array
     """RGB of the same pixels after the style and the layers before this one."""
     observations: int

@@ -7,8 +7,9 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, ramp
+from scenivid.effects.people.geometry import Array
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp
 
 SKIN_SHADOW, SKIN_INK = (0.87, 0.76, 0.78), (0.4, 0.25, 0.25)
 """Factors of the skin's RGB. Cel painters mix its shadow and its lines redder."""
@@ -16,7 +17,7 @@ SKIN_SHADOW, SKIN_INK = (0.87, 0.76, 0.78), (0.4, 0.25, 0.25)
 
 @dataclass(frozen=True, eq=False)
 class FacePalette:
-    """All colours are RGB in 0..1."""
+    """The colours of one face, RGB in 0..1."""
 
     skin: Array
     hair: Array
@@ -24,7 +25,7 @@ class FacePalette:
     """Brightness of the brightest things near the face, 0..1."""
 
     def of(self, relative: Array) -> Array:
-        """The colour that stands to the skin as `relative` says."""
+        """Convert a colour that is relative to the skin's to RGB."""
         return np.asarray((self.skin * relative).clip(0, 1))
 
     @cached_property

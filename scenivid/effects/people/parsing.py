@@ -15,19 +15,9 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    compose,
-    fast_blur,
-    gradient,
-    invert,
-    map_points,
-    ramps,
-    sample_at,
-    warp_affine,
-)
+from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.effects.people.history import Warp, filter_into
+from scenivid.imaging.filters import fast_blur, gradient, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
 from scenivid.perception.people_parser import BACKGROUND, CLOTHES, GLASSES
@@ -59,13 +49,13 @@ class Parts:
 
     grid: View
     probabilities: Array
-    """[7, h, w]."""
+    """The probability of each of the parser's classes, [7, h, w]."""
     luma: Array
     """The source, filtered like `probabilities`. Where it differs from a new frame, the history is stale."""
     opacity: Array
     """1 on and around figures that are surely people, and less while they fade in or out."""
     crops: tuple[View, ...]
-    """What the parser looked at."""
+    """The regions of the frame that were given to the parser."""
     observations: int = 1
     skipped: int = 0
     """Frames since the observation."""
@@ -111,7 +101,7 @@ class PartsUpdate:
     rgb: Array | None = None
     """The source on the grid, [h, w, 3]; None if the frame was not observed."""
     weight: Array | None = None
-    """Of this frame against the history, [h, w]; None likewise."""
+    """The weight of this frame against the history, [h, w]; None if it was not observed."""
     exposure: float = 1.0
     """The source's brightness divided by that of the history; exactly 1 unless the light has changed."""
 
@@ -171,8 +161,8 @@ def parse(
         if inside.any()
         else 1.0
     )
-    steady = exposure == 1 and not new and not before.fading
-    if steady and before.skipped < len(_TOLERATED) and stale < _TOLERATED[before.skipped]:
+    stable = exposure == 1 and not new and not before.fading
+    if stable and before.skipped < len(_TOLERATED) and stale < _TOLERATED[before.skipped]:
         return PartsUpdate(replace(before, skipped=before.skipped + 1, warp=warp), before, warp)
 
     crops = _crops(boxes, frame, before.crops)
@@ -301,7 +291,7 @@ def _grid(needed: Array, frame: Array, before: View | None) -> View:
 
 
 def _crops(boxes: list[Array], frame: Array, before: tuple[View, ...]) -> tuple[View, ...]:
-    """The parser's inputs. Neighbours share one, and a crop is kept while it fits, for steady results."""
+    """The parser's inputs. Neighbours share one, and a crop is kept while it fits, for stable results."""
     while len(boxes) > 1:
         pairs = list(combinations(range(len(boxes)), 2))
         wastes = [_area(_union([boxes[i], boxes[j]])) / (_area(boxes[i]) + _area(boxes[j])) for i, j in pairs]

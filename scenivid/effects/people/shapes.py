@@ -9,22 +9,11 @@ import numpy as np
 
 from scenivid.effects.people import fields as channel
 from scenivid.effects.people.cast import Cast, face_zones, ownership
-from scenivid.effects.people.geometry import (
-    Array,
-    Patch,
-    View,
-    blur_within,
-    distance,
-    fast_blur,
-    gradient,
-    ramps,
-    translation,
-    warp_affine,
-    window_of,
-)
+from scenivid.effects.people.geometry import Array, Patch, View, distance, translation, warp_affine, window_of
 from scenivid.effects.people.history import Warp
 from scenivid.effects.people.paints import PAINT_STEPS, centre_of, material_colour, tones_of
 from scenivid.effects.people.parsing import Parts
+from scenivid.imaging.filters import blur_within, fast_blur, gradient, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN

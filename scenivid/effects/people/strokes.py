@@ -5,7 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, fast_blur
+from scenivid.effects.people.geometry import Array
+from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import cv
 from scenivid.motion.sampler import ALONG_FLOW
 

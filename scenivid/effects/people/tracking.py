@@ -36,7 +36,7 @@ class FaceTrack:
     """One person in a shot."""
 
     face: Face
-    """Filtered; the last one seen if the face is lost."""
+    """The filtered landmarks, or the last ones if the face is lost."""
     surprise: float = 0.0
     """How far the face was from where the flow predicted it, in pixels."""
     missed: int = 0
@@ -48,7 +48,7 @@ class FaceTrack:
     clear: Array = field(default_factory=lambda: np.zeros(2, bool))
     """Whether the eyes are in view, and whether the whole face is."""
     opacity: Array = field(default_factory=lambda: np.zeros(2))
-    """Of the drawn eyes, and of the nose, mouth and jaw."""
+    """The opacity of the drawn eyes, and that of the nose, mouth and jaw."""
 
 
 def follow(

@@ -1,4 +1,4 @@
-"""The character sheet: what stays the same about a person, measured in the first frames of a shot."""
+"""Facial traits: what stays the same about a person, measured in the first frames of a shot."""
 
 # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
@@ -17,9 +17,10 @@ from scenivid.effects.people.face import (
     MOUTH_TOP,
     Face,
 )
-from scenivid.effects.people.geometry import Array, View, compose, curve, fast_blur, ramp
+from scenivid.effects.people.geometry import Array, View, compose, curve
 from scenivid.effects.people.head import Head
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
 
 FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
@@ -30,7 +31,10 @@ BAGS = [[232, 231, 230, 229], [452, 451, 450, 449]]
 
 @dataclass(frozen=True, eq=False)
 class FaceTraits:
-    """Lengths are in head units. Colours are RGB divided by the skin's, so that they follow the light."""
+    """The traits of one face.
+
+    Lengths are in head units. Colours are RGB divided by the skin's, so that they follow the light.
+    """
 
     eye_opening: float
     """Height of the open eyes divided by their width."""
@@ -47,7 +51,7 @@ class FaceTraits:
     """Luma of the whites of the eyes divided by the skin's."""
     brow: Array
     brow_weight: float
-    """Thickness."""
+    """The thickness of the brows."""
     brow_shift: float
     """How far the brows lie below those of the mesh."""
     lips: Array
@@ -61,7 +65,7 @@ class FaceTraits:
 
 
 def measure(head: Head, sharp: Array, glasses: bool) -> FaceTraits:
-    """The sheet that one frame suggests.
+    """Measure the traits in one frame.
 
     Args:
         sharp: the source around the eyes as `eye_patches` gives it.

@@ -9,10 +9,11 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.effects.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.effects.people.geometry import Array, ramp
+from scenivid.effects.people.geometry import Array
 from scenivid.effects.people.glasses import wears_glasses
 from scenivid.effects.people.head import Head
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp
 from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES
 
 SMALLEST_UNIT = 16.0

@@ -31,9 +31,9 @@ class Cloud:
     """'cumulus', 'stratus' or 'cirrus'."""
     seed: int
     x: float
-    """Of the centre."""
+    """The x of the centre."""
     y: float
-    """Of the base."""
+    """The y of the base."""
     width: float
     height: float
     opacity: float = 1.0
@@ -59,8 +59,8 @@ def paint_cloud(cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane,
         Tone, from 0 (deep shade) to 1 (full light), and opacity; both [h, w].
     """
     rng = np.random.default_rng(cloud.seed)
-    painter = {"cumulus": _cumulus, "stratus": _stratus, "cirrus": _cirrus}[cloud.kind]
-    tone, alpha = painter(rng, cloud, size, sun)
+    draw = {"cumulus": _cumulus, "stratus": _stratus, "cirrus": _cirrus}[cloud.kind]
+    tone, alpha = draw(rng, cloud, size, sun)
     return np.clip(tone, 0, 1), alpha * np.float32(cloud.opacity)
 
 
@@ -180,7 +180,7 @@ def _dot(spheres: Spheres, direction: Spheres) -> Spheres:
 
 
 def _squared_distances(spheres: Spheres, others: Spheres) -> Spheres:
-    """Between centres, [n, m]."""
+    """The squared distances between the spheres' centres, [n, m]."""
     return np.asarray(sum((spheres[:, axis, None] - others[:, axis]) ** 2 for axis in range(3)))
 
 

@@ -28,7 +28,7 @@ class Skylight:
     """What the sky casts on the ground."""
 
     colour: Plane
-    """Of the nearest sky, RGB, [h, w, 3]."""
+    """The colour of the nearest sky, RGB, [h, w, 3]."""
     haze: Plane
     """Share of that colour in what lies next to the sky, [h, w]."""
     mirror: Plane

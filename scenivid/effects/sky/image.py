@@ -21,7 +21,7 @@ from scenivid.video.reading.images.profiles import read_profile, to_srgb
 from scenivid.video.reading.images.stills import decode_image
 
 _SMALLEST = 256, 128
-"""Least width and height of a user's sky, in pixels."""
+"""Smallest width and height of a user's sky, in pixels."""
 _ASPECTS = 0.5, 12.0
 """Range of its width divided by its height."""
 
@@ -62,7 +62,7 @@ class ImageSky:
         """The time of day that the image shows, for the light on the ground."""
 
     def render(self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas) -> Canvas:
-        """As `PaintedSky.render`."""
+        """The image in the view's rows, in the format of `like`."""
         aspect = self._image.shape[1] / self._image.shape[0]
         above = layout.horizon + like.size[0] / view.unit / 2
         width = 1.1 * max(layout.width, above * aspect)  # with a margin for a hand-held camera

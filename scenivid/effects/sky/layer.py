@@ -58,7 +58,7 @@ class Sky:
     """Replace the sky with a painted one that is fixed to the world."""
 
     def __init__(self, sky: str | Path, segmenter: Segmenter) -> None:
-        """`sky`: 'auto', one of `HOURS`, or an image file.
+        """Prepare the sky that `sky` names: 'auto', one of `HOURS`, or an image file.
 
         Raises:
             InputError: the image can't be used.
@@ -70,7 +70,7 @@ class Sky:
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
-        shot = self._shot = self._advanced(
+        shot = self._shot = self._advance(
             self._shot if _continues(self._shot, scene) else None, scene, highlights
         )
         assert shot.hours is not None
@@ -98,7 +98,7 @@ class Sky:
     def restore(self, state: SkyState | None) -> None:
         self._shot = state
 
-    def _advanced(self, before: SkyState | None, scene: Scene, highlights: float) -> SkyState:
+    def _advance(self, before: SkyState | None, scene: Scene, highlights: float) -> SkyState:
         time_s = float(scene.time_s)
         elapsed_s = 0.0 if before is None else min(max(time_s - before.time_s, 1e-3), 0.25)
         presence = observe(None if before is None else before.presence, scene, self._segmenter, elapsed_s)

@@ -30,9 +30,9 @@ class SkyLayout:
     horizon: float
     """The y of the horizon in the first frame."""
     height: float
-    """Of the visible sky, within limits; clouds are sized by it."""
+    """The height of the visible sky, within limits; clouds are sized by it."""
     width: float
-    """Of the first frame."""
+    """The width of the first frame."""
     tower: float
     """The x of the main cumulus."""
     sun: float
@@ -112,8 +112,8 @@ def _group(layout: SkyLayout, column: int, row: int) -> list[tuple[int, Cloud]]:
         return clouds
 
     tower = layout.tower if column == 0 else rng.uniform(-0.3, 0.3)
-    apart = tower - math.copysign(rng.uniform(0.4, 0.55) * layout.width, tower)
-    add(0, "cirrus", apart * 0.7, size * rng.uniform(0.5, 0.62), max(0.65, 1.7 * size), 0.75 * size, 0.8)
+    second = tower - math.copysign(rng.uniform(0.4, 0.55) * layout.width, tower)
+    add(0, "cirrus", second * 0.7, size * rng.uniform(0.5, 0.62), max(0.65, 1.7 * size), 0.75 * size, 0.8)
     for x in spread(0.9 / size):  # a hazy bank on the horizon
         add(1, "cumulus", x, size * rng.uniform(-0.03, 0.03), size * rng.uniform(0.8, 1.3), 0.17, 0.5)
     for level, count in ((0.17, 1.3), (0.3, 0.9), (0.48, 0.5), (0.72, 0.35)):  # larger with height, as nearer
@@ -122,7 +122,7 @@ def _group(layout: SkyLayout, column: int, row: int) -> list[tuple[int, Cloud]]:
             up = size * level * rng.uniform(0.8, 1.15)
             add(2, "stratus", x, up, width, 0.09 + 0.24 * level, min(1.0, 0.45 + level))
     tall = rng.uniform(0.44, 0.6)
-    add(4, "cumulus", apart, -0.03 * size, size * rng.uniform(0.85, 1.15), rng.uniform(0.3, 0.42), 0.92)
+    add(4, "cumulus", second, -0.03 * size, size * rng.uniform(0.85, 1.15), rng.uniform(0.3, 0.42), 0.92)
     add(5, "cumulus", tower, -0.04 * size, min(size, 0.44) * rng.uniform(0.76, 0.88) / tall, tall, 1)
     add(6, "stratus", tower + rng.uniform(-0.4, 0.4) * size, size * rng.uniform(0.1, 0.2), size, 0.1, 0.85)
     return clouds

@@ -62,7 +62,7 @@ class _Fields:
     """What decides the matte at each place, at the size of the analysis."""
 
     colour: Plane
-    """Of the sky, RGB."""
+    """The local colour of the sky, RGB."""
     same: Plane
     """Colour distance up to which a pixel is sky."""
     other: Plane
@@ -115,7 +115,7 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
 
 
 def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fields | None:
-    """`side`: the long side of the whole image, of which these are the upper rows."""
+    """Analyse the upper rows of an image whose long side is `side`; None if they show no certain sky."""
     sure = cv.erode(smoothstep(probability, 0.6, 0.92), _square(side / 240))
     if sure.max() < 0.5:
         return None

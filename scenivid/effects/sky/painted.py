@@ -55,7 +55,7 @@ class _Plate:
 
 
 class PaintedSky:
-    """It caches what it has painted, but what it renders depends only on its arguments."""
+    """Renders the procedural sky. It caches plates, but its result depends only on its arguments."""
 
     def __init__(self) -> None:
         self._sprites: dict[tuple[Cloud, float, float], tuple[Texture, Texture]] = {}

@@ -15,7 +15,7 @@ HOURS = ("day", "dusk", "night")
 
 @dataclass(frozen=True, eq=False)
 class SkyPalette:
-    """RGB in 0..1; a ramp has evenly spaced stops, [n, 3]."""
+    """The colours of one time of day, RGB in 0..1. A ramp has evenly spaced stops, [n, 3]."""
 
     air: Plane
     """Ramp from the horizon to high above it."""
@@ -24,9 +24,9 @@ class SkyPalette:
     sun: Plane
     """Glow around the sun or the moon, [3]."""
     sun_height: Plane
-    """In heights of the visible sky."""
+    """The sun's elevation, as a multiple of the visible sky's height."""
     stars: Plane
-    """Their brightness, 0..1."""
+    """The brightness of the stars, 0..1."""
     light: Plane
     """Gain of the lit parts of the ground, [3]."""
     shade: Plane

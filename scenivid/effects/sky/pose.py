@@ -30,11 +30,11 @@ class Pose:
     """
 
     pan: float = 0.0
-    """To the right; it keeps growing past a full turn."""
+    """Rotation to the right; it keeps growing past a full turn."""
     tilt: float = 0.0
-    """Upwards."""
+    """Rotation upwards."""
     roll: float = 0.0
-    """In radians."""
+    """Rotation about the optical axis, in radians."""
     zoom: float = 0.0
     """Natural logarithm of the magnification."""
     wide: float = 1.0

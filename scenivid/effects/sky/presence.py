@@ -32,7 +32,7 @@ class Presence:
     """The sky of a shot up to some frame."""
 
     probability: Plane
-    """Filtered over time, at the size of `Scene.small`."""
+    """The probability of sky, filtered over time, at the size of `Scene.small`."""
     latest: Plane
     """The segmenter's last result, carried to this frame."""
     stirred: Plane
@@ -46,7 +46,7 @@ class Presence:
     doubt_s: float
     """How long `sure` has differed from `accepted`."""
     opacity: float
-    """Of the new sky, 0..1."""
+    """The opacity of the new sky, 0..1."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:

@@ -53,11 +53,13 @@ class History:
     def __init__(
         self, luma: Plane, past: Mapping[str, Plane], motion: TextureMotion | None, weight: float
     ) -> None:
-        """Args:
-        luma: the frame at a reduced size, by which the flow is judged.
-        past: `kept` of the previous frame.
-        motion: None at a cut.
-        weight: of the history where the flow explains the frame, 0..1.
+        """Compute the history's weight at each pixel.
+
+        Args:
+            luma: the frame at a reduced size, by which the flow is judged.
+            past: `kept` of the previous frame.
+            motion: None at a cut.
+            weight: of the history where the flow explains the frame, 0..1.
         """
         self.kept: dict[str, Plane] = {"luma": luma}
         self._past, self._motion = past, motion if weight > 0 else None

@@ -42,7 +42,7 @@ class TextureState:
     """What the layer remembers from one frame of a shot to the next."""
 
     planes: dict[str, Plane]
-    """`History.kept`."""
+    """The filtered planes of the previous frame, by name."""
     grey: Grey
     """The source at the size of the optical flow."""
     anchor: Anchor
@@ -59,11 +59,11 @@ class TextureLayer:
         self._textures, self._ink = textures, ink
         self._weight = 0.92 * (1 - (1 - consistency) ** 3)
         self._flow = Dis(Effort.BRISK)
-        self._carry: TextureState | None = None
+        self._state: TextureState | None = None
 
     def __call__(self, scene: Scene, /) -> None:
         grey = to_uint8(resize(scene.reduced.luma, working_size(*scene.display_size, _FLOW_SIDE)))
-        textures, canvas, inputs = self._textures, scene.result, self._ground(scene, grey)
+        textures, canvas, inputs = self._textures, scene.result, self._prepare(scene, grey)
         paint = inputs.image
         if textures.posterize:
             paint = draw_flat_tones(inputs, textures.posterize)
@@ -84,17 +84,17 @@ class TextureLayer:
         if textures.follow_flow:  # other patterns would be smeared
             _deflicker(canvas, inputs)
         np.clip(canvas.luma, 0, 1, out=canvas.luma)
-        self._carry = TextureState(
+        self._state = TextureState(
             inputs.history.kept, grey, inputs.anchor, inputs.exposure, inputs.haze, inputs.colourless
         )
 
     def state(self) -> object:
-        return self._carry
+        return self._state
 
     def restore(self, state: TextureState | None, /) -> None:
-        self._carry = state
+        self._state = state
 
-    def _ground(self, scene: Scene, grey: Grey) -> TextureInput:
+    def _prepare(self, scene: Scene, grey: Grey) -> TextureInput:
         coarse = (self._textures.wash or self._textures.film) and math.prod(scene.display_size) <= 4 * PIXELS
         image = _downscale(scene.result, scene.display_size, _SOFT_PIXELS if coarse else PIXELS)
         shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
@@ -102,7 +102,7 @@ class TextureLayer:
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
         colours = np.abs(image.chroma[:, ::4, ::4]).sum(0)
         colourless = float(smoothstep(np.quantile(colours, 0.99), 0.03, 0.012))
-        past, motion, anchor = self._carry, None, Anchor()
+        past, motion, anchor = self._state, None, Anchor()
         # Earlier releases stored the state of a stopped run in pixels that weren't square.
         fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, image.chroma.shape[1:])
         if past is not None and fits and not scene.cut:

@@ -14,14 +14,14 @@ from scenivid.stages.stylize.fetch import render_within_bars
 class Overlay:
     """Lay the tracked paint over the result, or replace the result with it."""
 
-    def __init__(self, paintings: KeyframeRenderer, opacity: float, alone: bool) -> None:
-        """`opacity`: 0 to 1; `alone`: whether the output gets the paint with its alpha."""
-        self._paintings, self._opacity, self.alone = paintings, opacity, alone
+    def __init__(self, keyframes: KeyframeRenderer, opacity: float, alone: bool) -> None:
+        """If `alone` is true, the output consists of the paint with its alpha channel."""
+        self._keyframes, self._opacity, self.alone = keyframes, opacity, alone
 
     def __call__(self, scene: Scene, /) -> None:
         height, width = size = scene.source.size
-        rgb = scene.source.read(size=size_for_inference(height, width, self._paintings.short_side))
-        layer = render_within_bars(self._paintings, np.moveaxis(rgb, 2, 0), scene.time_s, scene.bars, size)
+        rgb = scene.source.read(size=size_for_inference(height, width, self._keyframes.short_side))
+        layer = render_within_bars(self._keyframes, np.moveaxis(rgb, 2, 0), scene.time_s, scene.bars, size)
         *colours, alpha = (
             cv2.resize(plane, (width, height), interpolation=cv2.INTER_LINEAR) for plane in layer
         )
@@ -34,9 +34,3 @@ class Overlay:
             # With straight alpha, the colour is pure paint wherever there is any.
             cover = np.sign(alpha[box]) if self.alone else alpha[box] * np.float32(self._opacity)
             scene.result.over((left, top, left + across, top + down), np.minimum(straight, 1), cover)
-
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: None, /) -> None:
-        """Do nothing: this layer has no state."""

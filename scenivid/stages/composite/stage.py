@@ -10,7 +10,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import drawing_layers, face_models, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
-from scenivid.effects.scene import Layer, Scene
+from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Grey, Plane
@@ -88,12 +88,16 @@ class Composite:
         return replace(part, segment=part.segment.with_state(self.name, self.state))
 
     def state(self) -> object:
-        return self._previous, [layer.state() for layer in (*self._drawing, *self._textures, *self._masking)]
+        layers = *self._drawing, *self._textures, *self._masking
+        return self._previous, [
+            layer.state() if isinstance(layer, StatefulLayer) else None for layer in layers
+        ]
 
     def restore(self, state: tuple[Grey | None, list[Any]]) -> None:
         self._previous = state[0]
         for layer, saved in zip((*self._drawing, *self._textures, *self._masking), state[1], strict=True):
-            layer.restore(saved)
+            if isinstance(layer, StatefulLayer):
+                layer.restore(saved)
 
     def close(self) -> None:
         """Close the files that layers have open."""
@@ -112,9 +116,9 @@ class Composite:
             if batch.motion is None or not self._tracks
             else batch.motion.flow.float().cpu().permute(0, 2, 3, 1).numpy()
         )
-        for index, (cut, barred) in enumerate(zip(batch.cuts, batch.letterboxed, strict=True)):
+        for index, (cut, letterboxed) in enumerate(zip(batch.cuts, batch.letterboxed, strict=True)):
             source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
-            done = self._frame(source, styled, cut, batch.number + index, flows[index], barred)
+            done = self._frame(source, styled, cut, batch.number + index, flows[index], letterboxed)
             assert isinstance(done, Clip)
             pixels[index] = done.array[0]
             if done.opacity is not None:
@@ -128,7 +132,7 @@ class Composite:
         cut: bool,
         number: int,
         flow: Plane | None,
-        barred: Letterboxed | None = None,
+        letterboxed: Letterboxed | None = None,
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
             source = convert_format(source, None, styled.layout)
@@ -140,7 +144,7 @@ class Composite:
             cut=previous is None,
             time_s=source.pts[0],
             number=number,
-            bars=barred.bars if barred else Bars(),
+            bars=letterboxed.bars if letterboxed else Bars(),
             previous=previous,
             flow=self._flow,
             analysed=flow,
