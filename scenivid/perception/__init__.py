@@ -1,1 +1,1 @@
-"""Networks that analyse images: the sky segmenter, and perceptual distances for training and evaluation."""
+"""Networks and metrics that analyse images: segmenters, face models, and perceptual distances."""

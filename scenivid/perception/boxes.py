@@ -1,4 +1,4 @@
-"""Places in pictures and feature maps: boxes given as shares of the width and the height."""
+"""Crops of images and feature maps. Boxes are (left, top, right, bottom) as fractions of width and height."""
 
 from __future__ import annotations
 
@@ -8,11 +8,7 @@ from torch import Tensor
 
 
 def crop_boxes(x: Tensor, boxes: Tensor, size: int) -> Tensor:
-    """Cut boxes out and resample them, differentiably: [N·K, C, size, size], image by image.
-
-    Args:
-        boxes: [K, 4] as shares of W and H, the same for each image.
-    """
+    """Crop the same boxes, [K, 4], from each image, differentiably, and resize them: [N·K, C, size, size]."""
     from torchvision.ops import roi_align  # slow to import
 
     height, width = x.shape[-2:]
@@ -23,12 +19,7 @@ def crop_boxes(x: Tensor, boxes: Tensor, size: int) -> Tensor:
 
 
 def pool_boxes(maps: list[Tensor], boxes: Tensor) -> Tensor:
-    """The mean of each box in each map, normalised and joined: [N, K, ΣC], L2-normalised again.
-
-    Args:
-        maps: [N, C, H, W] each, of any sizes.
-        boxes: as for `crop_boxes`.
-    """
+    """Average each box in maps of any sizes, [N, C, H, W] each, and concatenate: [N, K, ΣC], normalised."""
     parts = []
     for features in maps:
         pooled = crop_boxes(features, boxes, 1).view(features.shape[0], -1, features.shape[1])

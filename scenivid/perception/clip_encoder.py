@@ -30,8 +30,6 @@ class ClipEncoder:
         network: open_clip's CLIP, frozen.
     """
 
-    name = "clip"
-
     def __init__(self, network: Any, model: str = MODEL) -> None:
         self.network, self.model = network, model
         size = network.visual.image_size
@@ -45,26 +43,25 @@ class ClipEncoder:
         return self.embed(crop_boxes(x, boxes, self.size)).view(x.shape[0], boxes.shape[0], -1)
 
     def distance(self, x: Tensor, reference: Tensor) -> Tensor:
-        """1 − cos of the embeddings of a 2×2 grid of crops: CLIP has no maps worth an LPIPS."""
-        half = [(i / 2, j / 2, i / 2 + 0.5, j / 2 + 0.5) for j in range(2) for i in range(2)]
-        boxes = torch.tensor(half, device=x.device)
+        """1 − cos of the embeddings of a 2×2 grid of crops; CLIP's feature maps are too coarse for LPIPS."""
+        quadrants = [(i / 2, j / 2, i / 2 + 0.5, j / 2 + 0.5) for j in range(2) for i in range(2)]
+        boxes = torch.tensor(quadrants, device=x.device)
         first, second = self.patch_embeddings(x, boxes), self.patch_embeddings(reference, boxes)
         return (1 - (first * second).sum(2)).mean()
 
     @torch.no_grad()
     def text_direction(self, source: str, target: str) -> Tensor:
-        """Direction from one description to another, "photo" to "anime painting", say; [D], L2-normalised."""
+        """The unit vector, [D], from one description to another, such as "photo" to "anime painting"."""
         tokenizer = open_clip.get_tokenizer(self.model)
         device = next(self.network.parameters()).device
         means = []
-        for words in (source, target):
-            tokens = tokenizer([template.format(words) for template in _TEMPLATES]).to(device)
+        for description in (source, target):
+            tokens = tokenizer([template.format(description) for template in _TEMPLATES]).to(device)
             means.append(F.normalize(self.network.encode_text(tokens).float()).mean(0))
         return F.normalize(means[1] - means[0], dim=0)
 
     def embed(self, image: Tensor) -> Tensor:
-        """Embeddings [N, D], L2-normalised, of images that already have the network's size, [N, 3, size,
-        size]."""
+        """L2-normalised embeddings, [N, D], of images that already have the network's input size."""
         planes = [(image[:, i] - mean) / std for i, (mean, std) in enumerate(zip(MEAN, STD, strict=True))]
         return F.normalize(self.network.encode_image(torch.stack(planes, 1)).float())
 
@@ -79,7 +76,7 @@ def load_clip(
         download: fetch the file if it isn't there.
 
     Raises:
-        CheckpointError: the weights can't be had, or are another network's.
+        CheckpointError: the weights can't be obtained, or are another network's.
     """
     path, state = load_published(CLIP, _read, download, weights)
     network = open_clip.create_model(MODEL, pretrained=None)

@@ -1,4 +1,4 @@
-"""DINOv2 (Oquab et al. 2023), ViT-S/14: a semantic encoder whose weights are free to use and to be had."""
+"""DINOv2 (Oquab et al. 2023), ViT-S/14: a semantic encoder with freely licensed weights."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _TIMM_NAMES = {
     "layer_scale2.lambda1": "ls2.gamma",
     "layernorm.": "norm.",
 }
-"""Parts of Hugging Face's names, and timm's for them."""
+"""Substrings of Hugging Face's parameter names, and their equivalents in timm."""
 
 
 class DinoEncoder:
@@ -42,8 +42,6 @@ class DinoEncoder:
         side: the shorter side is resized to about this many pixels, a multiple of 14; the cost grows with its
             square.
     """
-
-    name = "dino"
 
     def __init__(self, network: Any, side: int = 224) -> None:
         self.network, self.side = network, side
@@ -84,7 +82,7 @@ def load_dino(
 
     Raises:
         DependencyError: timm is missing.
-        CheckpointError: the weights can't be had, or are another network's.
+        CheckpointError: the weights can't be obtained, or are another network's.
     """
     path, state = load_published(DINO, read_state, download, weights)
     network = _architecture()
@@ -96,7 +94,7 @@ def load_dino(
 
 
 def untrained_dino(side: int = 224) -> DinoEncoder:
-    """The same with random weights on the CPU, to measure sizes and memory."""
+    """DINOv2-small with random weights on the CPU, to measure sizes and memory."""
     return DinoEncoder(_architecture().requires_grad_(False).eval(), side)
 
 
@@ -116,12 +114,12 @@ def _to_timm_names(state: dict[str, Tensor]) -> dict[str, Tensor]:
     """Hugging Face's state dict under timm's names, with query, key and value in one matrix."""
     renamed = {}
     for name, value in state.items():
-        for theirs, ours in _TIMM_NAMES.items():
-            name = name.replace(theirs, ours)
+        for old, new in _TIMM_NAMES.items():
+            name = name.replace(old, new)
         renamed[name] = value
     del renamed["embeddings.mask_token"]
     for block in range(_BLOCKS):
         for kind in ("weight", "bias"):
-            parts = [renamed.pop(f"blocks.{block}.attention.attention.{one}.{kind}") for one in _QKV]
+            parts = [renamed.pop(f"blocks.{block}.attention.attention.{part}.{kind}") for part in _QKV]
             renamed[f"blocks.{block}.attn.qkv.{kind}"] = torch.cat(parts)
     return renamed

@@ -1,4 +1,4 @@
-"""Distances between two sets of feature vectors: Fréchet's, each taken as a Gaussian, and a kernel's."""
+"""Distances between two sets of feature vectors: the Fréchet distance (FID) and the kernel distance (KID)."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def kernel_distance(
 
     Args:
         first, second: [N, D] and [M, D] features, N, M ≥ 2.
-        subsets, max_subset_size: how many subsets, and their greatest size (clean-fid's values).
+        subsets, max_subset_size: the defaults are those of clean-fid.
     """
     generator = torch.Generator().manual_seed(seed)
     size = min(len(first), len(second), max_subset_size)
@@ -64,13 +64,14 @@ def kernel_distance_error(first: Tensor, second: Tensor, halves: int = 50, seed:
         first, second: [N, D] and [M, D] features, N, M ≥ 4.
     """
     generator = torch.Generator().manual_seed(seed)
-    found = []
+    distances = []
     for _ in range(halves):
         x, y = (
-            side[torch.randperm(len(side), generator=generator)[: len(side) // 2]] for side in (first, second)
+            features[torch.randperm(len(features), generator=generator)[: len(features) // 2]]
+            for features in (first, second)
         )
-        found.append(kernel_distance(x, y, subsets=1))
-    return float(torch.tensor(found, dtype=torch.float64).std())
+        distances.append(kernel_distance(x, y, subsets=1))
+    return float(torch.tensor(distances, dtype=torch.float64).std())
 
 
 def _covariance_root(features: Tensor) -> Tensor:

@@ -31,17 +31,17 @@ class PeopleModels:
         self._requests: dict[str, Any] = {}
 
     def faces(self, image: Array, threshold: float = 0.55) -> Array:
-        """Detections with duplicates: [n, 5] of centre x, y, width, roll in radians, score."""
+        """Detections before non-maximum suppression: [n, 5] of centre x, y, width, roll in radians, score."""
         boxes, logits = self._run("face_detection_full_range_sparse", image * 2 - 1)
         scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
-        found = np.flatnonzero(scores > threshold)
-        boxes = boxes[0, found] / FACE_SIDE
+        detected = np.flatnonzero(scores > threshold)
+        boxes = boxes[0, detected] / FACE_SIDE
         across = boxes[:, 6:8] - boxes[:, 4:6]  # from eye to eye
         roll = np.arctan2(across[:, 1], across[:, 0])
-        return np.column_stack([boxes[:, :2] + _ANCHORS[found], boxes[:, 2], roll, scores[found]])
+        return np.column_stack([boxes[:, :2] + _ANCHORS[detected], boxes[:, 2], roll, scores[detected]])
 
     def mesh(self, image: Array) -> tuple[Array, float]:
-        """Landmarks [468, 3] of the upright face in the middle, and the logit of there being one."""
+        """Landmarks [468, 3] of the upright face in the middle, and the logit that a face is present."""
         points, presence = self._run("face_landmark", image)
         return points.reshape(468, 3) / MESH_SIDE, float(presence.ravel()[0])
 
@@ -56,14 +56,13 @@ class PeopleModels:
 
     def _run(self, name: str, image: Array) -> list[Array]:
         if name not in self._requests:
-            self._requests[name] = _compile(
-                self._core, self._folder / f"{name}.tflite"
-            ).create_infer_request()
+            model = _compile(self._core, self._folder / f"{name}.tflite")
+            self._requests[name] = model.create_infer_request()
         return list(self._requests[name].infer(image[None]).to_tuple())
 
 
 @cache
 def _compile(core: Any, path: Path) -> Any:
-    """One thread and float32, so that landmarks don't depend on the number of cores."""
+    """Compile for one thread and float32, so that landmarks don't depend on the number of cores."""
     settings = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1, "ENABLE_CPU_PINNING": False}
     return core.compile_model(core.read_model(path), "CPU", settings)

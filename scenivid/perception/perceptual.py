@@ -1,4 +1,4 @@
-"""Perceptual distances between two pictures: VGG19's (the paper's), LPIPS, EfficientNet-Lite0's."""
+"""Perceptual distances between two images: VGG19 (as in the paper), LPIPS and EfficientNet-Lite0."""
 
 from __future__ import annotations
 
@@ -21,20 +21,18 @@ from scenivid.weights.torch_file import read_state
 Distance = Callable[[Tensor, Tensor], Tensor]
 """(image, reference), both [N, 3, H, W] float RGB in [0, 1], to a scalar averaged over the batch."""
 PairDistance = Callable[[Tensor, Tensor], Tensor]
-"""The same, but with one number for each pair, [N]."""
+"""Like `Distance`, but with one value for each pair, [N]."""
 DistanceName = Literal["vgg19", "lpips", "efficientnet"]
 _BACKBONES = {"alex": ALEXNET, "vgg": VGG16}
 
 
 def open_distance(
-    name: DistanceName,
-    device: torch.device | str = "cpu",
-    weights: Path | None = None,
+    name: DistanceName, device: torch.device | str = "cpu", weights: Path | None = None
 ) -> Distance:
     """A perceptual distance by name; gradients reach the images, never the network.
 
     - vgg19: mean squared error of conv4_4 (the paper's content loss).
-    - lpips: learnt distance on VGG16.
+    - lpips: learned distance on VGG16.
     - efficientnet: `unit_distance` of EfficientNet-Lite0's maps at strides 4, 8 and 16.
     """
     if name == "lpips":
@@ -69,17 +67,17 @@ def load_lpips(
 
     Raises:
         DependencyError: the lpips package is missing.
-        CheckpointError: the backbone's weights can't be had, or are another network's.
+        CheckpointError: the backbone's weights can't be obtained, or are another network's.
     """
     network, published = _lpips(backbone), _BACKBONES[backbone]
     path, stored = load_published(published, read_state, download, weights)
     names = {name: f"features.{name.split('.', 1)[1]}" for name in network.net.state_dict()}
-    missing = [theirs for theirs in names.values() if theirs not in stored]
+    missing = [key for key in names.values() if key not in stored]
     try:
-        network.net.load_state_dict({ours: stored[theirs] for ours, theirs in names.items()})
+        network.net.load_state_dict({name: stored[key] for name, key in names.items()})
     except (KeyError, RuntimeError) as exc:
-        what = f"{missing[0]} is missing" if missing else "shapes differ"
-        raise CheckpointError(f"{path} is not torchvision's {published.name}: {what}") from exc
+        problem = f"{missing[0]} is missing" if missing else "shapes differ"
+        raise CheckpointError(f"{path} is not torchvision's {published.name}: {problem}") from exc
     network.eval().requires_grad_(False).to(device)
 
     def distance(image: Tensor, reference: Tensor) -> Tensor:
@@ -90,13 +88,9 @@ def load_lpips(
 
 
 def unit_distance(maps: Sequence[Tensor], reference: Sequence[Tensor]) -> Tensor:
-    """LPIPS without its learnt weights: Σ over maps of mean ‖a/|a| − b/|b|‖², channels normalised.
+    """LPIPS without its learned weights: Σ over pairs of maps, [N, C, H, W], of mean ‖a/|a| − b/|b|‖².
 
-    Args:
-        maps, reference: feature maps of the two images, pairwise [N, C, H, W].
-
-    Returns:
-        A scalar, 0 for equal maps, at most 4 per map.
+    The channels are normalised, so the result is 0 for equal maps and at most 4 per map.
     """
     terms = [
         (F.normalize(a, dim=1, eps=1e-6) - F.normalize(b, dim=1, eps=1e-6)).square().sum(1).mean()
@@ -114,7 +108,7 @@ def _efficientnet_distance(network: EfficientNetLite0) -> Distance:
 
 
 def _lpips(backbone: Literal["alex", "vgg"]) -> Any:
-    """The package's network: its linear layers come with it, the backbone is bare."""
+    """The lpips package's network, with its trained linear layers but a random backbone."""
     try:
         import lpips
     except ImportError as exc:

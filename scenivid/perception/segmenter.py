@@ -88,7 +88,7 @@ class Graph:
         return core().compile_model(model, "CPU", cpu_settings(bf16=False, threads=Threads(1, 1, 1)))
 
     def probabilities(self, logits: Any) -> Any:
-        """Of every class; with two classes, of class 1 alone and at twice the resolution."""
+        """The probability of every class; with two classes, of class 1 alone and at twice the resolution."""
         if logits.shape[1] == 1:
             return self._op.sigmoid(self.upsample(logits))
         background = self._op.constant(np.zeros((1, 1, logits.shape[2], logits.shape[3]), np.float32))

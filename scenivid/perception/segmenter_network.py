@@ -1,7 +1,7 @@
 """The architecture of the sky segmenter and the people parser, written once for OpenVINO and torch.
 
 The encoder is EfficientNet-Lite0 (Tan & Le 2019) without its last stage. The decoder is a feature pyramid
-with two kinds of context: pooled features of the whole image, which tell a wall from a sky of the same
+with two kinds of context: pooled features of the whole image, which distinguish a wall from a sky of the same
 colour, and each pixel's distance from the mean colour of class 1 (sky, or skin), which finds the gaps between
 branches and between fingers. Class 0 is the background. Its logit is fixed at 0, so K classes have K - 1
 logits. Widths and kernel sizes are those of the weights.

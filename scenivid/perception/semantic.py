@@ -25,49 +25,43 @@ _DINO_SIDE = 112
 
 
 class SemanticEncoder(Protocol):
-    """A frozen network whose features say what is in a picture."""
-
-    name: str
+    """A frozen network whose features describe the content of an image."""
 
     def global_embedding(self, x: Tensor) -> Tensor:
         """[N, D], L2-normalised."""
 
     def patch_embeddings(self, x: Tensor, boxes: Tensor) -> Tensor:
-        """[N, K, D], L2-normalised. boxes: [K, 4] (left, top, right, bottom) as shares of W and H."""
+        """[N, K, D], L2-normalised. boxes: [K, 4] (left, top, right, bottom) as fractions of W and H."""
 
     def distance(self, x: Tensor, reference: Tensor) -> Tensor:
         """Perceptual distance, a scalar averaged over the batch."""
 
 
 class EfficientNetEncoder:
-    """EfficientNet-Lite0: works offline.
+    """EfficientNet-Lite0, which works offline. Images are enlarged to `min_side`, for maps at stride 16."""
 
-    Args:
-        shortest: images are enlarged so that their shorter side has at least this many pixels: below
-            that, stride 16 leaves too few places.
-    """
-
-    name = "efficientnet"
-
-    def __init__(self, network: EfficientNetLite0, shortest: int = 128) -> None:
-        self.network, self.shortest = network, shortest
+    def __init__(self, network: EfficientNetLite0, min_side: int = 128) -> None:
+        self.network, self.min_side = network, min_side
 
     def global_embedding(self, x: Tensor) -> Tensor:
-        return F.normalize(self.network.pooled(_enlarge(x, self.shortest)))
+        return F.normalize(self.network.pooled(self._enlarge(x)))
 
     def patch_embeddings(self, x: Tensor, boxes: Tensor) -> Tensor:
-        maps = self.network.forward_features(_enlarge(x, self.shortest))
-        return pool_boxes(maps[2:4], boxes)
+        return pool_boxes(self.network.forward_features(self._enlarge(x))[2:4], boxes)
 
     def distance(self, x: Tensor, reference: Tensor) -> Tensor:
-        both = self.network.forward_features(_enlarge(torch.cat([x, reference]), self.shortest))[1:4]
+        both = self.network.forward_features(self._enlarge(torch.cat([x, reference])))[1:4]
         return unit_distance(*zip(*(maps.chunk(2) for maps in both), strict=True))
+
+    def _enlarge(self, x: Tensor) -> Tensor:
+        scale = self.min_side / min(x.shape[-2:])
+        return (
+            x if scale <= 1 else F.interpolate(x, [round(n * scale) for n in x.shape[-2:]], mode="bilinear")
+        )
 
 
 class VggEncoder:
     """VGG19: conv4_4 averaged over the image or a box."""
-
-    name = "vgg19"
 
     def __init__(self, network: Vgg19) -> None:
         self.network = network
@@ -92,7 +86,7 @@ def open_encoder(
         weights: the published file, where it can't be downloaded.
 
     Raises:
-        CheckpointError: the weights can't be had; the message says where to put them.
+        CheckpointError: the weights can't be obtained; the message says where to put them.
         DependencyError: the package with the weights is missing.
     """
     if name == "efficientnet":
@@ -119,12 +113,3 @@ def untrained_encoder(name: EncoderName) -> SemanticEncoder:
     from scenivid.perception.clip_encoder import untrained_clip
 
     return untrained_clip()
-
-
-def _enlarge(x: Tensor, shortest: int) -> Tensor:
-    height, width = x.shape[-2:]
-    scale = shortest / min(height, width)
-    if scale <= 1:
-        return x
-    size = (round(height * scale), round(width * scale))
-    return F.interpolate(x, size=size, mode="bilinear", align_corners=False)

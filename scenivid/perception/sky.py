@@ -21,7 +21,7 @@ _CONFIDENT = 0.9
 _MIN_AREA = 0.015
 """Fraction of the image that must be certain sky."""
 _MIN_CERTAINTY = 0.7
-"""Fraction of the predicted sky that must be certain. False skies are patchy and hesitant."""
+"""Fraction of the predicted sky that must be certain. False skies are patchy and have low confidence."""
 
 
 class SkySegmenter:

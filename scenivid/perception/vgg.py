@@ -32,7 +32,7 @@ class Vgg19(nn.Module):
         self.features = vgg.make_layers(vgg.cfgs["E"])[: TAPS["conv4_4"] + 1]
         for layer in self.features:
             if isinstance(layer, nn.ReLU):
-                layer.inplace = False  # the taps before it are kept
+                layer.inplace = False  # it would overwrite the tapped map
         self.register_buffer("mean", torch.tensor(IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
         self.register_buffer("std", torch.tensor(IMAGENET_STD).view(1, 3, 1, 1), persistent=False)
 
@@ -53,13 +53,13 @@ def load_vgg19(device: torch.device | str = "cpu", weights: Path | None = None) 
         weights: torchvision's file elsewhere; None downloads it once into torch's hub folder.
 
     Raises:
-        CheckpointError: can't be downloaded (the message says where to put the file), or isn't VGG19.
+        CheckpointError: the file can't be downloaded (the message says where to put it), or isn't VGG19.
     """
     path, stored = load_published(VGG19, read_state, weights=weights)
     network = Vgg19()
-    wanted = network.state_dict().keys()
+    names = network.state_dict().keys()
     try:
-        network.load_state_dict({name: value for name, value in stored.items() if name in wanted})
+        network.load_state_dict({name: value for name, value in stored.items() if name in names})
     except RuntimeError as exc:
         raise CheckpointError(f"{path} doesn't contain VGG19's weights") from exc
     return network.requires_grad_(False).eval().to(device)

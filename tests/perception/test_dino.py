@@ -17,7 +17,7 @@ from scenivid.training.pairs.selection import score_pairs
 from scenivid.weights.catalogue import DINO
 
 pytest.importorskip("timm")
-CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "learn" / "example.mp4"
+CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "training" / "learn" / "example.mp4"
 real = pytest.mark.skipif(not DINO.is_cached, reason="DINOv2's weights are not in the cache")
 
 
@@ -42,12 +42,12 @@ def shuffled(images: torch.Tensor) -> torch.Tensor:
 
 
 @real
-def test_a_painted_scene_is_known_again_and_its_colours_alone_are_not(frames: torch.Tensor) -> None:
+def test_a_painted_scene_is_recognised_and_its_colours_alone_are_not(frames: torch.Tensor) -> None:
     encoder = load_dino(download=False, side=112)
     painted = frames.clone().requires_grad_()
     colours = frames.flatten(2)[..., torch.randperm(frames[0, 0].numel())].view_as(frames)
-    scene, seen, mixed = map(encoder.global_embedding, (frames, posterised(frames), colours))
-    assert bool(((scene * seen).sum(1) > (scene * mixed).sum(1) + 0.1).all())
+    scene, posterised_embedding, mixed = map(encoder.global_embedding, (frames, posterised(frames), colours))
+    assert bool(((scene * posterised_embedding).sum(1) > (scene * mixed).sum(1) + 0.1).all())
     assert float(encoder.distance(frames, frames)) == pytest.approx(0, abs=1e-4)
     encoder.distance(painted, frames.flip(0)).backward()
     assert painted.grad is not None and float(painted.grad.abs().sum()) > 0
@@ -55,18 +55,18 @@ def test_a_painted_scene_is_known_again_and_its_colours_alone_are_not(frames: to
 
 @real
 def test_dino_consistency_is_measured(frames: torch.Tensor) -> None:
-    see = networks.load_networks(torch.device("cpu"), download=False).dino
-    assert see is not None
-    first, last = see(frames.numpy())
+    embed = networks.load_networks(torch.device("cpu"), download=False).dino
+    assert embed is not None
+    first, last = embed(frames.numpy())
     assert first.shape == (384,) and 0.5 < float(first @ last) < 1
 
 
 @real
-def test_its_clusters_tell_matched_pairs_from_mismatched_ones(frames: torch.Tensor) -> None:
+def test_its_clusters_distinguish_matched_pairs_from_mismatched_ones(frames: torch.Tensor) -> None:
     segmenter = open_segmenter("dino")
     matched = score_pairs(segmenter, frames, posterised(frames))
-    torn = score_pairs(segmenter, frames, shuffled(frames))
-    assert min(one.agreement for one in matched) > max(one.agreement for one in torn)
+    mismatched = score_pairs(segmenter, frames, shuffled(frames))
+    assert min(one.agreement for one in matched) > max(one.agreement for one in mismatched)
 
 
 def test_a_foreign_file_is_refused(tmp_path: Path) -> None:

@@ -71,7 +71,7 @@ def test_the_cost_is_about_the_same_for_every_size_and_aspect_ratio():
         assert rows % 32 == columns % 32 == 0 and 55_000 < rows * columns < 80_000
 
 
-def test_a_speck_or_a_hesitant_region_is_not_sky():
+def test_a_speck_or_a_low_confidence_region_is_not_sky():
     speck, hesitant, sure = np.zeros((3, 100, 100), np.float32)
     speck[:5, :10] = sure[:10] = 1
     hesitant[:40], hesitant[:5] = 0.7, 1

@@ -1,1 +1,1 @@
-"""A style of one's own from a few pictures: gathered, trained, measured, kept under a name."""
+"""`scenivid styles learn`: learns a style from example images or painted frames, and installs it."""

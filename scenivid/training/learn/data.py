@@ -1,4 +1,4 @@
-"""Gathers the training material: pictures of the look, and photographs or frames to paint; some held out."""
+"""Collects the example images and content photographs of `styles learn`, and holds some out for metrics."""
 
 from __future__ import annotations
 
@@ -19,114 +19,114 @@ from scenivid.training.run.log import save_png
 from scenivid.video.open import open_video
 
 _MAX_EXAMPLES = 500
-"""Pictures of the look that are used, at most, to bound the time for reading them."""
+"""Limits the time for reading the example images."""
 _OPEN_PHOTOS = Path("data/open/photos")
-"""Where train/prepare_open_data.py puts them."""
+"""Where train/prepare_open_data.py puts the openly licensed photographs."""
+_EXAMPLE_CLIP = Path(__file__).with_name("example.mp4")
+"""A 640×336 clip, small enough to cost little of the time budget. It shows a public-domain photograph,
+images/land/fields0.jpg of the Debian package endless-sky-data."""
 _MAX_FRAMES = 48
-"""Frames taken from a video of content, about, evenly spaced."""
+"""Approximate number of evenly spaced frames that are taken from a video as content."""
 _MAX_PHOTOS = 200
-"""Photographs that are used, at most: more take minutes to decode and add little in a quarter of an hour."""
+"""More photographs take minutes to decode, and add little to a short run."""
 _MAX_HELD_OUT = 6
-"""Photographs that are held out, at most."""
+"""Maximum number of held-out photographs."""
 _MIN_FOR_HOLD_OUT = 4
-"""Pictures from which some are held out."""
+"""Number of examples from which some are held out."""
 _SHORT_SIDE = 540
-"""Shorter side, in pixels, of the content: the size at which styles paint."""
+"""Shorter side, in pixels, of extracted frames and of the images that are measured."""
 
 
 @dataclass(frozen=True, eq=False)
 class LearningData:
-    """Everything that a training run uses."""
+    """The example images (style) and photographs (content) of a run. Held-out ones are only measured."""
 
     examples: tuple[Path, ...]
-    """Pictures to learn from."""
     held_out_examples: tuple[Path, ...]
-    """Held-out pictures, for measuring only; the same as `examples` if there are too few."""
+    """The same as `examples` if there are too few to hold any out."""
     photos: tuple[ImageEntry, ...]
-    """Photographs to paint in training."""
     held_out_photos: tuple[ImageEntry, ...]
-    """Held-out photographs, for measuring only."""
     clip: Path | None
     """A video on which flicker can be measured."""
     content_origin: str
-    """Where the photographs come from, for the card."""
+    """Where the photographs come from, for the model card."""
     notes: tuple[str, ...]
 
     @property
     def held_out(self) -> bool:
-        """Whether the figures come from pictures that weren't learnt from."""
+        """Whether the metrics come from examples that weren't trained on."""
         return self.held_out_examples != self.examples
 
 
-def gather_data(given: Sequence[Path], photos: Path | None, folder: Path) -> LearningData:
-    """Find pictures and photographs.
+def gather_data(paths: Sequence[Path], photos: Path | None, folder: Path) -> LearningData:
+    """Find the examples and the photographs, and split them into training and held-out sets.
 
     Args:
-        given: pictures, and folders of pictures.
-        photos: a folder of photographs, or a video; None takes those on this machine, and says so.
+        paths: example images, and folders of them.
+        photos: a folder of photographs, or a video; None uses the open data set or the example clip.
         folder: where frames of a video are kept.
 
     Raises:
-        DataError: nothing usable.
+        DataError: there is no usable image.
     """
     notes: list[str] = []
-    pictures = _find_examples(given)
-    if len(pictures) > _MAX_EXAMPLES:
-        notes.append(f"the first {_MAX_EXAMPLES} of {len(pictures)} images are used")
-        pictures = pictures[:_MAX_EXAMPLES]
-    held = pictures[1::5] if len(pictures) >= _MIN_FOR_HOLD_OUT else []
-    learnt = [path for path in pictures if path not in held]
-    if not held:
+    examples = _find_examples(paths)
+    if len(examples) > _MAX_EXAMPLES:
+        notes.append(f"the first {_MAX_EXAMPLES} of {len(examples)} images are used")
+        examples = examples[:_MAX_EXAMPLES]
+    held_out = examples[1::5] if len(examples) >= _MIN_FOR_HOLD_OUT else []
+    training = [path for path in examples if path not in held_out]
+    if not held_out:
         notes.append("too few images to hold one out: metrics are measured on the training images")
     content, clip, origin = _find_content(photos, folder, notes)
     content = content[:: -(-len(content) // _MAX_PHOTOS) or 1]
     every = max(2, len(content) // _MAX_HELD_OUT)
-    held_photos = content[every // 2 :: every][:_MAX_HELD_OUT]
-    left = [entry for entry in content if entry not in held_photos] or content
-    own = [ImageEntry(path, path.name) for path in learnt]
-    if photos is None and len(left) < 2 * _MAX_FRAMES + 1:
-        left = left + own
+    held_out_photos = content[every // 2 :: every][:_MAX_HELD_OUT]
+    training_photos = [entry for entry in content if entry not in held_out_photos] or content
+    example_entries = [ImageEntry(path, path.name) for path in training]
+    if photos is None and len(training_photos) < 2 * _MAX_FRAMES + 1:
+        training_photos = training_photos + example_entries
     return LearningData(
-        tuple(learnt),
-        tuple(held or learnt),
-        tuple(left),
-        tuple(held_photos or own[:_MAX_HELD_OUT]),
+        tuple(training),
+        tuple(held_out or training),
+        tuple(training_photos),
+        tuple(held_out_photos or example_entries[:_MAX_HELD_OUT]),
         clip,
         origin,
         tuple(notes),
     )
 
 
-def read_tensor(entry: ImageEntry, short: int = _SHORT_SIDE, multiple: int = 16) -> Tensor:
-    """A picture at the painting size, sides cut to a multiple, [1, 3, H, W] in [0, 1].
+def read_tensor(entry: ImageEntry, multiple: int = 16) -> Tensor:
+    """Read an image at no more than `_SHORT_SIDE`, cropped to a `multiple`: [1, 3, H, W] in [0, 1].
 
     Raises:
         DataError: it can't be decoded.
     """
     image = to_float(torch.from_numpy(np.array(decode(entry))).permute(2, 0, 1)[None])
-    scale = short / min(image.shape[-2:])
+    scale = _SHORT_SIDE / min(image.shape[-2:])
     if scale < 1:
         size = [max(multiple, round(side * scale)) for side in image.shape[-2:]]
         image = F.interpolate(image, size, mode="bicubic", antialias=True, align_corners=False).clamp(0, 1)
     height, width = (max(multiple, side // multiple * multiple) for side in image.shape[-2:])
-    return resize_area(image, (height, width)) if min(image.shape[-2:]) < multiple else (
-        image[..., :height, :width]
-    )  # fmt: skip
+    if min(image.shape[-2:]) < multiple:
+        return resize_area(image, (height, width))
+    return image[..., :height, :width]
 
 
-def _find_examples(given: Sequence[Path]) -> list[Path]:
-    found: list[Path] = []
-    for path in given:
+def _find_examples(paths: Sequence[Path]) -> list[Path]:
+    images: list[Path] = []
+    for path in paths:
         if path.is_dir():
-            found += [entry.path for entry in scan(path) if entry.offset is None]
+            images += [entry.path for entry in scan(path) if entry.offset is None]
         elif not path.is_file():
             raise DataError(f"{path}: no such image")
         else:
             decode(ImageEntry(path, path.name))
-            found.append(path)
-    if not found:
+            images.append(path)
+    if not images:
         raise DataError("no images to learn from")
-    return list(dict.fromkeys(path.resolve() for path in found))
+    return list(dict.fromkeys(path.resolve() for path in images))
 
 
 def _find_content(
@@ -139,31 +139,23 @@ def _find_content(
             raise DataError(f"{photos}: no such folder or video; --photos takes photographs or a clip")
         return _extract_frames(photos, folder), photos, f"frames of {photos.name}"
     if _OPEN_PHOTOS.is_dir():
-        return list(scan(_OPEN_PHOTOS)), _example(), "the open photographs"
-    clip = _example()
+        return list(scan(_OPEN_PHOTOS)), _EXAMPLE_CLIP, "the open photographs"
     notes.append(
         "no photographs: frames of the example clip and the example images are used as content; --photos "
         "(a folder, or your own clip) gives better results"
     )
-    return _extract_frames(clip, folder), clip, "frames of the example clip and the example images"
-
-
-def _example() -> Path:
-    """A 640×336 clip, small enough to cost little of the time budget.
-
-    It shows a public-domain photograph, images/land/fields0.jpg of the Debian package endless-sky-data.
-    """
-    return Path(__file__).with_name("example.mp4")
+    frames = _extract_frames(_EXAMPLE_CLIP, folder)
+    return frames, _EXAMPLE_CLIP, "frames of the example clip and the example images"
 
 
 def _extract_frames(clip: Path, folder: Path) -> list[ImageEntry]:
-    """Some frames of a video, evenly, as pictures in `folder`."""
+    """Save evenly spaced frames of a video as images in `folder`."""
     try:
         with open_video(clip) as reader:
             every = max(1, (reader.info.frames or 240) // _MAX_FRAMES)
             number = 0
-            for part in reader.sdr_clips(8):
-                for pixels in part.pixels:
+            for batch in reader.sdr_clips(8):
+                for pixels in batch.pixels:
                     path = folder / f"{number:06d}.png"
                     if number % every == 0 and not path.is_file() and number < every * 2 * _MAX_FRAMES:
                         save_png(_downscale(to_float(pixels[None]))[0], path)
@@ -175,7 +167,4 @@ def _extract_frames(clip: Path, folder: Path) -> list[ImageEntry]:
 
 def _downscale(image: Tensor) -> Tensor:
     scale = _SHORT_SIDE / min(image.shape[-2:])
-    if scale >= 1:
-        return image
-    size = [round(side * scale) for side in image.shape[-2:]]
-    return resize_area(image, size)
+    return image if scale >= 1 else resize_area(image, [round(side * scale) for side in image.shape[-2:]])

@@ -29,14 +29,14 @@ from scenivid.training.style.recipe import Recipe
 _log = logging.getLogger(__name__)
 _STATE = "learn.json"
 _EARLIER = "earlier"
-"""Folder that keeps the checkpoint and the style of a run that an earlier release began."""
+"""Subfolder that keeps the checkpoint and the style of a run that an earlier release started."""
 
 
 class RunFolder:
-    """A new or a stopped run.
+    """The folder of a new or a stopped run.
 
     Args:
-        inputs, options: what the run is made from. The files may have moved, but must not have changed.
+        inputs, options: identify the run. The files may have moved, but must not have changed.
         began: `time.monotonic()` when this command began.
 
     Raises:
@@ -53,16 +53,16 @@ class RunFolder:
             state = self._keep_earlier(self._checkpoint, inputs)
         elif self._checkpoint is not None:
             state = self._read_state()
-        self._before = float(state.get("seconds", 0.0))
+        self._spent_before = float(state.get("seconds", 0.0))
         self.minutes = float(state.get("minutes", 0.0))
         """The time limit of the last command."""
         earlier = sorted((path / _EARLIER).glob("*.safetensors")) if self._checkpoint else []
         self.teacher = str(earlier[0]) if earlier else None
-        """The style that an earlier release has learnt so far."""
+        """The style that an earlier release has trained so far, if it started this run."""
 
     def spent(self) -> float:
         """Seconds spent on the run, over all commands."""
-        return self._before + time.monotonic() - self._began
+        return self._spent_before + time.monotonic() - self._began
 
     def save(self, minutes: float) -> None:
         """Record the inputs, the time spent and the time limit."""
@@ -75,8 +75,8 @@ class RunFolder:
         for stale in list((self.path / name).rglob("[0-9][0-9][0-9][0-9].[jp][pn]g")):
             stale.unlink()
 
-    def copy_images(self, name: str, entries: Sequence[ImageEntry], most: int) -> None:
-        """Fill a subfolder with up to `most` of the images, at the inference size, unless the run resumes.
+    def copy_images(self, name: str, entries: Sequence[ImageEntry], limit: int) -> None:
+        """Fill a subfolder with up to `limit` of the images, at the inference size, unless the run resumes.
 
         Raises:
             DataError: none can be decoded.
@@ -85,7 +85,7 @@ class RunFolder:
         if self._resumes and folder.is_dir():
             return
         self.clear(name)
-        for number, entry in enumerate(entries[:: -(-len(entries) // most)]):
+        for number, entry in enumerate(entries[:: -(-len(entries) // limit)]):
             try:
                 pixels = (255 * read_downscaled(entry, Recipe.paint) + 0.5).astype("uint8").transpose(1, 2, 0)
             except DataError as exc:
@@ -98,13 +98,13 @@ class RunFolder:
         """The recipe that the run began with, pointing into this folder; `new()` for a new run."""
         if not self._resumes:
             return new()
-        begun = load_recipe(Recipe, self.path / "recipe.toml")
-        folders = {"pairs": PAIRS} if begun.pairs else {"photos": PHOTOS, "examples": EXAMPLES}
-        here: dict[str, Any] = {key: self.path / name for key, name in folders.items()}
-        return replace(begun, teacher=self.teacher or begun.teacher, **here)
+        stored = load_recipe(Recipe, self.path / "recipe.toml")
+        folders = {"pairs": PAIRS} if stored.pairs else {"photos": PHOTOS, "examples": EXAMPLES}
+        paths: dict[str, Any] = {key: self.path / name for key, name in folders.items()}
+        return replace(stored, teacher=self.teacher or stored.teacher, **paths)
 
     def adopt(self, program: StyleProgram) -> None:
-        """Make the checkpoint fit the program: the folder may have moved, or be of an earlier release."""
+        """Update the checkpoint for `program`: the folder may have moved, or come from an earlier release."""
         if self._checkpoint is not None and self._resumes:
             with atomic_write(self.path / CHECKPOINT) as part:
                 torch.save(self._checkpoint | {"recipe": to_dict(program.recipe)}, part)
@@ -123,14 +123,14 @@ class RunFolder:
         except (OSError, ValueError, TypeError):
             state = {}
         if state.get("inputs") != self._digest:
-            raise self._another_run()
+            raise self._other_run_error()
         return state
 
     def _keep_earlier(self, checkpoint: dict[str, Any], inputs: Sequence[Path]) -> dict[str, Any]:
-        """Earlier releases trained a lite network. What it has learnt becomes the teacher."""
+        """Set aside the lite network that an earlier release trained; it becomes the teacher."""
         names = {Path(name.replace("\\", "/")).name for name in checkpoint["recipe"]["pictures"]}
         if not names <= {file.name for file in inputs}:
-            raise self._another_run()
+            raise self._other_run_error()
         if not (self.path / _EARLIER / CHECKPOINT).is_file():
             for file in (*self.path.glob("*.safetensors"), self.path / CHECKPOINT):
                 with atomic_write(self.path / _EARLIER / file.name) as part:
@@ -138,5 +138,5 @@ class RunFolder:
         _log.info("%s was begun by an earlier release, and continues with the current network", self.path)
         return {"seconds": checkpoint["state"]["clock"]["spent"]}
 
-    def _another_run(self) -> ConfigError:
+    def _other_run_error(self) -> ConfigError:
         return ConfigError(f"{self.path} contains a run with other images or options; choose another --out")

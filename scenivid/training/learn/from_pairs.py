@@ -18,8 +18,7 @@ from scenivid.machine.atomic import atomic_write
 from scenivid.pixels import Bitmap
 from scenivid.training.learn.folder import RunFolder
 from scenivid.training.learn.metrics import stylize_image
-from scenivid.training.learn.pair import AlignedPair
-from scenivid.training.learn.pairs import gather_pairs, list_images
+from scenivid.training.learn.pairs import AlignedPair, gather_pairs, list_images
 from scenivid.training.learn.recipe import PAIRS, pairs_recipe
 from scenivid.training.learn.run import (
     LearnedStyle,
@@ -34,7 +33,7 @@ from scenivid.training.style.recipe import ANCHOR
 
 _log = logging.getLogger(__name__)
 _MAX_EVALUATED = 3
-"""Pairs shown on the sheet and measured."""
+"""Pairs that are measured and shown on the contact sheet."""
 
 
 def learn_style_from_pairs(
@@ -42,19 +41,19 @@ def learn_style_from_pairs(
     after: Path,
     settings: LearnSettings,
     began: float | None = None,
-    tell: TimeProgress | None = None,
+    on_progress: TimeProgress | None = None,
 ) -> LearnedStyle:
-    """Learn how the pictures of one folder became those of another, and keep that as a style.
+    """Learn the mapping from the images in `before` to those in `after`, and install it as a style.
 
     The same call again resumes a stopped run.
 
     Args:
-        settings: `minutes` are for everything, measuring included; `photos` and `ink` have no effect here.
-        began: `time.monotonic()` when the minutes began; None for now.
+        settings: `minutes` includes measuring; `photos` and `ink` have no effect here.
+        began: `time.monotonic()` at which the time limit started; None for now.
 
     Raises:
-        ConfigError: the name is taken or none, or there is no such start, or OUT holds another run.
-        DataError: there are no pairs, or a painting doesn't show its frame.
+        ConfigError: the name is taken or invalid, the starting style is unknown, or OUT holds another run.
+        DataError: there are no pairs, or a painting doesn't match its frame.
     """
     began = time.monotonic() if began is None else began
     start, folder = check_settings(settings), settings.folder
@@ -73,26 +72,27 @@ def learn_style_from_pairs(
         data=(f"pairs: {before.name}, {after.name}; licence: {settings.licence or 'not given'}",),
     )
     evaluate, measuring = partial(_evaluate, pairs[:_MAX_EVALUATED], folder / "sheet.png"), time.monotonic()
-    first = evaluate(recipe.start or ANCHOR)
+    psnr_start = evaluate(recipe.start or ANCHOR)
     limits = "Trained only on its pairs; other subjects are painted like whatever they resemble."
     card = {"limits": limits, "notes": "; ".join(notes)}
-    style = train_style(run, recipe, settings, 2 * (time.monotonic() - measuring), tell, card, evaluate)
-    figures = {
+    reserve_s = 2 * (time.monotonic() - measuring)
+    style = train_style(run, recipe, settings, reserve_s, on_progress, card, evaluate)
+    metrics = {
         "start": recipe.start,
         "steps": read_checkpoint(folder / CHECKPOINT)["step"],
-        "psnr_start": first,
+        "psnr_start": psnr_start,
         "psnr_learnt": evaluate(style),
         "held_out": "nothing: the figures are measured on the training pairs",
     }
-    return finish_style(style, settings, figures, notes)
+    return finish_style(style, settings, metrics, notes)
 
 
 def _evaluate(pairs: Sequence[AlignedPair], sheet: Path, style: str | Path) -> float:
     """Write rows of original, painting and result; return the PSNR of the results, in dB."""
-    settings, loaded, rows, errors = StylizeSettings(style=str(style)), ModelCache(), [], []
+    settings, models, rows, errors = StylizeSettings(style=str(style)), ModelCache(), [], []
     width = 3 * max(pair.before.shape[1] for pair in pairs)
     for pair in pairs:
-        result = stylize_image(settings, loaded, pair.before)
+        result = stylize_image(settings, models, pair.before)
         errors.append(np.square(result - pair.after.astype(float)).mean())
         row = np.hstack([pair.before, pair.after, result])
         rows.append(np.pad(row, ((0, 4), (0, width - row.shape[1]), (0, 0)), constant_values=255))

@@ -1,4 +1,4 @@
-"""Measures how close a learnt style comes to its pictures, on photographs and pictures held out."""
+"""Measures how close a learned style comes to its examples, on held-out photographs and examples."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from scenivid.training.run.log import grid
 _log = logging.getLogger(__name__)
 
 _CROPS = 24
-"""Crops from each side for the kernel distance, which needs more samples than there are pictures."""
+"""Crops from each set for the kernel distance, which needs more samples than there are images."""
 _SIDE = 224
 """Side of the crops, in pixels: what EfficientNet-Lite0 was trained on."""
 _FLICKER_S = Fraction(1)
@@ -41,72 +41,63 @@ StyleFunction = Callable[[Tensor], Tensor]
 
 
 def style_function(style: str) -> StyleFunction:
-    """A style as a function of images, [1, 3, H, W] in [0, 1]."""
-    settings, loaded = StylizeSettings(style=style, sky="keep", glow=0.0, faces="keep"), ModelCache()
+    """Load a style as a function of images, [1, 3, H, W] in [0, 1]."""
+    settings, models = StylizeSettings(style=style, sky="keep", glow=0.0, faces="keep"), ModelCache()
 
-    def paint(image: Tensor) -> Tensor:
-        result = stylize_image(settings, loaded, to_pixels(image)[0].permute(1, 2, 0).numpy())
+    def apply(image: Tensor) -> Tensor:
+        result = stylize_image(settings, models, to_pixels(image)[0].permute(1, 2, 0).numpy())
         return to_float(torch.from_numpy(result).permute(2, 0, 1)[None])
 
-    return paint
+    return apply
 
 
-def stylize_image(settings: StylizeSettings, loaded: ModelCache, pixels: Bitmap) -> Bitmap:
-    """An image, uint8 [H, W, 3], as `scenivid stylize` makes it."""
+def stylize_image(settings: StylizeSettings, models: ModelCache, pixels: Bitmap) -> Bitmap:
+    """Stylize an image, uint8 [H, W, 3], as `scenivid stylize` does."""
     frame = Clip(np.ascontiguousarray(pixels.transpose(2, 0, 1))[None], (Fraction(0),))
-    return np.ascontiguousarray(stylize_frame(frame, settings, loaded).array[0].transpose(1, 2, 0), np.uint8)
+    return np.ascontiguousarray(stylize_frame(frame, settings, models).array[0].transpose(1, 2, 0), np.uint8)
 
 
 def measure_styles(
-    material: LearningData, styles: dict[str, StyleFunction], eye: EfficientNetLite0, photographs: bool = True
+    data: LearningData, styles: dict[str, StyleFunction], backbone: EfficientNetLite0
 ) -> tuple[dict[str, dict[str, float]], Tensor]:
-    """Figures of each style, and a sheet: photographs, a row for each style, pictures.
+    """Measure each style, and draw a contact sheet with a row for each style and one of the examples.
 
-    Args:
-        styles: by name.
-        photographs: whether "photographs", unchanged, is added as the first style.
-
-    Returns:
-        By style: colour_distance (sliced Wasserstein, Oklab), kernel_distance (EfficientNet-Lite0, crops),
-        content_ssim, gradient (mean of |∂L|: lower is flatter).
+    The metrics are colour_distance (sliced Wasserstein, Oklab), kernel_distance (EfficientNet-Lite0, on
+    crops), content_ssim, and gradient (mean of |∂L|; lower is flatter).
     """
-    photos = [read_tensor(entry) for entry in material.held_out_photos]
-    looks = [read_tensor(ImageEntry(path, path.name)) for path in material.held_out_examples]
-    wanted = _crop_features(looks, eye)
-    figures, rows = {}, []
-    for name, paint in (({"photographs": _untouched} if photographs else {}) | styles).items():
-        results = [paint(photo) for photo in photos]
-        figures[name] = {
-            "colour_distance": palette_distance(results, looks),
-            "kernel_distance": kernel_distance(_crop_features(results, eye), wanted, 10),
+    photos = [read_tensor(entry) for entry in data.held_out_photos]
+    examples = [read_tensor(ImageEntry(path, path.name)) for path in data.held_out_examples]
+    example_features = _crop_features(examples, backbone)
+    metrics, rows = {}, []
+    for name, apply in styles.items():
+        results = [apply(photo) for photo in photos]
+        metrics[name] = {
+            "colour_distance": palette_distance(results, examples),
+            "kernel_distance": kernel_distance(_crop_features(results, backbone), example_features, 10),
             "content_ssim": sum(
-                float(ssim_luma(photo.cpu().numpy(), one.cpu().numpy())[0])
-                for photo, one in zip(photos, results, strict=True)
+                float(ssim_luma(photo.cpu().numpy(), image.cpu().numpy())[0])
+                for photo, image in zip(photos, results, strict=True)
             ) / len(results),
             "gradient": sum(map(_mean_gradient, results)) / len(results),
         }  # fmt: skip
-        rows.append(torch.cat([_thumbnail(one) for one in results]))
-    rows.append(torch.cat([_thumbnail(one) for one in looks[: len(photos)]]))
-    return figures, grid(rows)
+        rows.append(torch.cat([_thumbnail(image) for image in results]))
+    rows.append(torch.cat([_thumbnail(image) for image in examples[: len(photos)]]))
+    return metrics, grid(rows)
 
 
 def measure_flicker(clip: Path, style: Path) -> float | None:
-    """E_warp of a second of stylised video, relative to the source's; None if it can't be measured."""
+    """E_warp of one second of stylized video, divided by the source's; None if it can't be measured."""
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         styled = Path(scratch) / "styled.mkv"
         settings = replace(StylizeSettings(), style=str(style), codec="ffv1", duration=_FLICKER_S)
         try:
             stylize(clip, styled, settings)
-            how = FlickerSettings(duration=_FLICKER_S, long_side=640, perceptual=False, download=False)
-            report = evaluate_flicker(clip, styled, settings=how)
+            options = FlickerSettings(duration=_FLICKER_S, long_side=640, perceptual=False, download=False)
+            report = evaluate_flicker(clip, styled, settings=options)
         except ScenividError as exc:
             _log.warning("flicker could not be measured: %s", exc)
             return None
     return report.value("e_warp_over_source", "output")
-
-
-def _untouched(image: Tensor) -> Tensor:
-    return image
 
 
 def _mean_gradient(image: Tensor) -> float:
@@ -114,23 +105,23 @@ def _mean_gradient(image: Tensor) -> float:
     return float(light.diff(dim=-1).abs().mean() + light.diff(dim=-2).abs().mean())
 
 
-def _crop_features(images: list[Tensor], eye: EfficientNetLite0) -> Tensor:
+def _crop_features(images: list[Tensor], backbone: EfficientNetLite0) -> Tensor:
     """Features of `_CROPS` evenly placed crops over all images, [_CROPS, 1280]."""
     crops = []
     for number in range(_CROPS):
         image = images[number % len(images)]
         side = min(*image.shape[-2:], 2 * _SIDE)
-        turn = number // len(images)
-        top = int((image.shape[-2] - side) * ((0.37 * turn) % 1))
-        left = int((image.shape[-1] - side) * ((0.618 * turn) % 1))
+        repeat = number // len(images)
+        top = int((image.shape[-2] - side) * ((0.37 * repeat) % 1))
+        left = int((image.shape[-1] - side) * ((0.618 * repeat) % 1))
         crop = image[..., top : top + side, left : left + side]
         crops.append(F.interpolate(crop, (_SIDE, _SIDE), mode="bicubic", antialias=True).clamp(0, 1))
     with torch.no_grad():
-        return torch.cat([eye.pooled(part) for part in torch.split(torch.cat(crops), 8)])
+        return torch.cat([backbone.pooled(part) for part in torch.split(torch.cat(crops), 8)])
 
 
 def _thumbnail(image: Tensor) -> Tensor:
-    """Cut to 3 : 2 in the middle, and small."""
+    """Crop the centre to 3:2, and downscale it."""
     height, width = image.shape[-2:]
     tall, wide = min(height, width * 2 // 3), min(width, height * 3 // 2)
     top, left = (height - tall) // 2, (width - wide) // 2

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import re
 from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
@@ -17,28 +18,35 @@ from scenivid.pixels import Bitmap
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.training.data.images import ImageEntry, decode
-from scenivid.training.learn.pair import AlignedPair
 from scenivid.video.formats import STILL_SUFFIXES
 
 _MIN_SIDE = 64
-"""Shorter side, in pixels, of pictures from which something can be learnt."""
+"""Minimum shorter side of a training pair, in pixels."""
 _IMAGE_SUFFIXES = (*STILL_SUFFIXES, ".avif")
-"""Suffixes of pictures; others are left out, such as backup copies (`frame.encode_png~`)."""
+"""Other files are skipped, such as backup copies (`frame.png~`)."""
 _OPAQUE = 240
 """Alpha from which an image counts as opaque: soft brushes leave values just below 255."""
 _MAX_LISTED = 3
-"""Files listed in a message."""
+"""Skipped files that a warning lists by name."""
 _log = logging.getLogger(__name__)
 
 
+@dataclass(frozen=True, eq=False)
+class AlignedPair:
+    """A frame and its painting, aligned pixel by pixel: uint8 RGB, [H, W, 3] each."""
+
+    before: Bitmap
+    after: Bitmap
+
+
 def gather_pairs(before: Path, after: Path) -> tuple[list[AlignedPair], list[str]]:
-    """The pictures of two folders that belong together by name, or two pictures.
+    """Match the images of two folders by name, or take two single images, and align them.
 
     Returns:
-        The pairs, frames at the painting size, and remarks for the user.
+        The pairs, at the inference size, and warnings for the user.
 
     Raises:
-        DataError: no pair is found, a picture can't be read, or a painting doesn't show its frame.
+        DataError: no pair is found, an image can't be read, or a painting doesn't match its frame.
     """
     frames, paintings = list_images(before), list_images(after)
     notes, pairs = list[str](), list[AlignedPair]()
@@ -47,8 +55,10 @@ def gather_pairs(before: Path, after: Path) -> tuple[list[AlignedPair], list[str
         if frame is None:
             notes.append(f"{painting} is left out: {before} has no image with the same name")
             continue
-        seen, painted = at_painting_size(read_rgb(frame)), read_rgb(painting)
-        pair, area = align_pair(seen, painted, str(painting), str(frame))
+        original = read_rgb(frame)
+        height, width = original.shape[:2]
+        original = resize_image(original, size_for_inference(height, width, DEFAULT_INFERENCE_SIZE))
+        pair, area = align_pair(original, read_rgb(painting), str(painting), str(frame))
         pairs.append(pair)
         if area is not None:
             notes.append(f"{painting} was aligned with {frame}")
@@ -58,34 +68,33 @@ def gather_pairs(before: Path, after: Path) -> tuple[list[AlignedPair], list[str
 
 
 def align_pair(
-    seen: Bitmap, painted: Bitmap, painting: str, frame: str, found: Alignment | None = None
+    original: Bitmap, painted: Bitmap, name: str, frame_name: str, alignment: Alignment | None = None
 ) -> tuple[AlignedPair, tuple[slice, slice] | None]:
-    """A frame and its painting as an aligned pair; and the rows and columns that `crop_to_overlap` returned.
+    """Align a painting with its frame; also return the frame's rows and columns, if it had to be cropped.
 
     Args:
-        painting, frame: their names in messages.
-        found: how the painting lies on the frame, if that is known.
+        name, frame_name: of the painting and the frame, for error messages.
+        alignment: the painting's position on the frame, if it is already known.
 
     Raises:
-        DataError: it is of another shape, or shows something else.
+        DataError: the painting has another aspect ratio, shows something else, or is too small.
     """
-    if not aspect_ratios_match(seen, painted):
+    if not aspect_ratios_match(original, painted):
         raise DataError(
-            f"{painting} ({_size(painted)}) has another aspect ratio than {frame} ({_size(seen)}): "
+            f"{name} ({_size(painted)}) has another aspect ratio than {frame_name} ({_size(original)}): "
             "paint over the whole frame"
         )
-    found = found or align(seen, painted)
-    if found.correlation < MIN_CORRELATION:
-        raise DataError(f"{painting} doesn't match {frame}: paint over the frame and keep its outlines")
-    before, after, area = crop_to_overlap(seen, painted, found)
-    pair = AlignedPair(before, after)
-    if min(pair.before.shape[:2]) < _MIN_SIDE:
-        raise DataError(f"{painting} is too small: its shorter side must be at least {_MIN_SIDE} pixels")
-    return pair, area
+    alignment = alignment or align(original, painted)
+    if alignment.correlation < MIN_CORRELATION:
+        raise DataError(f"{name} doesn't match {frame_name}: paint over the frame and keep its outlines")
+    before, after, area = crop_to_overlap(original, painted, alignment)
+    if min(before.shape[:2]) < _MIN_SIDE:
+        raise DataError(f"{name} is too small: its shorter side must be at least {_MIN_SIDE} pixels")
+    return AlignedPair(before, after), area
 
 
 def list_images(path: Path) -> list[Path]:
-    """A picture, or those directly in a folder, sorted by name.
+    """List the images directly in a folder (or else in its subfolders), sorted; a file lists itself.
 
     Raises:
         DataError: there is none.
@@ -94,18 +103,18 @@ def list_images(path: Path) -> list[Path]:
         return [path]
     if not path.exists():
         raise DataError(f"{path}: no such image or folder")
-    files = [one for one in sorted(path.rglob("*")) if one.is_file() and not one.name.startswith(".")]
-    files = [one for one in files if one.parent == path] or files
-    found = [one for one in files if one.suffix.lower() in _IMAGE_SUFFIXES]
-    if not found:
+    files = [file for file in sorted(path.rglob("*")) if file.is_file() and not file.name.startswith(".")]
+    files = [file for file in files if file.parent == path] or files
+    images = [file for file in files if file.suffix.lower() in _IMAGE_SUFFIXES]
+    if not images:
         raise DataError(f"{path} contains no images: add PNG, JPEG or WebP files")
-    if others := [one.name for one in files if one not in found]:
+    if others := [file.name for file in files if file not in images]:
         _log.warning("%s: skipped files that aren't images: %s", path, join_names(others, _MAX_LISTED))
-    return found
+    return images
 
 
 def read_rgb(path: Path) -> Bitmap:
-    """RGB, [H, W, 3].
+    """Read an image as uint8 RGB, [H, W, 3].
 
     Raises:
         DataError: it can't be decoded.
@@ -117,7 +126,7 @@ def read_rgb(path: Path) -> Bitmap:
 
 
 def read_keyframe(path: Path) -> Bitmap:
-    """RGB, [H, W, 3]; for an image with transparency, RGB multiplied by alpha, and alpha, [H, W, 4].
+    """Read RGB, [H, W, 3], or for an image with transparency, premultiplied RGBA, [H, W, 4].
 
     Raises:
         DataError: it can't be decoded.
@@ -132,24 +141,20 @@ def read_keyframe(path: Path) -> Bitmap:
     return np.dstack([np.maximum(over_white, 255 - alpha) - (255 - alpha), alpha])
 
 
-def at_painting_size(picture: Bitmap) -> Bitmap:
-    """A picture at the size at which styles paint."""
-    height, width = picture.shape[:2]
-    return resize_image(picture, size_for_inference(height, width, DEFAULT_INFERENCE_SIZE))
-
-
 def _matching_frame(painting: Path, frames: Sequence[Path]) -> Path | None:
-    """The frame whose name a painting has; tools add to names, before or after."""
-    same = [frame for frame in frames if frame.stem.lower() == painting.stem.lower()]
-    if not same and (time := time_in_name(painting.name)) is not None:
-        same = [frame for frame in frames if time_in_name(frame.name) == time]
-    if not same:
+    """Find the frame that a painting is named after; tools add prefixes and suffixes to names."""
+    matches = [frame for frame in frames if frame.stem.lower() == painting.stem.lower()]
+    if not matches and (time := time_in_name(painting.name)) is not None:
+        matches = [frame for frame in frames if time_in_name(frame.name) == time]
+    if not matches:
         words = re.compile(r"[\W_]+")
-        own = f" {words.sub(' ', painting.stem.lower())} "
+        padded = f" {words.sub(' ', painting.stem.lower())} "
         named = [(frame, f" {words.sub(' ', frame.stem.lower())} ") for frame in frames]
-        same = sorted((one for one, name in named if name in own), key=lambda one: -len(one.stem))
-    return same[0] if same else None
+        matches = sorted(
+            (frame for frame, name in named if name in padded), key=lambda frame: -len(frame.stem)
+        )
+    return matches[0] if matches else None
 
 
-def _size(picture: Bitmap) -> str:
-    return f"{picture.shape[1]}x{picture.shape[0]}"
+def _size(image: Bitmap) -> str:
+    return f"{image.shape[1]}x{image.shape[0]}"

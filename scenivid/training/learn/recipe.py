@@ -25,9 +25,9 @@ _STARTS = "aozora", "cel", "gouache"
 _SIDE = 288
 """Side of the squares on which the built-in styles are compared with the examples, in pixels."""
 _MIN_PAIRS = 64
-"""Least number of squares that are cut from the photographs."""
+"""Minimum number of squares that are cut from the photographs."""
 _PAIR_INK = 0.8
-"""Where there are targets, the network learns how strong each line is, and needs room for dark ones."""
+"""With targets, the network learns the strength of each line, and needs headroom for dark ones."""
 _BASE = Recipe(
     run=RunSettings(steps=20_000, checkpoint_minutes=1.0, log_every=20, sample_every=0, tensorboard=False),
     size=224,
@@ -36,13 +36,13 @@ _BASE = Recipe(
     weights=StyleLossWeights(adversarial=0.0),
     learning_rate=1e-3,
     warmup=10,
-    decay=0.01,  # the clock ends a run, so the moving average takes the place of a schedule
+    decay=0.01,  # the time limit ends a run, so the moving average replaces a schedule
     ema=0.98,
 )
 _FROM_EXAMPLES = StyleLossWeights(
     pixel=0.6, gradient=0.2, sharpness=0.0, line=0.2, detail=0.2, adversarial=0.0
 )
-"""The targets are the start's own output, so they only hold the content in place."""
+"""The targets are the starting style's own output, so these losses only preserve the content."""
 
 
 def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
@@ -58,7 +58,7 @@ def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
     recipe = replace(
         _BASE, photos=folder / PHOTOS, examples=folder / EXAMPLES, views=-(-_MIN_PAIRS // len(entries))
     )
-    networks = {name: found for name in ([start] if start else _STARTS) if (found := _load_pyramid(name))}
+    networks = {name: network for name in ([start] if start else _STARTS) if (network := _load_pyramid(name))}
     if not networks:
         return replace(recipe, teacher=start, ink=_PAIR_INK * outlines, paint=DEFAULT_INFERENCE_SIZE)
     examples = read_examples(folder / EXAMPLES, recipe.paint)
@@ -69,7 +69,7 @@ def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
 
     def distance(name: str) -> float:
         results = [
-            stylize_with_grade(networks[name], one, ink, networks[name].params.look) for one in squares
+            stylize_with_grade(networks[name], square, ink, networks[name].params.look) for square in squares
         ]
         return float((mean_texture(results) - texture).abs().sum())
 
@@ -89,7 +89,7 @@ def pairs_recipe(folder: Path, start: str | None) -> Recipe:
 
 
 def _load_pyramid(style: str) -> Pyramid | None:
-    """The network of a style that is a plain pyramid model."""
+    """Load a style's network if it is a plain pyramid model, without a style file or grade."""
     settings = StylizeSettings(style=style)
     path = find_local(style)
     if settings.model != style or settings.look.grade or path is None or path.suffix != ".safetensors":

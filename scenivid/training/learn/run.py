@@ -1,7 +1,7 @@
 """`scenivid styles learn`: copies the inputs into the run's folder, chooses a recipe and runs `train style`.
 
-learnt = learn_style([Path("a.jpg"), Path("b.jpg")], LearnSettings("mine", minutes=3))
-print(learnt.usage)
+style = learn_style([Path("a.jpg"), Path("b.jpg")], LearnSettings("mine", minutes=3))
+print(style.usage)
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ from scenivid.training.style.run import check_style, fit, prepare, write_style
 _log = logging.getLogger(__name__)
 
 _GAP = 2
-"""White pixels between the rows of a sheet."""
+"""White pixels between the rows of a contact sheet."""
 _FLICKER_COST, _MAX_FLICKER_FRACTION = 1.0, 0.1
-"""Time for measuring flicker, relative to measuring images; and its largest share of the whole time."""
+"""Time for measuring flicker, relative to measuring images; and its largest fraction of the time limit."""
 _SHEET_EVERY_S = 60.0
 _MAX_TRAINING_PHOTOS = 64
 """Photographs that are trained on. The anchor keeps the network general, so more would add little."""
@@ -48,7 +48,7 @@ _MAX_TRAINING_PHOTOS = 64
 
 @dataclass(frozen=True)
 class LearnSettings:
-    """Settings of a training run, besides the pictures."""
+    """The settings of `learn_style` and `learn_style_from_pairs`."""
 
     name: str
     """Name under which `--style` will find the style."""
@@ -57,10 +57,10 @@ class LearnSettings:
     start: str | None = None
     """The style to build on; None for the nearest built-in one."""
     photos: Path | None = None
-    """A folder of photographs, or a video; None takes what is at hand."""
+    """A folder of photographs, or a video; None uses the open data set or the example clip."""
     ink: Literal["learn", "off"] = "learn"
     licence: str = ""
-    """Licence of the style, for its card; empty if unknown."""
+    """Licence of the style, for its model card; empty if unknown."""
     out: Path | None = None
     """Folder of the run; None: runs/NAME."""
     seed: int = 0
@@ -79,10 +79,10 @@ class LearnSettings:
 
 @dataclass(frozen=True)
 class LearnedStyle:
-    """A style that was learnt."""
+    """The result of a run: the style file, its contact sheet, its metrics, and warnings."""
 
     path: Path
-    """The file, also kept under its name."""
+    """The file in the run's folder; a copy is installed under the style's name."""
     sheet: Path
     figures: Mapping[str, Any]
     notes: tuple[str, ...]
@@ -100,70 +100,71 @@ def learn_style(
     tell: TimeProgress | None = None,
     began: float | None = None,
 ) -> LearnedStyle:
-    """Learn a look from 1 to 500 pictures; the same call again resumes a stopped run.
+    """Learn a style from 1 to 500 example images; the same call again resumes a stopped run.
 
-    OUT/sheet.png shows the progress every minute. However it ends, the latest model is kept under the name.
+    OUT/sheet.png shows the progress every minute. However the run ends, the latest model is installed.
 
     Args:
-        settings: `minutes` are all that it takes, gathering and measuring included.
-        began: `time.monotonic()` when the minutes began; None for now.
+        settings: `minutes` includes reading the images and measuring.
+        began: `time.monotonic()` at which the time limit started; None for now.
 
     Raises:
-        ConfigError: the name is taken or none, there is no such start, or OUT holds another run.
-        DataError: no usable pictures or photographs.
+        ConfigError: the name is taken or invalid, the starting style is unknown, or OUT holds another run.
+        DataError: no usable examples or photographs.
         DependencyError: the extra `train` isn't installed.
-        DivergedError: the training broke down.
+        DivergedError: the training diverged.
         Cancelled: Ctrl-C or SIGTERM; the latest model is kept.
     """
     began = time.monotonic() if began is None else began
     start, folder = check_settings(settings), settings.folder
-    material = gather_data(pictures, settings.photos, folder / "photos")
-    for note in material.notes:
+    data = gather_data(pictures, settings.photos, folder / "photos")
+    for note in data.notes:
         _log.warning("%s", note)
     options = start, settings.ink, settings.skin, settings.seed, settings.photos and settings.photos.name
-    run = RunFolder(folder, (*material.examples, *material.held_out_examples), options, began)
-    run.copy_images(EXAMPLES, [ImageEntry(path, path.name) for path in material.examples], MAX_EXAMPLES)
-    run.copy_images(PHOTOS, material.photos, _MAX_TRAINING_PHOTOS)
+    run = RunFolder(folder, (*data.examples, *data.held_out_examples), options, began)
+    run.copy_images(EXAMPLES, [ImageEntry(path, path.name) for path in data.examples], MAX_EXAMPLES)
+    run.copy_images(PHOTOS, data.photos, _MAX_TRAINING_PHOTOS)
     recipe = run.recipe(lambda: examples_recipe(folder, run.teacher or start, settings.ink == "learn"))
-    names = [path.name for path in material.examples]
+    count, names = len(data.examples), join_names([path.name for path in data.examples], 12)
     recipe = replace(
         recipe,
-        description=f"Learnt from {len(names)} picture{'s' if len(names) > 1 else ''}: {join_names(names, 12)}",
+        description=f"Learnt from {count} picture{'s' if count > 1 else ''}: {names}",
         data=(
-            f"pictures: {join_names(names, 12)}; licence: {settings.licence or 'not given'}",
-            f"content: {material.content_origin}",
+            f"pictures: {names}; licence: {settings.licence or 'not given'}",
+            f"content: {data.content_origin}",
         ),
     )
-    eye, measuring = load_efficientnet(), time.monotonic()
-    figures, rows = measure_styles(
-        material, {"start": style_function(recipe.teacher or recipe.start or ANCHOR)}, eye
-    )
+    backbone, measuring = load_efficientnet(), time.monotonic()
+    baseline = style_function(recipe.teacher or recipe.start or ANCHOR)
+    metrics, rows = measure_styles(data, {"photographs": lambda image: image, "start": baseline}, backbone)
     measure_s = time.monotonic() - measuring
-    clip = (
-        material.clip if _FLICKER_COST * measure_s < _MAX_FLICKER_FRACTION * 60 * settings.minutes else None
-    )
+    clip = data.clip if _FLICKER_COST * measure_s < _MAX_FLICKER_FRACTION * 60 * settings.minutes else None
 
     def evaluate(style: Path) -> None:
-        latest, new = measure_styles(material, {"learnt": style_function(str(style))}, eye, photographs=False)
-        figures.update(latest)
-        with atomic_write(folder / "sheet.png") as part:  # photographs, start, learnt style, examples
+        latest, new = measure_styles(data, {"learnt": style_function(str(style))}, backbone)
+        metrics.update(latest)
+        with atomic_write(folder / "sheet.png") as part:  # photographs, start, learned style, examples
             save_png(torch.cat([rows[:, : 2 * (rows.shape[1] + _GAP) // 3], new], 1), part)
 
     limits = "Learnt in minutes: the palette, tone, flatness and lines of the images, not their brushwork."
     reserve_s = measure_s * (1 + _FLICKER_COST * (clip is not None))
-    card = {"limits": limits, "notes": "; ".join(material.notes)}
+    card = {"limits": limits, "notes": "; ".join(data.notes)}
     style = train_style(run, recipe, settings, reserve_s, tell, card, evaluate)
     evaluate(style)
-    return finish_style(style, settings, _collect_metrics(figures, material, clip, style), material.notes)
+    return finish_style(style, settings, _collect_metrics(metrics, data, clip, style), data.notes)
 
 
 def check_settings(settings: LearnSettings) -> str | None:
-    """The style to build on, after checking it and the new name.
+    """Check the new name and the starting style, and return the latter.
 
     Raises:
         ConfigError: the name is taken or invalid, or there is no such style.
     """
-    check_free(settings.name)
+    check_name(settings.name)
+    for entry in entries():
+        if entry.name == settings.name and entry.place not in ("installed", "preset"):
+            origin = "built-in" if entry.place == "embedded" else entry.place
+            raise ConfigError(f"{entry.name} is a {origin} style: choose another --name")
     start = canonical_name(settings.start) if settings.start else None
     if start is not None:
         check_style(start)
@@ -175,7 +176,7 @@ def train_style(
     recipe: Recipe,
     settings: LearnSettings,
     reserve_s: float,
-    tell: TimeProgress | None,
+    on_progress: TimeProgress | None,
     card: Mapping[str, str],
     show: Callable[[Path], object],
 ) -> Path:
@@ -211,8 +212,8 @@ def train_style(
 
     def progress(now: Progress) -> None:
         nonlocal shown_at
-        if tell is not None:
-            tell(min(run.spent(), total), total)
+        if on_progress is not None:
+            on_progress(min(run.spent(), total), total)
         if shown_at + _SHEET_EVERY_S < time.monotonic() < until - _SHEET_EVERY_S / 2:
             export(now.step)
             show(style)
@@ -223,37 +224,22 @@ def train_style(
 
 
 def finish_style(
-    style: Path, settings: LearnSettings, figures: dict[str, Any], notes: Sequence[str]
+    style: Path, settings: LearnSettings, metrics: dict[str, Any], notes: Sequence[str]
 ) -> LearnedStyle:
-    """Write the figures into the model card and beside it, and install the style."""
+    """Write the metrics into the model card and into figures.json, and install the style."""
     network, card = load_checkpoint(style)
-    save_checkpoint(style, network, replace(card, figures=figures), torch.float16)
+    save_checkpoint(style, network, replace(card, figures=metrics), torch.float16)
     install(style, settings.name)
-    (style.parent / "figures.json").write_text(json.dumps(figures, indent=1), encoding="utf-8")
+    (style.parent / "figures.json").write_text(json.dumps(metrics, indent=1), encoding="utf-8")
     usage = f"scenivid stylize in.mp4 out.mp4 --style {settings.name}"
-    return LearnedStyle(style, style.parent / "sheet.png", figures, tuple(notes), usage)
-
-
-def check_free(name: str) -> str:
-    """`name`, if a learnt style may have it.
-
-    Raises:
-        ConfigError: it is another style's, or can't name any.
-    """
-    check_name(name)
-    taken = next(
-        (one for one in entries() if one.name == name and one.place not in ("installed", "preset")), None
-    )
-    if taken is not None:
-        raise ConfigError(f"{name} is an {taken.place} style: choose another --name")
-    return name
+    return LearnedStyle(style, style.parent / "sheet.png", metrics, tuple(notes), usage)
 
 
 def install(style: Path, name: str) -> None:
-    """Keep a style under its name, where `--style` finds it.
+    """Copy a style into the models folder, where `--style` finds it.
 
     Raises:
-        ConfigError: what is there wasn't learnt.
+        ConfigError: a model that `styles learn` didn't create has that name.
     """
     present = installed_file(f"{name}.safetensors")
     if present.is_file() and not read_card(present).recipe.startswith("scenivid styles learn"):
@@ -263,17 +249,17 @@ def install(style: Path, name: str) -> None:
 
 
 def _collect_metrics(
-    measured: Mapping[str, Mapping[str, float]], material: LearningData, clip: Path | None, style: Path
+    measured: Mapping[str, Mapping[str, float]], data: LearningData, clip: Path | None, style: Path
 ) -> dict[str, Any]:
-    figures: dict[str, Any] = {
+    metrics: dict[str, Any] = {
         f"{key}_{name}": round(value, 4) for name, values in measured.items() for key, value in values.items()
     }
     flicker = None if clip is None else measure_flicker(clip, style)
     if flicker is not None:
-        figures["e_warp_over_source"] = round(flicker, 3)
-    figures["held_out"] = (
-        f"{len(material.held_out_examples)} pictures, {len(material.held_out_photos)} photographs"
-        if material.held_out
-        else f"{len(material.held_out_photos)} photographs; pictures are those learnt from"
+        metrics["e_warp_over_source"] = round(flicker, 3)
+    metrics["held_out"] = (
+        f"{len(data.held_out_examples)} pictures, {len(data.held_out_photos)} photographs"
+        if data.held_out
+        else f"{len(data.held_out_photos)} photographs; pictures are those learnt from"
     )
-    return figures
+    return metrics

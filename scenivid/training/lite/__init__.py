@@ -1,1 +1,1 @@
-"""A lite network's training: settings, judges of its results, contrast through its encoder, files."""
+"""`scenivid train lite`: trains a lite network on pairs from the procedural painter or from a teacher."""

@@ -1,11 +1,11 @@
-"""The lite network's training step: painted pairs, moved ones, and those who judge the result."""
+"""One training step of the lite network."""
 
 from __future__ import annotations
 
 import copy
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
-from typing import Protocol
+from pathlib import Path
 
 import torch
 from torch import Tensor
@@ -14,16 +14,22 @@ from torch.func import functional_call
 from scenivid.imaging.ink import apply_ink
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
+from scenivid.styles.checkpoint import load_checkpoint, load_strictly
 from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.paths import resolve_lite_path
 from scenivid.training.data.datasets import BatchStream, InfiniteDataset
-from scenivid.training.lite.files import load_start_weights
-from scenivid.training.lite.losses import ContrastiveLosses, FeatureLosses
+from scenivid.training.lite.losses import (
+    ContrastiveLosses,
+    FeatureLosses,
+    crop_margin,
+    line_losses,
+    reconstruction_losses,
+)
 from scenivid.training.lite.recipe import Recipe
 from scenivid.training.losses.adversarial import gamma_schedule
-from scenivid.training.losses.lite import crop_margin, line_losses, reconstruction_losses
 from scenivid.training.losses.temporal import SyntheticMotion, apply_motion, sample_motion, temporal_loss
 from scenivid.training.painter.batches import PairCrops, PairsByStrength
-from scenivid.training.painter.pairs import PaintedPairs
+from scenivid.training.painter.pairs import PairStore
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.run.acceleration import MixedPrecision, compile_if
 from scenivid.training.run.distributed import World
@@ -35,20 +41,11 @@ _REFRESH_STEPS = 50
 """Steps between two checks for newly painted pairs."""
 
 
-class PaintedPairSource(Protocol):
-    """A source of painted pairs, such as a `PairStore`."""
-
-    def pairs(self) -> PaintedPairs:
-        """The pairs that are painted so far."""
-
-
 class LiteProgram:
-    """The network, its average, and the discriminator if there is one, as the training loop wants them."""
+    """The network, its moving average and its losses; see `run.program.Program`."""
 
-    def __init__(
-        self, recipe: Recipe, stores: Sequence[PaintedPairSource], world: World | None = None
-    ) -> None:
-        """`stores` are the pairs of full strength and of `recipe.strengths`, in their order."""
+    def __init__(self, recipe: Recipe, stores: Sequence[PairStore], world: World | None = None) -> None:
+        """`stores` holds the pairs at full strength, followed by those of each of `recipe.strengths`."""
         self.recipe, self.world = recipe, world or World(resolve_device("auto"))
         self.stores = dict(zip((1.0, *recipe.strengths), stores, strict=True))
         self.pairs_by_strength = self._painted_pairs()
@@ -57,7 +54,7 @@ class LiteProgram:
         torch.manual_seed(recipe.run.seed)
         self.net = Lite(recipe.network)
         if recipe.start is not None:
-            load_start_weights(self.net, recipe.start)
+            _load_start_weights(self.net, resolve_lite_path(recipe.start))
         self.net.to(self.device).to(memory_format=torch.channels_last).train()
         self.ema = copy.deepcopy(self.net).requires_grad_(False)
         self.generator = FeatureGenerator(self.net)
@@ -71,26 +68,25 @@ class LiteProgram:
         self.stream = self._open_stream()
         self.contrast: ContrastiveLosses | None = None
         if recipe.weights.hdce or recipe.weights.style_nce:
-            wanted = [name for name in ("hdce", "style_nce") if getattr(recipe.weights, name)]
-            self.contrast = ContrastiveLosses(self.net, wanted, recipe.contrast, self.device)
+            names = [name for name in ("hdce", "style_nce") if getattr(recipe.weights, name)]
+            self.contrast = ContrastiveLosses(self.net, names, recipe.contrast, self.device)
 
     def state(self) -> Mapping[str, Stateful]:
-        """Weights, average and optimisers."""
+        """The weights, their moving average and the optimisers."""
         parts: dict[str, Stateful] = {"net": self.net, "ema": self.ema, "optimizer": self.optimizer}
         parts |= self.mixed.state()
-        for judging in (self.feature_losses, self.contrast):
-            parts |= judging.state() if judging is not None else {}
+        for losses in (self.feature_losses, self.contrast):
+            parts |= losses.state() if losses is not None else {}
         return parts
 
     def batch(self, index: int) -> tuple[Tensor, Tensor, Tensor | None]:
-        """Crops of step `index` on the device: photographs [N, 3, C, C], the painter's versions of them
-        [N, 3 or 4, C, C], and for a discriminator real paintings [N, 3, C, C]."""
+        """Photographs, targets and (for a discriminator) real paintings, [N, 3 or 4, C, C], on the device."""
         if self.recipe.begin_with is not None and index % _REFRESH_STEPS == 0:
-            self._look_for_more()
-        drawn = self.stream.batch(index)
-        crops = drawn["crop"]
+            self._refresh_pairs()
+        batch = self.stream.batch(index)
+        crops = batch["crop"]
         source, target = (crops[side].to(self.device, non_blocking=True) for side in ("source", "target"))
-        real = to_float(drawn["painting"].to(self.device, non_blocking=True)) if "painting" in drawn else None
+        real = to_float(batch["painting"].to(self.device, non_blocking=True)) if "painting" in batch else None
         source = source.contiguous(memory_format=torch.channels_last)
         return source, to_float(target[:, : self.net.channels]), real
 
@@ -100,39 +96,39 @@ class LiteProgram:
         rate = recipe.learning_rate * warmup_then_cosine(index, recipe.run.steps, recipe.warmup, floor=0.01)
         set_learning_rate(self.optimizer, rate)
         source, target, real = self.batch(index)
-        seen, motion = self._moved(source, index)
+        inputs, motion = self._append_warped(source, index)
         strength = self.pairs_by_strength.strength(index)
         with self.mixed.cast():
-            output, features = self._paint(seen, strength)
-        losses = self._compared(output[: recipe.batch], target)
+            output, features = self._forward(inputs, strength)
+        losses = self._reconstruction_losses(output[: recipe.batch], target)
         if motion is not None:
             losses["temporal"] = temporal_loss(output[recipe.batch :], output[: recipe.moved], motion)
         if self.feature_losses is not None:
             losses |= self.feature_losses.losses(
                 output[: recipe.batch], target, real if strength == 1 else None, index
             )
-        contrasted = self.contrast if strength == 1 else None
-        if contrasted is not None:
-            losses |= self._contrasted(contrasted, features, output[: recipe.batch], target, index)
+        contrast = self.contrast if strength == 1 else None
+        if contrast is not None:
+            losses |= self._contrastive_losses(contrast, features, output[: recipe.batch], target, index)
         weights = asdict(recipe.weights)
         terms = [weights[name] * value for name, value in losses.items() if weights.get(name)]
         self.optimizer.zero_grad(set_to_none=True)
-        if contrasted is not None:
-            contrasted.optimizer.zero_grad(set_to_none=True)
+        if contrast is not None:
+            contrast.optimizer.zero_grad(set_to_none=True)
         self.mixed.scale(torch.stack(terms).sum()).backward()  # type: ignore[no-untyped-call]
         self.mixed.step(self.optimizer, recipe.clip, self.world.average_gradients)
-        if contrasted is not None:
-            self.mixed.step(contrasted.optimizer, recipe.clip, self.world.average_gradients)
+        if contrast is not None:
+            self.mixed.step(contrast.optimizer, recipe.clip, self.world.average_gradients)
         self.mixed.update()
         update_ema(self.ema, self.net, min(recipe.ema, (1 + index) / (10 + index)))
         metrics = self.world.mean_metrics({name: value.detach() for name, value in losses.items()})
         return metrics | {"learning_rate": rate}
 
     def samples(self) -> Tensor | None:
-        """Rows of photograph, painting, result, inked."""
+        """A grid whose rows are photographs, targets and outputs, with outlines drawn."""
         pairs, size = self.pairs_by_strength.pairs[1.0], self.recipe.crop
-        few = torch.stack([pairs[number] for number in range(min(6, len(pairs)))])[..., :size, :size]
-        source, target = to_float(few[:, :3]), to_float(few[:, 3 : 3 + self.net.channels])
+        pixels = torch.stack([pairs[number] for number in range(min(6, len(pairs)))])[..., :size, :size]
+        source, target = to_float(pixels[:, :3]), to_float(pixels[:, 3 : 3 + self.net.channels])
         self.ema.eval()
         with torch.no_grad():
             output = self.ema(source.to(self.device))
@@ -145,32 +141,31 @@ class LiteProgram:
 
     def _open_stream(self) -> BatchStream:
         recipe, world = self.recipe, self.world
-        joint = recipe.batch * world.size
-        sets: dict[str, InfiniteDataset] = {
-            "crop": PairCrops(self.pairs_by_strength, recipe.degrade, recipe.crop, joint, recipe.run.seed)
-        }
+        global_batch = recipe.batch * world.size
+        crops = PairCrops(self.pairs_by_strength, recipe.degrade, recipe.crop, global_batch, recipe.run.seed)
+        sets: dict[str, InfiniteDataset] = {"crop": crops}
         if self.feature_losses is not None and self.feature_losses.paintings is not None:
             sets["painting"] = self.feature_losses.paintings
         return BatchStream(sets, recipe.batch, recipe.workers, rank=world.rank, world_size=world.size)
 
-    def _look_for_more(self) -> None:
-        """Take in what has been painted meanwhile; workers, which have a copy of the list, begin anew."""
-        levels = self._painted_pairs()
-        if levels.counts() != self.pairs_by_strength.counts():
+    def _refresh_pairs(self) -> None:
+        """Add newly painted pairs. The workers have a copy of the list, so they are restarted."""
+        pairs = self._painted_pairs()
+        if pairs.counts() != self.pairs_by_strength.counts():
             self.close()
-            self.pairs_by_strength, self.stream = levels, self._open_stream()
+            self.pairs_by_strength, self.stream = pairs, self._open_stream()
 
     def close(self) -> None:
-        """End the workers."""
+        """Stop the data workers."""
         self.stream.__exit__()
 
-    def _compared(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
+    def _reconstruction_losses(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
         output, target = crop_margin(output).contiguous(), crop_margin(target)
         losses = reconstruction_losses(output[:, :3], target[:, :3], self.recipe.vivid)
         return losses | (line_losses(output[:, 3:], target[:, 3:]) if self.net.params.line else {})
 
-    def _moved(self, source: Tensor, index: int) -> tuple[Tensor, SyntheticMotion | None]:
-        """The crops, followed by moved ones, and how these were moved."""
+    def _append_warped(self, source: Tensor, index: int) -> tuple[Tensor, SyntheticMotion | None]:
+        """The crops followed by warped copies for the temporal loss, and the motion of those copies."""
         recipe = self.recipe
         if not recipe.moved or not recipe.weights.temporal:
             return source, None
@@ -180,7 +175,7 @@ class LiteProgram:
         moved = apply_motion(source[: recipe.moved], motion)
         return torch.cat([source, moved]).contiguous(memory_format=torch.channels_last), motion
 
-    def _paint(self, source: Tensor, strength: float) -> tuple[Tensor, list[Tensor]]:
+    def _forward(self, source: Tensor, strength: float) -> tuple[Tensor, list[Tensor]]:
         """The network's output, and its encoder's features of `source`."""
         if strength == 1:
             output, features = self.generator(source)
@@ -189,21 +184,26 @@ class LiteProgram:
             output, features = functional_call(self.generator, weights, (source,))
         return output, features
 
-    def _contrasted(
-        self, contrast: ContrastiveLosses, seen: list[Tensor], output: Tensor, target: Tensor, index: int
+    def _contrastive_losses(
+        self, contrast: ContrastiveLosses, features: list[Tensor], output: Tensor, target: Tensor, index: int
     ) -> dict[str, Tensor]:
         recipe, ink = self.recipe, painter_style(self.recipe.style).ink
         with self.mixed.cast():
-            _, made = self.generator(apply_ink(output, ink), translate=False)
+            _, output_features = self.generator(apply_ink(output, ink), translate=False)
             with torch.no_grad():
-                _, wanted = self.generator(apply_ink(target, ink), translate=False)
-        return contrast.losses(
-            seen=[layer[: recipe.batch] for layer in seen],
-            made=made,
-            wanted=wanted,
-            key=(recipe.run.seed, 34, index),
-            first=self.world.rank * recipe.batch,
-            gamma=gamma_schedule(
-                index, recipe.run.steps, recipe.contrast.gamma_start, recipe.contrast.gamma_end
-            ),
+                _, target_features = self.generator(apply_ink(target, ink), translate=False)
+        source_features = [layer[: recipe.batch] for layer in features]
+        key, first = (recipe.run.seed, 34, index), self.world.rank * recipe.batch
+        gamma = gamma_schedule(
+            index, recipe.run.steps, recipe.contrast.gamma_start, recipe.contrast.gamma_end
         )
+        return contrast.losses(source_features, output_features, target_features, key, first, gamma)
+
+
+def _load_start_weights(net: Lite, path: Path) -> None:
+    """Load a lite style into `net`. A strength input or tone map that the style lacks keeps its values."""
+    optional = {key: value for key, value in net.state_dict().items() if key.startswith(("dial_", "tone."))}
+    start = load_checkpoint(path)[0]
+    if isinstance(start, Lite) and not net.params.dial:
+        start = start.with_strength(1.0)
+    load_strictly(net, optional | start.state_dict(), str(path))

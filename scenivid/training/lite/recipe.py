@@ -21,70 +21,70 @@ class LiteLossWeights:
     """Weight of each loss; 0 switches it off and saves its cost."""
 
     pixel: float = 1.0
-    """L1."""
+    """L1 of the pixels."""
     edges: float = 1.5
-    """L1 of first differences and of the Laplacian: crispness."""
+    """L1 of first differences and of the Laplacian, for crisp edges."""
     colour: float = 1.0
-    """L1 of 8 × 8 means: the light and colour of regions."""
+    """L1 of 8 × 8 means, for the brightness and colour of regions."""
     sharpness: float = 0.0
-    """L1 between 4 × 4 means of gradient magnitudes: as crisp as the painting, wherever the strokes fall."""
+    """L1 of 4 × 4 means of gradient magnitudes: matches sharpness, even where edges are displaced."""
     line: float = 1.0
-    """L1 and squares of the line field, weighted towards lines, with its slopes."""
+    """L1 and L2 of the line field, weighted towards lines, plus L1 of its gradients."""
     line_amount: float = 1.0
-    """L1 of 8 × 8 means of the squared line field: as many and as strong lines as the painter draws."""
+    """L1 of 8 × 8 means of the squared line field: matches the number and strength of lines."""
     temporal: float = 1.0
-    """L1 between a moved crop's result and the moved result."""
+    """L1 between the output for a warped crop and the warped output."""
     perceptual: float = 0.05
-    """L1 between EfficientNet-Lite0 features, relative to their size."""
+    """L1 between EfficientNet-Lite0 features, relative to their magnitude."""
     adversarial: float = 0.0
     """LSGAN against the unpaired `paintings`, on EfficientNet-Lite0's maps."""
     hdce: float = 0.0
-    """HDCE of the inked result to its photograph, on the network's own encoder: the same content."""
+    """HDCE between output and photograph, on the network's own encoder; preserves content."""
     style_nce: float = 0.0
-    """StylePatchNCE of the inked result to its painting, on the same: the same style, patch by patch."""
+    """StylePatchNCE between output and target, on the same encoder; matches the style of each patch."""
 
 
 @dataclass(frozen=True)
 class Recipe:
-    """Settings of one style."""
+    """Settings for training one lite style."""
 
     program: Literal["lite"] = "lite"
     run: RunSettings = RunSettings()
     style: str = "aozora"
-    """Which of the painter's styles."""
+    """Name of the procedural painter's style."""
     teacher: Path | None = None
-    """A style file, of a translator say, whose results are learnt in place of the painter's: distillation."""
+    """A style file, such as a translator, to distil instead of the procedural painter."""
     photos: Path = Path("data/open/photos")
     paintings: Path = Path("data/open/paintings")
-    """Folder of paintings for the adversarial loss; read only if it counts."""
+    """Folder of paintings; it is read only if the adversarial loss is enabled."""
     painting_zoom: tuple[float, ...] = (1.0, 2.2)
     """A crop's side is a painting's shorter side divided by a zoom drawn from this range."""
     cache: Path | None = changeable(None)
-    """Folder where painted pairs are kept; none = OUT/pairs."""
+    """Folder in which painted pairs are cached; none = OUT/pairs."""
     start: Path | None = None
     """A lite checkpoint to start from; none = from scratch."""
     paint: int | None = 540
-    """Shorter side of the frames that the style is for, in pixels; none = any."""
+    """Inference size: the shorter side, in pixels; none = any."""
     network: LiteParams = LiteParams()
     strengths: tuple[float, ...] = ()
-    """Strengths below 1 for a network with a dial: each is painted for an eighth of the pairs."""
+    """Strengths below 1 for a network with a strength input; each is painted for an eighth of the pairs."""
     dial_every: int = 4
-    """One step in so many trains one of these strengths, in turn."""
+    """Every n-th step trains one of `strengths`, in rotation."""
     begin_with: int | None = None
-    """Begin with this many painted pairs, and take in more as another process paints them (see
-    train/generate_pairs.py); none = paint all of them first. Only then is a run the same each time."""
+    """Start with this many painted pairs, and add more as another process paints them (see
+    train/paint_pairs.py); none = paint all of them first, which is required for a reproducible run."""
     pairs: PairSettings = PairSettings()
     degrade: Degradation = Degradation()
     weights: LiteLossWeights = LiteLossWeights()
     vivid: float = 0.0
-    """How much more the light and colour of saturated places count: 1 + vivid·(max − min of the target)."""
+    """Extra loss weight of saturated pixels: 1 + vivid·(max − min of the target's RGB)."""
     crop: int = 224
     batch: int = 5
-    """Crops a step."""
+    """Crops per step."""
     moved: int = 1
-    """How many of these crops are painted again, moved and with noise, for the temporal loss."""
+    """How many of these crops also get a warped, noisy copy for the temporal loss."""
     motion: MotionSettings = MotionSettings(shift=0.015, turn=1.0, scale=0.01, bend=0.002, noise=0.015)
-    """How they are moved: by parts of a pixel and a few pixels."""
+    """The motion of those copies, from fractions of a pixel to a few pixels."""
     perceptual_crops: int = 1
     """Crops of the batch on which the perceptual loss is taken."""
     critic: int = 64
@@ -98,19 +98,19 @@ class Recipe:
     clip: float = 0.5
     """Largest norm of the gradient."""
     ema: float = 0.998
-    """Decay of the averaged network that is kept."""
+    """Decay of the moving average of the weights, which is what gets exported."""
     precision: Precision = "bf16"
     compile: bool = changeable(False)
-    """Let torch.compile make a program of the network: slow to begin, then faster, on a GPU above all."""
+    """Use torch.compile: slow to start, then faster, especially on a GPU."""
     workers: int = changeable(0)
     """Processes that cut and degrade crops."""
 
     name: str = changeable("")
-    """Name of the style file that is written; empty = name of the look."""
+    """Name of the style file that is written; empty = the value of `style`."""
     licence: str = changeable("")
-    """Licence of the style; empty = unknown, and the card says so."""
+    """Licence of the style; empty = unknown, and the model card says so."""
     commercial_use: bool = changeable(False)
-    """Whether the licences of all pictures allow it."""
+    """Whether the licences of all images allow commercial use."""
     data: tuple[str, ...] = changeable(())
     """Sources of the photographs with their licences, for the model card."""
 

@@ -1,7 +1,7 @@
-"""A discriminator that knows real paintings: small heads on the maps of the frozen EfficientNet-Lite0.
+"""A projected discriminator: small heads on the feature maps of the frozen EfficientNet-Lite0.
 
 Sauer et al. 2021, "Projected GANs Converge Faster": frozen features leave the discriminator little to
-memorise, which matters with fifty paintings. Without their random mixing of channels and scales.
+memorise, which matters with fifty paintings. Their random mixing of channels and scales is omitted.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from torch.nn.utils.parametrizations import spectral_norm
 from scenivid.training.losses.adversarial import discriminator_loss, lsgan
 
 _FIRST_MAP = 1
-"""The first map (stride 2) is left out: it knows compression and noise, not painting."""
+"""The map at stride 2 is skipped: it responds to compression and noise rather than to style."""
 
 
 class ProjectedDiscriminator(nn.Module):
-    """Scores of each place of each map, one tensor [N, 1, h, w] a map.
+    """Scores each position of each feature map: one tensor [N, 1, h, w] per map.
 
     Args:
-        examples: the encoder's maps of some paintings; each channel is scaled by what it does there.
+        examples: feature maps of some real images, by whose statistics each channel is normalised.
         width: channels of each head.
     """
 
@@ -43,20 +43,21 @@ class ProjectedDiscriminator(nn.Module):
 
     def forward(self, maps: Sequence[Tensor]) -> list[Tensor]:
         scores = []
-        for number, (head, one) in enumerate(zip(self.heads, maps[_FIRST_MAP:], strict=True)):
+        for number, (head, features) in enumerate(zip(self.heads, maps[_FIRST_MAP:], strict=True)):
             mean, scale = self.get_buffer(f"mean{number}"), self.get_buffer(f"scale{number}")
-            scores.append(head((one.float() - mean) * scale))
+            scores.append(head((features.float() - mean) * scale))
         return scores
 
-    def loss(self, made: Sequence[Tensor], real: Sequence[Tensor]) -> Tensor:
-        """The critic's own loss, LSGAN, mean over the maps; no gradient reaches `made`."""
-        judged = zip(self([one.detach() for one in made]), self(real), strict=True)
-        return torch.stack([discriminator_loss(fake, true) for fake, true in judged]).mean()
+    def loss(self, fake: Sequence[Tensor], real: Sequence[Tensor]) -> Tensor:
+        """The discriminator's LSGAN loss, averaged over the maps; no gradient reaches `fake`."""
+        scores = zip(self([features.detach() for features in fake]), self(real), strict=True)
+        return torch.stack(
+            [discriminator_loss(fake_scores, real_scores) for fake_scores, real_scores in scores]
+        ).mean()
 
-    def generator_loss(self, made: Sequence[Tensor]) -> Tensor:
-        """The generator's loss: how surely maps are recognised as not from paintings. Gradients reach `made`
-        alone."""
+    def generator_loss(self, fake: Sequence[Tensor]) -> Tensor:
+        """The generator's LSGAN loss, averaged over the maps; gradients reach only `fake`."""
         self.requires_grad_(False)
-        scores = self(made)
+        scores = self(fake)
         self.requires_grad_(True)
-        return torch.stack([lsgan(one, True) for one in scores]).mean()
+        return torch.stack([lsgan(score, True) for score in scores]).mean()

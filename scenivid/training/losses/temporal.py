@@ -1,7 +1,4 @@
-"""Temporal stability learnt from stills: painting a moved picture must equal moving the painting.
-
-    moved, motion = synthesise(x, draw_motion(...))
-    loss = steadiness(G(moved), G(x), motion)      # G(warp(x) + noise) against warp(G(x)), where visible
+"""A temporal consistency loss from still images: G(warp(x) + noise) should equal warp(G(x)), where visible.
 
 No video is needed (as in Eilertsen et al. 2019, "Single-frame regularization for temporally stable CNNs").
 """
@@ -24,16 +21,16 @@ from scenivid.training.run.random_state import generator
 
 @dataclass(frozen=True)
 class MotionSettings:
-    """How far and how wildly stills are moved: like two near frames of a hand-held video."""
+    """Ranges of the synthetic motion, which imitates two nearby frames of a hand-held video."""
 
     shift: float = 0.03
-    """Largest translation, as a share of the image's side."""
+    """Largest translation, as a fraction of the image's side."""
     turn: float = 2.0
     """Largest rotation, degrees."""
     scale: float = 0.03
     """Largest relative change of size."""
     bend: float = 0.01
-    """Standard deviation of the smooth local displacement, as a share of the side."""
+    """Standard deviation of the smooth local displacement, as a fraction of the side."""
     noise: float = 0.02
     """Largest standard deviation of the sensor noise that is added, in [0, 1] units."""
 
@@ -44,12 +41,12 @@ class MotionSettings:
 
 @dataclass(frozen=True, eq=False)
 class SyntheticMotion:
-    """A drawn motion of N images."""
+    """The random motion and noise of N images."""
 
     flow: Tensor
-    """[N, 2, H, W] px, from the moved image back to the still one."""
+    """[N, 2, H, W], in pixels, from the warped image back to the original."""
     visible: Tensor
-    """[N, 1, H, W]: 0 where the moved image shows what the still one doesn't, or is folded or torn."""
+    """[N, 1, H, W]: 0 where the warped image has no source pixel, or is folded or torn."""
     noise: Tensor
     """[N, 3, H, W], in [0, 1] units."""
 
@@ -61,10 +58,7 @@ def sample_motion(
     first: int,
     device: torch.device | str = "cpu",
 ) -> SyntheticMotion:
-    """Draw one motion for each image of [N, 3, H, W]; image i depends on `key` and first + i only.
-
-    Planes are drawn on `device`, so nothing of size is copied.
-    """
+    """Sample a motion for each image of [N, 3, H, W], on `device`; image i depends on `key` and first + i."""
     count, _, height, width = shape
     parts = [_sample_flow_and_noise(height, width, settings, (*key, first + i), device) for i in range(count)]
     flow = torch.stack([flow for flow, _ in parts])
@@ -72,13 +66,13 @@ def sample_motion(
 
 
 def apply_motion(x: Tensor, motion: SyntheticMotion) -> Tensor:
-    """The moved and noisy image, [N, 3, H, W] in [0, 1]; bicubic, which blurs least."""
+    """Warp [N, 3, H, W] in [0, 1] and add the noise. Bicubic sampling blurs least."""
     moved = warp(x, motion.flow.to(x.device), "bicubic") + motion.noise.to(x.device)
     return moved.clamp(0, 1)
 
 
 def temporal_loss(styled_moved: Tensor, styled: Tensor, motion: SyntheticMotion) -> Tensor:
-    """Mean absolute difference of G(moved) and the moved G(x) where `visible`; [0, 1] units."""
+    """Mean absolute difference of G(warp(x)) and warp(G(x)) over the visible pixels."""
     expected = warp(styled.float(), motion.flow.to(styled.device), "bicubic")
     return masked_mean((styled_moved.float() - expected).abs(), motion.visible.to(styled.device))
 
@@ -98,14 +92,14 @@ def _sample_flow_and_noise(
     height: int, width: int, settings: MotionSettings, key: Sequence[int], device: torch.device | str
 ) -> tuple[Tensor, Tensor]:
     side = min(height, width)
-    turn, scale, right, down, level = (torch.rand(5, generator=generator(*key)) * 2 - 1).tolist()
-    planes = generator(*key, 1, device=device)
-    angle, size = math.radians(turn * settings.turn), 1 + scale * settings.scale
+    rotation, scale, right, down, level = (torch.rand(5, generator=generator(*key)) * 2 - 1).tolist()
+    random = generator(*key, 1, device=device)
+    angle, size = math.radians(rotation * settings.turn), 1 + scale * settings.scale
     xs = torch.arange(width, dtype=torch.float32, device=device) - (width - 1) / 2
     ys = (torch.arange(height, dtype=torch.float32, device=device) - (height - 1) / 2)[:, None]
     u = (size * math.cos(angle) - 1) * xs - size * math.sin(angle) * ys + right * settings.shift * side
     v = size * math.sin(angle) * xs + (size * math.cos(angle) - 1) * ys + down * settings.shift * side
-    coarse = torch.randn(1, 2, 5, 5, generator=planes, device=device) * settings.bend * side
+    coarse = torch.randn(1, 2, 5, 5, generator=random, device=device) * settings.bend * side
     bend = F.interpolate(coarse, size=(height, width), mode="bicubic", align_corners=True)[0]
-    noise = torch.randn(3, height, width, generator=planes, device=device) * abs(level) * settings.noise
+    noise = torch.randn(3, height, width, generator=random, device=device) * abs(level) * settings.noise
     return torch.stack([u, v]) + bend, noise

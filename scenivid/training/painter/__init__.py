@@ -1,1 +1,1 @@
-"""The procedural painter that teaches the lite networks."""
+"""The procedural painter, which generates the training targets of the lite networks."""

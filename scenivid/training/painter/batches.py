@@ -1,4 +1,4 @@
-"""Batches of painted pairs: crops, flips, and what cameras and codecs do to the input."""
+"""Training crops of painted pairs, with flips and with camera and codec artefacts on the input."""
 
 from __future__ import annotations
 
@@ -20,34 +20,33 @@ class Degradation:
     """Defects of cameras and codecs that are added to the input, but not to the target."""
 
     blur: float = 0.3
-    """Share of crops out of focus."""
+    """Fraction of the crops that are blurred."""
     sigma: float = 1.1
     """Largest standard deviation of that blur, in pixels."""
     jpeg: float = 0.5
-    """Share of crops that are compressed."""
+    """Fraction of the crops that are compressed."""
     quality: tuple[float, ...] = (30.0, 95.0)
     noise: float = 4.0
     """Largest standard deviation of noise in half of the crops, in levels of 255; the other half has none."""
     grain: float = 0.08
-    """Share of crops with three times as much, and coarser in colour, as phones see in the dark."""
+    """Fraction of the crops with coarse noise of three times that level, as from a phone in low light."""
 
 
 @dataclass(frozen=True, eq=False)
 class PairsByStrength:
-    """Painted pairs by strength, and which of them a step trains."""
+    """Painted pairs for each strength, and the schedule by which the strengths are trained."""
 
     pairs: Mapping[float, PaintedPairs]
-    """Pairs by strength: 1.0 and others."""
     every: int
-    """One step in so many trains one of the others, in turn."""
+    """Every n-th step trains one of the strengths below 1, in rotation."""
 
     def strength(self, step: int) -> float:
-        """Full strength, and now and then another for which something is painted."""
-        others = [strength for strength in self.pairs if strength != 1]
-        if not others or step % self.every != self.every - 1:
+        """The strength that a step trains; 1 if the scheduled one has no pairs yet."""
+        lower = [strength for strength in self.pairs if strength != 1]
+        if not lower or step % self.every != self.every - 1:
             return 1.0
-        wanted = others[step // self.every % len(others)]
-        return wanted if len(self.pairs[wanted]) else 1.0
+        scheduled = lower[step // self.every % len(lower)]
+        return scheduled if len(self.pairs[scheduled]) else 1.0
 
     def counts(self) -> tuple[int, ...]:
         """Number of pairs for each strength."""
@@ -56,31 +55,31 @@ class PairsByStrength:
 
 @dataclass(frozen=True, eq=False)
 class PairCrops:
-    """An endless row of crops, for `data.Stream`: crop i is a function of (seed, i)."""
+    """An endless sequence of crops, for `data.Stream`: crop i is a function of (seed, i)."""
 
     pairs_by_strength: PairsByStrength
     degrade: Degradation
     side: int
     """Side of a crop, in pixels; at most that of a pair."""
     batch: int
-    """Crops of a step, of all processes."""
+    """Crops per step, over all processes."""
     seed: int
 
     def __getitem__(self, index: int) -> dict[str, Tensor]:
-        """The source, degraded, float [3, C, C] in [0, 1], and its painting, uint8 [4, C, C]."""
+        """The degraded source, float [3, C, C] in [0, 1], and its target, uint8 [4, C, C]."""
         pairs = self.pairs_by_strength.pairs[self.pairs_by_strength.strength(index // self.batch)]
         random = generator(self.seed, 32, index)
         number, top, left, flip = torch.rand(4, generator=random, dtype=torch.float64).tolist()
-        spare = pairs.size - self.side + 1
-        y, x = int(top * spare), int(left * spare)
+        offsets = pairs.size - self.side + 1
+        y, x = int(top * offsets), int(left * offsets)
         pair = pairs[int(number * len(pairs))][:, y : y + self.side, x : x + self.side]
         pair = pair.flip(-1) if flip < 0.5 else pair
         return {"source": apply_degradation(pair[:3], self.degrade, random), "target": pair[3:].contiguous()}
 
 
 def apply_degradation(pixels: Tensor, degrade: Degradation, random: torch.Generator) -> Tensor:
-    """uint8 [3, C, C] → float [3, C, C] in [0, 1]: out of focus, then noisy, then compressed."""
-    blur, sigma, kind, quality, level, grain = torch.rand(6, generator=random).tolist()
+    """Add blur, noise and JPEG compression, in that order: uint8 [3, C, C] → float in [0, 1]."""
+    blur, sigma, jpeg, quality, level, grain = torch.rand(6, generator=random).tolist()
     image = np.ascontiguousarray(pixels.permute(1, 2, 0).numpy())
     if blur < degrade.blur:
         image = cv2.GaussianBlur(image, (0, 0), 0.3 + (degrade.sigma - 0.3) * sigma)
@@ -92,7 +91,7 @@ def apply_degradation(pixels: Tensor, degrade: Degradation, random: torch.Genera
             coarse = cv2.resize(noise[::3, ::3], image.shape[1::-1], interpolation=cv2.INTER_LINEAR)
             noise = 0.6 * noise + 0.8 * coarse
         image = np.clip(image + amount * noise + 0.5, 0, 255).astype(np.uint8)
-    if kind < degrade.jpeg:
+    if jpeg < degrade.jpeg:
         low, high = degrade.quality
         flags = [cv2.IMWRITE_JPEG_QUALITY, round(low + (high - low) * quality)]
         _, coded = cv2.imencode(".jpg", image[..., ::-1], flags)

@@ -1,7 +1,7 @@
-"""A procedural painter: photographs in, flat colours and lines out. The lite networks learn from it.
+"""The procedural painter: flattens photographs, draws their lines, and grades their colours.
 
-Everything in it is local (about 80 px around each pixel at a short side of 540) and deterministic, so that
-a small convolutional network can learn it, and so that nothing in it depends on what else a frame shows.
+It is deterministic and local (about 80 px around each pixel at a shorter side of 540), so that a small
+convolutional network can learn it, and so that no pixel depends on what else a frame shows.
 """
 
 from __future__ import annotations
@@ -13,55 +13,54 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.imaging.ink import compose
-from scenivid.imaging.oklab import rgb_to_oklab
+from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
 from scenivid.training.painter.filters import (
     bilateral,
+    chroma,
     dark_lines,
     gaussian,
     gradient_magnitude,
+    hue,
+    hue_weight,
     kuwahara,
-    rise,
 )
-from scenivid.training.painter.grade import grade
-from scenivid.training.painter.hues import chroma
-from scenivid.training.painter.scene import SceneMaps, analyse_scene
-from scenivid.training.painter.sky import paint_sky
+from scenivid.training.painter.scene import SceneMaps, analyse_scene, paint_sky
 from scenivid.training.painter.styles import PainterStyle, at_strength
 
+SHORT_SIDE = 540
+"""Shorter side of an image, in pixels, to which all lengths in a `PainterStyle` refer."""
 
-def draw_lines(flat: Tensor, scene: SceneMaps, look: PainterStyle) -> Tensor:
-    """The line field of a painting, [N, 1, H, W] in 0..1.
 
-    A line needs a step at its own scale and at three times that: ripples, gravel and twigs have the first
-    only, what is out of focus and soft clouds have the second only.
+def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
+    """Compute the line field, [N, 1, H, W] in 0..1.
+
+    A line needs an edge both at its own scale and at three times that. Ripples, gravel and twigs have only
+    the first, while defocused objects and soft clouds have only the second.
 
     Args:
-        flat: the melted colours, Oklab, [N, 3, H, W]; crisp even where the photograph is soft.
+        flat: the flattened colours, Oklab, [N, 3, H, W]; crisp even where the photograph is soft.
     """
     k = scene.k
     # Vivid colours count as dark, so that a step of colour alone has a dark side too.
     dark = torch.cat([flat[:, :1] - 0.35 * chroma(flat), 0.9 * flat[:, 1:2], 0.9 * flat[:, 2:]], 1)
-    ridge = dark_lines(dark, look.line * k, 3.2 * look.line * k)
+    ridge = dark_lines(dark, style.line * k, 3.2 * style.line * k)
     height = ridge[:, :1].clamp(min=0) + 0.5 * (ridge[:, 1:].amax(1, True) - ridge[:, :1].abs()).clamp(min=0)
     reach = 2 * round(3 * k) + 1
-    steepest = gaussian(F.max_pool2d(scene.fine, reach, 1, reach // 2), 2.0 * k)
-    lasting = gaussian(F.max_pool2d(scene.coarse, reach, 1, reach // 2), 2.0 * k)
-    lasts = rise(lasting / (steepest + 0.03), 0.35, 0.65)
-    sharp = rise(steepest / (lasting + 0.02), 0.42, 0.62)
-    crowd = 1 - 0.75 * scene.foliage - 0.5 * (scene.texture - scene.foliage)
+    fine = gaussian(F.max_pool2d(scene.fine, reach, 1, reach // 2), 2.0 * k)
+    coarse = gaussian(F.max_pool2d(scene.coarse, reach, 1, reach // 2), 2.0 * k)
+    persistent = smooth_step(coarse / (fine + 0.03), 0.35, 0.65)
+    sharp = smooth_step(fine / (coarse + 0.02), 0.42, 0.62)
+    texture_weight = 1 - 0.75 * scene.foliage - 0.5 * (scene.texture - scene.foliage)
     height = height * scene.gain.sqrt()
-    strength = rise(height, look.faint, look.full) * rise(lasting, 0.5 * look.faint, 1.3 * look.faint)
-    line = strength * lasts * sharp * crowd
-    return line * (1 - 0.7 * rise(gaussian(line, 8.0 * k), 0.2, 0.45))
-
-
-SHORT_SIDE = 540
-"""Shorter side of a painting, in pixels, to which all lengths in a look refer."""
+    strength = smooth_step(height, style.faint, style.full)
+    strength = strength * smooth_step(coarse, 0.5 * style.faint, 1.3 * style.faint)
+    line: Tensor = strength * persistent * sharp * texture_weight
+    return line * (1 - 0.7 * smooth_step(gaussian(line, 8.0 * k), 0.2, 0.45))
 
 
 @dataclass(frozen=True, eq=False)
 class PaintedLayers:
-    """A painted picture before its lines are drawn over its colours."""
+    """The painter's result, before the lines are drawn over the colours."""
 
     flat: Tensor
     """Colours without lines, sRGB float in [0, 1], [N, 3, H, W]."""
@@ -71,91 +70,155 @@ class PaintedLayers:
 
 @torch.no_grad()
 def paint(
-    rgb: Tensor, look: PainterStyle, strength: float = 1.0, short_side: float = SHORT_SIDE
+    rgb: Tensor, style: PainterStyle, strength: float = 1.0, short_side: float = SHORT_SIDE
 ) -> PaintedLayers:
     """Paint photographs.
 
     Args:
         rgb: [N, 3, H, W] float in [0, 1], H and W at least 48.
-        strength: 1 is the look itself; less paints with smaller brushes and gentler colours.
-        short_side: of the whole picture, in pixels; brushes and lines are scaled to it. A crop is painted
-            with that of the picture it comes from.
+        strength: 1 is the full style; less paints with smaller brushes and gentler colours.
+        short_side: of the whole image, even if `rgb` is a crop, in pixels; brushes and lines scale with it.
     """
-    look, k = at_strength(look, strength), short_side / SHORT_SIDE
-    # Variances are taken as differences of means: TensorFloat-32 would leave little of them.
+    style, k = at_strength(style, strength), short_side / SHORT_SIDE
+    # Variances are computed as differences of means, for which TensorFloat-32 is too imprecise.
     with torch.backends.cudnn.flags(enabled=True, allow_tf32=False):
         scene = analyse_scene(rgb_to_oklab(rgb), k)
-        flat = _flatten(scene, look)
-        line = draw_lines(flat, scene, look) * (1 - 0.85 * _text_mask(scene))
-        flat = _cel_shade(_clump_foliage(flat, scene, look), scene, look)
-        flat, soft = paint_sky(flat, scene, look.sky)
-        return PaintedLayers(grade(flat, look, k), line * (1 - 0.85 * soft))
+        flat = _flatten(scene, style)
+        line = draw_lines(flat, scene, style) * (1 - 0.85 * _text_mask(scene))
+        flat = _cel_shade(_clump_foliage(flat, scene, style), scene, style)
+        flat, line_suppression = paint_sky(flat, scene, style.sky)
+        return PaintedLayers(grade(flat, style, k), line * (1 - 0.85 * line_suppression))
 
 
 def paint_composed(
-    rgb: Tensor, look: PainterStyle, strength: float = 1.0, short_side: float = SHORT_SIDE
+    rgb: Tensor, style: PainterStyle, strength: float = 1.0, short_side: float = SHORT_SIDE
 ) -> Tensor:
-    """`paint`, with the lines drawn as dark as the look wants them: RGB [N, 3, H, W] in [0, 1]."""
-    painting = paint(rgb, look, strength, short_side)
-    return compose(painting.flat, painting.line, look.ink)
+    """`paint`, with the lines drawn at the style's darkness: RGB [N, 3, H, W] in [0, 1]."""
+    painting = paint(rgb, style, strength, short_side)
+    return compose(painting.flat, painting.line, style.ink)
 
 
-def _flatten(scene: SceneMaps, look: PainterStyle) -> Tensor:
-    """A broad brush, a fine one for structure, none where even that would lose it; then melt."""
-    k, calm, leaf = scene.k, scene.denoised, scene.foliage
-    big, small = kuwahara(calm, look.brush * k), kuwahara(calm, look.fine * k)
+def grade(lab: Tensor, style: PainterStyle, k: float) -> Tensor:
+    """Grade lightness, then colour: Oklab → sRGB in [0, 1], [N, 3, H, W]. See `SceneMaps.k`."""
+    c, h = chroma(lab), hue(lab)
+    colourful = smooth_step(c, 0.012, 0.05)  # greys stay grey
+    green, azure = hue_weight(h, 122, 28) * colourful, hue_weight(h, 250, 34) * colourful
+    skin = hue_weight(h, 58, 26) * colourful * (1 - smooth_step(c, 0.10, 0.15))
+    # A vivid colour made lighter would turn pale: it keeps more of its own lightness.
+    light = _adjust_lightness(lab[:, :1], azure, style, k)
+    light = torch.lerp(light, lab[:, :1], 0.7 * smooth_step(c, 0.1, 0.2))
+    gain = 1 + (style.chroma - 1) * colourful + style.hues * (0.22 * green + 0.4 * azure)
+    gain = gain + style.vivid * colourful * (1 - smooth_step(c, 0.05, 0.13))
+    # Near black the gain is reduced, because boosted chroma would seem to glow.
+    gain = 1 + (gain - 1) * (0.2 + 0.8 * smooth_step(lab[:, :1], 0.12, 0.4))
+    # c → limit·tanh(c·gain / limit), but never much below the original chroma.
+    gain = gain * (light.clamp(min=0.05) / lab[:, :1].clamp(min=0.05)).clamp(1, 1.6) ** 0.7
+    boosted = torch.maximum(style.limit * torch.tanh(c * gain / style.limit), 0.88 * c)
+    boosted = boosted + 0.6 * skin * (c - boosted)
+    rotation = (
+        6 * green
+        + 10 * hue_weight(h, 106, 13) * colourful
+        - 0.25 * (h - 52) * skin
+        - 8 * azure * smooth_step(h.remainder(360), 250, 285)
+    )
+    angle = torch.deg2rad(h + style.hues * rotation)
+    light = light + style.hues * green * 0.05 * (4 * light * (1 - light)).clamp(min=0)
+    a, b = boosted * angle.cos(), boosted * angle.sin()
+    tint = 0.25 + 0.75 * smooth_step(gaussian(c, 8.0 * k), 0.012, 0.05)
+    dark, bright = tint * (1 - smooth_step(light, 0.2, 0.6)), tint * smooth_step(light, 0.65, 0.95)
+    bright = bright * (1 - smooth_step(-b, 0.0, 0.04))
+    a = a + dark * style.shadow[0] + bright * style.light[0]
+    b = b + dark * style.shadow[1] + bright * style.light[1]
+    rgb: Tensor = to_gamut(torch.cat([light.clamp(0, 1), a, b], 1))
+    if style.glow:
+        bloom = rgb * smooth_step(light, 0.8, 1.0)
+        bloom = 0.5 * gaussian(bloom, 5.0 * k) + 0.5 * gaussian(bloom, 14.0 * k)
+        rgb = 1 - (1 - rgb) * (1 - style.glow * bloom)
+    return rgb
+
+
+def _flatten(scene: SceneMaps, style: PainterStyle) -> Tensor:
+    """Blend a wide and a narrow Kuwahara filter, sparing fine detail, then apply bilateral filters."""
+    k, denoised, foliage = scene.k, scene.denoised, scene.foliage
+    big, small = kuwahara(denoised, style.brush * k), kuwahara(denoised, style.fine * k)
     lost = gaussian((small - big)[:, :1].abs(), 2.0 * k) * scene.gain
-    drawn = torch.lerp(small, calm, _protected_detail(calm - small, scene, look))
-    flat = big + rise(lost, 0.010, 0.035) * (1 - 0.5 * leaf) * (drawn - big)
-    for turn in range(look.passes):
+    detailed = torch.lerp(small, denoised, _protected_detail(denoised - small, scene, style))
+    flat = big + smooth_step(lost, 0.010, 0.035) * (1 - 0.5 * foliage) * (detailed - big)
+    for index in range(style.passes):
         guide = flat - gaussian(flat, 9.0 * k) * (1 - 1 / scene.gain)
-        guide = (gaussian(guide, 0.6 * k) if turn == 0 else guide) * scene.gain
-        tolerance = look.melt * (1.0 if turn < 2 else 0.7)
-        flat = bilateral(flat, guide, tolerance, 3, max(1, round((1, 2)[turn % 2] * k)))
-    return torch.lerp(flat, drawn, _protected_detail(drawn - flat, scene, look))
+        guide = (gaussian(guide, 0.6 * k) if index == 0 else guide) * scene.gain
+        tolerance = style.melt * (1.0 if index < 2 else 0.7)
+        flat = bilateral(flat, guide, tolerance, 3, max(1, round((1, 2)[index % 2] * k)))
+    return torch.lerp(flat, detailed, _protected_detail(detailed - flat, scene, style))
 
 
-def _protected_detail(loss: Tensor, scene: SceneMaps, look: PainterStyle) -> Tensor:
-    """Where a brush would lose what must stay, [N, 1, H, W] in 0..1: letters, faces, windows."""
-    lost = gaussian(loss[:, :1].abs(), 1.0 * scene.k)
-    crowd = scene.texture
-    kept = rise(lost * look.keep * scene.gain, 0.022, 0.06) * (1 - crowd)
-    kept = kept + rise(lost, 0.06, 0.12) * crowd * (1 - scene.foliage)
-    return torch.maximum(kept, rise(lost * look.keep, 0.009, 0.028) * scene.skin)
+def _protected_detail(removed: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
+    """A mask, [N, 1, H, W] in 0..1, of details that flattening must keep: letters, faces, windows."""
+    lost = gaussian(removed[:, :1].abs(), 1.0 * scene.k)
+    texture = scene.texture
+    protected = smooth_step(lost * style.keep * scene.gain, 0.022, 0.06) * (1 - texture)
+    protected = protected + smooth_step(lost, 0.06, 0.12) * texture * (1 - scene.foliage)
+    return torch.maximum(protected, smooth_step(lost * style.keep, 0.009, 0.028) * scene.skin)
 
 
 def _text_mask(scene: SceneMaps) -> Tensor:
-    """Crowded strokes of full contrast, [N, 1, H, W] in 0..1: they are lines already."""
+    """A mask, [N, 1, H, W] in 0..1, of dense high-contrast strokes, which need no outlines."""
     k = scene.k
     stroke = (scene.denoised - gaussian(scene.denoised, 2.5 * k))[:, :1].abs()
-    return rise(gaussian(stroke, 3.0 * k), 0.05, 0.11) * scene.texture * (1 - scene.foliage)
+    strokes: Tensor = smooth_step(gaussian(stroke, 3.0 * k), 0.05, 0.11)
+    return strokes * scene.texture * (1 - scene.foliage)
 
 
-def _clump_foliage(lab: Tensor, scene: SceneMaps, look: PainterStyle) -> Tensor:
-    """Texture becomes clumps of three tones around its local mean: light ones warm, dark ones cool."""
+def _clump_foliage(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
+    """Turn foliage into clumps of three tones around its local mean: light ones warm, dark ones cool."""
     k, light = scene.k, lab[:, :1]
     base = gaussian(scene.denoised, 9.0 * k)
-    around = base[:, :1]
-    away = (gaussian((scene.denoised[:, :1] - around) ** 2, 9.0 * k) + 1e-5).sqrt()
-    z = gaussian(0.5 * (light + scene.denoised[:, :1]) - around, 1.1 * k) / away
+    local_mean = base[:, :1]
+    deviation = (gaussian((scene.denoised[:, :1] - local_mean) ** 2, 9.0 * k) + 1e-5).sqrt()
+    z = gaussian(0.5 * (light + scene.denoised[:, :1]) - local_mean, 1.1 * k) / deviation
     tone = 0.5 * (torch.tanh(4 * (z + 0.5)) + torch.tanh(4 * (z - 0.7)))
-    shift = torch.cat([1.5 * away * tone, -0.004 * tone, 0.016 * tone], 1)
-    clumps = torch.cat([around, 0.5 * (base + lab)[:, 1:]], 1) + shift
-    return torch.lerp(lab, clumps, scene.foliage * look.dabs)
+    shift = torch.cat([1.5 * deviation * tone, -0.004 * tone, 0.016 * tone], 1)
+    clumps = torch.cat([local_mean, 0.5 * (base + lab)[:, 1:]], 1) + shift
+    return torch.lerp(lab, clumps, scene.foliage * style.dabs)
 
 
-def _cel_shade(lab: Tensor, scene: SceneMaps, look: PainterStyle) -> Tensor:
-    """Steps of lightness: hard where it changes fast, hardly any in gentle slopes (skies) and in skin."""
+def _cel_shade(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
+    """Quantize lightness: hard steps where it changes fast, hardly any in gentle gradients and on skin."""
     k, light = scene.k, lab[:, :1]
-    # The slope of an edge says nothing about what lies beside it.
-    inside = 1 - rise(scene.coarse, 0.04, 0.10)
-    steep = gaussian(
-        torch.cat([inside, inside * gradient_magnitude(gaussian(light, 2.5 * k)) * k], 1), 6.0 * k
-    )
+    # Edges are masked out, because their gradient says nothing about the surfaces next to them.
+    inside = 1 - smooth_step(scene.coarse, 0.04, 0.10)
+    gradient = gradient_magnitude(gaussian(light, 2.5 * k))
+    steep = gaussian(torch.cat([inside, inside * gradient * k], 1), 6.0 * k)
     steep = steep[:, 1:] / (steep[:, :1] + 0.02)
-    hard = 1 + 4 * rise(steep, 0.0015, 0.008)
-    tone = light * look.steps
-    part = tone - tone.floor() - 0.5
-    stepped = (tone.floor() + 0.5 + 0.5 * torch.tanh(2 * hard * part) / torch.tanh(hard)) / look.steps
-    amount = look.cel * (0.2 + 0.8 * rise(steep, 0.0008, 0.004)) * (1 - 0.5 * scene.skin)
+    hardness = 1 + 4 * smooth_step(steep, 0.0015, 0.008)
+    tone = light * style.steps
+    remainder = tone - tone.floor() - 0.5
+    transition = 0.5 * torch.tanh(2 * hardness * remainder) / torch.tanh(hardness)
+    stepped = (tone.floor() + 0.5 + transition) / style.steps
+    amount = style.cel * (0.2 + 0.8 * smooth_step(steep, 0.0008, 0.004)) * (1 - 0.5 * scene.skin)
     return torch.cat([light + amount * (stepped - light), lab[:, 1:]], 1)
+
+
+def _adjust_lightness(light: Tensor, azure: Tensor, style: PainterStyle, k: float) -> Tensor:
+    """Lift the shadows of the base layer, and add the detail layer back."""
+    base = _base_lightness(light, k)
+    lit = base + style.lift * 2 * base * (1 - base) ** 3
+    lit = lit + style.air * 2 * base**2 * (1 - base) * (1 - azure)
+    detail = (light - base) * style.contrast
+    # Detail fades near black and white instead of being cut off there.
+    headroom = torch.where(detail > 0, 1.02 - lit, lit).clamp(min=0.02)
+    return lit + headroom * torch.tanh(detail / headroom)
+
+
+def _base_lightness(light: Tensor, k: float) -> Tensor:
+    """The lightness of regions, without halos: a guided filter (He et al. 2010) at a quarter of the size."""
+    height, width = light.shape[-2:]
+    padded = F.pad(light, (0, -width % 4, 0, -height % 4), mode="replicate")
+    small = F.avg_pool2d(padded, 4)
+    mean, square = gaussian(torch.cat([small, small * small], 1), 4.0 * k).chunk(2, 1)
+    variance = (square - mean * mean).clamp(min=0)
+    gain = variance / (variance + 0.01)
+    coefficients = gaussian(torch.cat([gain, mean * (1 - gain)], 1), 3.0 * k)
+    coefficients = F.interpolate(coefficients, size=padded.shape[-2:], mode="bilinear", align_corners=False)
+    coefficients = coefficients[..., :height, :width]
+    return (coefficients[:, :1] * light.clamp(0, 1) + coefficients[:, 1:]).clamp(0, 1)

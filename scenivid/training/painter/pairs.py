@@ -1,7 +1,7 @@
-"""Pseudo pairs: crops of photographs and the painter's version of them, painted once and kept on disk.
+"""Pseudo pairs: crops of photographs and the painter's versions of them, cached on disk.
 
-Painting is slow, so it is done in chunks that are read back as they are, from the first on: a network can
-learn from the first few hundred while another process goes on painting.
+Painting is slow, so it is done in chunks that are memory-mapped in order. A network can start training on the
+first few hundred pairs while another process paints the rest.
 """
 
 from __future__ import annotations
@@ -18,11 +18,13 @@ import torch
 from torch import Tensor
 
 from scenivid.machine.atomic import atomic_write
+from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float, to_pixels
-from scenivid.training.data.images import ImageEntry, decode, scan
-from scenivid.training.painter.painter import paint
+from scenivid.styles.paths import find_local
+from scenivid.styles.zoo import load_style
+from scenivid.training.data.images import decode, scan
+from scenivid.training.painter.painter import PaintedLayers, paint
 from scenivid.training.painter.styles import painter_style
-from scenivid.training.painter.teacher import StyleTeacher
 from scenivid.training.painter.views import BORDER, PairSettings, sample_view
 from scenivid.training.run.random_state import generator
 
@@ -31,13 +33,34 @@ CHUNK = 8
 """Pairs painted at once and stored in one file."""
 
 
+class StyleTeacher:
+    """Any style, by name or file, as a replacement for the procedural painter.
+
+    Raises:
+        ScenividError: as `load_style`.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self.device = resolve_device("auto")
+        self.style = load_style(str(path), self.device, "fp32", smoothing=0.0)
+        self.key = hashlib.sha256((find_local(str(path)) or path).read_bytes()).hexdigest()
+        """Identifies the weights in the key of the cache."""
+
+    @torch.no_grad()
+    def paint(self, rgb: Tensor) -> PaintedLayers:
+        """Like `painter.paint`; the line field is empty if the style outputs none."""
+        output = self.style.translate(rgb.to(self.device), [True] * len(rgb), None, None)[0].float().cpu()
+        output = output.clamp(0, 1)
+        line = output[:, 3:] if output.shape[1] == 4 else torch.zeros_like(output[:, :1])
+        return PaintedLayers(output[:, :3], line)
+
+
 @dataclass(frozen=True, eq=False)
 class PaintedPairs:
     """Photographs and paintings of one size, aligned pixel by pixel."""
 
     chunks: tuple[Tensor, ...]
-    """Parts of the data, uint8 [K, 7, S, S] each: the source's RGB, the flat colours' RGB, the
-    lines. Maybe mapped from disk."""
+    """uint8 [K, 7, S, S] each: the source's RGB, the flat colours' RGB, and the lines."""
 
     def __len__(self) -> int:
         return sum(len(chunk) for chunk in self.chunks)
@@ -57,7 +80,7 @@ class PaintedPairs:
 
 
 class PairStore:
-    """Painted views of photographs in a fixed, shuffled order; paints missing ones."""
+    """A disk cache of painted views of photographs, in a fixed, shuffled order."""
 
     def __init__(
         self,
@@ -71,81 +94,70 @@ class PairStore:
         teacher: StyleTeacher | None = None,
         device: torch.device | str = "cpu",
     ) -> None:
-        """Open the folder that belongs to these settings, or begin it.
+        """Open or create the cache folder for these settings.
 
         Args:
-            strength: what the painter paints at.
             every: 2 paints every second view, and so on; 1 paints all of them.
-            teacher: paints in the painter's place, at full strength.
-            device: where it is painted.
+            teacher: replaces the procedural painter; it works only at full strength.
 
         Raises:
             DataError: no usable photographs.
             ConfigError: no such style.
         """
         self.entries = scan(photos, min_side=64)
-        self.look, self.settings, self.seed, self.strength = painter_style(style), settings, seed, strength
+        self.style, self.settings, self.seed, self.strength = painter_style(style), settings, seed, strength
         names = [entry.name for entry in self.entries]
         self.teacher, self.device = teacher, device
-        painter = repr(self.look) if teacher is None else teacher.key
+        # Existing caches are keyed by the parameters with the prefix "Look".
+        painter = repr(self.style).replace("PainterStyle", "Look") if teacher is None else teacher.key
         key = json.dumps([style, strength, painter, asdict(settings), seed, names, every])
         self.folder = cache / f"{style}-{hashlib.sha256(key.encode()).hexdigest()[:12]}"
         self.folder.mkdir(parents=True, exist_ok=True)
         jobs = [(n, v) for n, name in enumerate(names) for v in range(settings.views_of(name))]
         order = torch.randperm(len(jobs), generator=generator(seed, 30)).tolist()
-        self.jobs = [jobs[place] for place in order][::every]
-        self._held: dict[Path, Tensor] = {}
+        self.jobs = [jobs[index] for index in order][::every]
+        self._chunks: dict[Path, Tensor] = {}
 
     @property
     def count(self) -> int:
-        """Chunks when everything is painted."""
+        """Number of chunks once everything is painted."""
         return -(-len(self.jobs) // CHUNK)
 
     def paint(self, number: int) -> None:
-        """Paint chunk `number` unless it is there."""
-        path = self._path(number)
+        """Paint chunk `number` unless it is cached."""
+        path = self.folder / f"{number:05d}.npy"
         if path.exists():
             return
         jobs = self.jobs[CHUNK * number : CHUNK * (number + 1)]
-        sources = _views(self.entries, jobs, self.settings, self.seed)
-        seen = to_float(sources.to(self.device))
+        views = [
+            sample_view(np.asarray(decode(self.entries[n])), self.settings, self.seed, n, v) for n, v in jobs
+        ]
+        sources = torch.stack(views)
+        images = to_float(sources.to(self.device))
         if self.teacher is None:
-            painting = paint(seen, self.look, self.strength)
+            painting = paint(images, self.style, self.strength)
         else:
-            painting = self.teacher.paint(seen)
+            painting = self.teacher.paint(images)
         chunk = torch.cat([sources, *(to_pixels(part).cpu() for part in (painting.flat, painting.line))], 1)
         with atomic_write(path) as part, part.open("wb") as file:
             np.save(file, chunk[..., BORDER:-BORDER, BORDER:-BORDER].contiguous().numpy())
         _log.info("painted %d of %d views", CHUNK * number + len(jobs), len(self.jobs))
 
     def pairs(self) -> PaintedPairs:
-        """What is painted, in order, up to the first gap."""
-        for number in range(len(self._held), self.count):
-            path = self._path(number)
+        """The painted pairs, in order, up to the first missing chunk."""
+        for number in range(len(self._chunks), self.count):
+            path = self.folder / f"{number:05d}.npy"
             if not path.exists():
                 break
-            self._held[path] = torch.from_numpy(np.load(path, mmap_mode="c"))
-        return PaintedPairs(tuple(self._held.values()))
-
-    def _path(self, number: int) -> Path:
-        return self.folder / f"{number:05d}.npy"
+            self._chunks[path] = torch.from_numpy(np.load(path, mmap_mode="c"))
+        return PaintedPairs(tuple(self._chunks.values()))
 
 
-def paint_all(stores: Sequence[PairStore], share: float = 1.0, part: tuple[int, int] = (0, 1)) -> None:
-    """Paint the first `share` of every store, side by side.
-
-    Args:
-        part: which of how many processes this is, that divide the work.
-    """
+def paint_all(stores: Sequence[PairStore], fraction: float = 1.0, shard: tuple[int, int] = (0, 1)) -> None:
+    """Paint the first `fraction` of every store, interleaved. `shard` is (rank, number of processes)."""
     jobs = [
         ((number + 0.5) / store.count, store, number) for store in stores for number in range(store.count)
     ]
-    for place, store, number in sorted(jobs, key=lambda job: job[0])[part[0] :: part[1]]:
-        if place <= share:
+    for progress, store, number in sorted(jobs, key=lambda job: job[0])[shard[0] :: shard[1]]:
+        if progress <= fraction:
             store.paint(number)
-
-
-def _views(
-    entries: Sequence[ImageEntry], jobs: Sequence[tuple[int, int]], settings: PairSettings, seed: int
-) -> Tensor:
-    return torch.stack([sample_view(np.asarray(decode(entries[n])), settings, seed, n, v) for n, v in jobs])

@@ -1,4 +1,4 @@
-"""Looks of the painter that `train lite` learns from. The built-in styles use `styles/pyramid/palette.py`."""
+"""The procedural painter's styles, for `train lite`. The built-in styles use `styles/pyramid/palette.py`."""
 
 from __future__ import annotations
 
@@ -12,54 +12,54 @@ _MIN_BRUSH_SCALE = 0.35
 
 @dataclass(frozen=True)
 class PainterStyle:
-    """One look. Lengths are in pixels of a painting whose short side is 540."""
+    """The painter's parameters. Lengths are in pixels at a shorter side of 540."""
 
     brush: float
-    """Radius of the broad brush, for texture and calm areas."""
+    """Radius of the wide Kuwahara filter, for texture and flat areas."""
     fine: float
-    """Radius of the fine brush, for structure."""
+    """Radius of the narrow Kuwahara filter, for structure."""
     keep: float
-    """How well details are protected from the brush; 1 by default, less loses more."""
+    """How strongly details are protected from flattening; 1 is normal, and less loses more."""
     melt: float
-    """Oklab distance below which neighbours melt together."""
+    """Range sigma of the bilateral filter, as a distance in Oklab."""
     passes: int
-    """Melting passes."""
+    """Passes of the bilateral filter."""
     steps: float
-    """Tones between black and white."""
+    """Lightness levels of the cel shading, between black and white."""
     cel: float
-    """How hard the steps between them are, 0 (smooth) to 1."""
+    """Strength of the cel shading, 0 (smooth) to 1."""
     dabs: float
-    """Strength of light, middle and dark clumps in texture, 0..1."""
+    """Strength of the three-tone clumps in foliage, 0..1."""
     line: float
     """Width (sigma) of lines."""
     faint: float
-    """Oklab height of the faintest step that gets a line."""
+    """Contrast, in Oklab, of the faintest edge that gets a line."""
     full: float
-    """Height from which a line is full."""
+    """Contrast at which a line reaches full strength."""
     ink: float
     """How dark lines are drawn by default, 0..1."""
     sky: float
     """Repainting of skies and clouds, 0..1."""
     lift: float
-    """Shadows are opened."""
+    """How much shadows are brightened."""
     air: float
-    """Middle tones are raised."""
+    """How much midtones are brightened."""
     contrast: float
-    """Gain of what stands out of the large-scale light."""
+    """Gain of local contrast."""
     chroma: float
     """Gain of chroma."""
     vivid: float
     """Additional gain for dull colours that aren't grey."""
     limit: float
-    """Chroma that nothing is raised above."""
+    """Upper limit of boosted chroma."""
     hues: float
-    """Greens, blues and skin are turned towards those of paint, 0..1."""
+    """How far the hues of greens, blues and skin shift towards those of paintings, 0..1."""
     shadow: tuple[float, float]
     """Oklab (a, b) added in shadows."""
     light: tuple[float, float]
-    """Oklab (a, b) added in lights."""
+    """Oklab (a, b) added in highlights."""
     glow: float
-    """Light that spills over, 0..1."""
+    """Bloom around highlights, 0..1."""
 
 
 PAINTER_STYLES = {
@@ -85,7 +85,7 @@ PAINTER_STYLES = {
 
 
 def painter_style(name: str) -> PainterStyle:
-    """The look of that name.
+    """Look up a style by name.
 
     Raises:
         ConfigError: there is none.
@@ -95,33 +95,29 @@ def painter_style(name: str) -> PainterStyle:
     return PAINTER_STYLES[name]
 
 
-def at_strength(look: PainterStyle, strength: float) -> PainterStyle:
-    """A weaker version of a look: smaller brushes, fewer and softer steps, less change of colour.
-
-    Args:
-        strength: 1 is the look itself, 0 hardly paints at all.
-    """
+def at_strength(style: PainterStyle, strength: float) -> PainterStyle:
+    """Weaken a style: smaller brushes, softer shading, less grading. 1 keeps it, and 0 hardly paints."""
     if strength == 1:
-        return look
+        return style
     size = _MIN_BRUSH_SCALE + (1 - _MIN_BRUSH_SCALE) * strength
     return replace(
-        look,
-        brush=look.brush * size,
-        fine=look.fine * size,
-        keep=look.keep + (1.6 - look.keep) * (1 - strength),
-        melt=look.melt * size,
-        steps=look.steps / size,
-        cel=look.cel * strength,
-        dabs=look.dabs * strength,
-        sky=look.sky * strength,
-        lift=look.lift * strength,
-        air=look.air * strength,
-        contrast=1 + (look.contrast - 1) * strength,
-        chroma=1 + (look.chroma - 1) * strength,
-        vivid=look.vivid * strength,
-        limit=look.limit + (0.35 - look.limit) * (1 - strength),
-        hues=look.hues * strength,
-        shadow=(look.shadow[0] * strength, look.shadow[1] * strength),
-        light=(look.light[0] * strength, look.light[1] * strength),
-        glow=look.glow * strength,
+        style,
+        brush=style.brush * size,
+        fine=style.fine * size,
+        keep=style.keep + (1.6 - style.keep) * (1 - strength),
+        melt=style.melt * size,
+        steps=style.steps / size,
+        cel=style.cel * strength,
+        dabs=style.dabs * strength,
+        sky=style.sky * strength,
+        lift=style.lift * strength,
+        air=style.air * strength,
+        contrast=1 + (style.contrast - 1) * strength,
+        chroma=1 + (style.chroma - 1) * strength,
+        vivid=style.vivid * strength,
+        limit=style.limit + (0.35 - style.limit) * (1 - strength),
+        hues=style.hues * strength,
+        shadow=(style.shadow[0] * strength, style.shadow[1] * strength),
+        light=(style.light[0] * strength, style.light[1] * strength),
+        glow=style.glow * strength,
     )

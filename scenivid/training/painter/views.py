@@ -1,4 +1,4 @@
-"""Views of photographs for the painter: random crops at random scales, in random light, some with text."""
+"""Views of photographs for the painter: random crops with random scale and colours, some with text."""
 
 from __future__ import annotations
 
@@ -18,36 +18,36 @@ from scenivid.pixels import to_float, to_pixels
 from scenivid.training.run.random_state import generator
 
 BORDER = 16
-"""Pixels around a view that are painted too and then cut off, since the painter looks beyond the edge."""
+"""Pixels around a view that are painted and then cut off, because the painter's filters need context."""
 
 
 @dataclass(frozen=True)
 class PairSettings:
-    """Which crops are painted. One view is a random crop at a random scale and in random light."""
+    """How views are sampled. A view is a random crop at a random scale, with random exposure and colours."""
 
     views: int = 2
     """Views of each photograph."""
     rare: tuple[str, ...] = ()
     """Prefixes of the names of photographs with rare motifs, such as streets, people or rooms."""
     rare_views: int = 8
-    """Views of each of these."""
+    """Views of each rare photograph."""
     size: int = 288
     """Side of a view in pixels; training crops are taken from it."""
     short_side: tuple[float, ...] = (400.0, 1100.0)
-    """The photograph's shorter side is scaled into this range (log-uniform, at most doubled), so that things
-    have many sizes beside the brush; the painter's lengths are always those of a short side of 540."""
+    """The photograph's shorter side is scaled into this range (log-uniform, at most doubled), so that objects
+    vary in size relative to the brush, which is always that of a shorter side of 540."""
     gamma: float = 0.45
-    """Light: gamma is exp(±this), in half of the views."""
+    """Half of the views get a gamma between exp(−this) and exp(this)."""
     dim: float = 0.08
-    """Share of views in the dark: a quarter to half of the light."""
+    """Fraction of the views that are darkened to between a quarter and a half."""
     saturation: tuple[float, ...] = (0.4, 1.9)
-    """Colour: in 45 % of the views."""
+    """Range of the saturation factor, applied to 45% of the views."""
     turn: float = 30.0
-    """Degrees by which hues are turned at most, in a quarter of the views: flowers have them all."""
+    """Largest hue rotation in degrees, applied to a quarter of the views; flowers come in every hue."""
     grey: float = 0.03
-    """Share of views without colour."""
+    """Fraction of the views that are greyscale."""
     lettering: float = 0.06
-    """Share of views with text on them, so that text is learnt to be kept."""
+    """Fraction of the views that get text, so that the network learns to preserve it."""
 
     def __post_init__(self) -> None:
         if self.size < 64 or self.views < 1 or len(self.short_side) != 2 or len(self.saturation) != 2:
@@ -86,7 +86,7 @@ def sample_view(
 
 
 def _jitter_colours(image: Tensor, draws: Sequence[float], settings: PairSettings) -> Tensor:
-    """Other exposures and colours than the photographs happen to have."""
+    """Change exposure, saturation, hue and white balance at random."""
     if draws[0] < 0.5:
         image = image ** math.exp(settings.gamma * (2 * draws[1] - 1))
     if draws[14] < settings.dim:
@@ -106,7 +106,7 @@ def _jitter_colours(image: Tensor, draws: Sequence[float], settings: PairSetting
 
 
 def _rotate_hues(image: Tensor, degrees: float) -> Tensor:
-    """Colours turned around the grey axis."""
+    """Rotate colours around the grey axis of the RGB cube."""
     cosine, sine = math.cos(math.radians(degrees)), math.sin(math.radians(degrees)) / math.sqrt(3)
     third = (1 - cosine) / 3
     rows = torch.tensor([cosine + third, third - sine, third + sine])
@@ -115,18 +115,18 @@ def _rotate_hues(image: Tensor, degrees: float) -> Tensor:
 
 
 def _draw_text(pixels: Tensor, draws: Sequence[float]) -> Tensor:
-    """A few lines of text, light or dark, 8 to 40 pixels high."""
+    """Draw a few lines of text, light or dark, 8 to 40 pixels high."""
     size = pixels.shape[-1]
     canvas = np.ascontiguousarray(pixels.permute(1, 2, 0).numpy())
     scale = 0.35 + 1.2 * draws[0] ** 2
     shade = int(255 * draws[1]) if draws[2] < 0.3 else (245 if draws[2] < 0.7 else 15)
-    letters = np.random.default_rng(int(draws[3] * 2**31))
+    random = np.random.default_rng(int(draws[3] * 2**31))
     font = [cv2.FONT_HERSHEY_SIMPLEX, cv2.FONT_HERSHEY_DUPLEX, cv2.FONT_HERSHEY_COMPLEX][int(draws[4] * 2.99)]
-    row = 20 + int(draws[5] * size / 2)
+    baseline = 20 + int(draws[5] * size / 2)
     for _ in range(1 + int(draws[5] * 3)):
-        text = "".join(letters.choice(list("ABCDEFGHKLMNPRSTabcdefghiklmnoprstuvy0123456789 :-."), 26))
+        text = "".join(random.choice(list("ABCDEFGHKLMNPRSTabcdefghiklmnoprstuvy0123456789 :-."), 26))
         cv2.putText(
-            canvas, text, (6, row), font, scale, (shade,) * 3, 1 + int(scale > 0.8), cv2.LINE_AA
+            canvas, text, (6, baseline), font, scale, (shade,) * 3, 1 + int(scale > 0.8), cv2.LINE_AA
         )  # fmt: skip
-        row += int(36 * scale) + 6
+        baseline += int(36 * scale) + 6
     return torch.from_numpy(canvas).permute(2, 0, 1).contiguous()

@@ -1,1 +1,1 @@
-"""Films and photographs made into a data set: what is worth training on, cut to squares."""
+"""`scenivid train data`: builds a data set of square crops from videos and photographs."""

@@ -1,4 +1,4 @@
-"""Black bars around a film's picture, found over a whole shot: what is dark for a moment is no bar."""
+"""Detects black bars over a whole shot, so that a briefly dark edge isn't mistaken for one."""
 
 from __future__ import annotations
 
@@ -10,98 +10,106 @@ from numpy.typing import NDArray
 from scenivid.training.prepare.crops import CropBox, Image, luma
 
 _BLACK = 24
-"""Level, of 255, up to which a pixel counts as black: codecs don't keep it at 0."""
+"""8-bit level up to which a pixel counts as black; codecs don't keep black at exactly 0."""
 _MAX_LIT_IN_BAR = 0.02
-"""Share of a bar's pixels that may be brighter than that."""
+"""Fraction of a bar's pixels that may be brighter than `_BLACK`."""
 _MIN_LIT_IN_IMAGE = 0.15
-"""Share of brighter pixels from which a line belongs to the picture."""
+"""Fraction of non-black pixels from which a row or column belongs to the image."""
 _MIN_BAR, _MAX_BAR = 0.012, 0.3
-"""Least and largest bar, as shares of the side."""
+"""Range of a bar's width, as fractions of the side."""
 
 Fractions = NDArray[np.float64]
 
 
 @dataclass(frozen=True, eq=False)
 class LineProfile:
-    """Which lines of a shot were black throughout."""
+    """The fraction of non-black pixels in each row and column, as the maximum over a shot's frames."""
 
     rows: Fractions
-    """The largest share of pixels of each row, over the frames so far, that weren't black; [h]."""
     columns: Fractions
-    """The same for each column, [w]."""
 
     def with_frame(self, grey: Image) -> LineProfile:
-        """This, after one more frame of the same size."""
-        one = line_profile(grey)
-        return LineProfile(np.maximum(self.rows, one.rows), np.maximum(self.columns, one.columns))
+        """The profile after adding one more frame of the same size."""
+        added = line_profile(grey)
+        return LineProfile(np.maximum(self.rows, added.rows), np.maximum(self.columns, added.columns))
 
 
 def line_profile(grey: Image) -> LineProfile:
-    """The darkness of one frame, [h, w]."""
+    """The profile of one frame, [h, w]."""
     lit = grey > _BLACK
     return LineProfile(lit.mean(axis=1), lit.mean(axis=0))
 
 
-def find_content_box(image: Image, dark: LineProfile, before: CropBox | None = None) -> CropBox:
-    """The part of a frame between its bars; all of it where there are none.
+def find_content_box(image: Image, profile: LineProfile, previous: CropBox | None = None) -> CropBox:
+    """Find the part of a frame between its black bars, or the whole frame if there are none.
 
-    Bars come in pairs of one width, and end sharply; those of the shot before are believed as long as they
-    are black here as well, however dark the picture is.
+    Bars come in pairs of equal width and have a sharp edge. Those of the previous shot are kept as long as
+    they are still black, however dark the image is.
 
     Args:
         image: RGB, [H, W, 3].
-        dark: of its shot, of frames reduced by any factor.
-        before: what this function gave for the shot before, of the same film.
+        profile: of the frame's shot, at any resolution.
+        previous: the result for the previous shot of the same video.
     """
     height, width = image.shape[:2]
-    rows, columns = _bar_width(dark.rows), _bar_width(dark.columns)
-    if before is not None and _previous_box_fits(before, image, dark, rows, columns):
-        return before
+    rows, columns = _bar_width(profile.rows), _bar_width(profile.columns)
+    if previous is not None and _previous_box_fits(previous, image, profile, rows, columns):
+        return previous
     grey = luma(image)
-    top, bottom = _refine_bars(grey, rows / len(dark.rows), 1)
-    left, right = _refine_bars(grey, columns / len(dark.columns), 0)
+    top, bottom = _refine_bars(grey, rows / len(profile.rows), 1)
+    left, right = _refine_bars(grey, columns / len(profile.columns), 0)
     return CropBox(left, top, width - left - right, height - top - bottom)
 
 
-def _previous_box_fits(before: CropBox, image: Image, dark: LineProfile, rows: int, columns: int) -> bool:
-    """Whether earlier bars fit this shot as well, and no wider ones are seen."""
+def _previous_box_fits(
+    previous: CropBox, image: Image, profile: LineProfile, rows: int, columns: int
+) -> bool:
+    """Whether the previous bars are still black in this shot, and no wider ones were detected."""
     height, width = image.shape[:2]
-    right, bottom = width - before.left - before.width, height - before.top - before.height
-    if min(right, bottom) < 0 or not (before.left or before.top):
+    right, bottom = width - previous.left - previous.width, height - previous.top - previous.height
+    if min(right, bottom) < 0 or not (previous.left or previous.top):
         return False
-    high, wide = len(dark.rows), len(dark.columns)
-    top, foot = round(before.top * high / height), round(bottom * high / height)
-    left, end = round(before.left * wide / width), round(right * wide / width)
+    profile_height, profile_width = len(profile.rows), len(profile.columns)
+    top, bottom_lines = round(previous.top * profile_height / height), round(bottom * profile_height / height)
+    left, right_lines = round(previous.left * profile_width / width), round(right * profile_width / width)
     if rows > top + 1 or columns > left + 1:
         return False
-    edges = (dark.rows[:top], dark.rows[high - foot :], dark.columns[:left], dark.columns[wide - end :])
+    edges = (
+        profile.rows[:top],
+        profile.rows[profile_height - bottom_lines :],
+        profile.columns[:left],
+        profile.columns[profile_width - right_lines :],
+    )
     return all(bool((edge <= _MAX_LIT_IN_BAR).all()) for edge in edges)
 
 
-def _bar_width(shares: Fractions) -> int:
-    """Width of the two bars at the ends, in lines of the reduced frame; 0 for none."""
-    count = len(shares)
-    lit = np.flatnonzero(shares > _MAX_LIT_IN_BAR)
+def _bar_width(lit_fractions: Fractions) -> int:
+    """Width of the bars at both ends of a profile, in its rows or columns; 0 for none."""
+    count = len(lit_fractions)
+    lit = np.flatnonzero(lit_fractions > _MAX_LIT_IN_BAR)
     if not len(lit):
         return 0
     first, last = int(lit[0]), count - 1 - int(lit[-1])
     narrow, broad = min(first, last), max(first, last)
     if broad - narrow > max(2, 0.12 * broad) or not _MIN_BAR * count <= narrow or broad > _MAX_BAR * count:
         return 0
-    sharp = min(shares[first : first + 4].max(), shares[count - last - 4 : count - last].max())
+    sharp = min(lit_fractions[first : first + 4].max(), lit_fractions[count - last - 4 : count - last].max())
     return narrow if sharp >= _MIN_LIT_IN_IMAGE else 0
 
 
-def _refine_bars(grey: Image, share: float, axis: int) -> tuple[int, int]:
-    """Width in full pixels of both bars, the smeared line beside them included."""
-    if share == 0:
+def _refine_bars(grey: Image, fraction: float, axis: int) -> tuple[int, int]:
+    """Widths of both bars at full resolution, including the blurred line next to each."""
+    if fraction == 0:
         return 0, 0
     lit = (grey > _BLACK).mean(axis=axis)
     count = len(lit)
-    near = round(share * count)
+    estimate = round(fraction * count)
     reach = max(3, count // 100)
-    found = []
+    widths = []
     for line in (lit, lit[::-1]):
-        edge = next((i for i in range(max(0, near - reach), near + reach) if line[i] > _MAX_LIT_IN_BAR), near)
-        found.append(min(edge + 2, count // 2 - 1))
-    return found[0], found[1]
+        edge = next(
+            (i for i in range(max(0, estimate - reach), estimate + reach) if line[i] > _MAX_LIT_IN_BAR),
+            estimate,
+        )
+        widths.append(min(edge + 2, count // 2 - 1))
+    return widths[0], widths[1]

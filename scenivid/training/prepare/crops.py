@@ -1,4 +1,4 @@
-"""One picture of a film or one photograph, and the reduced copy on which it is judged."""
+"""Crops and downscaled copies of frames and photographs, which are uint8 RGB, [H, W, 3]."""
 
 from __future__ import annotations
 
@@ -7,36 +7,33 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 from numpy.typing import NDArray
+from PIL import Image as Pil
 
 Image = NDArray[np.uint8]
 ANALYSIS_SIDE = 288
-"""Shorter side, in pixels, of the copies that are judged: about the size of the squares that are kept."""
+"""Shorter side, in pixels, at which images are analysed: about the size of the stored crops."""
+_MIN_OFFSET = 0.1
+"""Minimum distance of two squares, as a fraction of their side; closer ones would be near-duplicates."""
 
 
 @dataclass(frozen=True)
 class CropBox:
-    """A part of a picture, in its own pixels."""
+    """A rectangle in an image, in pixels."""
 
     left: int
     top: int
     width: int
     height: int
 
-    def of(self, image: Image) -> Image:
-        """The box cut out of [H, W, …]."""
+    def crop(self, image: Image) -> Image:
         return image[self.top : self.top + self.height, self.left : self.left + self.width]
 
 
-def full_box(image: Image) -> CropBox:
-    """All of [H, W, …]."""
-    return CropBox(0, 0, image.shape[1], image.shape[0])
-
-
 def analysis_copy(image: Image, aspect: float = 1.0) -> Image:
-    """[H, W, 3] with square pixels and a shorter side of at most `ANALYSIS_SIDE`.
+    """Downscale to square pixels and a shorter side of at most `ANALYSIS_SIDE`.
 
     Args:
-        aspect: width of one pixel of `image`, over its height.
+        aspect: the pixel aspect ratio of `image`, width divided by height.
     """
     height, width = image.shape[0], image.shape[1] * aspect
     scale = min(1.0, ANALYSIS_SIDE / min(height, width))
@@ -47,10 +44,53 @@ def analysis_copy(image: Image, aspect: float = 1.0) -> Image:
 
 
 def resize_area(image: Image, size: tuple[int, int]) -> Image:
-    """[H, W, 3] at `size` (width, height), each pixel the mean of what it covers."""
+    """Resize to (width, height) by area averaging."""
     return np.asarray(cv2.resize(image, size, interpolation=cv2.INTER_AREA), np.uint8)
 
 
+def thumbnail(image: Image, longer_side: int, min_side: int = 1) -> Image:
+    """Downscale to at most `longer_side`, keeping the aspect ratio as far as `min_side` allows."""
+    scale = min(1.0, longer_side / max(image.shape[:2]))
+    height, width = (max(min_side, round(side * scale)) for side in image.shape[:2])
+    return resize_area(image, (width, height))
+
+
 def luma(image: Image) -> Image:
-    """RGB [H, W, 3] as grey [H, W]."""
+    """Convert RGB to grey, [H, W]."""
     return np.asarray(cv2.cvtColor(image, cv2.COLOR_RGB2GRAY), np.uint8)
+
+
+def crop_squares(image: Image, box: CropBox, count: int, size: int, aspect: float = 1.0) -> list[Image]:
+    """Cut evenly spaced squares along the longer side of `box`. The paper takes left, middle and right.
+
+    Args:
+        count: maximum number of squares; 0 returns all of `box` as one image.
+        size: side of a result (the shorter one, if `count` is 0), in pixels; nothing is enlarged.
+        aspect: as for `analysis_copy`.
+    """
+    width, height = box.width * aspect, float(box.height)
+    side = min(width, height)
+    scale = min(1.0, size / side)
+    source = Pil.fromarray(image)
+    if count == 0:
+        shape = (max(1, round(width * scale)), max(1, round(height * scale)))
+        bounds = [(0.0, 0.0, width, height)]
+    else:
+        shape = (max(1, round(side * scale)),) * 2
+        slack = max(width, height) - side
+        number = min(count, 1 + int(slack / side / _MIN_OFFSET))
+        starts = [slack / 2] if number == 1 else [slack * i / (number - 1) for i in range(number)]
+        wide = width >= height
+        bounds = [
+            (start, 0.0, start + side, side) if wide else (0.0, start, side, start + side) for start in starts
+        ]
+    crops = []
+    for left, top, right, bottom in bounds:
+        region = (
+            box.left + left / aspect,
+            box.top + top,
+            min(box.left + right / aspect, box.left + box.width),
+            min(box.top + bottom, box.top + box.height),
+        )
+        crops.append(np.asarray(source.resize(shape, Pil.Resampling.LANCZOS, box=region)))
+    return crops

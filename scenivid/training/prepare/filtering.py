@@ -1,22 +1,28 @@
-"""Decides which pictures to leave out of a data set, and why."""
+"""Decides which images to drop from a data set: dark, blank, blurred, text, faces and near-duplicates."""
 
 from __future__ import annotations
 
+from array import array
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal
+from pathlib import Path
+from typing import Any, Literal
 
+import cv2
 import numpy as np
 
-from scenivid.errors import ConfigError
-from scenivid.training.prepare.alike import DuplicateIndex, PerceptualHash, perceptual_hash
-from scenivid.training.prepare.crops import Image, luma
-from scenivid.training.prepare.faces import FaceCoverage
+from scenivid.errors import CheckpointError, ConfigError
+from scenivid.training.prepare.crops import Image, luma, resize_area
 from scenivid.training.prepare.quality import blur_score, find_text, flat_fraction
+from scenivid.weights.catalogue import YUNET
+from scenivid.weights.download import load_published
 
+_MAX_COLOUR_DIFFERENCE = 14.0
+"""Largest mean difference between the colours of near-duplicates, in 8-bit levels."""
 _TITLE_FLATNESS = 0.68
-"""Share of flat area from which a picture with text is a title card."""
+"""Fraction of flat area from which an image with text is a title card."""
 _CREDITS_COVERAGE = 0.08
-"""Share of a picture covered by text from which it counts as credits."""
+"""Fraction of an image covered by text from which it counts as credits."""
 Reason = Literal[
     "unreadable", "missing", "small", "dark", "blank", "text card", "blurred", "faces", "near-duplicate"
 ]
@@ -31,31 +37,85 @@ REASONS: dict[str, str] = {
     "faces": "faces cover too much of it",
     "near-duplicate": "near-duplicate of an image that was kept",
 }
-"""In the order in which they are looked for: the first that holds is the one that counts."""
+"""Descriptions of the reasons, in the order in which they are checked; the first match is reported."""
+FaceCoverage = Callable[[Image], float]
+"""Maps RGB, [h, w, 3], to the fraction of its area that faces cover."""
+_MIN_FACE_SCORE = 0.7
+"""A lower threshold finds more faces, but also gives more false positives."""
+
+
+@dataclass(frozen=True)
+class PerceptualHash:
+    """A fingerprint of an image, for finding near-duplicates."""
+
+    layout: int
+    """64 bits: which low DCT frequencies of the luma are above their median (pHash)."""
+    colours: bytes
+    """Mean RGB of a 4 × 4 grid, 48 bytes."""
+
+    def text(self) -> str:
+        """The hash in hexadecimal."""
+        return f"{self.layout:016x}{self.colours.hex()}"
+
+    @classmethod
+    def parse(cls, text: str) -> PerceptualHash:
+        """The inverse of `text`."""
+        return cls(int(text[:16], 16), bytes.fromhex(text[16:]))
+
+
+def perceptual_hash(image: Image) -> PerceptualHash:
+    """Hash an RGB image, [H, W, 3]."""
+    small = cv2.resize(luma(image), (32, 32), interpolation=cv2.INTER_AREA).astype(np.float32)
+    low = cv2.dct(small)[:8, :8].ravel()
+    bits = low > np.median(low[1:])
+    layout = int.from_bytes(np.packbits(bits).tobytes(), "big")
+    return PerceptualHash(layout, resize_area(image, (4, 4)).tobytes())
+
+
+class DuplicateIndex:
+    """The hashes and names of the images kept so far."""
+
+    def __init__(self) -> None:
+        self._names: list[str] = []
+        self._layouts, self._colours = array("Q"), bytearray()
+
+    def add(self, image_hash: PerceptualHash, name: str) -> None:
+        self._names.append(name)
+        self._layouts.append(image_hash.layout)
+        self._colours += image_hash.colours
+
+    def find_duplicate(self, image_hash: PerceptualHash, bits: int) -> str | None:
+        """The name of the nearest image of similar colours whose layout differs in at most `bits` bits."""
+        distances = np.bitwise_count(np.frombuffer(self._layouts, np.uint64) ^ np.uint64(image_hash.layout))
+        near = np.flatnonzero(distances <= bits)
+        colours = np.frombuffer(self._colours, np.uint8).reshape(-1, 48)[near].astype(np.int16)
+        difference = np.abs(colours - np.frombuffer(image_hash.colours, np.uint8)).mean(axis=1)
+        near = near[difference <= _MAX_COLOUR_DIFFERENCE]
+        return self._names[int(near[np.argmin(distances[near])])] if len(near) else None
 
 
 @dataclass(frozen=True)
 class Rules:
-    """Conditions that a picture must meet."""
+    """Conditions that an image must meet."""
 
     bars: bool = True
-    """Cut black bars off."""
+    """Crop black bars."""
     smallest: int = 192
-    """Least shorter side inside the bars, in pixels."""
+    """Minimum shorter side inside the bars, in pixels."""
     darkest: float = 0.07
-    """Least mean of luma, 0..1."""
+    """Minimum mean luma, 0..1."""
     flattest: float = 0.025
-    """Least standard deviation of luma, 0..1."""
+    """Minimum standard deviation of luma, 0..1."""
     blurriest: float = 0.6
-    """Most blur (`measures.blur_score`), 0..1; 1 = any."""
+    """Maximum `quality.blur_score`, 0..1; 1 accepts any."""
     text: bool = True
-    """Drop cards of text."""
+    """Drop title cards and credits."""
     alike: int | None = 8
-    """Bits of 64 in which the layouts of two pictures of like colours must differ; none = keep duplicates."""
+    """Largest Hamming distance (of 64 bits) between the hashes of near-duplicates; none = keep them."""
     faces: Literal["keep", "drop"] = "keep"
     """"drop" needs the weights of YuNet (`scenivid weights fetch yunet`)."""
     faces_share: float = 0.12
-    """Share of the area that faces may take, with faces = "drop"."""
+    """Fraction of the area that faces may cover, with faces = "drop"."""
 
     def __post_init__(self) -> None:
         if self.alike is not None and not 0 <= self.alike <= 32:
@@ -69,54 +129,81 @@ class Rules:
 
 @dataclass(frozen=True)
 class Verdict:
-    """What became of a picture."""
+    """Whether an image is kept, or why it is dropped."""
 
     reason: Reason | None
-    """Why it is dropped; None: it is kept."""
-    found: PerceptualHash
+    hash: PerceptualHash
     detail: str = ""
-    """The figure that decided, or the name of the similar picture."""
+    """The measurement that decided, or the name of the similar image."""
 
     @property
     def kept(self) -> bool:
-        """Whether the picture is kept."""
         return self.reason is None
 
 
 def check_image(
-    image: Image, shorter: int, rules: Rules, seen: DuplicateIndex, faces: FaceCoverage | None = None
+    image: Image, shorter: int, rules: Rules, duplicates: DuplicateIndex, faces: FaceCoverage | None = None
 ) -> Verdict:
-    """Judge a picture; nothing is remembered of it.
+    """Check an image against the rules, without adding it to `duplicates`.
 
     Args:
-        image: RGB inside the bars, reduced (`picture.analysis_copy`).
-        shorter: its shorter side before, in pixels.
-        seen: what was kept before.
-        faces: needed where the rules drop faces.
+        image: the `crops.analysis_copy` of the RGB image inside the bars.
+        shorter: its shorter side before downscaling, in pixels.
+        faces: required if the rules drop faces.
     """
-    grey, found = luma(image), perceptual_hash(image)
+    grey, image_hash = luma(image), perceptual_hash(image)
     mean, contrast = float(grey.mean()) / 255, float(grey.std()) / 255
     if shorter < rules.smallest:
-        return Verdict("small", found, f"{shorter} px")
+        return Verdict("small", image_hash, f"{shorter} px")
     if mean < rules.darkest:
-        return Verdict("dark", found, f"mean luma {mean:.3f}")
+        return Verdict("dark", image_hash, f"mean luma {mean:.3f}")
     if contrast < rules.flattest or float(np.ptp(grey)) == 0:
-        return Verdict("blank", found, f"contrast {contrast:.3f}")
+        return Verdict("blank", image_hash, f"contrast {contrast:.3f}")
     if rules.text:
-        letters, even = find_text(grey), flat_fraction(grey)
-        card = letters.lines >= 1 and letters.share >= 0.003 and even >= _TITLE_FLATNESS
-        if card or (letters.lines >= 3 and letters.share >= _CREDITS_COVERAGE):
-            said = f"{letters.lines} lines on {letters.share:.1%}, {even:.0%} flat"
-            return Verdict("text card", found, said)
-    soft = blur_score(grey)
-    if soft > rules.blurriest:
-        return Verdict("blurred", found, f"blur {soft:.2f}")
+        text, flat = find_text(grey), flat_fraction(grey)
+        is_title = text.lines >= 1 and text.coverage >= 0.003 and flat >= _TITLE_FLATNESS
+        if is_title or (text.lines >= 3 and text.coverage >= _CREDITS_COVERAGE):
+            detail = f"{text.lines} lines on {text.coverage:.1%}, {flat:.0%} flat"
+            return Verdict("text card", image_hash, detail)
+    blur = blur_score(grey)
+    if blur > rules.blurriest:
+        return Verdict("blurred", image_hash, f"blur {blur:.2f}")
     if rules.faces == "drop" and faces is not None:
-        share = faces(image)
-        if share > rules.faces_share:
-            return Verdict("faces", found, f"{share:.0%} of the area")
+        coverage = faces(image)
+        if coverage > rules.faces_share:
+            return Verdict("faces", image_hash, f"{coverage:.0%} of the area")
     if rules.alike is not None:
-        like = seen.find_duplicate(found, rules.alike)
-        if like is not None:
-            return Verdict("near-duplicate", found, f"of {like}")
-    return Verdict(None, found)
+        original = duplicates.find_duplicate(image_hash, rules.alike)
+        if original is not None:
+            return Verdict("near-duplicate", image_hash, f"of {original}")
+    return Verdict(None, image_hash)
+
+
+def load_face_detector(weights: Path | None = None) -> FaceCoverage:
+    """Load YuNet (Wu et al. 2023). It was trained on photographs, and finds only some drawn faces.
+
+    Args:
+        weights: its ONNX file; None takes the cache, or fetches the published one.
+
+    Raises:
+        CheckpointError: the file can't be obtained, or is another network's.
+    """
+    detector = load_published(YUNET, _load_yunet, weights=weights)[1]
+
+    def coverage(image: Image) -> float:
+        height, width = image.shape[:2]
+        detector.setInputSize((width, height))
+        faces: Any = detector.detect(cv2.cvtColor(image, cv2.COLOR_RGB2BGR))[1]
+        if faces is None:
+            return 0.0
+        area = (faces[:, 2] * faces[:, 3]).sum() / (height * width)
+        return min(1.0, float(area))
+
+    return coverage
+
+
+def _load_yunet(path: Path) -> cv2.FaceDetectorYN:
+    try:
+        return cv2.FaceDetectorYN.create(str(path), "", (320, 320), _MIN_FACE_SCORE)
+    except cv2.error as exc:
+        raise CheckpointError(f"{path} is not YuNet's ONNX file") from exc

@@ -1,4 +1,4 @@
-"""Measures light, contrast, blur and lettering of reduced pictures (`picture.analysis_copy`)."""
+"""Measures blur, flatness and text in the luma of a `crops.analysis_copy`."""
 
 from __future__ import annotations
 
@@ -11,60 +11,60 @@ from numpy.typing import NDArray
 from scenivid.training.prepare.crops import Image
 
 _BLUR_WIDTH = 9
-"""Width, in pixels, of the blur whose effect measures how blurred a picture already is."""
+"""Width, in pixels, of the box blur whose effect shows how blurred an image already is."""
 _GRID = 5
-"""Parts into which a picture is divided, across and down."""
+"""Blur is measured in a grid of this many cells across and down."""
 _MIN_EDGE = 0.5
-"""Mean difference of neighbouring pixels, in levels of 255, from which a part has edges."""
+"""Mean difference of neighbouring pixels, in 8-bit levels, from which a cell has edges."""
 _FLAT_RANGE = 4
-"""Difference to the neighbours, in levels of 255, up to which a pixel is flat."""
+"""Range of a 3 × 3 neighbourhood, in 8-bit levels, up to which a pixel is flat."""
 _MIN_CONTRAST = 56
-"""Contrast of letters to their surroundings, in levels of 255, at least."""
+"""Contrast of letters to their surroundings, in 8-bit levels."""
 _MAX_DEVIATION = 0.33
-"""Standard deviation of the luma within a letter, over its contrast: thin ones are grey at their edges."""
+"""Standard deviation of luma within a letter, divided by its contrast; thin letters have grey edges."""
 _MAX_COMPONENTS = 1500
-"""Marks in a picture above which they are leaves or waves, not letters."""
+"""With more letter candidates than this, an image shows leaves or waves rather than text."""
 _MIN_LETTERS = 5
-"""Marks in a row that make a line of text."""
+"""Letter candidates in a row that count as a line of text."""
 
 
 @dataclass(frozen=True)
 class TextLines:
-    """Lines of letters in a picture."""
+    """The lines of text in an image."""
 
     lines: int
-    share: float
-    """Share of the area that their boxes take, 0..1."""
+    coverage: float
+    """Fraction of the area that their bounding boxes cover."""
 
 
 def blur_score(grey: Image) -> float:
-    """How blurred the sharpest parts of a picture are, 0 (sharp) to 1: what lies out of focus doesn't count.
+    """How blurred the sharpest parts of an image are, 0 (sharp) to 1; a defocused background is ignored.
 
-    The share of a part's edges that one more blur leaves as they are (Crété-Roffet et al. 2007, "The blur
-    effect"), of the second sharpest of those parts that have edges.
+    A cell's score is the fraction of its gradients that survives another blur (Crété-Roffet et al. 2007, "The
+    blur effect"). The result is that of the second sharpest cell with edges.
     """
     image = grey.astype(np.float32)
-    found, edges = [], []
+    scores, edges = [], []
     for axis, size in ((0, (1, _BLUR_WIDTH)), (1, (_BLUR_WIDTH, 1))):
-        again = cv2.blur(image, size)
-        before, after = np.abs(np.diff(image, axis=axis)), np.abs(np.diff(again, axis=axis))
+        blurred = cv2.blur(image, size)
+        before, after = np.abs(np.diff(image, axis=axis)), np.abs(np.diff(blurred, axis=axis))
         lost = np.maximum(before - after, 0)
         sums = [cv2.resize(plane, (_GRID, _GRID), interpolation=cv2.INTER_AREA) for plane in (before, lost)]
-        found.append(1 - sums[1] / np.maximum(sums[0], 1e-6))
+        scores.append(1 - sums[1] / np.maximum(sums[0], 1e-6))
         edges.append(sums[0])
-    soft, strong = np.maximum(*found).ravel(), (edges[0] + edges[1]).ravel()
-    clear = np.sort(soft[strong >= max(_MIN_EDGE, 0.25 * float(strong.max()))])
-    return float(clear[min(1, len(clear) - 1)]) if len(clear) else 1.0
+    cell_scores, cell_edges = np.maximum(*scores).ravel(), (edges[0] + edges[1]).ravel()
+    ranked = np.sort(cell_scores[cell_edges >= max(_MIN_EDGE, 0.25 * float(cell_edges.max()))])
+    return float(ranked[min(1, len(ranked) - 1)]) if len(ranked) else 1.0
 
 
 def flat_fraction(grey: Image) -> float:
-    """Share of the area without any detail."""
-    span = cv2.morphologyEx(grey, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
-    return float((span <= _FLAT_RANGE).mean())
+    """Fraction of the area without any detail."""
+    local_range = cv2.morphologyEx(grey, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
+    return float((local_range <= _FLAT_RANGE).mean())
 
 
 def find_text(grey: Image) -> TextLines:
-    """Find lines of letters: rows of marks of one height and one luma that stand out from what is around."""
+    """Find lines of text: rows of high-contrast connected components of similar height and luma."""
     height, width = grey.shape
     side = max(3, round(0.04 * height)) | 1
     kernel = np.ones((side, side), np.uint8)
@@ -81,7 +81,7 @@ def find_text(grey: Image) -> TextLines:
 
 
 def _letter_candidates(grey: Image, contrast: Image) -> NDArray[np.float64]:
-    """Marks that may be letters: left, top, right, bottom, mean luma of each, [N, 5], sorted by the left."""
+    """Components that may be letters: [N, 5] of left, top, right, bottom and mean luma, sorted by left."""
     height, width = grey.shape
     mask = (contrast > _MIN_CONTRAST).astype(np.uint8)
     count, labels, stats, _ = cv2.connectedComponentsWithStats(mask, connectivity=8)
@@ -90,42 +90,42 @@ def _letter_candidates(grey: Image, contrast: Image) -> NDArray[np.float64]:
     mean = np.bincount(labels.ravel(), values, count) / sizes
     square = np.bincount(labels.ravel(), values**2, count) / sizes
     strength = np.bincount(labels.ravel(), contrast.ravel().astype(np.float64), count) / sizes
-    wide, high, area = (stats[:, column].astype(np.float64) for column in (2, 3, 4))
-    fill = area / (wide * high)
+    widths, heights, area = (stats[:, column].astype(np.float64) for column in (2, 3, 4))
+    fill = area / (widths * heights)
     letter = (
-        (high >= max(4, 0.012 * height))
-        & (high <= 0.12 * height)
-        & (wide <= 0.2 * width)
+        (heights >= max(4, 0.012 * height))
+        & (heights <= 0.12 * height)
+        & (widths <= 0.2 * width)
         & (fill > 0.15)
         & (square - mean**2 < (_MAX_DEVIATION * strength) ** 2)
     )
     letter[0] = False  # the background
     left, top = stats[letter, 0].astype(np.float64), stats[letter, 1].astype(np.float64)
-    found = np.stack([left, top, left + wide[letter], top + high[letter], mean[letter]], axis=1)
-    if len(found) > _MAX_COMPONENTS:
-        return found[:0]
-    return found[np.argsort(found[:, 0], kind="stable")]
+    candidates = np.stack([left, top, left + widths[letter], top + heights[letter], mean[letter]], axis=1)
+    if len(candidates) > _MAX_COMPONENTS:
+        return candidates[:0]
+    return candidates[np.argsort(candidates[:, 0], kind="stable")]
 
 
 def _group_into_lines(marks: NDArray[np.float64]) -> list[list[int]]:
-    """Groups of at least `_MIN_LETTERS` marks, each the right neighbour of another."""
+    """Chain each candidate to its left neighbour, and return the chains of at least `_MIN_LETTERS`."""
     left, top, right, bottom, tone = marks.T
-    high, middle = bottom - top, (top + bottom) / 2
-    last: dict[int, list[int]] = {}
+    heights, middle = bottom - top, (top + bottom) / 2
+    group_of: dict[int, list[int]] = {}
     groups: list[list[int]] = []
     for i in range(len(marks)):
-        tall = np.maximum(high[:i], high[i])
+        tall = np.maximum(heights[:i], heights[i])
         fits = (
             (np.abs(middle[:i] - middle[i]) < 0.4 * tall)
-            & (np.minimum(high[:i], high[i]) > 0.45 * tall)
+            & (np.minimum(heights[:i], heights[i]) > 0.45 * tall)
             & (left[i] - right[:i] < 1.5 * tall)
             & (left[i] - right[:i] > -0.2 * tall)
             & (np.abs(tone[:i] - tone[i]) < 24)
         )
         near = np.flatnonzero(fits)
-        group = last[int(near[np.argmax(right[near])])] if len(near) else []
+        group = group_of[int(near[np.argmax(right[near])])] if len(near) else []
         if not group:
             groups.append(group)
         group.append(i)
-        last[i] = group
+        group_of[i] = group
     return [group for group in groups if len(group) >= _MIN_LETTERS]

@@ -1,4 +1,4 @@
-"""What was kept and what was dropped, and why: counts, JSON, and one page that needs nothing beside it."""
+"""The report of a data set, as counts, JSON and a self-contained HTML page: what was dropped, and why."""
 
 from __future__ import annotations
 
@@ -14,60 +14,43 @@ from typing import Any
 from scenivid.errors import DependencyError, count_noun
 from scenivid.machine.atomic import atomic_write
 from scenivid.training.prepare.filtering import REASONS
-from scenivid.training.prepare.store import DatasetStore, ImageRecord
+from scenivid.training.prepare.store import DatasetStore, ImageRecord, SourceRecord
 
 JSON_REPORT, HTML_REPORT = "report.json", "report.html"
 _MAX_THUMBNAILS = 96
-"""Thumbnails of the kept pictures, and for each reason of dropped ones; evenly chosen if there are more."""
+"""Maximum number of thumbnails for the kept images, and for each reason for dropping images."""
 
 
 @dataclass(frozen=True)
 class DatasetCounts:
-    """The sums of a data set."""
+    """The totals of a data set. The field names are the keys of report.json."""
 
     pictures: int
-    """Squares (or whole frames) written."""
+    """Image files written: squares or whole frames."""
     kept: int
-    """Shots and photographs they come from."""
+    """Shots and photographs that those come from."""
     dropped: dict[str, int]
-    """Dropped pictures by reason, the most frequent first."""
+    """Dropped shots and photographs by reason, the most frequent first."""
     films: int
     photographs: int
-    """Photographs that were judged."""
     frames: int
-    """Frames of films that were read."""
+    """Video frames that were read."""
     finished: bool
     """Whether all sources are done."""
 
     def lines(self) -> list[str]:
-        """The counts as lines of text."""
-        said = [
+        lines = [
             f"{count_noun(self.films, 'video')} ({count_noun(self.frames, 'frame')}) and "
             f"{count_noun(self.photographs, 'photograph')}: "
             f"{self.kept + sum(self.dropped.values())} shots and photographs, {self.kept} kept, "
             f"{count_noun(self.pictures, 'image')}"
         ]
         width = max((len(reason) for reason in self.dropped), default=0)
-        said += [
+        lines += [
             f"  dropped {number:5d}  {reason:{width}}  ({REASONS.get(reason, '')})"
             for reason, number in self.dropped.items()
         ]
-        return said
-
-
-def count(store: DatasetStore, finished: bool) -> DatasetCounts:
-    """Count everything in the journal."""
-    dropped = Counter(row.reason for row in store.rows if row.reason is not None)
-    ends = store.ends.values()
-    return DatasetCounts(
-        sum(len(row.images) for row in store.rows),
-        sum(row.reason is None for row in store.rows),
-        dict(dropped.most_common()),
-        sum(end.film for end in ends),
-        sum(not end.film for end in ends),
-        sum(end.frames for end in ends),
-        finished,
-    )
+        return lines
 
 
 def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) -> DatasetCounts:
@@ -80,34 +63,42 @@ def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) 
         DependencyError: jinja2 is missing.
         OutputError: the folder can't be written.
     """
-    counts = count(store, finished)
-    films = [
-        _video_summary(store, end.source, end.frames, end.notes) for end in store.ends.values() if end.film
-    ]
-    data = {**asdict(counts), "sources": films, "settings": settings}
+    sources = store.finished_sources.values()
+    videos = [_video_summary(store, source) for source in sources if source.film]
+    counts = DatasetCounts(
+        **_count_records(store.records),
+        films=len(videos),
+        photographs=len(sources) - len(videos),
+        frames=sum(source.frames for source in sources),
+        finished=finished,
+    )
+    data = {**asdict(counts), "sources": videos, "settings": settings}
     with atomic_write(store.out / JSON_REPORT) as part:
         part.write_text(json.dumps(data, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
-    page = _render(store, counts, films, settings)
+    html = _render(store, counts, videos, settings)
     with atomic_write(store.out / HTML_REPORT) as part:
-        part.write_text(page, encoding="utf-8")
+        part.write_text(html, encoding="utf-8")
     return counts
 
 
-def _video_summary(store: DatasetStore, name: str, frames: int, notes: Sequence[str]) -> dict[str, Any]:
-    rows = store.rows_of(name)
+def _count_records(records: Sequence[ImageRecord]) -> dict[str, Any]:
+    dropped = Counter(record.reason for record in records if record.reason is not None)
+    images = sum(len(record.images) for record in records)
     return {
-        "name": name,
-        "frames": frames,
-        "shots": len(rows),
-        "kept": sum(row.reason is None for row in rows),
-        "pictures": sum(len(row.images) for row in rows),
-        "dropped": dict(Counter(row.reason for row in rows if row.reason is not None).most_common()),
-        "notes": list(notes),
+        "kept": len(records) - dropped.total(),
+        "pictures": images,
+        "dropped": dict(dropped.most_common()),
     }
 
 
+def _video_summary(store: DatasetStore, video: SourceRecord) -> dict[str, Any]:
+    records = store.records_of(video.source)
+    counts = {"frames": video.frames, "shots": len(records), **_count_records(records)}
+    return {"name": video.source, **counts, "notes": list(video.notes)}
+
+
 def _render(
-    store: DatasetStore, counts: DatasetCounts, films: list[dict[str, Any]], settings: dict[str, Any]
+    store: DatasetStore, counts: DatasetCounts, videos: list[dict[str, Any]], settings: dict[str, Any]
 ) -> str:
     try:
         import jinja2
@@ -115,40 +106,42 @@ def _render(
         raise DependencyError("the report needs jinja2: pip install 'scenivid[train]'") from exc
     source = (resources.files("scenivid.training.prepare") / "report.html").read_text(encoding="utf-8")
     template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
-    groups = [("", "kept", [row for row in store.rows if row.reason is None])]
+    groups = [("", "kept", [record for record in store.records if record.reason is None])]
     groups += [
-        (reason, REASONS.get(reason, ""), [row for row in store.rows if row.reason == reason])
+        (reason, REASONS.get(reason, ""), [record for record in store.records if record.reason == reason])
         for reason in counts.dropped
     ]
-    most = max([counts.kept, *counts.dropped.values(), 1])
+    largest = max([counts.kept, *counts.dropped.values(), 1])
     return template.render(
         out=store.out.name,
         counts=counts,
-        films=films,
+        videos=videos,
         settings=[(key, value) for key, value in settings.items() if not isinstance(value, dict)],
         rules=list(settings.get("rules", {}).items()),
         groups=[
             {
                 "reason": reason,
-                "about": about,
-                "number": len(rows),
-                "share": len(rows) / most,
-                "shown": [_thumbnail_item(store.out, row) for row in _sample_evenly(rows)],
+                "about": description,
+                "number": len(records),
+                "fraction": len(records) / largest,
+                "thumbnails": [_thumbnail_item(store.out, record) for record in _sample_evenly(records)],
             }
-            for reason, about, rows in groups
+            for reason, description, records in groups
         ],
     )
 
 
-def _thumbnail_item(out: Path, row: ImageRecord) -> dict[str, str]:
-    where = row.source if row.frame is None else f"{row.source}, {row.seconds:.2f} s (frame {row.frame})"
-    path = out / ".thumbs" / row.thumb
-    picture = ""
-    if row.thumb and path.is_file():
-        picture = f"data:image/jpeg;base64,{base64.b64encode(path.read_bytes()).decode()}"
-    return {"where": where, "picture": picture, "detail": row.detail}
+def _thumbnail_item(out: Path, record: ImageRecord) -> dict[str, str]:
+    caption = record.source
+    if record.frame is not None:
+        caption += f", {record.seconds:.2f} s (frame {record.frame})"
+    path = out / ".thumbs" / record.thumb
+    thumbnail = ""
+    if record.thumb and path.is_file():
+        thumbnail = f"data:image/jpeg;base64,{base64.b64encode(path.read_bytes()).decode()}"
+    return {"caption": caption, "image": thumbnail, "detail": record.detail}
 
 
-def _sample_evenly(rows: Sequence[ImageRecord]) -> list[ImageRecord]:
-    number = min(len(rows), _MAX_THUMBNAILS)
-    return [rows[i * len(rows) // number] for i in range(number)]
+def _sample_evenly(records: Sequence[ImageRecord]) -> list[ImageRecord]:
+    number = min(len(records), _MAX_THUMBNAILS)
+    return [records[i * len(records) // number] for i in range(number)]

@@ -1,10 +1,10 @@
-"""The data set as it grows on disk: pictures, a journal of what became of everything, shards.
+"""A data set on disk: its images or shards, and a journal of what was kept and dropped.
 
     out/images/NAME/frame_120_0.png …     or out/images/000000.tar …, with KEY.png and KEY.json
     out/frames.jsonl                      one line for each shot and photograph, one for each finished source
     out/.thumbs/000012.jpg                for the report
 
-A line is written when all that it tells of is on disk; what a killed run did beyond it is done again.
+A journal line is written after the files that it lists, so a killed run repeats only unrecorded work.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import json
 import os
 import tarfile
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -22,7 +22,7 @@ import cv2
 
 from scenivid.errors import DataError
 from scenivid.machine.atomic import atomic_write
-from scenivid.training.prepare.crops import Image, analysis_copy, resize_area
+from scenivid.training.prepare.crops import Image, analysis_copy, thumbnail
 
 JOURNAL = "frames.jsonl"
 VERSION = 1
@@ -35,27 +35,27 @@ _ENCODER_FLAGS = {"png": [], "jpg": [cv2.IMWRITE_JPEG_QUALITY, 95], "webp": [cv2
 
 @dataclass(frozen=True)
 class ImageRecord:
-    """The journal's entry for one shot or photograph."""
+    """The journal's entry for one shot or photograph. The field names are stored keys."""
 
     source: str
-    """Name of the source (`sources.SourceFile.name`)."""
+    """The `DatasetSource.name`."""
     frame: int | None
-    """Number of the frame that was judged, from 0; None for a photograph."""
+    """Number of the frame that was checked, from 0; None for a photograph."""
     seconds: float = 0.0
     span: tuple[int, ...] = ()
     """First and last frame of the shot."""
     reason: str | None = None
-    """Why it was dropped (`judge.REASONS`); None: it was kept."""
+    """Why it was dropped (`filtering.REASONS`); None if it was kept."""
     detail: str = ""
     images: tuple[str, ...] = ()
-    """Names of its pictures, without their suffix."""
+    """Names of its images, without their suffix."""
     print: str = ""
-    """Fingerprint (`alike.PerceptualHash`) of a picture that was kept."""
+    """The `PerceptualHash` of a kept image, as text."""
     box: tuple[int, ...] = ()
     """Left, top, width and height of what is inside the bars."""
     thumb: str = ""
     then: tuple[Any, ...] = ()
-    """Where to go on in this film: frame, frame to read from, and when that one is shown."""
+    """The fields of the `ShotResumePoint` after this shot."""
 
 
 @dataclass(frozen=True)
@@ -66,121 +66,120 @@ class SourceRecord:
     key: str
     bytes: int
     film: bool
+    """Whether the source is a video."""
     frames: int = 0
-    notes: tuple[str, ...] = field(default=())
+    notes: tuple[str, ...] = ()
 
 
 class DatasetStore:
-    """The folder of a data set, new or resumed."""
+    """The folder of a data set, new or resumed.
 
-    def __init__(self, out: Path, form: ImageFormat, shard: int) -> None:
-        """
-        Args:
-            form: of the pictures.
-            shard: pictures in a tar file; 0 = plain files.
+    Args:
+        shard: images per tar file; 0 = plain files.
 
-        Raises:
-            DataError: the journal is damaged.
-        """
-        self.out, self.form, self.shard = out, form, shard
-        self._pictures = out / ("images" if not shard else ".unpacked")
-        self.rows: list[ImageRecord] = []
-        self.ends: dict[str, SourceRecord] = {}
+    Raises:
+        DataError: the journal is damaged.
+    """
+
+    def __init__(self, out: Path, image_format: ImageFormat, shard: int) -> None:
+        self.out, self.format, self.shard = out, image_format, shard
+        self._image_folder = out / ("images" if not shard else ".unpacked")
+        self.records: list[ImageRecord] = []
+        self.finished_sources: dict[str, SourceRecord] = {}
         self._path = out / JOURNAL
-        self._whole: int | None = None
-        """Bytes of the journal that can be read, where a kill has left half a line."""
+        self._intact_bytes: int | None = None
+        """Length of the journal without the partial line that a killed run has left, if any."""
         self._count = self._packed = 0
         if self._path.exists():
             self._read()
 
-    def add(self, row: ImageRecord, pictures: Sequence[Image], thumb: Image) -> ImageRecord:
-        """Write the pictures of a row under its names, then the row; returns it with its thumbnail."""
-        for name, picture in zip(row.images, pictures, strict=True):
-            with atomic_write(self._pictures / f"{name}.{self.form}") as part:
-                part.write_bytes(_encode(picture, self.form))
-        small = f"{len(self.rows):06d}.jpg"
-        place = self.out / ".thumbs" / small
-        place.parent.mkdir(parents=True, exist_ok=True)
-        place.write_bytes(_encode(_thumbnail(thumb), "jpg", 80))
-        row = ImageRecord(**{**vars(row), "thumb": small})
-        self.miss(row)
-        return row
+    def add(self, record: ImageRecord, images: Sequence[Image], thumb: Image) -> None:
+        """Write a record's images and thumbnail, and then the record."""
+        for name, image in zip(record.images, images, strict=True):
+            with atomic_write(self._image_folder / f"{name}.{self.format}") as part:
+                part.write_bytes(_encode(image, self.format))
+        small = f"{len(self.records):06d}.jpg"
+        thumb_path = self.out / ".thumbs" / small
+        thumb_path.parent.mkdir(parents=True, exist_ok=True)
+        thumb_path.write_bytes(_encode(thumbnail(analysis_copy(thumb), _THUMBNAIL_SIDE), "jpg", 80))
+        self.add_record(replace(record, thumb=small))
 
-    def miss(self, row: ImageRecord) -> None:
-        """A row of something that can't be seen."""
-        self._write({"row": asdict(row)})
-        self._keep(row)
+    def add_record(self, record: ImageRecord) -> None:
+        """Append a record to the journal; on its own, this is for unreadable and missing images."""
+        self._write({"row": asdict(record)})
+        self._remember(record)
 
-    def end(self, end: SourceRecord) -> None:
-        """A source is finished."""
-        self._write({"end": asdict(end)})
-        self.ends[end.key] = end
+    def finish_source(self, source: SourceRecord) -> None:
+        """Record that a source is finished."""
+        self._write({"end": asdict(source)})
+        self.finished_sources[source.key] = source
 
-    def rows_of(self, source: str) -> list[ImageRecord]:
+    def records_of(self, source: str) -> list[ImageRecord]:
         """The entries of a source so far."""
-        return [row for row in self.rows if row.source == source]
+        return [record for record in self.records if record.source == source]
 
     def pack(self, last: bool) -> None:
-        """Put pictures into shards as soon as one is full; what is left over too, the `last` time."""
+        """Pack the images of each full shard into a tar file; with `last`, also the remainder."""
         if not self.shard or (not last and self._count - self._packed * self.shard < self.shard):
             return
-        facts = {name: row for row in self.rows for name in row.images}
-        names = list(facts)
+        records = {name: record for record in self.records for name in record.images}
+        names = list(records)
         for number in range(self._packed, -(-len(names) // self.shard)):
             part = names[number * self.shard : (number + 1) * self.shard]
             full = len(part) == self.shard
             if not full and not last:
                 return
             path = self.out / "images" / f"{number:06d}.tar"
-            files = [self._pictures / f"{name}.{self.form}" for name in part]
+            files = [self._image_folder / f"{name}.{self.format}" for name in part]
             if all(file.exists() for file in files):
                 with atomic_write(path) as tar:
-                    _write_shard(tar, list(zip(part, files, strict=True)), facts)
+                    _write_shard(tar, list(zip(part, files, strict=True)), records)
             elif not path.exists():
                 raise DataError(f"images of {path} are missing: delete {self.out} and start again")
-            if full:  # one that isn't may grow in a later run: its pictures stay
+            if full:  # a partial shard may grow in a later run, so its images stay
                 for file in files:
                     file.unlink(missing_ok=True)
                 self._packed = number + 1
 
-    def _keep(self, row: ImageRecord) -> None:
-        self.rows.append(row)
-        self._count += len(row.images)
+    def _remember(self, record: ImageRecord) -> None:
+        self.records.append(record)
+        self._count += len(record.images)
 
-    def _write(self, held: dict[str, Any]) -> None:
+    def _write(self, entry: dict[str, Any]) -> None:
         self.out.mkdir(parents=True, exist_ok=True)
-        if self._whole is not None:
-            os.truncate(self._path, self._whole)
-            self._whole = None
+        if self._intact_bytes is not None:
+            os.truncate(self._path, self._intact_bytes)
+            self._intact_bytes = None
         with self._path.open("a", encoding="utf-8") as file:
-            file.write(json.dumps({"version": VERSION, **held}, ensure_ascii=False) + "\n")
+            file.write(json.dumps({"version": VERSION, **entry}, ensure_ascii=False) + "\n")
 
     def _read(self) -> None:
         text = self._path.read_bytes()
-        good = text[: text.rfind(b"\n") + 1]  # a kill may leave half a line
-        if len(good) < len(text):
-            self._whole = len(good)
-        for number, line in enumerate(good.decode("utf-8").splitlines(), 1):
+        intact = text[: text.rfind(b"\n") + 1]  # a kill may leave half a line
+        if len(intact) < len(text):
+            self._intact_bytes = len(intact)
+        for number, line in enumerate(intact.decode("utf-8").splitlines(), 1):
             try:
-                held = json.loads(line)
-                if held.get("version", 1) > VERSION:
+                entry = json.loads(line)
+                if entry.get("version", 1) > VERSION:
                     raise DataError(f"{self._path} was written by a newer scenivid: update scenivid")
-                if "end" in held:
-                    end = SourceRecord(**_lists_to_tuples(held["end"]))
-                    self.ends[end.key] = end
+                if "end" in entry:
+                    source = SourceRecord(**_lists_to_tuples(entry["end"]))
+                    self.finished_sources[source.key] = source
                 else:
-                    self._keep(ImageRecord(**_lists_to_tuples(held["row"])))
+                    self._remember(ImageRecord(**_lists_to_tuples(entry["row"])))
             except (ValueError, TypeError, KeyError) as exc:
                 raise DataError(
                     f"{self._path} line {number} is damaged: choose another --out, or delete the folder"
                 ) from exc
 
 
-def _write_shard(path: Path, files: Sequence[tuple[str, Path]], facts: dict[str, ImageRecord]) -> None:
-    with tarfile.open(path, "w", format=tarfile.USTAR_FORMAT if _short(files) else tarfile.PAX_FORMAT) as tar:
+def _write_shard(path: Path, files: Sequence[tuple[str, Path]], records: dict[str, ImageRecord]) -> None:
+    fits_ustar = all(len(name.encode()) < 90 and name.isascii() for name, _ in files)
+    with tarfile.open(path, "w", format=tarfile.USTAR_FORMAT if fits_ustar else tarfile.PAX_FORMAT) as tar:
         for name, file in files:
-            row = facts[name]
-            origin = {"source": row.source, "frame": row.frame, "seconds": row.seconds}
+            record = records[name]
+            origin = {"source": record.source, "frame": record.frame, "seconds": record.seconds}
             for member, data in (
                 (f"{name}{file.suffix}", file.read_bytes()),
                 (f"{name}.json", json.dumps(origin, ensure_ascii=False).encode()),
@@ -190,21 +189,10 @@ def _write_shard(path: Path, files: Sequence[tuple[str, Path]], facts: dict[str,
                 tar.addfile(info, io.BytesIO(data))
 
 
-def _short(files: Sequence[tuple[str, Path]]) -> bool:
-    return all(len(name.encode()) < 90 and name.isascii() for name, _ in files)
+def _encode(image: Image, image_format: ImageFormat, quality: int | None = None) -> bytes:
+    flags = [cv2.IMWRITE_JPEG_QUALITY, quality] if quality is not None else _ENCODER_FLAGS[image_format]
+    return bytes(cv2.imencode(f".{image_format}", cv2.cvtColor(image, cv2.COLOR_RGB2BGR), flags)[1].tobytes())
 
 
-def _encode(image: Image, form: ImageFormat, quality: int | None = None) -> bytes:
-    how = [cv2.IMWRITE_JPEG_QUALITY, quality] if quality is not None else _ENCODER_FLAGS[form]
-    return bytes(cv2.imencode(f".{form}", cv2.cvtColor(image, cv2.COLOR_RGB2BGR), how)[1].tobytes())
-
-
-def _thumbnail(image: Image) -> Image:
-    small = analysis_copy(image)
-    scale = min(1.0, _THUMBNAIL_SIDE / max(small.shape[:2]))
-    size = (max(1, round(small.shape[1] * scale)), max(1, round(small.shape[0] * scale)))
-    return resize_area(small, size)
-
-
-def _lists_to_tuples(held: dict[str, Any]) -> dict[str, Any]:
-    return {name: tuple(value) if isinstance(value, list) else value for name, value in held.items()}
+def _lists_to_tuples(entry: dict[str, Any]) -> dict[str, Any]:
+    return {name: tuple(value) if isinstance(value, list) else value for name, value in entry.items()}

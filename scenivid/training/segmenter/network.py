@@ -59,16 +59,12 @@ class SegmenterNetwork(nn.Module):
         for name, layer in (*self.encoder.items(), *self.decoder.items()):
             folded: Any = fuse_conv_bn_eval(layer, self.norms[name]) if name in self.norms else layer  # type: ignore[type-var, arg-type]
             weight = folded.weight.detach().cpu().contiguous()
-            stored[f"{name}.bias"], stored[f"{name}.weight"] = (
-                folded.bias.detach().cpu().half(),
-                weight.half(),
-            )
+            stored[f"{name}.bias"] = folded.bias.detach().cpu().half()
+            stored[f"{name}.weight"] = weight.half()
             if name.startswith("block") and weight.numel() >= _INT8_FROM and weight.shape[2] == 1:
                 scale = weight.abs().amax((1, 2, 3), keepdim=True).clamp(1e-12) / 127
-                stored[f"{name}.weight"], stored[f"{name}.scale"] = (
-                    (weight / scale).round().to(torch.int8),
-                    scale,
-                )
+                stored[f"{name}.weight"] = (weight / scale).round().to(torch.int8)
+                stored[f"{name}.scale"] = scale
         self.train(training)
         write_tensors(path, stored, card)
 

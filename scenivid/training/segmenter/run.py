@@ -54,9 +54,9 @@ class Recipe:
     """The decoder's channels at strides 32, 16, 8, 4 and 2."""
     batch: int = 8
     learning_rate: float = 4e-3
-    """Of the decoder."""
+    """Learning rate of the decoder."""
     encoder_rate: float = 4e-3
-    """Relative to the RMS of each layer's weights, which varies because batch normalisation is folded in."""
+    """Learning rate of the encoder, relative to each layer's RMS weight, which batch norm folding changes."""
     warmup: int = 60
     compile: bool = changeable(False)
     """Whether to use torch.compile."""
@@ -64,7 +64,9 @@ class Recipe:
 
     def __post_init__(self) -> None:
         named = [*self.augment.darken, *self.augment.recolour]
-        named += [name for names in (*self.unions, *(one.focus for one in self.sources)) for name in names]
+        named += [
+            name for names in (*self.unions, *(source.focus for source in self.sources)) for name in names
+        ]
         if unknown := sorted(set(named) - set(self.classes)):
             raise ConfigError(
                 f"unknown class {', '.join(unknown)}; the classes are {', '.join(self.classes)}"
@@ -76,7 +78,9 @@ class Recipe:
             raise ConfigError(f"sizes must list [height, width] in multiples of {STRIDE}, from 64")
         if len(self.widths) != 5 or min(self.widths) < 1:
             raise ConfigError("widths must be five numbers of channels")
-        if not self.sources or (self.augment.backdrops is None and any(one.paste for one in self.sources)):
+        if not self.sources or (
+            self.augment.backdrops is None and any(source.paste for source in self.sources)
+        ):
             raise ConfigError("give at least one source, and augment.backdrops if a source has paste")
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a file name without a folder, got {self.name!r}")
@@ -122,7 +126,7 @@ def run(
 
 
 class SegmenterProgram:
-    """The network, its optimiser and its data, as the training loop wants them."""
+    """The network, its optimiser and its data; see `run.program.Program`."""
 
     def __init__(self, recipe: Recipe, world: World) -> None:
         self.recipe, self.world = recipe, world
@@ -188,7 +192,7 @@ class SegmenterProgram:
         """Rows of samples, their labels, and the network's classes, each number as a colour."""
         pairs = [self.data[index] for index in range(self.recipe.batch)]
         rgb, label = (
-            torch.stack([torch.from_numpy(one) for one in part]) for part in zip(*pairs, strict=True)
+            torch.stack([torch.from_numpy(array) for array in part]) for part in zip(*pairs, strict=True)
         )
         logits = self.net.eval().forward(_as_input(rgb.to(self.world.device)))[0]
         self.net.train()

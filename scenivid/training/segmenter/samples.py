@@ -1,4 +1,4 @@
-"""Training samples for segmentation: crops and composites of labelled images, as a camera might film them."""
+"""Training samples for segmentation: crops and composites of labelled images, with camera artefacts."""
 
 from __future__ import annotations
 
@@ -90,8 +90,8 @@ class SegmentationSamples:
     def __getitem__(self, index: int) -> tuple[Pixels, Pixels]:
         rng = np.random.default_rng((self._seed, index))
         size = self._sizes[index // self._batch % len(self._sizes)]
-        shares = np.array([source.share for source in self._sources])
-        source = self._sources[rng.choice(len(shares), p=shares / shares.sum())]
+        weights = np.array([source.share for source in self._sources])
+        source = self._sources[rng.choice(len(weights), p=weights / weights.sum())]
         if rng.random() < source.paste:
             rgb, label = self._composite(rng, source, size)
         else:
@@ -119,10 +119,10 @@ class SegmentationSamples:
         step = np.exp(rng.uniform(*np.log(source.zoom))) * np.sqrt(label.size / (size[0] * size[1]))
         reach = np.array(size[::-1]) * step / 2
         centre = rng.uniform(0, extent)
-        places = np.argwhere(np.isin(label[::4, ::4], self._numbers(source.focus)))
-        if len(places):
-            centre = places[rng.integers(len(places)), ::-1] * 4 + rng.normal(0, 0.35, 2) * reach
-        # The crop stays inside the image where it fits, and otherwise stands on its lower edge.
+        positions = np.argwhere(np.isin(label[::4, ::4], self._numbers(source.focus)))
+        if len(positions):
+            centre = positions[rng.integers(len(positions)), ::-1] * 4 + rng.normal(0, 0.35, 2) * reach
+        # The crop stays inside the image where it fits, and is otherwise aligned with its lower edge.
         centre = np.minimum(np.maximum(centre, reach), np.maximum(extent - reach, (extent[0] / 2, -np.inf)))
         centre[0] += rng.uniform(-2, 2) * spread * reach[0]
         any_roll = rng.random() < self._augmentation.any_roll
@@ -139,7 +139,7 @@ class SegmentationSamples:
                 (label, cv2.INTER_NEAREST, border),
             )
         )
-        return self._repaint(rng, rgb, label), label
+        return self._recolour_classes(rng, rgb, label), label
 
     def _composite(self, rng: Generator, source: LabelledFolder, size: Size) -> tuple[Pixels, Pixels]:
         assert self._augmentation.backdrops is not None
@@ -158,7 +158,7 @@ class SegmentationSamples:
             rgb, label = _blend(rgb, front, inside), np.where(inside, front_label, label)
         return rgb, label
 
-    def _repaint(self, rng: Generator, rgb: Pixels, label: Pixels) -> Pixels:
+    def _recolour_classes(self, rng: Generator, rgb: Pixels, label: Pixels) -> Pixels:
         if self._augmentation.darken and rng.random() < 0.33:
             inside = np.isin(label, self._numbers(self._augmentation.darken))
             gain = rng.uniform(0.35, 0.85) if rng.random() < 0.75 else rng.uniform(1.1, 1.5)
@@ -210,9 +210,8 @@ def _degrade(rng: Generator, rgb: Pixels) -> Pixels:
             rng.standard_normal((5, 5), np.float32), rgb.shape[1::-1], interpolation=cv2.INTER_CUBIC
         )
         lit = (noise * rng.uniform(3, 20)).clip(0, 1)[..., None]
-        rgb = (
-            (rgb * (rng.uniform(0.5, 0.9) + lit * np.float32([0.7, 0.62, 0.5]))).clip(0, 255).astype(np.uint8)
-        )
+        gain = rng.uniform(0.5, 0.9) + lit * np.array([0.7, 0.62, 0.5], np.float32)
+        rgb = (rgb * gain).clip(0, 255).astype(np.uint8)
     saturation = 0 if rng.random() < 0.04 else rng.uniform(0.65, 1.35)
     mixing = saturation * np.eye(3) + (1 - saturation) * np.array([0.3, 0.59, 0.11])
     exposure = rng.uniform(0.25, 0.6) if rng.random() < 0.08 else np.exp(rng.normal(0.03, 0.16))

@@ -22,9 +22,9 @@ from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.teachers import DETAIL, LINE, PHOTO, TARGET
 
 _KIND_WEIGHTS = {"photo": 0.76, "head": 0.2, "clutter": 0.04}
-"""Share of the crops that each kind of pair supplies."""
+"""Fraction of the crops that each kind of pair supplies."""
 _HEAD_PROBABILITY = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
-"""Share of those into which heads are pasted: among skin and hair, faces are hardest to find."""
+"""Fraction of those crops into which heads are pasted: among skin and hair, faces are hardest to find."""
 _FACE_WIDTHS = 18, 90
 """Widths of the pasted faces, in pixels."""
 _JPEG, _NOISE, _BLOTCHES = (50, 97), 4.0, 5.0
@@ -46,8 +46,8 @@ class StyleBatches:
     def __init__(self, pairs: Mapping[str, list[Pixels]], recipe: Recipe, processes: int = 1) -> None:
         self._pairs, self._recipe, self._processes = pairs, recipe, processes
         self._kinds = [kind for kind in (["photo"] if recipe.distils else _KIND_WEIGHTS) if kind in pairs]
-        shares = np.array([_KIND_WEIGHTS[kind] for kind in self._kinds])
-        self._shares = shares / shares.sum()
+        weights = np.array([_KIND_WEIGHTS[kind] for kind in self._kinds])
+        self._probabilities = weights / weights.sum()
 
     def __getitem__(self, index: int) -> dict[str, Any]:
         random, side = np.random.default_rng((self._recipe.run.seed, 1, index)), self._recipe.crop
@@ -65,17 +65,17 @@ class StyleBatches:
         return {"photo": photo, "target": target, "shift": torch.tensor([down, right]), "tiles": on_tiles}
 
     def fixed(self, count: int) -> tuple[Tensor, Tensor]:
-        """Photographs and targets that are the same at every call."""
+        """Photographs and targets that are the same at every call, for samples and calibration."""
         random = np.random.default_rng((self._recipe.run.seed, 2))
         return _stack(random, [self._crop(random, self._recipe.crop) for _ in range(count)])
 
-    def _any(self, random: np.random.Generator, kind: str) -> Pixels:
+    def _random_pair(self, random: np.random.Generator, kind: str) -> Pixels:
         return self._pairs[kind][int(random.integers(len(self._pairs[kind])))]
 
     def _crop(self, random: np.random.Generator, side: int) -> Array:
-        """[side, side, 8] in 0..255."""
-        kind = self._kinds[random.choice(len(self._kinds), p=self._shares)]
-        pair = self._any(random, kind)
+        """A random, augmented crop of a pair, [side, side, 8] in 0..255."""
+        kind = self._kinds[random.choice(len(self._kinds), p=self._probabilities)]
+        pair = self._random_pair(random, kind)
         missing = [(0, max(0, side - length)) for length in pair.shape[:2]]
         pair = np.pad(pair, (*missing, (0, 0)), "symmetric") if min(pair.shape[:2]) < side else pair
         top, left = (random.integers(length - side + 1) for length in pair.shape[:2])
@@ -88,12 +88,12 @@ class StyleBatches:
         if random.random() < _HEAD_PROBABILITY[kind]:
             width = float(np.exp(random.uniform(*np.log(_FACE_WIDTHS))))
             for _ in range(random.integers(1, 4) if width < side / 3 else 1):
-                _paste_head(random, crop, self._any(random, "head"), width, distils)
+                _paste_head(random, crop, self._random_pair(random, "head"), width, distils)
         elif random.random() < 0.15:
             _paste_text_or_wires(random, crop)
         if random.random() < 0.05:  # fades, to black and to white
-            ground = np.array([random.choice((0, 0, 255))] * LINE + [0, 0], np.float32)
-            crop += random.uniform(0.6, 1) * (ground - crop)
+            background = np.array([random.choice((0, 0, 255))] * LINE + [0, 0], np.float32)
+            crop += random.uniform(0.6, 1) * (background - crop)
             if distils:
                 crop[..., DETAIL] = 255
         return crop[:, :: random.choice((-1, 1))]
@@ -111,7 +111,7 @@ def _font(size: int) -> Any:
 
 
 def _recolour(random: np.random.Generator, crop: Array) -> None:
-    """Another exposure, white balance and saturation, for photograph and target alike."""
+    """Change exposure, white balance and saturation in place, in both photograph and target."""
     saturation = 0 if random.random() < 0.12 else random.uniform(0.6, 1.8)
     mixing = saturation * np.eye(3) + (1 - saturation) / 3
     mixing *= random.uniform(0.55, 1.25) * np.exp(random.normal(0, 0.07, (3, 1)))
@@ -125,8 +125,8 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     parts = head[..., PHOTO], head[..., TARGET], cv2.dilate(head[..., LINE], np.ones((2, 2)))
     shrunk = (cv2.resize(part, (side, side), interpolation=cv2.INTER_AREA) for part in parts)
     small = np.dstack([*shrunk, oval(side, 0.3 + 8 / width, 0.5 + 9 / width)])
-    turned = oval(side, 0, 0.85)[..., None] * np.float32(width * random.normal(0, (0.15, 0.07)))
-    small = np.dstack([warp(part, turned, cv2.INTER_CUBIC) for part in np.dsplit(small, 2)])
+    offset = oval(side, 0, 0.85)[..., None] * np.float32(width * random.normal(0, (0.15, 0.07)))
+    small = np.dstack([warp(part, offset, cv2.INTER_CUBIC) for part in np.dsplit(small, 2)])
     colours, skin = small[..., :LINE], small[side // 2, side // 3 : -side // 3, :LINE].mean(0)
     colours += random.uniform(0, 0.45) * oval(side, 0.3, 0.8)[..., None] * (skin - colours)  # softer features
     if random.random() < 0.5:  # long hair, which hides a part of the face
@@ -147,37 +147,37 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     small[..., LINE] *= (1 - small[..., DETAIL]) * min(1, width / 60)
     small[..., DETAIL] = 255 * (1 if anchored else small[..., DETAIL])
     _recolour(random, small)
-    around, own = (np.array(cv2.mean(image[::4, ::4, PHOTO])[:3]) + 20 for image in (crop, small))
-    colours *= np.tile(around / own, 2) ** random.uniform(0, 0.7)  # in the light of the place
-    placing = np.asarray(cv2.getRotationMatrix2D((side / 2, side / 2), random.normal(0, 20), 1), np.float64)
-    placing[0] *= random.uniform(0.7, 1.1)
-    placing[:, 2] += random.uniform(0.15, 0.85, 2) * len(crop) - side / 2
-    *placed, cover = (
-        cv2.warpAffine(part, placing, crop.shape[:2], flags=cv2.INTER_CUBIC)
+    scene_mean, head_mean = (np.array(cv2.mean(image[::4, ::4, PHOTO])[:3]) + 20 for image in (crop, small))
+    colours *= np.tile(scene_mean / head_mean, 2) ** random.uniform(0, 0.7)  # match the scene's lighting
+    matrix = np.asarray(cv2.getRotationMatrix2D((side / 2, side / 2), random.normal(0, 20), 1), np.float64)
+    matrix[0] *= random.uniform(0.7, 1.1)
+    matrix[:, 2] += random.uniform(0.15, 0.85, 2) * len(crop) - side / 2
+    *layers, cover = (
+        cv2.warpAffine(part, matrix, crop.shape[:2], flags=cv2.INTER_CUBIC)
         for part in (
             small[..., :4],
             small[..., 4:],
             oval(side, *random.uniform(0.5, 0.8) + np.array([0, random.uniform(0.05, 0.3)])),
         )
     )
-    crop[:] += cover.clip(0, 1)[..., None] * (np.dstack(placed).clip(0, 255) - crop)
+    crop[:] += cover.clip(0, 1)[..., None] * (np.dstack(layers).clip(0, 255) - crop)
 
 
 def _paste_text_or_wires(random: np.random.Generator, crop: Array) -> None:
     """Paste letters or wires, which have to be preserved."""
     side = 2 * len(crop)
-    sheet = Image.new("L", (side, side))
-    pen, letters = ImageDraw.Draw(sheet), random.random() < 0.65
+    canvas = Image.new("L", (side, side))
+    pen, letters = ImageDraw.Draw(canvas), random.random() < 0.65
     for row in range(random.integers(1, 4)):
         if letters:
             text = "".join(random.choice(list(string.ascii_letters + string.digits + "  "), 14))
-            place = random.uniform(0, 0.3) * side, (row + random.uniform(0.4, 0.7)) * side / 4
+            position = random.uniform(0, 0.3) * side, (row + random.uniform(0.4, 0.7)) * side / 4
             font = _font(int(random.integers(22, 56)))
-            pen.text(place, text, 255, font, stroke_width=int(random.random() < 0.3))
+            pen.text(position, text, 255, font, stroke_width=int(random.random() < 0.3))
         else:
             ends = np.array([(0, random.uniform(0, side)), (side, random.uniform(0, side))])
             pen.line(ends[:, :: random.choice((-1, 1))].ravel().tolist(), 255, int(random.integers(2, 5)))
-    cover = blur(np.asarray(np.asarray(sheet.reduce(2)) / 255, np.float32), random.uniform(0.2, 0.6))
+    cover = blur(np.asarray(np.asarray(canvas.reduce(2)) / 255, np.float32), random.uniform(0.2, 0.6))
     colour = random.uniform(0, 50, 3) + (205 if crop[..., PHOTO].mean() < random.uniform(70, 150) else 0)
     crop[..., :LINE] += random.uniform(0.6, 1) * cover[..., None] * (np.tile(colour, 2) - crop[..., :LINE])
     near = cv2.dilate(cover, np.ones((3, 3)))
@@ -191,21 +191,25 @@ def _degrade(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
     image = photo.astype(np.float32)
     if random.random() < 0.6:
         # Blocks of frames that were enlarged are larger; the image itself stays as sharp as its target.
-        times = random.uniform(*_SOURCE_SCALES) if random.random() < 0.6 else 1.0
+        scale = random.uniform(*_SOURCE_SCALES) if random.random() < 0.6 else 1.0
         small = cv2.resize(
-            np.ascontiguousarray(photo), None, fx=times, fy=times, interpolation=cv2.INTER_AREA
+            np.ascontiguousarray(photo), None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA
         )
         quality = int(random.integers(*_JPEG))
-        held: Any = cv2.imdecode(cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, quality])[1], 1)
-        image += cv2.resize(held.astype(np.float32) - small, size, interpolation=cv2.INTER_CUBIC)
+        decoded: Any = cv2.imdecode(cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, quality])[1], 1)
+        image += cv2.resize(decoded.astype(np.float32) - small, size, interpolation=cv2.INTER_CUBIC)
     if random.random() < 0.15:
-        share = 0.7 * random.random()
-        image = share * image + (1 - share) * np.asarray(cv2.GaussianBlur(image, (3, 3), 0), np.float32)
+        sharpness = 0.7 * random.random()
+        image = sharpness * image + (1 - sharpness) * np.asarray(
+            cv2.GaussianBlur(image, (3, 3), 0), np.float32
+        )
     if random.random() < 0.6:
         image = image + _NOISE * random.random() * random.standard_normal(image.shape, np.float32)
     if random.random() < 0.6:
         across = random.integers(3, 14)  # pixels
         rows, columns = size[1] // across + 1, size[0] // across + 1
-        blots = random.normal(0, _BLOTCHES * random.random(), (rows, columns, 3)).astype(np.float32)
-        image = image + cv2.resize(blots - blots.mean(2, keepdims=True), size, interpolation=cv2.INTER_CUBIC)
+        blotches = random.normal(0, _BLOTCHES * random.random(), (rows, columns, 3)).astype(np.float32)
+        image = image + cv2.resize(
+            blotches - blotches.mean(2, keepdims=True), size, interpolation=cv2.INTER_CUBIC
+        )
     return image

@@ -30,44 +30,44 @@ from scenivid.training.style.teachers import PHOTO, TARGET
 _FITTED_PIXELS = 400_000
 """Pixels on which a LUT is fitted."""
 _MAX_MEASURED_PHOTOS = 24
-"""Photographs whose colours and texture are compared with the examples'."""
+"""Photographs whose colours and texture are compared with those of the examples."""
 
 
 @dataclass(frozen=True, eq=False)
 class PostProcessing:
-    """What follows the network, and what is known of the examples."""
+    """The colour grade, cel shading and patch merging that follow the network."""
 
     grade: GradeFunction
     shading: float
     patches: float
     texture_change: Tensor | None = None
-    """See `examples.texture_change`."""
+    """With example images, the change of texture to train for; see `examples.texture_change`."""
 
 
 class Distiller(nn.Module):
     """Brings outputs and targets, [N, 5, H, W], into the form in which the losses compare them."""
 
-    def __init__(self, start: Pyramid, finish: PostProcessing, ink: float) -> None:
+    def __init__(self, start: Pyramid, post: PostProcessing, ink: float) -> None:
         super().__init__()
         self.anchor = UngradedPyramid(replace(start.params, shading=0.0, patches=0.0)).requires_grad_(False)
         self.anchor.load_state_dict(start.state_dict())
         self.ink = ink
-        self.table: Tensor
+        self.lut: Tensor
         self.texture_change: Tensor | None
-        self.register_buffer("table", lut_to_tensor(bake_lut(finish.grade)))
-        self.register_buffer("texture_change", finish.texture_change)
+        self.register_buffer("lut", lut_to_tensor(bake_lut(post.grade)))
+        self.register_buffer("texture_change", post.texture_change)
 
     def post_process(self, output: Tensor) -> Tensor:
-        """An output whose colours are graded and inked: teachers don't have to supply a line field."""
-        colours = compose(apply_to_tensor(self.table, output[:, :3].clamp(0, 1)), output[:, 3:4], self.ink)
+        """Grade an output and draw its outlines, so that teachers don't have to supply a line field."""
+        colours = compose(apply_to_tensor(self.lut, output[:, :3].clamp(0, 1)), output[:, 3:4], self.ink)
         return torch.cat([colours, output[:, 3:]], 1)
 
     @torch.no_grad()
-    def target(self, photo: Tensor, taught: Tensor, line: Tensor) -> Tensor:
-        """The target of a batch. `line` is the student's own, which is free where the teacher counts."""
+    def target(self, photo: Tensor, teacher_target: Tensor, line: Tensor) -> Tensor:
+        """Blend the teacher's target with the anchor's output. Lines are supervised only by the anchor."""
         anchor = self.post_process(self.anchor(photo))
-        anchored = torch.maximum(taught[:, 4:], anchor[:, 4:]).clamp(0, 1)
-        mixed = torch.lerp(torch.cat([taught[:, :3], line], 1), anchor[:, :4], anchored)
+        anchored = torch.maximum(teacher_target[:, 4:], anchor[:, 4:]).clamp(0, 1)
+        mixed = torch.lerp(torch.cat([teacher_target[:, :3], line], 1), anchor[:, :4], anchored)
         return torch.cat([mixed, anchor[:, 4:] * (0.999 / DETAIL_TARGET)], 1)
 
     def texture_loss(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
@@ -82,39 +82,41 @@ class Distiller(nn.Module):
 
 
 def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> PostProcessing:
-    """The finish of a recipe that is distilled. With `examples`, the targets are recoloured in place.
+    """Fit the grade and texture of a distilled recipe. With `examples`, the targets are recoloured in place.
 
     Raises:
         DataError: `examples` has no usable image.
     """
     photos = pairs["photo"]
     if recipe.teacher is None and recipe.pairs is None:
-        finish = PostProcessing(start.params.look, start.params.shading, start.params.patches)
+        post = PostProcessing(start.params.look, start.params.shading, start.params.patches)
     else:
         stride = max(1, sum(pair.shape[0] * pair.shape[1] for pair in photos) // _FITTED_PIXELS)
         pixels = np.concatenate([pair.reshape(-1, 1, pair.shape[2])[::stride] for pair in photos])
         grade = fit_grade(_planes(pixels, PHOTO), _planes(pixels, TARGET))
-        finish = PostProcessing(grade, recipe.shading, recipe.patch_strength)
+        post = PostProcessing(grade, recipe.shading, recipe.patch_strength)
     if recipe.examples is None:
-        return finish
-    wanted = examples.read_examples(recipe.examples, recipe.paint)
-    some = photos[:: -(-len(photos) // _MAX_MEASURED_PHOTOS)]
-    learn = partial(transfer_grade, examples=wanted, skin=recipe.skin, seed=recipe.run.seed)
+        return post
+    references = examples.read_examples(recipe.examples, recipe.paint)
+    measured = photos[:: -(-len(photos) // _MAX_MEASURED_PHOTOS)]
+    fit_transfer = partial(transfer_grade, examples=references, skin=recipe.skin, seed=recipe.run.seed)
     if recipe.teacher is None and recipe.pairs is None:
-        grade = learn(finish.grade, [_planes(pair[::4, ::4], PHOTO) for pair in some])
-        ours = [stylize_with_grade(start, _planes(pair, PHOTO), recipe.ink, grade) for pair in some[::2]]
+        grade = fit_transfer(post.grade, [_planes(pair[::4, ::4], PHOTO) for pair in measured])
+        current = [
+            stylize_with_grade(start, _planes(pair, PHOTO), recipe.ink, grade) for pair in measured[::2]
+        ]
     else:
-        recolour = learn(Palette(strength=0.0), [_planes(pair[::4, ::4], TARGET) for pair in some])
+        recolour = fit_transfer(Palette(strength=0.0), [_planes(pair[::4, ::4], TARGET) for pair in measured])
         for pair in photos:
             pair[..., TARGET] = (255 * recolour(_planes(pair, TARGET)) + 0.5).transpose(1, 2, 0)
-        grade, ours = compose_grades(finish.grade, recolour), [_planes(pair, TARGET) for pair in some]
-    change = examples.texture_change(examples.mean_texture(ours), examples.mean_texture(wanted))
-    return replace(finish, grade=grade, texture_change=change)
+        grade, current = compose_grades(post.grade, recolour), [_planes(pair, TARGET) for pair in measured]
+    change = examples.texture_change(examples.mean_texture(current), examples.mean_texture(references))
+    return replace(post, grade=grade, texture_change=change)
 
 
 @torch.no_grad()
 def stylize_with_grade(network: Pyramid, photo: Array, ink: float, grade: GradeFunction) -> Array:
-    """An image, [3, h, w], cut to the network's multiple, stylized with another grade, and inked."""
+    """Stylize an image, [3, h, w], with another grade and outlines; it is cropped to the network's stride."""
     height, width = (side // network.multiple * network.multiple for side in photo.shape[1:])
     output = UngradedPyramid.forward(network, torch.from_numpy(photo[None, :, :height, :width]))
     colours = torch.from_numpy(grade(output[0, :3].clamp(0, 1).numpy()))

@@ -1,4 +1,4 @@
-"""What unpaired example images say about flatness, edges and lines.
+"""Measures the flatness, edges and outlines of unpaired example images.
 
 The measures are ratios, so that they depend little on how much an image shows. Images are [N, C, H, W], with
 RGB in [0, 1] first.
@@ -28,22 +28,22 @@ _CELL, _CONTRAST = 16, 0.06
 _OUTLINED = 0.06
 """`line_amount` of images with strong outlines."""
 _CHANGE_LIMITS = (0.4, 0.85), (1.2, 1.1)
-"""Least and largest factors on `texture_statistics`. The network can flatten much, but can only amplify the texture that
-is there, noise included; and soft examples are more often enlarged than meant to be blurred."""
+"""Minimum and maximum factors on `texture_statistics`. The network can flatten much, but can only amplify
+existing texture, noise included; and soft examples are more often upscaled than meant to be blurred."""
 
 
-def read_examples(folder: Path, paint: int) -> list[Array]:
+def read_examples(folder: Path, inference_size: int) -> list[Array]:
     """Up to `MAX_EXAMPLES` images of a folder, [3, h, w].
 
     Raises:
         DataError: there are none, or one can't be decoded.
     """
     entries = scan(folder)
-    return [read_downscaled(entry, paint) for entry in entries[:: -(-len(entries) // MAX_EXAMPLES)]]
+    return [read_downscaled(entry, inference_size) for entry in entries[:: -(-len(entries) // MAX_EXAMPLES)]]
 
 
 def read_downscaled(entry: ImageEntry, short: int) -> Array:
-    """An image whose shorter side is at most `short`, [3, h, w] in [0, 1]."""
+    """Read an image at a shorter side of at most `short`, [3, h, w] in [0, 1]."""
     image = decode(entry)
     longer = round(short * max(image.size) / min(image.size))
     image.thumbnail((longer, longer))
@@ -51,34 +51,36 @@ def read_downscaled(entry: ImageEntry, short: int) -> Array:
 
 
 def texture_statistics(images: Tensor) -> Tensor:
-    """Two logarithms, [2], over the cells with contrast: the share that isn't flat, and the crispness."""
+    """The logarithms of the non-flat fraction and of the crispness, [2], over the cells with contrast."""
     light = images[:, :3].mean(1, keepdim=True)
     variance = F.avg_pool2d(light.square(), _CELL) - F.avg_pool2d(light, _CELL).square()
     contrast = variance.detach().clamp(min=0).sqrt()
     weight = torch.tanh(contrast / _CONTRAST).square() + 1e-4
     fine, half = (
-        F.pad(gradients(one).square().sum(1, keepdim=True), (0, 1, 0, 1))
-        for one in (light, F.avg_pool2d(light, 2))
+        F.pad(gradients(plane).square().sum(1, keepdim=True), (0, 1, 0, 1))
+        for plane in (light, F.avg_pool2d(light, 2))
     )
     busy = F.avg_pool2d(torch.tanh(half / _FLAT**2), _CELL // 2) + 0.01
     crisp = (F.avg_pool2d(fine.square(), _CELL) + 1e-9) ** 0.25 / (contrast + 0.02)
-    return torch.stack([(weight * one).sum() / weight.sum() for one in (busy, crisp)]).log()
+    return torch.stack([(weight * plane).sum() / weight.sum() for plane in (busy, crisp)]).log()
 
 
 def line_amount(images: Tensor) -> Tensor:
-    """Thin dark strokes, less thin light ones, relative to all edges: about 0 for photographs."""
+    """The amount of thin dark strokes minus light ones, relative to all edges; about 0 for photographs."""
     light = images[:, :3].mean(1, keepdim=True)
     closed = -F.max_pool2d(-F.max_pool2d(light, 5, 1, 2), 5, 1, 2)
     opened = F.max_pool2d(-F.max_pool2d(-light, 5, 1, 2), 5, 1, 2)
-    dark, bright = ((one - 0.08).relu().mean() for one in (closed - light, light - opened))
+    dark, bright = ((plane - 0.08).relu().mean() for plane in (closed - light, light - opened))
     return (dark - bright) / (gradients(F.avg_pool2d(light, 4)).abs().mean() + 1e-3)
 
 
 def mean_texture(images: Sequence[Array]) -> Tensor:
-    """`texture_statistics` of images of any sizes, [3, h, w] each, after removing their grain."""
-    smooth = (cv2.bilateralFilter(np.ascontiguousarray(one.transpose(1, 2, 0)), 7, 0.12, 3) for one in images)
+    """The mean `texture_statistics` of images of any sizes, [3, h, w] each, after removing their grain."""
+    smooth = (
+        cv2.bilateralFilter(np.ascontiguousarray(image.transpose(1, 2, 0)), 7, 0.12, 3) for image in images
+    )
     return torch.stack(
-        [texture_statistics(torch.from_numpy(one).permute(2, 0, 1)[None]) for one in smooth]
+        [texture_statistics(torch.from_numpy(image).permute(2, 0, 1)[None]) for image in smooth]
     ).mean(0)
 
 
@@ -88,7 +90,7 @@ def estimate_ink(images: Sequence[Array]) -> float:
     return round(0.9 * float(np.sqrt(np.clip(amount / _OUTLINED, 0, 1))), 2)
 
 
-def texture_change(ours: Tensor, examples: Tensor) -> Tensor:
-    """What has to be added to a `texture_statistics` to get that of the examples, as far as the network should go."""
-    least, most = torch.tensor(_CHANGE_LIMITS).log()
-    return (examples - ours).clamp(least, most)
+def texture_change(current: Tensor, examples: Tensor) -> Tensor:
+    """The difference from the current `texture_statistics` to the examples', within `_CHANGE_LIMITS`."""
+    low, high = torch.tensor(_CHANGE_LIMITS).log()
+    return (examples - current).clamp(low, high)

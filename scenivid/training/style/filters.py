@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 Array = NDArray[np.float32]
 Pixels = NDArray[np.uint8]
 _RINGS = (0.0, 1), (0.3, 8), (0.62, 8), (0.95, 16)
-"""Where `kuwahara` samples its disc: radius, and places on that circle."""
+"""Where `kuwahara` samples its disc: the radius of each ring, and its number of samples."""
 _SECTORS = 8
 
 
@@ -31,7 +31,7 @@ class Orientation:
 
 
 def orientation(rgb: Array, sigma: float) -> Orientation:
-    """The orientation of what lies within about `sigma`."""
+    """Estimate the edge orientation in a neighbourhood of about `sigma`."""
     soft = blur(rgb, 0.8)
     x, y = cv2.Scharr(soft, -1, 1, 0, scale=1 / 32), cv2.Scharr(soft, -1, 0, 1, scale=1 / 32)
     xx, xy, yy = (blur(luma(product), sigma) for product in (x * x, x * y, y * y))
@@ -55,7 +55,7 @@ def luma(rgb: Array) -> Array:
 
 
 def warp(image: Array, offset: NDArray[Any], interpolation: int = cv2.INTER_LINEAR) -> Array:
-    """Each pixel from where `offset`, [H, W, 2], points."""
+    """Fetch each pixel from where `offset`, [H, W, 2], points, relative to it."""
     flags = interpolation | cv2.WARP_RELATIVE_MAP
     return np.asarray(cv2.remap(image, offset, None, flags, borderMode=cv2.BORDER_REFLECT), np.float32)
 
@@ -78,13 +78,13 @@ def blur_along(image: Array, tangent: Array, sigma: float) -> Array:
 def domain_transform(rgb: Array, guide: Array, sigma: float, tolerance: float) -> Array:
     """A blur that stops at the guide's edges: the recursive filter of Gastal and Oliveira 2011."""
     distances = [
-        1 + sigma / tolerance * np.abs(np.diff(turned, axis=0)).mean(2, keepdims=True)
-        for turned in (guide, guide.transpose(1, 0, 2).copy())
+        1 + sigma / tolerance * np.abs(np.diff(oriented, axis=0)).mean(2, keepdims=True)
+        for oriented in (guide, guide.transpose(1, 0, 2).copy())
     ]
     rgb = rgb.copy()
-    for share in (0.873, 0.436, 0.218):  # each a half of the last; their squares add up to 1
+    for factor in (0.873, 0.436, 0.218):  # each a half of the last; their squares add up to 1
         for distance in distances:
-            feedback = np.exp(-(2**0.5) / (share * sigma) * distance)
+            feedback = np.exp(-(2**0.5) / (factor * sigma) * distance)
             for row in range(1, len(rgb)):
                 rgb[row] += feedback[row - 1] * (rgb[row - 1] - rgb[row])
             for row in reversed(range(len(rgb) - 1)):
@@ -94,33 +94,34 @@ def domain_transform(rgb: Array, guide: Array, sigma: float, tolerance: float) -
 
 
 def kuwahara(rgb: Array, radius: float) -> Array:
-    """Patches of one colour: each pixel takes the mean of the most even sectors of an ellipse that lies along
-    the form (Kyprianidis et al. 2009, anisotropic Kuwahara filtering)."""
-    forms = orientation(rgb, radius / 2)
-    stretch = 1 + 0.8 * forms.coherence[..., None]
-    along, across = radius * stretch * forms.tangent, radius / stretch * forms.normal
+    """Anisotropic Kuwahara filter (Kyprianidis et al. 2009): each pixel takes the mean of the sectors of
+    least variance in an ellipse that follows the edges. This gives patches of one colour."""
+    edges = orientation(rgb, radius / 2)
+    stretch = 1 + 0.8 * edges.coherence[..., None]
+    along, across = radius * stretch * edges.tangent, radius / stretch * edges.normal
     rgb = blur(rgb, radius / 10)
     moments = np.dstack([rgb, luma(rgb * rgb)])
-    far, angle = np.array(
-        [(far, 2 * np.pi * at / count) for far, count in _RINGS for at in range(count)], np.float32
+    distance, angle = np.array(
+        [(distance, 2 * np.pi * index / count) for distance, count in _RINGS for index in range(count)],
+        np.float32,
     ).T
-    places = zip(far * np.cos(angle), far * np.sin(angle), strict=True)
-    samples = np.stack([warp(moments, x * along + y * across) for x, y in places])
-    aside = angle - np.linspace(0, 2 * np.pi, _SECTORS, endpoint=False, dtype=np.float32)[:, None]
-    weights = np.where(far > 0, np.exp(5 * (np.cos(aside) - 1) - far**2), 0.3)
+    offsets = zip(distance * np.cos(angle), distance * np.sin(angle), strict=True)
+    samples = np.stack([warp(moments, x * along + y * across) for x, y in offsets])
+    sector_angle = angle - np.linspace(0, 2 * np.pi, _SECTORS, endpoint=False, dtype=np.float32)[:, None]
+    weights = np.where(distance > 0, np.exp(5 * (np.cos(sector_angle) - 1) - distance**2), 0.3)
     sectors = np.tensordot(weights / weights.sum(1, keepdims=True), samples, 1)
-    variance = np.stack([(one[..., 3] - luma(one * one)).clip(0) + 1e-5 for one in sectors])
-    even = np.square(np.square(variance.min(0) / variance))
-    return np.ascontiguousarray(np.einsum("shwc,shw->hwc", sectors, even / even.sum(0))[..., :3])
+    variance = np.stack([(sector[..., 3] - luma(sector * sector)).clip(0) + 1e-5 for sector in sectors])
+    uniformity = np.square(np.square(variance.min(0) / variance))
+    return np.ascontiguousarray(np.einsum("shwc,shw->hwc", sectors, uniformity / uniformity.sum(0))[..., :3])
 
 
 def shock(rgb: Array, sigma: float, reach: float) -> Array:
-    """Slopes become steps with smooth outlines: each pixel takes the colour `reach` farther from the
-    slope's middle (after Weickert 2003, coherence-enhancing shock filters)."""
-    forms = orientation(rgb, 1.5 * sigma)
-    rgb, normal = blur_along(rgb, forms.tangent, 0.9 * sigma), forms.normal
+    """Coherence-enhancing shock filter (after Weickert 2003): gradients become steps with smooth outlines, as
+    each pixel takes the colour `reach` farther from the middle of its gradient."""
+    edges = orientation(rgb, 1.5 * sigma)
+    rgb, normal = blur_along(rgb, edges.tangent, 0.9 * sigma), edges.normal
     soft = blur(rgb, 0.7 * sigma)
     ahead, behind = warp(soft, sigma * normal), warp(soft, -sigma * normal)
-    slope, bend = ahead - behind, 2 * soft - ahead - behind
-    side = np.tanh(8 * luma(bend * slope) / (luma(slope * slope) + 4e-5))
+    gradient, curvature = ahead - behind, 2 * soft - ahead - behind
+    side = np.tanh(8 * luma(curvature * gradient) / (luma(gradient * gradient) + 4e-5))
     return warp(rgb, reach * blur(side[..., None] * normal, 0.7))

@@ -26,8 +26,8 @@ _RADII = 4.0, 2.0, 1.0, 0.7, 0.7
 _SMOOTH = 1.1
 """Smoothing of a transfer, in nodes: a steep LUT turns compression noise into flickering blotches."""
 _TONE_STRENGTH, _MIN_SLOPE = 0.55, 0.6
-"""Share of the way to the examples' lightness, and the least slope of the tone curve. Much of their lightness
-is subject rather than style: night scenes shouldn't turn all footage black."""
+"""Fraction of the way to the examples' lightness, and the minimum slope of the tone curve. Much of their
+lightness is subject rather than style: night scenes shouldn't turn all footage black."""
 _SKIN_HUES, _SKIN_CHROMA = (22.0, 75.0), (0.022, 0.13)
 """Skin of every tone in Oklab: degrees of hue, and chroma."""
 _SKIN_FALLOFF = 0.045
@@ -47,9 +47,9 @@ def fit_grade(source: Array, target: Array) -> Lut:
     cube = (nodes.T + nodes.T @ affine[:3] + affine[3]).reshape(_SIDE, _SIDE, _SIDE, 3)
     red, green, blue = np.rint(source[:, 0] * (_SIDE - 1)).astype(int)
     cells = (blue * _SIDE + green) * _SIDE + red
-    for radius in _RADII:  # normalised convolution of what is still wrong
+    for radius in _RADII:  # normalised convolution of the residual
         error = (target - trilinear(cube, source))[:, 0]
-        sums = np.stack([np.bincount(cells, one, _SIDE**3) for one in (*error, basis[3])], -1)
+        sums = np.stack([np.bincount(cells, channel, _SIDE**3) for channel in (*error, basis[3])], -1)
         smooth = _blur_cube(sums.reshape(_SIDE, _SIDE, _SIDE, 4), radius)
         cube += smooth[..., :3] / (smooth[..., 3:] + 2e-6 * len(cells))
     return Lut.of(cube)
@@ -65,18 +65,18 @@ def transfer_grade(
         skin: how far skin tones are protected, 0..1. In a monochrome style only their lightness is.
     """
     generic = [_generic_colours(np.random.default_rng((seed, n))) for n in range(len(content))]
-    ours = [base(image) for image in (*content, *generic)]
-    source, target = ([torch.from_numpy(one)[None] for one in side] for side in (ours, examples))
-    mapping = fit_transport_lut(source, target, seed)
+    current = [base(image) for image in (*content, *generic)]
+    source, target = ([torch.from_numpy(image)[None] for image in images] for images in (current, examples))
+    cube = fit_transport_lut(source, target, seed)
     nodes = _nodes()
     before, graded = rgb_to_oklab(nodes), base(nodes)
-    after = rgb_to_oklab(trilinear(mapping.cubes[1].permute(1, 2, 3, 0).numpy(), graded))
-    wanted = _sample_oklab(examples)
-    after[0] = _tone_curve(_sample_oklab(ours)[0], wanted[0], rgb_to_oklab(graded)[0])
+    after = rgb_to_oklab(trilinear(cube.numpy(), graded))
+    example_pixels = _sample_oklab(examples)
+    after[0] = _tone_curve(_sample_oklab(current)[0], example_pixels[0], rgb_to_oklab(graded)[0])
     after = _as_image(_blur_cube(_as_cube(after - before), _SMOOTH)) + before
-    coloured = float(smooth_step(np.array(_colour_spread(wanted)), *_MONOCHROME))
+    coloured = float(smooth_step(np.array(_colour_spread(example_pixels)), *_MONOCHROME))
     if coloured < 1:  # smoothing the change leaves some of the original colour, which monochrome can't have
-        after[1:] += (1 - coloured) * (_tint(wanted, after[0]) - after[1:])
+        after[1:] += (1 - coloured) * (_tint(example_pixels, after[0]) - after[1:])
     allowed = _limit_skin_change(before, after)
     protection = skin * _skin_likeness(before)
     after[0] += protection * (allowed[0] - after[0])
@@ -85,7 +85,7 @@ def transfer_grade(
 
 
 def compose_grades(first: GradeFunction, second: GradeFunction) -> Lut:
-    """One LUT for two grades, one after the other."""
+    """One LUT that applies `first` and then `second`."""
     return Lut.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
 
 
@@ -113,12 +113,12 @@ def _blur_cube(cube: NDArray[Any], sigma: float) -> Array:
 def _sample_oklab(images: Sequence[Array]) -> Array:
     """Oklab of equally many pixels from each image, [3, n]."""
     flat = [image.reshape(3, -1) for image in images]
-    chosen = [one[:, np.linspace(0, one.shape[1] - 1, 2003).astype(int)] for one in flat]
+    chosen = [pixels[:, np.linspace(0, pixels.shape[1] - 1, 2003).astype(int)] for pixels in flat]
     return np.asarray(rgb_to_oklab(np.hstack(chosen)[:, None])[:, 0], np.float32)
 
 
 def _generic_colours(random: np.random.Generator) -> Array:
-    """Colours as footage has them: mostly dull, and mostly those of skin and earth, foliage or sky."""
+    """Random colours typical of footage: mostly dull, and mostly those of skin, earth, foliage or sky."""
     shape = 32, 32
     hue = random.choice([55, 55, 125, 250, 0], shape) + random.normal(0, 18, shape)
     hue = np.radians(np.where(random.random(shape) < 0.2, random.uniform(0, 360, shape), hue))
@@ -127,27 +127,27 @@ def _generic_colours(random: np.random.Generator) -> Array:
     return np.asarray(to_gamut(lab).clip(0, 1), np.float32)
 
 
-def _tone_curve(ours: Array, theirs: Array, light: Array) -> Array:
+def _tone_curve(source: Array, target: Array, light: Array) -> Array:
     """Partial histogram matching, as a monotonic curve that flattens no tones."""
     ranks, steps = np.linspace(0.002, 0.998, 33), np.linspace(0, 1, 17)
-    known, wanted = np.quantile(ours, ranks), np.quantile(theirs, ranks)
-    curve = steps + _TONE_STRENGTH * np.interp(steps, known, wanted - known)
+    source_levels, target_levels = np.quantile(source, ranks), np.quantile(target, ranks)
+    curve = steps + _TONE_STRENGTH * np.interp(steps, source_levels, target_levels - source_levels)
     black, white = np.clip(curve[0], 0, 0.25), np.clip(curve[-1], 0.85, 1)
     rising = np.concatenate([[0], np.diff(curve).clip(_MIN_SLOPE * steps[1]).cumsum()])
     return np.asarray(np.interp(light, steps, black + (white - black) * rising / rising[-1]), np.float32)
 
 
 def _tint(lab: Array, light: Array) -> Array:
-    """Oklab a and b that the pixels `lab` have, on average, at each lightness."""
+    """The mean Oklab a and b of the pixels `lab` at each lightness in `light`."""
     bands = np.stack([band.mean(1) for band in np.array_split(lab[:, lab[0].argsort()], 12, 1)], 1)
-    return np.stack([np.interp(light, bands[0], one) for one in bands[1:]]).astype(np.float32)
+    return np.stack([np.interp(light, bands[0], channel) for channel in bands[1:]]).astype(np.float32)
 
 
 def _colour_spread(lab: Array) -> float:
     """The RMS distance of pixels from the ray of their mean hue."""
     colour = lab[1] + 1j * lab[2]
-    turned = colour * np.exp(-1j * np.angle(colour.mean()))
-    return float(np.sqrt(np.square(np.abs(turned - turned.real.clip(0))).mean()))
+    rotated = colour * np.exp(-1j * np.angle(colour.mean()))
+    return float(np.sqrt(np.square(np.abs(rotated - rotated.real.clip(0))).mean()))
 
 
 def _skin_likeness(lab: Array) -> Array:
@@ -163,9 +163,9 @@ def _skin_likeness(lab: Array) -> Array:
 
 
 def _limit_skin_change(before: Array, after: Array) -> Array:
-    """`after`, but no farther from `before` than skin may go."""
+    """Clamp the change from `before` to `after`, in Oklab, to what is allowed for skin."""
     old, new = (lab[1] + 1j * lab[2] + 1e-6 for lab in (before, after))
-    turn = np.angle(new / old).clip(-np.radians(_SKIN_ROTATION), np.radians(_SKIN_ROTATION))
-    colour = old * np.abs(new / old).clip(*_SKIN_GAIN) * np.exp(1j * turn)
+    rotation = np.angle(new / old).clip(-np.radians(_SKIN_ROTATION), np.radians(_SKIN_ROTATION))
+    colour = old * np.abs(new / old).clip(*_SKIN_GAIN) * np.exp(1j * rotation)
     light = before[0] + (after[0] - before[0]).clip(-_SKIN_LIGHT, _SKIN_LIGHT)
     return np.stack([light, colour.real, colour.imag]).astype(np.float32)

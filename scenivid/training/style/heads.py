@@ -23,7 +23,7 @@ _SKIN = 0.92, 0.68, 0.54
 
 
 def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
-    """Middle (x, y) and width of a face, by the name of a picture in that folder of the open data set."""
+    """The centre (x, y) and width of the face in each image of that folder of the open data set, by name."""
     listed = tomllib.loads(Path(__file__).with_name("faces.toml").read_text("utf-8"))
     return {name: tuple(face) for name, face in listed[folder].items()}
 
@@ -31,7 +31,7 @@ def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
 def portrait(
     teacher: Teacher, side: int, entry: ImageEntry, face: tuple[int, int, int], random: np.random.Generator
 ) -> Pixels:
-    """The head of one of `known_faces`."""
+    """Make the pair of a head that is cropped from one of `known_faces`."""
     x, y, width = face
     square = cv2.getRectSubPix(np.asarray(decode(entry)), (round(HEAD_SIDE * width),) * 2, (x, y))
     return _augment_head(
@@ -40,14 +40,14 @@ def portrait(
 
 
 def synthetic_head(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
-    """A rough head of ellipses."""
+    """Make the pair of a rough head that is drawn with ellipses."""
     wall = cv2.resize(random.uniform(0.1, 0.9, (3, 3, 3)).astype(np.float32), (side, side))
-    drawn, share = _draw_head(random, side, side / HEAD_SIDE)
-    return _augment_head(teacher, random, blur(wall + share * (drawn - wall), random.uniform(0.8, 1.8)))
+    drawn, alpha = _draw_head(random, side, side / HEAD_SIDE)
+    return _augment_head(teacher, random, blur(wall + alpha * (drawn - wall), random.uniform(0.8, 1.8)))
 
 
 def oval(side: int, inner: float, outer: float) -> Array:
-    """1 within `inner` widths of a face from the middle of its square, 0 beyond `outer`; a little taller."""
+    """An oval mask: 1 within `inner` face widths of the centre, and 0 beyond `outer`."""
     axis = (np.arange(side, dtype=np.float32) + 0.5) * (HEAD_SIDE / side) - HEAD_SIDE / 2
     return np.asarray(1 - smooth_step(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
 
@@ -71,33 +71,34 @@ def _augment_head(teacher: Teacher, random: np.random.Generator, rgb: Array) -> 
     return pair
 
 
-def _darken_features(painted: Array) -> Array:
-    """Darker eyes, brows and lips: the grades lift the shade, and would leave them pale."""
-    side, light = len(painted), luma(painted) + 8
+def _darken_features(target: Array) -> Array:
+    """Darken eyes, brows and lips, because the grades lift shadows and would leave them pale."""
+    side, light = len(target), luma(target) + 8
     skin = cv2.morphologyEx(light, cv2.MORPH_CLOSE, np.ones((side // 28 * 2 + 1,) * 2))
     darker = 0.6 * smooth_step(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55)
-    return np.asarray(painted * (1 - darker)[..., None], np.float32)
+    return np.asarray(target * (1 - darker)[..., None], np.float32)
 
 
-def _draw_head(random: np.random.Generator, room: int, width: float) -> tuple[Array, Array]:
-    """Colours, [room, room, 3], and where they cover what is behind, [room, room, 1]."""
-    image, share = np.zeros((room, room, 3), np.float32), np.zeros((room, room, 1), np.float32)
-    angle, aside = random.uniform(-25, 25), random.uniform(-0.12, 0.12)
-    turn = cv2.getRotationMatrix2D((0, 0), -angle, 1)[:, :2]
+def _draw_head(random: np.random.Generator, side: int, width: float) -> tuple[Array, Array]:
+    """Draw a random head: its colours, [side, side, 3], and its alpha, [side, side, 1]."""
+    image, alpha = np.zeros((side, side, 3), np.float32), np.zeros((side, side, 1), np.float32)
+    angle, yaw = random.uniform(-25, 25), random.uniform(-0.12, 0.12)
+    rotation = cv2.getRotationMatrix2D((0, 0), -angle, 1)[:, :2]
 
-    def spot(x: float, y: float, wide: float, high: float, colour: Array, soft: float = 0.0) -> None:
-        """An ellipse at a place seen from the middle of the face; all lengths in widths of it."""
-        place = turn @ (x * width, y * width) + room / 2
-        mask = np.zeros((room, room), np.float32)
+    def ellipse(x: float, y: float, wide: float, high: float, colour: Array, soft: float = 0.0) -> None:
+        """Draw an ellipse; its position, from the centre of the face, and its size are in face widths."""
+        position = rotation @ (x * width, y * width) + side / 2
+        mask = np.zeros((side, side), np.float32)
         centre, axes = (
-            (round(16 * float(one)) for one in pair) for pair in (place, (wide * width / 2, high * width / 2))
+            (round(16 * float(value)) for value in pair)
+            for pair in (position, (wide * width / 2, high * width / 2))
         )
         cv2.ellipse(mask, tuple(centre), tuple(axes), angle, 0, 360, 1.0, -1, cv2.LINE_AA, 4)
         if soft:
             mask[:] = blur(mask, soft * width)
         image[:] += mask[..., None] * (colour - image)
         if not soft:
-            np.maximum(share, mask[..., None], out=share)
+            np.maximum(alpha, mask[..., None], out=alpha)
 
     skin = (
         np.array(_SKIN, np.float32)
@@ -108,21 +109,21 @@ def _draw_head(random: np.random.Generator, room: int, width: float) -> tuple[Ar
     lips = skin * np.array((0.85, 0.5, 0.5), np.float32)
     white = np.array((0.88, 0.86, 0.83), np.float32)
     dark = skin * random.uniform(0.1, 0.3)
-    spot(0, 1.1, 1.7, 1.0, random.uniform(0.05, 0.95, 3).astype(np.float32))
-    spot(0, -0.1, 1.25, 1.6 + random.uniform(0, 0.7), hair)
-    spot(0, 0.6, 0.5, 0.6, 0.8 * skin)
-    spot(0, 0.05, 1.0, 1.35, skin)
-    spot(random.choice((-0.35, 0.35)), 0.1, 0.4, 1.1, skin * random.uniform(0.6, 1.25), soft=0.09)
-    spot(0, -0.6, 0.95, 0.35, hair, soft=0.02)
+    ellipse(0, 1.1, 1.7, 1.0, random.uniform(0.05, 0.95, 3).astype(np.float32))
+    ellipse(0, -0.1, 1.25, 1.6 + random.uniform(0, 0.7), hair)
+    ellipse(0, 0.6, 0.5, 0.6, 0.8 * skin)
+    ellipse(0, 0.05, 1.0, 1.35, skin)
+    ellipse(random.choice((-0.35, 0.35)), 0.1, 0.4, 1.1, skin * random.uniform(0.6, 1.25), soft=0.09)
+    ellipse(0, -0.6, 0.95, 0.35, hair, soft=0.02)
     for eye in (-0.22, 0.22):
-        x = eye + aside
-        spot(x, -0.05, 0.28, 0.2, 0.75 * skin, soft=0.03)
-        spot(x, -0.18, 0.26, 0.05, 0.5 * (hair + dark))
-        spot(x, -0.04, 0.2, 0.09, white * skin.max())
-        spot(x, -0.04, 0.1, 0.1, dark)
-        spot(x, -0.08, 0.22, 0.03, dark)
-    spot(1.4 * aside, 0.2, 0.2, 0.08, 0.7 * skin, soft=0.02)
-    spot(aside, 0.42, 0.36, 0.13, lips)
-    within = dark if random.random() < 0.6 else white
-    spot(aside, 0.42, 0.34, random.uniform(0.02, 0.07), within)
-    return image, share
+        x = eye + yaw
+        ellipse(x, -0.05, 0.28, 0.2, 0.75 * skin, soft=0.03)
+        ellipse(x, -0.18, 0.26, 0.05, 0.5 * (hair + dark))
+        ellipse(x, -0.04, 0.2, 0.09, white * skin.max())
+        ellipse(x, -0.04, 0.1, 0.1, dark)
+        ellipse(x, -0.08, 0.22, 0.03, dark)
+    ellipse(1.4 * yaw, 0.2, 0.2, 0.08, 0.7 * skin, soft=0.02)
+    ellipse(yaw, 0.42, 0.36, 0.13, lips)
+    mouth = dark if random.random() < 0.6 else white
+    ellipse(yaw, 0.42, 0.34, random.uniform(0.02, 0.07), mouth)
+    return image, alpha

@@ -13,7 +13,7 @@ from torch import Tensor, nn
 TILE_WEIGHTS = {"pixel": 0.5, "gradient": 0.5, "chroma": 0.5, "line": 0.6, "detail": 0.5, "shift": 4 / 3}
 """Factors on the recipe's weights in steps on tiles and bricks, which should be stable rather than crisp."""
 DETAIL_TARGET = 0.9
-"""Share of the frame itself that the output should have where the detail mask is 1."""
+"""Weight that the source frame should have in the output where the detail mask is 1."""
 _DETAIL_WEIGHT = 3.0
 """Extra weight of faces, letters and wires."""
 _CELL, _MARGIN = 12, 8
@@ -26,30 +26,31 @@ class Reconstruction(nn.Module):
     """The losses that compare an output with its target, by name. A module, so that it can be compiled."""
 
     def forward(self, output: Tensor, target: Tensor, tiles: bool) -> dict[str, Tensor]:
-        colours, line, share = torch.split(output, [3, 1, 1], 1)
-        painted, inked, detail = torch.split(target.contiguous(), [3, 1, 1], 1)
+        colours, line, mask = torch.split(output, [3, 1, 1], 1)
+        target_colours, target_line, detail = torch.split(target.contiguous(), [3, 1, 1], 1)
         weight = 1 + _DETAIL_WEIGHT * detail
-        ours, theirs = gradients(colours), gradients(painted)
-        chroma = F.avg_pool2d(colours - painted, 2).diff(dim=1)  # colour grades amplify chroma noise
+        output_gradients, target_gradients = gradients(colours), gradients(target_colours)
+        chroma = F.avg_pool2d(colours - target_colours, 2).diff(dim=1)  # colour grades amplify chroma noise
         losses = {
-            "pixel": ((colours - painted).abs() * weight).mean(),
-            "gradient": 2 * ((ours - theirs).abs() * weight[..., 1:, 1:]).mean(),
+            "pixel": ((colours - target_colours).abs() * weight).mean(),
+            "gradient": 2 * ((output_gradients - target_gradients).abs() * weight[..., 1:, 1:]).mean(),
             "chroma": chroma.diff(dim=2).abs().mean() + chroma.diff(dim=3).abs().mean(),
-            "line": F.binary_cross_entropy(0.998 * line + 0.001, inked, 1 + inked),
-            "detail": F.binary_cross_entropy(0.998 * share + 0.001, DETAIL_TARGET * detail, weight),
+            "line": F.binary_cross_entropy(0.998 * line + 0.001, target_line, 1 + target_line),
+            "detail": F.binary_cross_entropy(0.998 * mask + 0.001, DETAIL_TARGET * detail, weight),
         }
         if tiles:
             return losses
         return losses | {
-            "sharpness": F.l1_loss(_edge_statistics(ours), _edge_statistics(theirs)),
+            "sharpness": F.l1_loss(_edge_statistics(output_gradients), _edge_statistics(target_gradients)),
             # A line is drawn or left out, where cross-entropy alone would make it faint.
-            "dice": 1 - 2 * torch.minimum(line, inked).mean() / (line.mean() + inked.mean() + 0.005),
-            "stray": (line * (1 - _near_lines(inked))).mean(),
+            "dice": 1
+            - 2 * torch.minimum(line, target_line).mean() / (line.mean() + target_line.mean() + 0.005),
+            "stray": (line * (1 - _near_lines(target_line))).mean(),
         }
 
 
 class EdgeDiscriminator(nn.Module):
-    """A least-squares PatchGAN (Mao et al. 2017) on luma gradients and lines: it judges shapes only."""
+    """A least-squares PatchGAN (Mao et al. 2017) on luma gradients and lines: it sees shapes, not colours."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -81,15 +82,15 @@ def gradients(rgb: Tensor) -> Tensor:
     return torch.stack([light.diff(dim=2)[:, 1:], light.diff(dim=1)[..., 1:]], 1)
 
 
-def _near_lines(inked: Tensor) -> Tensor:
+def _near_lines(target_line: Tensor) -> Tensor:
     """1 within about ten pixels of a line."""
-    cells = F.max_pool2d(F.max_pool2d(inked, 4, ceil_mode=True), 5, 1, 2)
-    return F.interpolate((3 * cells).clamp(max=1), inked.shape[-2:])
+    cells = F.max_pool2d(F.max_pool2d(target_line, 4, ceil_mode=True), 5, 1, 2)
+    return F.interpolate((3 * cells).clamp(max=1), target_line.shape[-2:])
 
 
 def _edge_statistics(gradient: Tensor) -> Tensor:
-    """For each cell: how steep its edges are, how much of it isn't flat, and how ragged its borders are
-    (the smaller eigenvalue of the structure tensor). As roots, so that faint borders count."""
+    """For each cell: the strength of its edges, its non-flat area, and the raggedness of its borders (the
+    smaller eigenvalue of the structure tensor). Roots are taken, so that faint borders count."""
     x, y = torch.split(gradient, 1, 1)
     energy = x * x + y * y + 2e-6
     x, y = (x[..., 1:, 1:] + x[..., :-1, 1:]) / 2, (y[..., 1:, 1:] + y[..., 1:, :-1]) / 2  # co-sited

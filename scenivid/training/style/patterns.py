@@ -1,6 +1,6 @@
 """Synthetic tiles, bricks and shingles: the finer they are, the flatter their targets.
 
-Fine periodic textures flicker most when the camera moves. Leaves and pebbles teach where no ink belongs.
+Fine periodic textures flicker most when the camera moves. Leaves and pebbles show where to omit lines.
 """
 
 from __future__ import annotations
@@ -14,43 +14,40 @@ from scenivid.training.style.filters import Array, Pixels, blur
 from scenivid.training.style.teachers import LINE, Teacher, make_pair
 
 _TILE_LENGTHS = 5, 40
-"""Of a piece, in pixels."""
+"""Range of a tile's length, in pixels."""
 _NO_CONTRAST, _FULL_CONTRAST = 2, 15
-"""Lengths between which the share of a piece's contrast that is kept rises from 0 to 1."""
+"""Tile lengths between which the fraction of contrast that the target keeps rises from 0 to 1."""
 
 
 def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
-    """A surface of equal pieces, seen from anywhere, and what is to be made of it: RGB in 0..255.
-
-    No teacher paints it, so each step can have a new one.
-    """
+    """A random tiled surface and its target, RGB in 0..255; it needs no teacher, so each step has its own."""
     length = float(np.exp(random.uniform(*np.log(_TILE_LENGTHS))))
     photo = cv2.resize(
         _tiled_surface(random, 2 * length, 2 * side), (side, side), interpolation=cv2.INTER_AREA
     )
-    kept = float(np.clip((length - _NO_CONTRAST) / (_FULL_CONTRAST - _NO_CONTRAST), 0, 1))
+    contrast = float(np.clip((length - _NO_CONTRAST) / (_FULL_CONTRAST - _NO_CONTRAST), 0, 1))
     tone = blur(photo, length / 2)
-    return np.asarray(photo, np.float32), tone + kept * (photo - tone)
+    return np.asarray(photo, np.float32), tone + contrast * (photo - tone)
 
 
 def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
-    """Leaves or pebbles over each other, which get no lines."""
+    """Make a pair of overlapping leaves or pebbles, whose target has no lines."""
     length, narrow = random.uniform(3, 10), random.uniform(0.3, 0.9)
     colour = random.uniform(0.3, 0.7) * np.exp(random.normal((0, 0, -0.4), 0.3) * random.random())
     image = np.full((2 * side, 2 * side, 3), 0.2 * colour, np.float32)
     for _ in range(int(1.5 * side**2 / (narrow * length**2))):
         size, angle = length * random.uniform(0.7, 2), random.uniform(0, 180)
         tone = colour * random.uniform(0.15, 1.6) * random.uniform(0.92, 1.08, 3)
-        place, axes = random.integers(2 * side, size=2).tolist(), (round(size), round(narrow * size))
-        cv2.ellipse(image, place, axes, angle, 0, 360, tone.tolist(), -1)
-    seen = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
-    pair = make_pair(teacher, np.asarray(255 * seen.clip(0, 1) + 0.5, np.uint8))
+        centre, axes = random.integers(2 * side, size=2).tolist(), (round(size), round(narrow * size))
+        cv2.ellipse(image, centre, axes, angle, 0, 360, tone.tolist(), -1)
+    photo = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
+    pair = make_pair(teacher, np.asarray(255 * photo.clip(0, 1) + 0.5, np.uint8))
     pair[..., LINE] = 0
     return pair
 
 
 def _tiled_surface(random: np.random.Generator, length: float, side: int) -> Array:
-    """Rows of pieces with a tone each and joints between them, turned, tilted and sheared."""
+    """Draw rows of tiles with random tones and joints between them, rotated, tilted and sheared."""
     height = length * random.uniform(0.3, 1.3)
     angle, tilt = random.uniform(-0.6, 0.6), random.uniform(-0.3, 0.3)
     cos, sin = math.cos(angle), math.sin(angle)

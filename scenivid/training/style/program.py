@@ -75,7 +75,7 @@ class StyleProgram:
         set_learning_rate(self.optimizer, rate)
         photo, target = (self._on_device(batch[key][0]) for key in ("photo", "target"))
         tiles = bool(batch["tiles"])
-        output, target = self._compared(self.net, photo, target)
+        output, target = self._output_and_target(self.net, photo, target)
         # Tiles have another size, and are too rare to be worth a second compilation.
         losses = (self.reconstruction.forward if tiles else self.reconstruction)(output, target, tiles)
         losses["shift"] = shift_loss(output[0], output[-1], *batch["shift"][0].tolist())
@@ -85,7 +85,7 @@ class StyleProgram:
             self._update_discriminator(target[:2], output[:2].detach())
             losses["adversarial"] = self.discriminator(output[1:], 1.0)
         scales = TILE_WEIGHTS if tiles else dict.fromkeys(losses, 1.0)
-        total = torch.stack([self.weights[name] * scales[name] * one for name, one in losses.items()]).sum()
+        total = torch.stack([self.weights[name] * scales[name] * loss for name, loss in losses.items()]).sum()
         parameters = list(self.net.matrices.values())
         self.optimizer.zero_grad(set_to_none=True)
         torch.autograd.backward(total, inputs=parameters)
@@ -99,13 +99,13 @@ class StyleProgram:
 
     @torch.no_grad()
     def samples(self) -> Tensor:
-        """Rows of input, target and output, inked."""
+        """A grid whose rows are inputs, targets and outputs, with outlines drawn."""
         photo, target = map(self._on_device, self.batches.fixed(8))
         ink = 0.0 if self.distiller else self.recipe.ink
-        images = reversed(self._compared(self.ema, photo, target))
-        return grid([photo, *(compose(one[:, :3], one[:, 3:4], ink) for one in images)])
+        images = reversed(self._output_and_target(self.ema, photo, target))
+        return grid([photo, *(compose(image[:, :3], image[:, 3:4], ink) for image in images)])
 
-    def _compared(self, net: Student, photo: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
+    def _output_and_target(self, net: Student, photo: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
         output = net(photo)
         if self.distiller is None:
             return output, target

@@ -24,7 +24,7 @@ class Brush:
     radius: float = 6.0
     """Radius of the Kuwahara filter, in pixels."""
     clarity: float = 1.0
-    """Local contrast that is added, as a share of the image's own."""
+    """Local contrast that is added, as a fraction of the image's own."""
     merges: int = 0
     """Passes that merge neighbouring regions of similar colour."""
 
@@ -40,7 +40,7 @@ class Emphasis:
 
     flatness: float = 1.0
     crispness: float = 1.0
-    """Of the borders between regions."""
+    """Gain on the sharpness of borders between regions."""
     line: float = 1.0
     """Above 1, lines get thinner and faint ones disappear."""
     detail_bias: float = 0.0
@@ -69,7 +69,7 @@ class StyleLossWeights:
     adversarial: float = 0.04
     texture: float = 0.25
     drift: float = 1.0
-    """These two only with `examples`."""
+    """`texture` and `drift` apply only with `examples`."""
 
 
 @dataclass(frozen=True)
@@ -97,13 +97,13 @@ class Recipe:
     size: int = 304
     """Side of a training pair, in pixels."""
     images: int = 2000
-    """Most photographs that are used; a pair takes 0.65 MB of memory at the default size."""
+    """Maximum number of photographs; a pair takes 0.65 MB of memory at the default size."""
     views: int = 1
     """Pairs that are cut from each photograph."""
     heads: int = 24
-    """Synthetic heads, and variations of each photographed one."""
+    """Number of synthetic heads, and of variations of each photographed one."""
     clutter: int = 32
-    """Synthetic images of leaves and pebbles."""
+    """Number of synthetic images of leaves and pebbles."""
     cache: Path | None = changeable(None)
     """Folder in which the training pairs are kept; none = OUT/pairs."""
     crop: int = 112
@@ -115,7 +115,7 @@ class Recipe:
     learning_rate: float = 2e-3
     warmup: int = 50
     decay: float = 0.3
-    """The last share of the steps, in which the learning rate falls linearly to 0."""
+    """The final fraction of the steps, in which the learning rate falls linearly to 0."""
     ema: float = 0.997
     compile: bool = changeable(False)
     """Use torch.compile: slow to start, then faster. On a CPU it needs a C++ compiler."""
@@ -126,7 +126,7 @@ class Recipe:
     """Inference size: the shorter side, in pixels."""
     emphasis: Emphasis = changeable(Emphasis())
     grade: Palette = changeable(Palette())
-    """With the procedural teacher; otherwise the grade is learned."""
+    """The colour grade with the procedural teacher; otherwise the grade is learned."""
     ink: float = changeable(0.5)
     """Default darkness of the lines, 0..1."""
     shading: float = changeable(0.0)
@@ -138,7 +138,7 @@ class Recipe:
     licence: str = changeable("")
     """Licence of the style; empty = unknown, and the model card says so."""
     commercial_use: bool = changeable(False)
-    """Whether the licences of all images allow it."""
+    """Whether the licences of all images allow commercial use."""
     data: tuple[str, ...] = changeable(())
     """Sources of the images with their licences, for the model card."""
 

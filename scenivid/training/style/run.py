@@ -36,7 +36,7 @@ from scenivid.weights.wheel import REDRAW, is_intact
 __all__ = ["Recipe", "check_style", "fit", "plan", "prepare", "run", "write_style"]
 _log = logging.getLogger(__name__)
 _MAX_GENERATION_FRACTION = 0.4
-"""Largest share of a time limit that is spent on generating pairs."""
+"""Largest fraction of a time limit that is spent on generating pairs."""
 _INTERFACE = (
     "Input: sRGB in [0, 1], [N, 3, H, W], with H and W multiples of 16. "
     "Output: graded sRGB and a line field, [N, 4, H, W] in [0, 1]."
@@ -45,7 +45,7 @@ _CALIBRATION_CROPS = 60
 """Crops on which the int8 calibration ranges are measured."""
 
 
-def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """Report what is missing, and the sizes, steps and memory of a run.
 
     Raises:
@@ -53,12 +53,12 @@ def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
         DataError: a folder has no usable images.
     """
     if recipe.pairs is not None:
-        open_if_present("pairs", partial(find_pairs, recipe.pairs), recipe.pairs, pending=coming)
+        open_if_present("pairs", partial(find_pairs, recipe.pairs), recipe.pairs, pending=pending)
     elif photos := open_if_present("photos", partial(scan, recipe.photos), recipe.photos):
         _log.info("%d photographs, of which at most %d are used", len(photos), recipe.images)
     if recipe.teacher is not None:
         files = [Path(recipe.teacher)] if Path(recipe.teacher).suffix else []
-        open_if_present("teacher", partial(check_style, recipe.teacher), *files, pending=coming)
+        open_if_present("teacher", partial(check_style, recipe.teacher), *files, pending=pending)
     elif not recipe.distils and not is_intact(REDRAW):
         _log.warning("missing: weights of the procedural teacher (%s); a run downloads them", REDRAW.package)
     if recipe.examples is not None:
@@ -68,14 +68,12 @@ def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     _load_start(recipe)
     params = PyramidParams(widths=recipe.widths)
 
-    def rehearse() -> None:
+    def dummy_step() -> None:
         output = UngradedPyramid(params)(torch.empty(recipe.batch + 1, 3, recipe.crop, recipe.crop))
         torch.autograd.backward(list(Reconstruction()(output, torch.empty_like(output), False).values()))
 
-    _log.info(
-        "%s",
-        format_estimate({"pyramid": UngradedPyramid(params)}, peak_bytes(rehearse, resolve_device("auto"))),
-    )
+    peak = peak_bytes(dummy_step, resolve_device("auto"))
+    _log.info("%s", format_estimate({"pyramid": UngradedPyramid(params)}, peak))
     _log.info("%d steps of %d crops of %d px", recipe.run.steps, recipe.batch + 1, recipe.crop)
 
 
@@ -114,9 +112,8 @@ def prepare(recipe: Recipe, out: Path, until: float = math.inf) -> StyleProgram:
     start = _load_start(recipe)
     jobs, key = plan_pairs(recipe, open_teacher(recipe))
     cache = (recipe.cache or out / "pairs") / key
-    pairs = generate_pairs(
-        jobs, cache, recipe.run.seed, world, now + _MAX_GENERATION_FRACTION * (until - now)
-    )
+    deadline = now + _MAX_GENERATION_FRACTION * (until - now)
+    pairs = generate_pairs(jobs, cache, recipe.run.seed, world, deadline)
     return StyleProgram(recipe, pairs, world, start)
 
 
@@ -129,19 +126,12 @@ def fit(
 ) -> None:
     """Train or resume, for at least one step; see `loop.train`."""
     minutes = max(until - time.monotonic(), 0.0) / 60 if until < math.inf else None
-    recipe, world = program.recipe, program.world
+    recipe, world, settings = program.recipe, program.world, program.recipe.run
     torch.set_flush_denormal(True)  # saturated sigmoids leave gradients that CPUs multiply slowly
     try:
         with program.stream:
             train(
-                program,
-                recipe,
-                out,
-                recipe.run,
-                minutes=minutes,
-                progress=progress,
-                world=world,
-                export=export,
+                program, recipe, out, settings, minutes=minutes, progress=progress, world=world, export=export
             )
     finally:
         torch.set_flush_denormal(False)
@@ -177,14 +167,11 @@ def write_style(
     limits: str = "",
     notes: str = "",
 ) -> None:
-    """Write the averaged weights with their finish and a model card."""
-    recipe, finish, photos = (
-        program.recipe,
-        program.post_processing,
-        program.batches.fixed(_CALIBRATION_CROPS)[0],
-    )
-    spans = program.ema.calibration_ranges(photos.to(program.world.device).permute(0, 3, 1, 2))
-    params = PyramidParams(finish.grade, 0.0, finish.shading, finish.patches, recipe.widths, spans)
+    """Write the averaged weights with their post-processing and a model card."""
+    recipe, post = program.recipe, program.post_processing
+    photos = program.batches.fixed(_CALIBRATION_CROPS)[0]
+    ranges = program.ema.calibration_ranges(photos.to(program.world.device).permute(0, 3, 1, 2))
+    params = PyramidParams(post.grade, 0.0, post.shading, post.patches, recipe.widths, ranges)
     network = Pyramid(params)
     network.load_state_dict(program.ema.export_weights(recipe.emphasis))
     start = recipe.start or (ANCHOR if recipe.distils else None)

@@ -35,7 +35,7 @@ _REPORT_S = 30.0
 
 
 def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob]], str]:
-    """The jobs by kind, and a digest of everything that their results depend on.
+    """List the jobs that generate the pairs, by kind, with a digest of everything that they depend on.
 
     Raises:
         DataError: a folder has no usable images.
@@ -46,10 +46,10 @@ def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob
         photos: list[PairJob] = [partial(_photo_pair, teacher, entry, recipe) for entry in entries]
         photos *= recipe.views
     else:
-        found = find_pairs(recipe.pairs)
-        found = found[:: -(-len(found) // recipe.images)]
-        entries = tuple(entry for pair in found for entry in pair)
-        photos = [partial(_load_pair, *pair, recipe.paint) for pair in found]
+        supplied = find_pairs(recipe.pairs)
+        supplied = supplied[:: -(-len(supplied) // recipe.images)]
+        entries = tuple(entry for pair in supplied for entry in pair)
+        photos = [partial(_load_pair, *pair, recipe.paint) for pair in supplied]
     if recipe.distils:  # heads are only pasted in, and the anchor supplies their targets
         teacher = replace(NO_TEACHER, key=teacher.key)
     portraits = scan(recipe.portraits) if recipe.portraits else ()
@@ -68,7 +68,7 @@ def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob
 def generate_pairs(
     jobs: Mapping[str, list[PairJob]], folder: Path, seed: int, world: World, until: float = float("inf")
 ) -> dict[str, list[Pixels]]:
-    """All pairs by kind. Those that are missing from `folder`, or damaged, are generated and written there.
+    """Load all pairs by kind, after generating those that are missing from `folder`, or damaged.
 
     Args:
         world: the processes of a machine share the work.
@@ -76,7 +76,9 @@ def generate_pairs(
     """
     folder.mkdir(parents=True, exist_ok=True)
     # Kinds are interleaved, so that a set that is cut short keeps their proportions.
-    order = sorted((n / len(listed), kind, n) for kind, listed in jobs.items() for n in range(len(listed)))
+    order = sorted(
+        (n / len(kind_jobs), kind, n) for kind, kind_jobs in jobs.items() for n in range(len(kind_jobs))
+    )
     paths = {(kind, number): folder / f"{kind}-{number:05d}.npz" for _, kind, number in order}
     reported = time.monotonic()
     for index, ((kind, number), path) in enumerate(paths.items()):
@@ -124,19 +126,19 @@ def _photo_pair(teacher: Teacher, entry: ImageEntry, recipe: Recipe, random: np.
     return make_pair(teacher, _detailed_square(np.asarray(decode(entry)), recipe.size, recipe.paint, random))
 
 
-def _load_pair(source: ImageEntry, target: ImageEntry, paint: int, _: np.random.Generator) -> Pixels:
-    """A pair from the user, whole, at no more than the inference size."""
+def _load_pair(source: ImageEntry, target: ImageEntry, inference_size: int, _: np.random.Generator) -> Pixels:
+    """Load a pair that the user supplied, uncropped, at no more than the inference size."""
     before = decode(source)
-    scale = min(1, paint / min(before.size))
+    scale = min(1, inference_size / min(before.size))
     size = round(scale * before.width), round(scale * before.height)
     both = np.dstack([np.asarray(image.resize(size)) for image in (before, decode(target))])
     return np.pad(both, ((0, 0), (0, 0), (0, 2)))
 
 
-def _detailed_square(photo: Pixels, side: int, paint: int, random: np.random.Generator) -> Pixels:
-    """One of a few random squares at a random scale, preferring those with detail."""
+def _detailed_square(photo: Pixels, side: int, inference_size: int, random: np.random.Generator) -> Pixels:
+    """Crop one of a few random squares at a random scale, preferring those with detail."""
     short = min(photo.shape[:2])
-    scale = max(min(paint * random.uniform(*_SHORT_SIDES), 2 * short), side + 2) / short
+    scale = max(min(inference_size * random.uniform(*_SHORT_SIDES), 2 * short), side + 2) / short
     method = cv2.INTER_AREA if scale < 1 else cv2.INTER_LANCZOS4
     photo = np.asarray(cv2.resize(photo, None, fx=scale, fy=scale, interpolation=method), np.uint8)
     squares = []

@@ -21,17 +21,17 @@ _HEADS = {
     "head1": (_MIXING, (0.7, 0, 0, 0)),
     "head0": ((*_MIXING, 2.5, 2.5, 5, 3, 4, 3), (0.3, 0, 0, 0, 0, 0, 0, -3, -2, 0)),
 }
-"""Scale and initial value of each output channel of a head, in the order in which `UngradedPyramid` reads them."""
+"""Scale and initial value of each output channel of a head, in the order in which the network reads them."""
 _STEM_GAIN = 14.0
-"""Neighbouring pixels differ by a small part of their range."""
+"""Gain on the first kernels, because neighbouring pixels differ by only a small part of their range."""
 _INITIAL_GAIN = {"stem": 1.0, "down": 1.0, "head": 0.08}
-"""Of random kernels; 0.5 for the others."""
+"""Scale of the random initial kernels by layer; 0.5 for the others."""
 _COLOUR_KERNELS = 4
-"""Kernels of a stem that begin by seeing colours; the others see differences of brightness."""
+"""Kernels of a stem that are initialised to see colours; the others see differences of brightness."""
 
 
 class Student(nn.Module):
-    """See `UngradedPyramid`; `matrices` are what is learnt."""
+    """An `UngradedPyramid` whose weights are computed from the trainable `matrices`."""
 
     def __init__(self, params: PyramidParams) -> None:
         super().__init__()
@@ -48,29 +48,29 @@ class Student(nn.Module):
             self.matrices[name] = nn.functional.pad(kernel.flatten(1), (0, 1))
 
     def weights(self) -> dict[str, Tensor]:
-        """By the names of `Pyramid.state_dict`."""
-        found = {}
+        """The kernels and biases, under the names of `Pyramid.state_dict`."""
+        weights = {}
         for name, shape in self.drawing.params.layers().items():
             kernel, bias = self.matrices[name][:, :-1], self.matrices[name][:, -1]
             if name in _HEADS:
-                unit, first = self.get_buffer(name)
-                kernel, bias = unit[:, None] * kernel, unit * bias + first
+                scale, initial = self.get_buffer(name)
+                kernel, bias = scale[:, None] * kernel, scale * bias + initial
             elif name.startswith("stem"):
                 kernel = _STEM_GAIN * kernel
-            found[f"convolutions.{name}.weight"] = kernel.reshape(shape).contiguous(
+            weights[f"convolutions.{name}.weight"] = kernel.reshape(shape).contiguous(
                 memory_format=torch.channels_last
             )
-            found[f"convolutions.{name}.bias"] = bias.contiguous()
-        return found
+            weights[f"convolutions.{name}.bias"] = bias.contiguous()
+        return weights
 
     @torch.no_grad()
     def export_weights(self, emphasis: Emphasis) -> dict[str, Tensor]:
         """`weights` as a style file stores them, on the CPU."""
-        found = {name: weight.cpu() for name, weight in self.weights().items()}
+        weights = {name: weight.cpu() for name, weight in self.weights().items()}
         gains, added = _emphasis(emphasis)
-        found["convolutions.head0.weight"] *= gains[:, None, None, None]
-        found["convolutions.head0.bias"] = gains * found["convolutions.head0.bias"] + added
-        return found
+        weights["convolutions.head0.weight"] *= gains[:, None, None, None]
+        weights["convolutions.head0.bias"] = gains * weights["convolutions.head0.bias"] + added
+        return weights
 
     @torch.no_grad()
     def load_exported(self, weights: Mapping[str, Tensor], emphasis: Emphasis) -> None:
@@ -82,8 +82,8 @@ class Student(nn.Module):
                 gains, added = _emphasis(emphasis)
                 kernel, bias = kernel / gains[:, None], (bias - added) / gains
             if name in _HEADS:
-                unit, first = torch.tensor(_HEADS[name])
-                kernel, bias = kernel / unit[:, None], (bias - first) / unit
+                scale, initial = torch.tensor(_HEADS[name])
+                kernel, bias = kernel / scale[:, None], (bias - initial) / scale
             elif name.startswith("stem"):
                 kernel = kernel / _STEM_GAIN
             matrix.copy_(torch.cat([kernel, bias[:, None]], 1))
@@ -109,5 +109,7 @@ class Student(nn.Module):
 
 def _emphasis(emphasis: Emphasis) -> Tensor:
     """Gain and bias of each output channel of the finer head, [2, 10]."""
-    offset, side, line, detail, share = astuple(emphasis)
-    return torch.tensor([[1, 1, 1, 1, offset, offset, side, share, line, line], [0] * 7 + [detail, 0, 0]])
+    flatness, crispness, line, detail_bias, detail_gain = astuple(emphasis)
+    return torch.tensor(
+        [[1, 1, 1, 1, flatness, flatness, crispness, detail_gain, line, line], [0] * 7 + [detail_bias, 0, 0]]
+    )

@@ -27,9 +27,9 @@ class Teacher:
     """A source of training targets."""
 
     paint: Callable[[Array, Array | None], Array]
-    """RGB, [H, W, 3], and a mask of eyes and mouths, to RGB, line field and detail mask; all in [0, 1]."""
+    """Maps RGB, [H, W, 3], and a mask of eyes and mouths to RGB, line field and detail mask, in [0, 1]."""
     key: str
-    """Differs between teachers whose targets differ."""
+    """Part of the cache key; it differs between teachers whose targets differ."""
 
 
 NO_TEACHER = Teacher(lambda rgb, _: np.dstack([rgb, 0 * rgb[..., 0], 1 + 0 * rgb[..., 0]]), "none")
@@ -42,12 +42,10 @@ def open_teacher(recipe: Recipe) -> Teacher:
     Raises:
         ScenividError: as `load_style`.
     """
+    if not recipe.distils:
+        return Teacher(partial(procedural.paint, recipe.brush), repr(recipe.brush))
     if recipe.teacher is None:
-        return (
-            NO_TEACHER
-            if recipe.distils
-            else Teacher(partial(procedural.paint, recipe.brush), repr(recipe.brush))
-        )
+        return NO_TEACHER
     device = resolve_device("auto")
     style = load_style(recipe.teacher, device, smoothing=0.0)
 
@@ -61,6 +59,6 @@ def open_teacher(recipe: Recipe) -> Teacher:
 
 
 def make_pair(teacher: Teacher, photo: Pixels, features: Array | None = None) -> Pixels:
-    """A training pair, [H, W, 8]: a photograph and its target."""
+    """Stack a photograph and the teacher's target for it into a training pair, [H, W, 8]."""
     target = teacher.paint(from_pixels(photo), features)
     return np.dstack([photo, (target * 255 + 0.5).clip(0, 255).astype(np.uint8)])

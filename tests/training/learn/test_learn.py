@@ -1,4 +1,4 @@
-"""Styles learnt from a few pictures: the whole command, resuming, and runs of earlier releases."""
+"""`styles learn` with example images: the whole command, resuming, and runs of earlier releases."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ def saved(image: Tensor, path: Path) -> Path:
 
 
 @pytest.fixture
-def material(tmp_path: Path, short_learning: None, own_home: None) -> tuple[list[Path], LearnSettings]:
-    """Two blue pictures, three photographs, and the settings of a run that has time for one step."""
+def inputs(tmp_path: Path, short_learning: None, own_home: None) -> tuple[list[Path], LearnSettings]:
+    """Two blue examples, three photographs, and the settings of a run that has time for one step."""
     tint = torch.tensor([0.1, 0.5, 1.0])[:, None, None]
-    pictures = [saved(tint * texture(96, 128, seed), tmp_path / f"look{seed}.png") for seed in (1, 2)]
+    examples = [saved(tint * texture(96, 128, seed), tmp_path / f"look{seed}.png") for seed in (1, 2)]
     for seed in range(3):
         saved(texture(96, 128, 10 + seed), tmp_path / "photos" / f"{seed}.png")
     settings = LearnSettings("mine", 0.001, photos=tmp_path / "photos", licence="CC0", out=tmp_path / "run")
-    return pictures, settings
+    return examples, settings
 
 
 def step_of(settings: LearnSettings) -> int:
@@ -48,20 +48,20 @@ def step_of(settings: LearnSettings) -> int:
 
 
 @pytest.mark.slow
-def test_a_style_is_learnt_and_kept_and_goes_on_until_ctrl_c(
-    material: tuple[list[Path], LearnSettings], caplog: pytest.LogCaptureFixture, tmp_path: Path
+def test_a_style_is_learned_and_kept_and_resumes_until_ctrl_c(
+    inputs: tuple[list[Path], LearnSettings], caplog: pytest.LogCaptureFixture, tmp_path: Path
 ) -> None:
-    pictures, settings = material
-    learnt = learn_style(pictures, settings)
-    card = read_card(learnt.path)
-    assert "mine" in zoo.installed() and learnt.usage.endswith("--style mine")
+    examples, settings = inputs
+    learned = learn_style(examples, settings)
+    card = read_card(learned.path)
+    assert "mine" in zoo.installed() and learned.usage.endswith("--style mine")
     assert card.architecture == "pyramid" and card.licence == "CC0"
-    assert "look1.png, look2.png" in card.description and learnt.sheet.is_file()
+    assert "look1.png, look2.png" in card.description and learned.sheet.is_file()
     assert card.figures["colour_distance_learnt"] < 0.7 * card.figures["colour_distance_start"]
-    learn_style(pictures, settings)
+    learn_style(examples, settings)
     assert "nothing more was learnt" in caplog.text and step_of(settings) == 1
     with pytest.raises(ConfigError, match="other images or options"):
-        learn_style(pictures[:1], settings)
+        learn_style(examples[:1], settings)
     (models_dir() / "mine.safetensors").unlink()
     asked: list[float] = []
 
@@ -72,27 +72,27 @@ def test_a_style_is_learnt_and_kept_and_goes_on_until_ctrl_c(
 
     moved = replace(settings, minutes=30, out=settings.folder.rename(tmp_path / "moved"))
     with pytest.raises(Cancelled, match="run the same command to resume"):
-        learn_style(pictures, moved, ctrl_c)
+        learn_style(examples, moved, ctrl_c)
     assert "mine" in zoo.installed() and step_of(moved) > 1
 
 
 @pytest.mark.slow
 def test_a_run_of_an_earlier_release_continues_with_its_style_as_the_teacher(
-    material: tuple[list[Path], LearnSettings],
+    inputs: tuple[list[Path], LearnSettings],
 ) -> None:
-    pictures, settings = material
+    examples, settings = inputs
     settings.folder.mkdir()
     lite = Path(random_style(settings.folder, LiteParams((16, 16, 16), (0, 0), (1,), (1, 0))))
-    recipe = {"program": "learn", "pictures": [f"C:\\old\\{path.name}" for path in pictures]}
+    recipe = {"program": "learn", "pictures": [f"C:\\old\\{path.name}" for path in examples]}
     stopped = {"step": 40, "recipe": recipe, "state": {"clock": {"spent": 9.0}}, "rng": {}}
     torch.save(stopped, settings.folder / CHECKPOINT)
     before = lite.read_bytes()
-    card = read_card(learn_style(pictures, settings).path)
+    card = read_card(learn_style(examples, settings).path)
     assert card.architecture == "pyramid" and f"taught by {lite.name}" in card.recipe
     assert step_of(settings) == 41 and (settings.folder / "earlier" / lite.name).read_bytes() == before
 
 
-def test_pictures_are_held_out_where_there_are_enough(tmp_path: Path) -> None:
+def test_images_are_held_out_where_there_are_enough(tmp_path: Path) -> None:
     for seed in range(6):
         saved(texture(48, 64, seed), tmp_path / "looks" / f"{seed}.png")
         saved(texture(48, 80, seed), tmp_path / "photos" / f"{seed}.png")
@@ -104,27 +104,27 @@ def test_pictures_are_held_out_where_there_are_enough(tmp_path: Path) -> None:
 
 
 def test_a_clip_gives_its_frames(tmp_path: Path, clip: Path) -> None:
-    picture = saved(texture(48, 64), tmp_path / "a.png")
-    found = gather_data([picture], clip, tmp_path / "frames")
-    assert found.clip == clip and 4 <= len(found.photos) + len(found.held_out_photos) <= 11
+    example = saved(texture(48, 64), tmp_path / "a.png")
+    data = gather_data([example], clip, tmp_path / "frames")
+    assert data.clip == clip and 4 <= len(data.photos) + len(data.held_out_photos) <= 11
 
 
-def test_what_cannot_be_learnt_is_one_clear_error(tmp_path: Path) -> None:
-    picture = saved(texture(48, 64), tmp_path / "a.png")
+def test_what_cannot_be_learned_is_one_clear_error(tmp_path: Path) -> None:
+    example = saved(texture(48, 64), tmp_path / "a.png")
     (tmp_path / "text.png").write_text("no picture")
-    with pytest.raises(ConfigError, match="is an embedded style: choose another"):
-        learn_style([picture], LearnSettings("aozora", out=tmp_path / "run"))
+    with pytest.raises(ConfigError, match="is a built-in style: choose another"):
+        learn_style([example], LearnSettings("aozora", out=tmp_path / "run"))
     with pytest.raises(ConfigError, match="is not a valid model name"):
-        learn_style([picture], LearnSettings("a/b", out=tmp_path / "run"))
+        learn_style([example], LearnSettings("a/b", out=tmp_path / "run"))
     with pytest.raises(ConfigError, match="unknown style"):
-        learn_style([picture], LearnSettings("mine", start="nowhere", out=tmp_path / "run"))
+        learn_style([example], LearnSettings("mine", start="nowhere", out=tmp_path / "run"))
     with pytest.raises(ConfigError, match="minutes must be above 0"):
         LearnSettings("mine", minutes=0)
-    for path, says in (
+    for path, message in (
         (tmp_path / "none.png", "no such image"),
         (tmp_path / "text.png", "can't be decoded"),
     ):
-        with pytest.raises(DataError, match=says):
+        with pytest.raises(DataError, match=message):
             learn_style([path], LearnSettings("mine", out=tmp_path / "run"))
     with pytest.raises(DataError, match="no such folder or video"):
-        learn_style([picture], LearnSettings("mine", photos=tmp_path / "nowhere", out=tmp_path / "run"))
+        learn_style([example], LearnSettings("mine", photos=tmp_path / "nowhere", out=tmp_path / "run"))

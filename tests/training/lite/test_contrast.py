@@ -45,10 +45,10 @@ class Reddening:
         random = torch.Generator().manual_seed(0)
         source = torch.randint(0, 255, (4, 3, 10, 10), dtype=torch.uint8, generator=random)
         source = source.repeat_interleave(8, 2).repeat_interleave(8, 3)
-        self.held = PaintedPairs((torch.cat([source, source.flip(1), torch.zeros_like(source[:, :1])], 1),))
+        self._pairs = PaintedPairs((torch.cat([source, source.flip(1), torch.zeros_like(source[:, :1])], 1),))
 
     def pairs(self) -> PaintedPairs:
-        return self.held
+        return self._pairs
 
 
 @pytest.fixture
@@ -64,15 +64,19 @@ def layers(count: int, seed: int, size: int = 64) -> list[Tensor]:
     return [torch.rand(count, c, side, side, generator=random) for c, side in shapes]
 
 
-def contrast(*wanted: str) -> ContrastiveLosses:
+def contrast(*names: str) -> ContrastiveLosses:
     torch.manual_seed(0)
-    return ContrastiveLosses(Lite(SMALL), wanted or ("hdce", "style_nce"), TINY.contrast, CPU)
+    return ContrastiveLosses(Lite(SMALL), names or ("hdce", "style_nce"), TINY.contrast, CPU)
 
 
 def losses_of(
-    judging: ContrastiveLosses, seen: list[Tensor], made: list[Tensor], wanted: list[Tensor], first: int = 0
+    module: ContrastiveLosses,
+    source: list[Tensor],
+    output: list[Tensor],
+    target: list[Tensor],
+    first: int = 0,
 ) -> dict[str, Tensor]:
-    return judging.losses(seen, made, wanted, key=(1, 2), first=first, gamma=50.0)
+    return module.losses(source, output, target, key=(1, 2), first=first, gamma=50.0)
 
 
 def weights_in(path: Path) -> dict[str, bytes]:
@@ -83,9 +87,9 @@ def weights_in(path: Path) -> dict[str, bytes]:
 def test_both_losses_fall() -> None:
     recipe = replace(TINY, run=RunSettings(steps=30), warmup=5, learning_rate=5e-3)
     program = LiteProgram(recipe, [Reddening()])
-    told = [program.step(index) for index in range(30)]
+    history = [program.step(index) for index in range(30)]
     for name in ("hdce", "style_nce"):
-        values = [float(losses[name]) for losses in told]
+        values = [float(losses[name]) for losses in history]
         assert np.mean(values[-5:]) < np.mean(values[:5]) - 0.5, name
 
 
@@ -98,53 +102,53 @@ def test_weights_of_zero_change_no_byte_and_keep_no_heads(recipe: Recipe, tmp_pa
     assert weights_in(plain) != weights_in(run(recipe, tmp_path / "with"))
 
 
-def test_a_stopped_run_goes_on_with_the_same_heads(recipe: Recipe, tmp_path: Path) -> None:
-    whole = run(recipe, tmp_path / "whole")
+def test_a_stopped_run_resumes_with_the_same_heads(recipe: Recipe, tmp_path: Path) -> None:
+    unbroken = run(recipe, tmp_path / "whole")
     run(recipe, tmp_path / "parts", minutes=0.0)
-    assert weights_in(run(recipe, tmp_path / "parts")) == weights_in(whole)
-    held = [read_checkpoint(tmp_path / name / CHECKPOINT)["state"] for name in ("whole", "parts")]
-    for name, value in held[0]["heads"].items():
-        assert torch.equal(value, held[1]["heads"][name]), name
-    assert held[0]["heads_optimizer"]["state"].keys() == held[1]["heads_optimizer"]["state"].keys()
+    assert weights_in(run(recipe, tmp_path / "parts")) == weights_in(unbroken)
+    states = [read_checkpoint(tmp_path / name / CHECKPOINT)["state"] for name in ("whole", "parts")]
+    for name, value in states[0]["heads"].items():
+        assert torch.equal(value, states[1]["heads"][name]), name
+    assert states[0]["heads_optimizer"]["state"].keys() == states[1]["heads_optimizer"]["state"].keys()
 
 
-def test_only_what_is_wanted_has_heads_and_is_told() -> None:
+def test_only_enabled_losses_have_heads_and_are_reported() -> None:
     given = layers(1, 0), layers(1, 1), layers(1, 2)
     for name in ("hdce", "style_nce"):
-        judging = contrast(name)
-        assert set(judging.heads) == set(losses_of(judging, *given)) == {name}
+        module = contrast(name)
+        assert set(module.heads) == set(losses_of(module, *given)) == {name}
 
 
 def test_a_gradient_reaches_the_result_and_the_heads_alone() -> None:
-    seen, made, wanted = (
+    source, output, target = (
         [layer.requires_grad_() for layer in layers(1, seed)] for seed in (0, 1, 2)
     )  # fmt: skip
-    judging = contrast()
-    torch.stack(list(losses_of(judging, seen, made, wanted).values())).sum().backward()  # type: ignore[no-untyped-call]
-    assert all(layer.grad is None for layer in (*seen, *wanted))
-    assert all(layer.grad is not None and layer.grad.abs().sum() > 0 for layer in made)
-    assert all(weight.grad is not None for weight in judging.heads.parameters())
+    module = contrast()
+    torch.stack(list(losses_of(module, source, output, target).values())).sum().backward()  # type: ignore[no-untyped-call]
+    assert all(layer.grad is None for layer in (*source, *target))
+    assert all(layer.grad is not None and layer.grad.abs().sum() > 0 for layer in output)
+    assert all(weight.grad is not None for weight in module.heads.parameters())
 
 
-def test_what_lies_at_the_edge_of_a_crop_does_not_count() -> None:
-    seen, made, wanted = layers(1, 0), layers(1, 1), layers(1, 2)
-    before = losses_of(contrast(), seen, made, wanted)
-    for layer in made:
+def test_features_at_the_edge_of_a_crop_are_ignored() -> None:
+    source, output, target = layers(1, 0), layers(1, 1), layers(1, 2)
+    before = losses_of(contrast(), source, output, target)
+    for layer in output:
         layer[..., 0] = layer[..., -1, :] = 9.0
-    after = losses_of(contrast(), seen, made, wanted)
+    after = losses_of(contrast(), source, output, target)
     for name, value in before.items():
         assert value.item() == pytest.approx(after[name].item(), abs=1e-6)
 
 
-def test_two_processes_draw_the_places_of_one() -> None:
+def test_two_processes_sample_the_same_positions_as_one() -> None:
     given = layers(2, 0), layers(2, 1), layers(2, 2)
-    judging = contrast()
-    whole = losses_of(judging, *given)
+    module = contrast()
+    unbroken = losses_of(module, *given)
     parts = []
     for i in range(2):
-        seen, made, wanted = ([layer[i : i + 1] for layer in some] for some in given)
-        parts.append(losses_of(judging, seen, made, wanted, first=i))
-    for name, value in whole.items():
+        source, output, target = ([layer[i : i + 1] for layer in features] for features in given)
+        parts.append(losses_of(module, source, output, target, first=i))
+    for name, value in unbroken.items():
         assert value.item() == pytest.approx((parts[0][name] + parts[1][name]).item() / 2, rel=1e-5)
 
 
@@ -154,14 +158,14 @@ def test_steps_in_16_bits_learn_and_stay_finite(precision: str) -> None:
     program = LiteProgram(recipe, [Reddening()])
     assert program.contrast is not None
     before = [weight.clone() for weight in program.contrast.heads.parameters()]
-    told = [program.step(index) for index in range(4)]
-    assert all(bool(torch.isfinite(torch.as_tensor(v))) for losses in told for v in losses.values())
+    history = [program.step(index) for index in range(4)]
+    assert all(bool(torch.isfinite(torch.as_tensor(v))) for losses in history for v in losses.values())
     after = list(program.contrast.heads.parameters())
     assert any(not torch.equal(a, b) for a, b in zip(before, after, strict=True))
     assert all(bool(torch.isfinite(weight).all()) for weight in (*after, *program.net.parameters()))
 
 
-def test_steps_of_a_dial_leave_the_contrast_out() -> None:
+def test_steps_at_lower_strengths_leave_the_contrast_out() -> None:
     network = replace(SMALL, dial=True)
     recipe = replace(TINY, network=network, strengths=(0.5,), dial_every=2)
     program = LiteProgram(recipe, [Reddening(), Reddening()])

@@ -13,11 +13,10 @@ from small_photos import make_photos
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
-from scenivid.training.lite.files import model_card
+from scenivid.training.lite.losses import line_losses, reconstruction_losses
 from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe
-from scenivid.training.lite.run import run
-from scenivid.training.losses.lite import line_losses, reconstruction_losses
+from scenivid.training.lite.run import model_card, run
 from scenivid.training.painter.pairs import PaintedPairs, PairStore
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import PairSettings
@@ -51,12 +50,12 @@ def test_training_writes_a_style_that_loads(recipe: Recipe, tmp_path: Path) -> N
     assert "6 steps" in card.recipe
 
 
-def test_a_stopped_run_goes_on_as_if_it_had_not(recipe: Recipe, tmp_path: Path) -> None:
-    whole = run(recipe, tmp_path / "whole")
+def test_a_stopped_run_resumes_bit_exactly(recipe: Recipe, tmp_path: Path) -> None:
+    unbroken = run(recipe, tmp_path / "whole")
     run(recipe, tmp_path / "parts", minutes=0.0)
     parts = run(recipe, tmp_path / "parts")
     for a, b in zip(
-        load_checkpoint(whole)[0].parameters(), load_checkpoint(parts)[0].parameters(), strict=True
+        load_checkpoint(unbroken)[0].parameters(), load_checkpoint(parts)[0].parameters(), strict=True
     ):
         assert torch.equal(a, b)
 
@@ -72,10 +71,10 @@ class Darkening:
         source = torch.randint(0, 255, (count, 3, 5, 5), dtype=torch.uint8)
         source = source.repeat_interleave(16, 2).repeat_interleave(16, 3)
         line = (source[:, :1] > 180).to(torch.uint8) * 255
-        self.held = PaintedPairs((torch.cat([source, source // 2, line], 1),))
+        self._pairs = PaintedPairs((torch.cat([source, source // 2, line], 1),))
 
     def pairs(self) -> PaintedPairs:
-        return self.held
+        return self._pairs
 
 
 def test_it_learns() -> None:
@@ -88,7 +87,7 @@ def test_it_learns() -> None:
     assert all(0 <= float(loss["temporal"]) < 1 for loss in losses)
 
 
-def test_the_adversarial_loss_starts_when_told_and_moves_the_critic(recipe: Recipe) -> None:
+def test_the_adversarial_loss_starts_at_its_step_and_trains_the_discriminator(recipe: Recipe) -> None:
     weights = LiteLossWeights(perceptual=0.0, adversarial=0.1)
     recipe = replace(recipe, paintings=recipe.photos, weights=weights, critic=8, adversarial_from=1)
     program = LiteProgram(recipe, [Darkening()])
@@ -122,7 +121,7 @@ def test_sharpness_sees_blur_but_not_where_the_strokes_fall() -> None:
     assert float(reconstruction_losses(stripes * 0.5 + 0.25, stripes)["sharpness"]) > 0.1
 
 
-def test_vivid_places_count_more() -> None:
+def test_saturated_pixels_count_more() -> None:
     grey, red = torch.full((1, 3, 32, 32), 0.5), torch.zeros(1, 3, 32, 32)
     red[:, 0] = 1.0
     for target, weight in ((grey, 1.0), (red, 3.0)):
@@ -139,7 +138,7 @@ def test_a_missed_line_costs_more_than_a_false_one_and_a_faint_one_shows_in_the_
     assert faint["line_amount"] > 0.8 * line_losses(none, drawn)["line_amount"]
 
 
-def test_a_run_that_begins_early_takes_in_what_is_painted_meanwhile(recipe: Recipe, tmp_path: Path) -> None:
+def test_a_run_that_starts_early_adds_the_pairs_painted_meanwhile(recipe: Recipe, tmp_path: Path) -> None:
     recipe = replace(recipe, begin_with=1, pairs=replace(recipe.pairs, views=4))
     store = PairStore(recipe.photos, "aozora", recipe.pairs, recipe.run.seed, tmp_path)
     store.paint(0)
@@ -152,7 +151,7 @@ def test_a_run_that_begins_early_takes_in_what_is_painted_meanwhile(recipe: Reci
     assert len(program.pairs_by_strength.pairs[1.0]) == 12
 
 
-def test_a_dial_is_learnt_at_every_second_step(recipe: Recipe, tmp_path: Path) -> None:
+def test_the_strength_input_is_trained_at_every_second_step(recipe: Recipe, tmp_path: Path) -> None:
     plain = run(recipe, tmp_path / "plain")
     network = replace(recipe.network, dial=True)
     recipe = replace(recipe, network=network, strengths=(0.25, 0.5), start=plain, dial_every=2)
@@ -194,9 +193,9 @@ def test_the_shipped_recipes_parse(path: Path) -> None:
 
 
 def test_a_card_claims_nothing_that_nobody_gave(recipe: Recipe) -> None:
-    told = model_card(recipe, 10)
-    assert told.name == recipe.style and not told.commercial_use and "unknown" in told.licence
-    assert told.data == (f"photographs of {recipe.photos.name}, licences not given",)
+    unnamed = model_card(recipe, 10)
+    assert unnamed.name == recipe.style and not unnamed.commercial_use and "unknown" in unnamed.licence
+    assert unnamed.data == (f"photographs of {recipe.photos.name}, licences not given",)
     named = model_card(
         replace(recipe, name="mine", licence="CC0", commercial_use=True, data=("mine; CC0",)), 10
     )

@@ -14,7 +14,7 @@ from scenivid.training.painter.painter import SHORT_SIDE, paint, paint_composed
 from scenivid.training.painter.styles import PAINTER_STYLES, painter_style
 
 RADIUS = 96
-"""Pixels beyond which nothing is looked at."""
+"""The painter's receptive field, in pixels."""
 NAMES = sorted(PAINTER_STYLES)
 
 
@@ -49,7 +49,7 @@ def test_painting_twice_gives_the_same(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_batch_is_painted_like_its_pictures_alone(name: str) -> None:
+def test_a_batch_is_painted_like_its_images_alone(name: str) -> None:
     images = torch.cat([_scene(seed=1), _scene(seed=2)])
     together = paint(images, PAINTER_STYLES[name])
     for number in range(2):
@@ -59,7 +59,7 @@ def test_a_batch_is_painted_like_its_pictures_alone(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_nothing_far_away_is_looked_at(name: str) -> None:
+def test_distant_pixels_have_no_effect(name: str) -> None:
     image = _scene(2 * RADIUS + 64)
     other = image.clone()
     other[..., : RADIUS // 2, :] = 1 - other[..., : RADIUS // 2, :]
@@ -71,7 +71,7 @@ def test_nothing_far_away_is_looked_at(name: str) -> None:
 
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("level", [0.05, 0.4, 0.9])
-def test_an_even_grey_stays_even_and_gets_no_line(name: str, level: float) -> None:
+def test_a_uniform_grey_stays_uniform_and_gets_no_line(name: str, level: float) -> None:
     painting = paint(torch.full((1, 3, 64, 64), level), PAINTER_STYLES[name])
     assert painting.line.max() < 0.01
     assert painting.flat.std((2, 3)).max() < 1e-3
@@ -150,6 +150,6 @@ def test_a_blue_sky_gets_bluer_and_smooth() -> None:
     assert painting.flat.diff(dim=-1).abs().mean() < 0.002 and painting.line.max() < 0.05
 
 
-def test_an_unknown_look_is_refused_with_the_names_there_are() -> None:
+def test_an_unknown_style_is_refused_with_the_available_names() -> None:
     with pytest.raises(ConfigError, match="aozora, cel, gouache"):
         painter_style("sepia")

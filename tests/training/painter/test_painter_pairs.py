@@ -45,7 +45,7 @@ def test_pairs_are_painted_once_and_read_back(photos: Path, tmp_path: Path) -> N
         first[10]
 
 
-def test_a_gap_ends_what_is_there(photos: Path, tmp_path: Path) -> None:
+def test_pairs_end_at_the_first_missing_chunk(photos: Path, tmp_path: Path) -> None:
     store = PairStore(photos, "cel", SMALL, 3, tmp_path)
     store.paint(1)
     assert len(store.pairs()) == 0
@@ -53,12 +53,14 @@ def test_a_gap_ends_what_is_there(photos: Path, tmp_path: Path) -> None:
     assert len(store.pairs()) == 10
 
 
-def test_another_look_or_seed_gets_its_own_folder_and_the_same_views(photos: Path, tmp_path: Path) -> None:
+def test_another_style_or_seed_gets_its_own_folder_and_the_same_views(photos: Path, tmp_path: Path) -> None:
     settings = PairSettings(views=1, size=64, short_side=(64.0, 90.0))
-    stores = [PairStore(photos, look, settings, 3, tmp_path) for look in ("aozora", "cel")]
+    stores = [PairStore(photos, style, settings, 3, tmp_path) for style in ("aozora", "cel")]
     paint_all(stores)
-    one, other = (store.pairs() for store in stores)
-    assert torch.equal(one[0][:3], other[0][:3]) and not torch.equal(one[0][3:], other[0][3:])
+    first_result, other = (store.pairs() for store in stores)
+    assert torch.equal(first_result[0][:3], other[0][:3]) and not torch.equal(
+        first_result[0][3:], other[0][3:]
+    )
     assert PairStore(photos, "aozora", settings, 4, tmp_path).folder != stores[0].folder
 
 
@@ -90,10 +92,10 @@ def test_an_empty_folder_or_an_unknown_style_is_refused(photos: Path, tmp_path: 
 
 def test_a_view_follows_from_its_key() -> None:
     photo = np.random.default_rng(1).integers(0, 255, (100, 140, 3), dtype=np.uint8)
-    one = sample_view(photo, SMALL, 5, 7, 0)
-    assert one.shape == (3, 64 + 2 * BORDER, 64 + 2 * BORDER)
-    assert torch.equal(one, sample_view(photo, SMALL, 5, 7, 0))
-    assert not torch.equal(one, sample_view(photo, SMALL, 5, 7, 1))
+    first_result = sample_view(photo, SMALL, 5, 7, 0)
+    assert first_result.shape == (3, 64 + 2 * BORDER, 64 + 2 * BORDER)
+    assert torch.equal(first_result, sample_view(photo, SMALL, 5, 7, 0))
+    assert not torch.equal(first_result, sample_view(photo, SMALL, 5, 7, 1))
 
 
 def test_lettering_grey_and_dim_views_happen() -> None:
@@ -135,7 +137,7 @@ def test_a_crop_follows_from_seed_and_number_and_stays_aligned() -> None:
     ],
     ids=["blur", "jpeg", "grain"],
 )
-def test_each_fault_of_a_camera_changes_the_picture_a_little(degrade: Degradation) -> None:
+def test_each_camera_artefact_changes_the_image_a_little(degrade: Degradation) -> None:
     rough = torch.randint(0, 255, (3, 8, 8), dtype=torch.uint8)
     pixels = rough.repeat_interleave(8, 1).repeat_interleave(8, 2)
     random = torch.Generator().manual_seed(0)
@@ -151,5 +153,5 @@ def test_workers_draw_the_same_crops() -> None:
     crops = PairCrops(PairsByStrength({1.0: _pairs()}, 2), Degradation(blur=1.0, jpeg=1.0), 64, 4, seed=1)
     alone = BatchStream({"crop": crops}, batch=4).batch(3)["crop"]
     with BatchStream({"crop": crops}, batch=4, workers=1) as stream:
-        helped = stream.batch(3)["crop"]
-    assert all(torch.equal(alone[side], helped[side]) for side in ("source", "target"))
+        with_workers = stream.batch(3)["crop"]
+    assert all(torch.equal(alone[side], with_workers[side]) for side in ("source", "target"))

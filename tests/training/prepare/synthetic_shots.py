@@ -1,4 +1,4 @@
-"""Little films whose shots are known, for the tests of `train data`."""
+"""Small videos with known shots, for the tests of `train data`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SIZE = (320, 240)
 
 
 def scene(seed: int, size: tuple[int, int] = SIZE) -> Image:
-    """A sharp picture of patches and lines, unlike that of another seed; RGB."""
+    """A sharp RGB image of rectangles, different for each seed."""
     rng, (width, height) = np.random.default_rng(seed), size
     image = np.empty((height, width, 3), np.uint8)
     image[:] = rng.integers(70, 200, 3)
@@ -29,12 +29,12 @@ def scene(seed: int, size: tuple[int, int] = SIZE) -> Image:
 
 
 def shot(image: Image, frames: int, soft: Callable[[int], float] = lambda index: 0.0) -> list[Image]:
-    """The same picture, moved by a pixel a frame, blurred by `soft` (standard deviation in pixels)."""
-    made = []
+    """The same image, moved by one pixel per frame, blurred by `soft` (standard deviation in pixels)."""
+    images = []
     for index in range(frames):
         moved = np.roll(image, index, axis=1)
-        made.append(cv2.GaussianBlur(moved, (0, 0), soft(index)) if soft(index) else moved)
-    return [np.asarray(frame, np.uint8) for frame in made]
+        images.append(cv2.GaussianBlur(moved, (0, 0), soft(index)) if soft(index) else moved)
+    return [np.asarray(frame, np.uint8) for frame in images]
 
 
 def add_bars(frames: Sequence[Image], bar: int) -> list[Image]:

@@ -1,4 +1,4 @@
-"""What a data set is better without: found by kind, and not where it isn't."""
+"""The rules of `train data` drop each kind of unusable image, and keep the others."""
 
 from __future__ import annotations
 
@@ -8,24 +8,30 @@ import pytest
 from synthetic_shots import scene, title_card
 
 from scenivid.errors import ConfigError
-from scenivid.training.prepare.alike import DuplicateIndex, PerceptualHash, perceptual_hash
 from scenivid.training.prepare.bars import find_content_box, line_profile
-from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, luma
-from scenivid.training.prepare.filtering import REASONS, Reason, Rules, check_image
+from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, crop_squares, luma
+from scenivid.training.prepare.filtering import (
+    REASONS,
+    DuplicateIndex,
+    PerceptualHash,
+    Reason,
+    Rules,
+    check_image,
+    perceptual_hash,
+)
 from scenivid.training.prepare.quality import blur_score, find_text, flat_fraction
-from scenivid.training.prepare.squares import crop_squares
 
 
-def reason(image: Image, rules: Rules | None = None, seen: DuplicateIndex | None = None) -> Reason | None:
+def reason(image: Image, rules: Rules | None = None, index: DuplicateIndex | None = None) -> Reason | None:
     small = analysis_copy(image)
-    return check_image(small, min(image.shape[:2]), rules or Rules(), seen or DuplicateIndex()).reason
+    return check_image(small, min(image.shape[:2]), rules or Rules(), index or DuplicateIndex()).reason
 
 
 def softened(image: Image, sigma: float) -> Image:
     return np.asarray(cv2.GaussianBlur(image, (0, 0), sigma), np.uint8)
 
 
-def test_a_sharp_picture_is_kept() -> None:
+def test_a_sharp_image_is_kept() -> None:
     assert all(reason(scene(seed)) is None for seed in range(8))
 
 
@@ -48,11 +54,11 @@ def test_rules_can_be_switched_off() -> None:
 
 def test_more_blur_measures_as_more_blur() -> None:
     grey = luma(scene(1))
-    found = [blur_score(grey), *(blur_score(luma(softened(scene(1), sigma))) for sigma in (1, 2, 4))]
-    assert found == sorted(found) and found[0] < 0.35 < 0.6 < found[-1]
+    result = [blur_score(grey), *(blur_score(luma(softened(scene(1), sigma))) for sigma in (1, 2, 4))]
+    assert result == sorted(result) and result[0] < 0.35 < 0.6 < result[-1]
 
 
-def test_a_sharp_subject_before_a_soft_ground_is_sharp() -> None:
+def test_a_sharp_subject_on_a_blurred_background_is_sharp() -> None:
     image = softened(scene(2), 6)
     image[60:180, 100:220] = scene(2)[60:180, 100:220]
     assert blur_score(luma(image)) < 0.5 < blur_score(luma(softened(scene(2), 6)))
@@ -70,27 +76,27 @@ def test_windows_and_leaves_are_no_letters() -> None:
 
 @pytest.mark.parametrize("change", [lambda x: softened(x, 1), lambda x: x // 2 + 62, lambda x: x[4:-4, 5:-5]])
 def test_a_near_duplicate_is_found(change: object) -> None:
-    image, seen = scene(3), DuplicateIndex()
-    seen.add(perceptual_hash(analysis_copy(image)), "first")
+    image, index = scene(3), DuplicateIndex()
+    index.add(perceptual_hash(analysis_copy(image)), "first")
     other = change(image)  # type: ignore[operator]
-    verdict = check_image(analysis_copy(other), 240, Rules(), seen)
+    verdict = check_image(analysis_copy(other), 240, Rules(), index)
     assert verdict.reason == "near-duplicate" and verdict.detail == "of first"
-    assert check_image(analysis_copy(other), 240, Rules(alike=None), seen).kept
+    assert check_image(analysis_copy(other), 240, Rules(alike=None), index).kept
 
 
-def test_other_pictures_and_other_lights_are_no_duplicates() -> None:
-    seen = DuplicateIndex()
+def test_other_images_and_other_lights_are_no_duplicates() -> None:
+    index = DuplicateIndex()
     for seed in range(60):
-        assert seen.find_duplicate(perceptual_hash(scene(seed, (160, 120))), 8) is None
-        seen.add(perceptual_hash(scene(seed, (160, 120))), str(seed))
+        assert index.find_duplicate(perceptual_hash(scene(seed, (160, 120))), 8) is None
+        index.add(perceptual_hash(scene(seed, (160, 120))), str(seed))
     night = (scene(7, (160, 120)) * np.array([0.35, 0.45, 0.7])).astype(np.uint8)
-    assert seen.find_duplicate(perceptual_hash(night), 8) is None
-    assert seen.find_duplicate(perceptual_hash(scene(7, (160, 120))), 0) == "7"
+    assert index.find_duplicate(perceptual_hash(night), 8) is None
+    assert index.find_duplicate(perceptual_hash(scene(7, (160, 120))), 0) == "7"
 
 
-def test_a_print_survives_being_written() -> None:
-    found = perceptual_hash(scene(5))
-    assert PerceptualHash.parse(found.text()) == found
+def test_a_hash_round_trips_through_text() -> None:
+    result = perceptual_hash(scene(5))
+    assert PerceptualHash.parse(result.text()) == result
 
 
 @pytest.mark.parametrize("height, bar", [(240, 30), (720, 91), (1080, 140)])
@@ -116,7 +122,7 @@ def test_a_dark_sky_is_no_bar() -> None:
     assert find_content_box(fading, line_profile(luma(fading))) == CropBox(0, 0, 320, 240)
 
 
-def test_bars_of_the_shot_before_hold_in_the_dark() -> None:
+def test_bars_of_the_previous_shot_are_kept_in_the_dark() -> None:
     night = (scene(9) * 0.08).astype(np.uint8)
     night[:30] = night[-30:] = 0
     before = CropBox(0, 30, 320, 180)
@@ -128,14 +134,14 @@ def test_bars_of_the_shot_before_hold_in_the_dark() -> None:
 def test_squares_are_left_middle_and_right() -> None:
     ramp = np.zeros((90, 160, 3), np.uint8)
     ramp[..., 0] = np.arange(160)
-    made = crop_squares(ramp, CropBox(0, 0, 160, 90), 3, 90)
-    assert [square.shape for square in made] == [(90, 90, 3)] * 3
-    assert [int(square[45, 0, 0]) for square in made] == [0, 35, 70]
+    crops = crop_squares(ramp, CropBox(0, 0, 160, 90), 3, 90)
+    assert [square.shape for square in crops] == [(90, 90, 3)] * 3
+    assert [int(square[45, 0, 0]) for square in crops] == [0, 35, 70]
     tall = crop_squares(np.ascontiguousarray(ramp.transpose(1, 0, 2)), CropBox(0, 0, 90, 160), 3, 45)
     assert [square.shape for square in tall] == [(45, 45, 3)] * 3
 
 
-def test_squares_keep_the_aspect_also_of_oblong_pixels() -> None:
+def test_squares_keep_the_aspect_also_of_non_square_pixels() -> None:
     image = np.full((240, 320, 3), 128, np.uint8)
     cv2.ellipse(image, (160, 120), (40, 80), 0, 0, 360, (255, 255, 255), -1)  # a circle, with pixels 2:1
     middle = luma(crop_squares(image, CropBox(0, 0, 320, 240), 3, 240, 2.0)[1]) > 200
@@ -151,7 +157,7 @@ def test_what_would_be_the_same_square_is_taken_once_and_nothing_is_enlarged() -
     assert crop_squares(scene(0), CropBox(0, 0, 320, 240), 0, 120)[0].shape == (120, 160, 3)
 
 
-def test_rules_without_sense_are_refused() -> None:
+def test_invalid_rules_are_refused() -> None:
     for wrong in ({"alike": 40}, {"smallest": 3}, {"blurriest": 1.5}):
         with pytest.raises(ConfigError):
             Rules(**wrong)

@@ -1,4 +1,4 @@
-"""A film's shots: where they begin, which frame stands for each, and being taken up in the middle."""
+"""Shot detection: where shots begin, which frame represents each, and resuming in the middle of a video."""
 
 from __future__ import annotations
 
@@ -13,65 +13,69 @@ from scenivid.training.prepare.shots import DetectedShot, detect_shots, open_ski
 
 
 @pytest.fixture(scope="module")
-def film(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def video(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Four shots: the second is sharp only at its tenth frame, the third is short."""
     focus = shot(scene(2), 20, lambda index: 0.2 * abs(index - 10))
     parts = [shot(scene(1), 15), focus, shot(title_card(), 5), add_bars(shot(scene(4), 18), 30)]
     return write_video(
-        tmp_path_factory.mktemp("film") / "film.mp4", [frame for part in parts for frame in part]
+        tmp_path_factory.mktemp("video") / "video.mp4", [frame for part in parts for frame in part]
     )
 
 
-def found(film: Path, stop_after: int | None = None) -> list[DetectedShot]:
-    with open_skipping_errors(film) as reader:
-        made = []
-        for one in detect_shots(reader):
-            made.append(one)
-            if len(made) == stop_after:
+def detect(video: Path, stop_after: int | None = None) -> list[DetectedShot]:
+    with open_skipping_errors(video) as reader:
+        shots = []
+        for detected in detect_shots(reader):
+            shots.append(detected)
+            if len(shots) == stop_after:
                 break
-        return made
+        return shots
 
 
-def test_shots_are_found_with_their_sharpest_frame(film: Path) -> None:
-    made = found(film)
-    assert [(one.first, one.last) for one in made] == [(0, 14), (15, 34), (35, 39), (40, 57)]
-    assert abs(made[1].best.number - 25) <= 1
-    assert all(one.first <= one.best.number <= one.last for one in made)
-    assert made[0].best.number >= 3 and made[3].best.number <= 54  # not where a dissolve would be
-    assert made[1].best.seconds == pytest.approx(made[1].best.number / 25)
+def test_shots_are_found_with_their_sharpest_frame(video: Path) -> None:
+    shots = detect(video)
+    assert [(detected.first, detected.last) for detected in shots] == [(0, 14), (15, 34), (35, 39), (40, 57)]
+    assert abs(shots[1].best.number - 25) <= 1
+    assert all(detected.first <= detected.best.number <= detected.last for detected in shots)
+    assert shots[0].best.number >= 3 and shots[3].best.number <= 54  # not where a dissolve would be
+    assert shots[1].best.seconds == pytest.approx(shots[1].best.number / 25)
 
 
-def test_a_film_is_taken_up_at_any_shot_as_if_it_had_never_stopped(film: Path) -> None:
-    whole = found(film)
+def test_a_video_resumes_at_any_shot_as_if_it_had_never_stopped(video: Path) -> None:
+    all_shots = detect(video)
     for number in (1, 2, 3):
-        then = found(film, number)[-1].then
-        with open_skipping_errors(film, then.seconds) as reader:
-            rest = list(detect_shots(reader, then))
-        assert len(rest) == len(whole) - number
-        for one, other in zip(rest, whole[number:], strict=True):
-            assert (one.first, one.last, one.best.number) == (other.first, other.last, other.best.number)
-            assert one.best.seconds == other.best.seconds and one.then == other.then
-            assert np.array_equal(one.best.image, other.best.image)
+        resume = detect(video, number)[-1].resume
+        with open_skipping_errors(video, resume.seconds) as reader:
+            rest = list(detect_shots(reader, resume))
+        assert len(rest) == len(all_shots) - number
+        for detected, other in zip(rest, all_shots[number:], strict=True):
+            assert (detected.first, detected.last, detected.best.number) == (
+                other.first,
+                other.last,
+                other.best.number,
+            )
+            assert detected.best.seconds == other.best.seconds and detected.resume == other.resume
+            assert np.array_equal(detected.best.image, other.best.image)
 
 
-def test_long_shots_can_give_more_than_one_frame(film: Path) -> None:
-    with open_skipping_errors(film) as reader:
-        made = list(detect_shots(reader, every_s=0.3))
-    assert [(one.first, one.last) for one in made][:3] == [(0, 7), (8, 14), (15, 22)]
+def test_long_shots_can_give_more_than_one_frame(video: Path) -> None:
+    with open_skipping_errors(video) as reader:
+        shots = list(detect_shots(reader, every_s=0.3))
+    assert [(detected.first, detected.last) for detected in shots][:3] == [(0, 7), (8, 14), (15, 22)]
 
 
-def test_being_stopped_gives_no_half_shot(film: Path) -> None:
-    asked: list[int] = []
+def test_stopping_discards_the_unfinished_shot(video: Path) -> None:
+    calls: list[int] = []
 
     def stop() -> bool:
-        asked.append(1)
-        return len(asked) > 30
+        calls.append(1)
+        return len(calls) > 30
 
-    with open_skipping_errors(film) as reader:
-        assert [(one.first, one.last) for one in detect_shots(reader, stop=stop)] == [(0, 14)]
+    with open_skipping_errors(video) as reader:
+        assert [(detected.first, detected.last) for detected in detect_shots(reader, stop=stop)] == [(0, 14)]
 
 
 def test_times_count_from_the_first_frame(tmp_path: Path) -> None:
     path = write_video(tmp_path / "a.mp4", shot(scene(1), 4))
     with open_skipping_errors(path) as reader:
-        assert next(iter(detect_shots(reader))).then.seconds == Fraction(0)
+        assert next(iter(detect_shots(reader))).resume.seconds == Fraction(0)

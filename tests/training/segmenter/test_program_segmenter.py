@@ -43,7 +43,7 @@ def recipe(tmp_path):
     )
 
 
-def test_samples_are_seeded_and_their_labels_lie_on_their_pixels(recipe):
+def test_samples_are_seeded_and_their_labels_align_with_their_pixels(recipe):
     samples = SegmentationSamples(recipe.sources, recipe.augment, CLASSES, 3, [(64, 96), (96, 64)], 2, seed=0)
     drawn = [samples[index] for index in range(40)]
     assert [label.shape for _, label in drawn[:4]] == [(32, 48)] * 2 + [(48, 32)] * 2

@@ -12,7 +12,7 @@ import torch
 from scenivid.errors import CheckpointError
 from scenivid.training.data.images import ImageEntry
 from scenivid.training.run.distributed import World
-from scenivid.training.style import heads, patterns, procedural, realesrgan
+from scenivid.training.style import heads, patterns, procedural
 from scenivid.training.style.batches import StyleBatches
 from scenivid.training.style.losses import Reconstruction, shift_loss
 from scenivid.training.style.recipe import Brush, Recipe
@@ -48,9 +48,9 @@ def taught(photo, brush=None):
 def disc(side=160, radius=50):
     """A dark red disc on a light ground, with a little noise."""
     rows, columns = np.mgrid[:side, :side] - side / 2
-    picture = np.where((rows**2 + columns**2 < radius**2)[..., None], (0.45, 0.2, 0.2), (0.85, 0.85, 0.8))
-    noise = np.random.default_rng(0).normal(0, 0.02, picture.shape)
-    return (255 * (picture + noise)).clip(0, 255).astype(np.uint8)
+    image = np.where((rows**2 + columns**2 < radius**2)[..., None], (0.45, 0.2, 0.2), (0.85, 0.85, 0.8))
+    noise = np.random.default_rng(0).normal(0, 0.02, image.shape)
+    return (255 * (image + noise)).clip(0, 255).astype(np.uint8)
 
 
 @pytest.mark.parametrize("brush", [Brush(), Brush(10, 0.4, 2)])
@@ -75,8 +75,8 @@ def test_the_finer_a_pattern_is_the_flatter_it_becomes(monkeypatch):
     left = []
     for length in (6, 35):
         monkeypatch.setattr(patterns, "_TILE_LENGTHS", (length, length + 0.01))
-        seen, drawn = (np.diff(one[..., 1]).std() for one in patterns.tiles(np.random.default_rng(1), 160))
-        left.append(drawn / seen)
+        photo, target = (np.diff(one[..., 1]).std() for one in patterns.tiles(np.random.default_rng(1), 160))
+        left.append(target / photo)
     assert left[0] < 0.5 and left[1] > 0.9
 
 
@@ -140,8 +140,8 @@ def test_the_last_crop_of_a_batch_is_the_first_shifted(recipe, index, count, sid
 
 
 def test_a_crisp_border_in_the_wrong_place_counts_as_sharper_than_a_blur():
-    def border(place, width):
-        return (0.3 + 0.4 * torch.sigmoid((torch.arange(48) - place) / width)).expand(2, 5, 48, 48)
+    def border(position, width):
+        return (0.3 + 0.4 * torch.sigmoid((torch.arange(48) - position) / width)).expand(2, 5, 48, 48)
 
     crisp, blurred = (
         Reconstruction()(output, border(18, 0.3), False) for output in (border(20, 0.3), border(18, 1.5))
@@ -153,4 +153,4 @@ def test_weights_that_are_cut_off_are_refused(tmp_path):
     (tmp_path / "net.param").write_text("7767517\n1 1\nPReLU bend 1 1 in out 0=4\n")
     (tmp_path / "net.bin").write_bytes(bytes(12))
     with pytest.raises(CheckpointError, match="damaged"):
-        realesrgan.read_layers(tmp_path / "net")
+        procedural.read_layers(tmp_path / "net")

@@ -61,7 +61,7 @@ def test_black_and_white_examples_give_a_black_and_white_grade(few_colours):
     assert np.abs(rgb_to_oklab(grade(SKIN))[0] - rgb_to_oklab(SKIN)[0]).max() < 0.04
 
 
-def test_the_measures_tell_flat_from_textured_crisp_from_soft_and_outlined_from_plain():
+def test_the_measures_distinguish_flat_from_textured_crisp_from_soft_and_outlined_from_plain():
     flat, random = scene(1), np.random.default_rng(0)
     grain = cv2.resize(random.normal(0, 25, (35, 65)), flat.shape[1::-1])[..., None]
     plain, textured, soft = (
@@ -74,14 +74,14 @@ def test_the_measures_tell_flat_from_textured_crisp_from_soft_and_outlined_from_
 
 def test_the_anchor_supplies_the_target_where_the_teacher_has_none():
     distiller = Distiller(load_checkpoint(find("cel"))[0], PostProcessing(Palette(), 0, 0), 0.5)
-    photo, taught = torch.from_numpy(planes(scene(1, 64, 64)))[None], torch.zeros(1, 5, 64, 64)
-    taught[:, 4, :32] = 1
-    target, own = (
-        distiller.target(photo, taught, taught[:, 3:4]),
+    photo, teacher_target = torch.from_numpy(planes(scene(1, 64, 64)))[None], torch.zeros(1, 5, 64, 64)
+    teacher_target[:, 4, :32] = 1
+    target, anchor = (
+        distiller.target(photo, teacher_target, teacher_target[:, 3:4]),
         distiller.post_process(distiller.anchor(photo)),
     )
-    torch.testing.assert_close(target[:, :4, :32], own[:, :4, :32])
-    torch.testing.assert_close(target[:, :3, 32:], (own[:, :3] * own[:, 4:])[:, :, 32:])
+    torch.testing.assert_close(target[:, :4, :32], anchor[:, :4, :32])
+    torch.testing.assert_close(target[:, :3, 32:], (anchor[:, :3] * anchor[:, 4:])[:, :, 32:])
 
 
 def test_a_style_file_teaches_its_grade_and_the_result_runs_without_torch(tmp_path):

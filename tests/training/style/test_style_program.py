@@ -49,7 +49,7 @@ def test_a_resumed_run_learns_what_an_unbroken_one_does(recipe, tmp_path):
     assert torch.equal(resumed, unbroken) and not torch.equal(resumed, begun)
 
 
-def test_the_finish_can_change_without_training_again(recipe, tmp_path):
+def test_the_post_processing_can_change_without_training_again(recipe, tmp_path):
     run(recipe, tmp_path / "run")
     changed = replace(recipe, ink=0.1, grade=replace(recipe.grade, curve=(0.1, 0.9)), name="mine")
     network, card = load_checkpoint(run(changed, tmp_path / "run"))
@@ -79,7 +79,7 @@ def test_a_student_begins_as_the_style_that_it_fine_tunes():
 
 
 @pytest.mark.parametrize("name", ["aozora", "cel", "gouache"])
-def test_the_recipe_of_a_built_in_style_has_its_size_and_finish(name):
+def test_the_recipe_of_a_built_in_style_has_its_size_and_post_processing(name):
     network, card = load_checkpoint(built_in_dir() / f"{name}.safetensors")
     recipe, params = load_recipe(Recipe, RECIPES / f"{name}.toml"), network.params
     assert (params.look, card.ink, card.paint) == (recipe.grade, recipe.ink, recipe.paint)
