@@ -66,10 +66,8 @@ def kernel_distance_error(first: Tensor, second: Tensor, halves: int = 50, seed:
     generator = torch.Generator().manual_seed(seed)
     distances = []
     for _ in range(halves):
-        x, y = (
-            features[torch.randperm(len(features), generator=generator)[: len(features) // 2]]
-            for features in (first, second)
-        )
+        x = first[torch.randperm(len(first), generator=generator)[: len(first) // 2]]
+        y = second[torch.randperm(len(second), generator=generator)[: len(second) // 2]]
         distances.append(kernel_distance(x, y, subsets=1))
     return float(torch.tensor(distances, dtype=torch.float64).std())
 

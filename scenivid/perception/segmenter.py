@@ -82,9 +82,8 @@ class Graph:
         image = self._op.transpose(pixels, np.array([0, 3, 1, 2]))
         maps, half = encode(self, image), self.halve(image)
         features, coarse, _ = locate(self, maps, half)
-        model = import_openvino().Model(
-            [self.probabilities(refine(self, features, coarse, maps[0], half))], [pixels], "segmenter"
-        )
+        logits = refine(self, features, coarse, maps[0], half)
+        model = import_openvino().Model([self.probabilities(logits)], [pixels], "segmenter")
         return core().compile_model(model, "CPU", cpu_settings(bf16=False, threads=Threads(1, 1, 1)))
 
     def probabilities(self, logits: Any) -> Any:

@@ -84,9 +84,8 @@ def locate(op: SegmenterOperations, maps: Sequence[Any], half: Any) -> tuple[Any
     x32 = op.relu6(op.convolve("reduce32", x32) + op.convolve("context32", scene))
     x32 = x32 + _layer(op, "mix32", x32)
     x16 = _layer(op, "mix16", x16 + op.upsample(x32))
-    x8 = _layer(
-        op, "mix8", op.upsample(op.convolve("reduce16", x16)) + _layer(op, "lateral8", maps[1], eighth)
-    )
+    x8 = op.upsample(op.convolve("reduce16", x16)) + _layer(op, "lateral8", maps[1], eighth)
+    x8 = _layer(op, "mix8", x8)
     return x8, op.convolve("coarse", x8), op.convolve("presence", scene)
 
 

@@ -55,9 +55,8 @@ class EfficientNetEncoder:
 
     def _enlarge(self, x: Tensor) -> Tensor:
         scale = self.min_side / min(x.shape[-2:])
-        return (
-            x if scale <= 1 else F.interpolate(x, [round(n * scale) for n in x.shape[-2:]], mode="bilinear")
-        )
+        size = [round(side * scale) for side in x.shape[-2:]]
+        return x if scale <= 1 else F.interpolate(x, size, mode="bilinear")
 
 
 class VggEncoder:

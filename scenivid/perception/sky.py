@@ -46,9 +46,8 @@ class SkySegmenter:
         """
         height, width = network_size(*rgb.shape[:2])
         shrinks = rgb.shape[0] >= height and rgb.shape[1] >= width
-        small = cv2.resize(
-            rgb, (width, height), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
-        )
+        interpolation = cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
+        small = cv2.resize(rgb, (width, height), interpolation=interpolation)
         probability: Image = self._network(np.asarray(small, np.float32))[0]
         return probability
 

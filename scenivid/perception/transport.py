@@ -67,9 +67,8 @@ def palette_distance(images: Sequence[Tensor], others: Sequence[Tensor]) -> floa
         lab = torch.cat([_downscaled_oklab(image).flatten(1).T for image in image_set])
         if len(lab) > 100_000:
             lab = lab[:: len(lab) // 100_000 + 1]
-        projections = np.sort(
-            (lab @ directions).T.contiguous().numpy()
-        )  # torch alone takes four times as long
+        # torch.quantile takes four times as long on unsorted values.
+        projections = np.sort((lab @ directions).T.contiguous().numpy())
         quantiles.append(torch.quantile(torch.from_numpy(projections), ranks, dim=1))
     return float((quantiles[0] - quantiles[1]).abs().mean())
 
@@ -99,9 +98,8 @@ def _downscaled_oklab(image: Tensor) -> Tensor:
 def _costs(source: Tensor, target: Tensor) -> Tensor:
     """Squared distances, [P, Q], with a penalty for mapping sky or skin to leaf green."""
     protected = (_hue_weight(source, *_SKY) + _hue_weight(source, *_SKIN)).clamp(max=1)
-    return torch.cdist(source, target).square() + _HUE_PENALTY * protected[:, None] * _hue_weight(
-        target, *_LEAF
-    )
+    penalty = _HUE_PENALTY * protected[:, None] * _hue_weight(target, *_LEAF)
+    return torch.cdist(source, target).square() + penalty
 
 
 def _hue_weight(points: Tensor, hue: float, width: float) -> Tensor:

@@ -62,15 +62,13 @@ def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
     if not networks:
         return replace(recipe, teacher=start, ink=_PAIR_INK * outlines, paint=DEFAULT_INFERENCE_SIZE)
     examples = read_examples(folder / EXAMPLES, recipe.paint)
-    squares = [
-        _centre_crop(read_downscaled(entry, recipe.paint)) for entry in entries[:: -(-len(entries) // 6)]
-    ]
+    probes = entries[:: -(-len(entries) // 6)]
+    squares = [_centre_crop(read_downscaled(entry, recipe.paint)) for entry in probes]
     ink, texture = estimate_ink(examples) * outlines, mean_texture(examples)
 
     def distance(name: str) -> float:
-        results = [
-            stylize_with_grade(networks[name], square, ink, networks[name].params.look) for square in squares
-        ]
+        network = networks[name]
+        results = [stylize_with_grade(network, square, ink, network.params.look) for square in squares]
         return float((mean_texture(results) - texture).abs().sum())
 
     name = start or min(networks, key=distance)

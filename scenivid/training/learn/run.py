@@ -73,7 +73,6 @@ class LearnSettings:
 
     @property
     def folder(self) -> Path:
-        """Folder of the run."""
         return self.out or Path("runs") / self.name
 
 
@@ -87,7 +86,7 @@ class LearnedStyle:
     figures: Mapping[str, Any]
     notes: tuple[str, ...]
     usage: str
-    """A command that uses it."""
+    """A command line that uses the style."""
 
 
 TimeProgress = Callable[[float, float], None]

@@ -36,7 +36,7 @@ from scenivid.training.run.distributed import World
 from scenivid.training.run.program import Stateful
 
 MARGIN = 8
-"""Pixels ignored at a crop's edge: the painter saw what lies beyond it, the network doesn't."""
+"""Pixels ignored at a crop's edge, where the painter had context that the network lacks."""
 _LINE_WEIGHT = 4.0
 """Extra weight of a pixel on a full line, because lines are rare."""
 _LEARNING_RATE, _BETAS = 2e-4, (0.5, 0.999)
@@ -148,9 +148,8 @@ class FeatureLosses:
         self.critic: ProjectedDiscriminator | None = None
         if recipe.weights.adversarial:
             low, high = recipe.painting_zoom
-            self.paintings = InMemoryImageSet(
-                scan(recipe.paintings), Augment(recipe.crop, low, high), recipe.run.seed
-            )
+            augment = Augment(recipe.crop, low, high)
+            self.paintings = InMemoryImageSet(scan(recipe.paintings), augment, recipe.run.seed)
             examples = to_float(torch.stack([self.paintings[i] for i in range(16)])).to(world.device)
             self.critic = ProjectedDiscriminator(self._features(_crop_paintings(examples)), recipe.critic)
             self.critic.to(world.device)

@@ -28,8 +28,7 @@ from scenivid.training.lite.losses import (
 from scenivid.training.lite.recipe import Recipe
 from scenivid.training.losses.adversarial import gamma_schedule
 from scenivid.training.losses.temporal import SyntheticMotion, apply_motion, sample_motion, temporal_loss
-from scenivid.training.painter.batches import PairCrops, PairsByStrength
-from scenivid.training.painter.pairs import PairStore
+from scenivid.training.painter.pairs import PairCrops, PairsByStrength, PairStore
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.run.acceleration import MixedPrecision, compile_if
 from scenivid.training.run.distributed import World
@@ -104,9 +103,8 @@ class LiteProgram:
         if motion is not None:
             losses["temporal"] = temporal_loss(output[recipe.batch :], output[: recipe.moved], motion)
         if self.feature_losses is not None:
-            losses |= self.feature_losses.losses(
-                output[: recipe.batch], target, real if strength == 1 else None, index
-            )
+            real = real if strength == 1 else None
+            losses |= self.feature_losses.losses(output[: recipe.batch], target, real, index)
         contrast = self.contrast if strength == 1 else None
         if contrast is not None:
             losses |= self._contrastive_losses(contrast, features, output[: recipe.batch], target, index)
@@ -194,9 +192,8 @@ class LiteProgram:
                 _, target_features = self.generator(apply_ink(target, ink), translate=False)
         source_features = [layer[: recipe.batch] for layer in features]
         key, first = (recipe.run.seed, 34, index), self.world.rank * recipe.batch
-        gamma = gamma_schedule(
-            index, recipe.run.steps, recipe.contrast.gamma_start, recipe.contrast.gamma_end
-        )
+        settings = recipe.contrast
+        gamma = gamma_schedule(index, recipe.run.steps, settings.gamma_start, settings.gamma_end)
         return contrast.losses(source_features, output_features, target_features, key, first, gamma)
 
 

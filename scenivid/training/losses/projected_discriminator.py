@@ -51,9 +51,7 @@ class ProjectedDiscriminator(nn.Module):
     def loss(self, fake: Sequence[Tensor], real: Sequence[Tensor]) -> Tensor:
         """The discriminator's LSGAN loss, averaged over the maps; no gradient reaches `fake`."""
         scores = zip(self([features.detach() for features in fake]), self(real), strict=True)
-        return torch.stack(
-            [discriminator_loss(fake_scores, real_scores) for fake_scores, real_scores in scores]
-        ).mean()
+        return torch.stack([discriminator_loss(*pair) for pair in scores]).mean()
 
     def generator_loss(self, fake: Sequence[Tensor]) -> Tensor:
         """The generator's LSGAN loss, averaged over the maps; gradients reach only `fake`."""

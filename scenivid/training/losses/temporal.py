@@ -48,7 +48,7 @@ class SyntheticMotion:
     visible: Tensor
     """[N, 1, H, W]: 0 where the warped image has no source pixel, or is folded or torn."""
     noise: Tensor
-    """[N, 3, H, W], in [0, 1] units."""
+    """Additive noise, [N, 3, H, W], for images in [0, 1]."""
 
 
 def sample_motion(

@@ -125,8 +125,7 @@ def _draw_text(pixels: Tensor, draws: Sequence[float]) -> Tensor:
     baseline = 20 + int(draws[5] * size / 2)
     for _ in range(1 + int(draws[5] * 3)):
         text = "".join(random.choice(list("ABCDEFGHKLMNPRSTabcdefghiklmnoprstuvy0123456789 :-."), 26))
-        cv2.putText(
-            canvas, text, (6, baseline), font, scale, (shade,) * 3, 1 + int(scale > 0.8), cv2.LINE_AA
-        )  # fmt: skip
+        thickness = 1 + int(scale > 0.8)
+        cv2.putText(canvas, text, (6, baseline), font, scale, (shade,) * 3, thickness, cv2.LINE_AA)
         baseline += int(36 * scale) + 6
     return torch.from_numpy(canvas).permute(2, 0, 1).contiguous()

@@ -35,7 +35,7 @@ class LineProfile:
 
 
 def line_profile(grey: Image) -> LineProfile:
-    """The profile of one frame, [h, w]."""
+    """Measure the `LineProfile` of one grey frame, [h, w]."""
     lit = grey > _BLACK
     return LineProfile(lit.mean(axis=1), lit.mean(axis=0))
 
@@ -61,26 +61,19 @@ def find_content_box(image: Image, profile: LineProfile, previous: CropBox | Non
     return CropBox(left, top, width - left - right, height - top - bottom)
 
 
-def _previous_box_fits(
-    previous: CropBox, image: Image, profile: LineProfile, rows: int, columns: int
-) -> bool:
+def _previous_box_fits(box: CropBox, image: Image, profile: LineProfile, rows: int, columns: int) -> bool:
     """Whether the previous bars are still black in this shot, and no wider ones were detected."""
     height, width = image.shape[:2]
-    right, bottom = width - previous.left - previous.width, height - previous.top - previous.height
-    if min(right, bottom) < 0 or not (previous.left or previous.top):
-        return False
-    profile_height, profile_width = len(profile.rows), len(profile.columns)
-    top, bottom_lines = round(previous.top * profile_height / height), round(bottom * profile_height / height)
-    left, right_lines = round(previous.left * profile_width / width), round(right * profile_width / width)
-    if rows > top + 1 or columns > left + 1:
-        return False
-    edges = (
-        profile.rows[:top],
-        profile.rows[profile_height - bottom_lines :],
-        profile.columns[:left],
-        profile.columns[profile_width - right_lines :],
+    axes = (
+        (profile.rows, rows, height, box.top, height - box.top - box.height),
+        (profile.columns, columns, width, box.left, width - box.left - box.width),
     )
-    return all(bool((edge <= _MAX_LIT_IN_BAR).all()) for edge in edges)
+    for lit, detected, length, first_bar, last_bar in axes:
+        first, last = round(first_bar * len(lit) / length), round(last_bar * len(lit) / length)
+        bars = np.concatenate([lit[:first], lit[len(lit) - last :]])
+        if last_bar < 0 or detected > first + 1 or (bars > _MAX_LIT_IN_BAR).any():
+            return False
+    return bool(box.left or box.top)
 
 
 def _bar_width(lit_fractions: Fractions) -> int:
@@ -107,9 +100,7 @@ def _refine_bars(grey: Image, fraction: float, axis: int) -> tuple[int, int]:
     reach = max(3, count // 100)
     widths = []
     for line in (lit, lit[::-1]):
-        edge = next(
-            (i for i in range(max(0, estimate - reach), estimate + reach) if line[i] > _MAX_LIT_IN_BAR),
-            estimate,
-        )
+        nearby = range(max(0, estimate - reach), estimate + reach)
+        edge = next((i for i in nearby if line[i] > _MAX_LIT_IN_BAR), estimate)
         widths.append(min(edge + 2, count // 2 - 1))
     return widths[0], widths[1]

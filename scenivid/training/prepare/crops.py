@@ -81,9 +81,7 @@ def crop_squares(image: Image, box: CropBox, count: int, size: int, aspect: floa
         number = min(count, 1 + int(slack / side / _MIN_OFFSET))
         starts = [slack / 2] if number == 1 else [slack * i / (number - 1) for i in range(number)]
         wide = width >= height
-        bounds = [
-            (start, 0.0, start + side, side) if wide else (0.0, start, side, start + side) for start in starts
-        ]
+        bounds = [(x, 0.0, x + side, side) if wide else (0.0, x, side, x + side) for x in starts]
     crops = []
     for left, top, right, bottom in bounds:
         region = (

@@ -59,7 +59,7 @@ class PerceptualHash:
 
     @classmethod
     def parse(cls, text: str) -> PerceptualHash:
-        """The inverse of `text`."""
+        """Read a hash from the result of `text`."""
         return cls(int(text[:16], 16), bytes.fromhex(text[16:]))
 
 

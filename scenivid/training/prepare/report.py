@@ -83,12 +83,8 @@ def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) 
 
 def _count_records(records: Sequence[ImageRecord]) -> dict[str, Any]:
     dropped = Counter(record.reason for record in records if record.reason is not None)
-    images = sum(len(record.images) for record in records)
-    return {
-        "kept": len(records) - dropped.total(),
-        "pictures": images,
-        "dropped": dict(dropped.most_common()),
-    }
+    kept, images = len(records) - dropped.total(), sum(len(record.images) for record in records)
+    return {"kept": kept, "pictures": images, "dropped": dict(dropped.most_common())}
 
 
 def _video_summary(store: DatasetStore, video: SourceRecord) -> dict[str, Any]:
@@ -124,24 +120,21 @@ def _render(
                 "about": description,
                 "number": len(records),
                 "fraction": len(records) / largest,
-                "thumbnails": [_thumbnail_item(store.out, record) for record in _sample_evenly(records)],
+                "thumbnails": _thumbnails(store.out, records),
             }
             for reason, description, records in groups
         ],
     )
 
 
-def _thumbnail_item(out: Path, record: ImageRecord) -> dict[str, str]:
-    caption = record.source
-    if record.frame is not None:
-        caption += f", {record.seconds:.2f} s (frame {record.frame})"
-    path = out / ".thumbs" / record.thumb
-    thumbnail = ""
-    if record.thumb and path.is_file():
-        thumbnail = f"data:image/jpeg;base64,{base64.b64encode(path.read_bytes()).decode()}"
-    return {"caption": caption, "image": thumbnail, "detail": record.detail}
-
-
-def _sample_evenly(records: Sequence[ImageRecord]) -> list[ImageRecord]:
-    number = min(len(records), _MAX_THUMBNAILS)
-    return [records[i * len(records) // number] for i in range(number)]
+def _thumbnails(out: Path, records: Sequence[ImageRecord]) -> list[dict[str, str]]:
+    """Captions and data URLs for up to `_MAX_THUMBNAILS` evenly spaced records."""
+    items, count = [], min(len(records), _MAX_THUMBNAILS)
+    for record in (records[i * len(records) // count] for i in range(count)):
+        caption, path, url = record.source, out / ".thumbs" / record.thumb, ""
+        if record.frame is not None:
+            caption += f", {record.seconds:.2f} s (frame {record.frame})"
+        if record.thumb and path.is_file():
+            url = f"data:image/jpeg;base64,{base64.b64encode(path.read_bytes()).decode()}"
+        items.append({"caption": caption, "image": url, "detail": record.detail})
+    return items

@@ -35,7 +35,7 @@ class ShotResumePoint:
     frame: int
     """Number of the first frame that hasn't been used."""
     read_from: int
-    """Number of the frame from which to read."""
+    """Number of the earlier frame at which reading restarts."""
     seconds: Fraction
     """Time of that frame, in seconds since the video's first frame."""
 
@@ -125,7 +125,7 @@ def numbered_frames(
 
 
 class _OpenShot:
-    """A shot that hasn't ended yet."""
+    """Collects the frames of the current shot, keeping only the candidates for the sharpest."""
 
     def __init__(self, first: int, seconds: Fraction) -> None:
         self.first, self.seconds, self.last = first, seconds, first

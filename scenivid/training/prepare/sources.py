@@ -28,13 +28,13 @@ class DatasetSource:
 
     @property
     def key(self) -> str:
-        """Key of the file, the same in every run."""
+        """Identifies the source across runs: its resolved path, and its name inside a tar file."""
         location = self.entry.path.resolve().as_posix()
         return location if self.entry.offset is None else f"{location}!{self.entry.name}"
 
     @property
     def bytes(self) -> int:
-        """Size of the file; 0 if it is gone."""
+        """File size in bytes; 0 if the file no longer exists."""
         if self.entry.offset is not None:
             return self.entry.size
         try:

@@ -110,12 +110,10 @@ class DatasetStore:
         self._remember(record)
 
     def finish_source(self, source: SourceRecord) -> None:
-        """Record that a source is finished."""
         self._write({"end": asdict(source)})
         self.finished_sources[source.key] = source
 
     def records_of(self, source: str) -> list[ImageRecord]:
-        """The entries of a source so far."""
         return [record for record in self.records if record.source == source]
 
     def pack(self, last: bool) -> None:

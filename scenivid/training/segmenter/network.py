@@ -34,11 +34,8 @@ class SegmenterNetwork(nn.Module):
         super().__init__()
         self.encoder = nn.ModuleDict({"stem": backbone.stem[0]})
         for stage, index, _ in blocks():
-            layers = [
-                layer
-                for layer in backbone.stages.get_submodule(f"{stage}.{index}").modules()
-                if isinstance(layer, nn.Conv2d)
-            ]
+            block = backbone.stages.get_submodule(f"{stage}.{index}")
+            layers = [layer for layer in block.modules() if isinstance(layer, nn.Conv2d)]
             for role, layer in zip(("project", "depthwise", "expand"), reversed(layers), strict=False):
                 self.encoder[f"block{stage}{index}_{role}"] = layer
         shapes = _decoder_shapes(classes, widths)

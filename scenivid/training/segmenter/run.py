@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import Literal
 
@@ -64,9 +65,7 @@ class Recipe:
 
     def __post_init__(self) -> None:
         named = [*self.augment.darken, *self.augment.recolour]
-        named += [
-            name for names in (*self.unions, *(source.focus for source in self.sources)) for name in names
-        ]
+        named += chain(*self.unions, *(source.focus for source in self.sources))
         if unknown := sorted(set(named) - set(self.classes)):
             raise ConfigError(
                 f"unknown class {', '.join(unknown)}; the classes are {', '.join(self.classes)}"
@@ -78,9 +77,8 @@ class Recipe:
             raise ConfigError(f"sizes must list [height, width] in multiples of {STRIDE}, from 64")
         if len(self.widths) != 5 or min(self.widths) < 1:
             raise ConfigError("widths must be five numbers of channels")
-        if not self.sources or (
-            self.augment.backdrops is None and any(source.paste for source in self.sources)
-        ):
+        pastes = any(source.paste for source in self.sources)
+        if not self.sources or (pastes and self.augment.backdrops is None):
             raise ConfigError("give at least one source, and augment.backdrops if a source has paste")
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a file name without a folder, got {self.name!r}")
@@ -161,7 +159,6 @@ class SegmenterProgram:
         compile_if(self.net, recipe.compile)
 
     def state(self) -> Mapping[str, Stateful]:
-        """Weights and optimiser."""
         return {"net": self.net, "optimizer": self.optimizer}
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:

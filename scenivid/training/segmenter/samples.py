@@ -132,13 +132,9 @@ class SegmentationSamples:
         matrix = np.column_stack([linear, centre - 0.5 - linear @ (np.array(size[::-1]) - 1) / 2])
         if step > 1.3:
             rgb = cv.GaussianBlur(rgb, (0, 0), 0.38 * step)
-        rgb, label = (
-            cv.warpAffine(image, matrix, size[::-1], flags=flags | cv2.WARP_INVERSE_MAP, borderMode=mode)
-            for image, flags, mode in (
-                (rgb, cv2.INTER_LINEAR, cv2.BORDER_REFLECT),
-                (label, cv2.INTER_NEAREST, border),
-            )
-        )
+        bilinear, nearest = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP, cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
+        rgb = cv.warpAffine(rgb, matrix, size[::-1], flags=bilinear, borderMode=cv2.BORDER_REFLECT)
+        label = cv.warpAffine(label, matrix, size[::-1], flags=nearest, borderMode=border)
         return self._recolour_classes(rng, rgb, label), label
 
     def _composite(self, rng: Generator, source: LabelledFolder, size: Size) -> tuple[Pixels, Pixels]:

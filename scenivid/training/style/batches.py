@@ -16,9 +16,8 @@ from torch import Tensor
 
 from scenivid.styles.pyramid.params import MULTIPLE
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
-from scenivid.training.style.heads import HEAD_SIDE, oval
-from scenivid.training.style.patterns import tiles
 from scenivid.training.style.recipe import Recipe
+from scenivid.training.style.synthetic import HEAD_SIDE, oval, tiles
 from scenivid.training.style.teachers import DETAIL, LINE, PHOTO, TARGET
 
 _KIND_WEIGHTS = {"photo": 0.76, "head": 0.2, "clutter": 0.04}
@@ -37,7 +36,7 @@ against the network's coarsest stride, which a small crop hardly shows."""
 
 
 class StyleBatches:
-    """An `EndlessSet` whose items are whole batches, each a function of the seed and its index.
+    """An `InfiniteDataset` whose items are whole batches, each a function of the seed and its index.
 
     An item has "photo", [N, H, W, 3], and "target", [N, H, W, 5], in [0, 1]. The last crop repeats the first,
     with other noise and moved by "shift" pixels down and right. "tiles" says whether it shows only tiles.
@@ -130,14 +129,11 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     colours, skin = small[..., :LINE], small[side // 2, side // 3 : -side // 3, :LINE].mean(0)
     colours += random.uniform(0, 0.45) * oval(side, 0.3, 0.8)[..., None] * (skin - colours)  # softer features
     if random.random() < 0.5:  # long hair, which hides a part of the face
-        hair = np.tile(
-            np.array((60, 42, 30), np.float32) * random.uniform(0.2, 3.5) * random.uniform(0.85, 1.15, 3), 2
-        )
+        hair = np.array((60, 42, 30), np.float32) * random.uniform(0.2, 3.5) * random.uniform(0.85, 1.15, 3)
         strands = np.exp(cv2.resize(random.normal(0, 0.15, (3, side // 4)), (side, side)))[..., None]
-        hidden = 1 - np.roll(
-            oval(side, 0.5, 0.58), (side // 16, int(width * random.uniform(-0.2, 0.2))), (0, 1)
-        )
-        colours += hidden[..., None] * (hair * strands - colours)
+        parting = side // 16, int(width * random.uniform(-0.2, 0.2))
+        hidden = 1 - np.roll(oval(side, 0.5, 0.58), parting, (0, 1))
+        colours += hidden[..., None] * (np.tile(hair, 2) * strands - colours)
         small[..., LINE] *= 1 - hidden
     colours *= np.exp(cv2.resize(random.normal(0, 0.2, (4, 4)), (side, side)))[..., None]
     small[..., DETAIL] *= np.interp(width, (36, 70), (1, 0))
@@ -152,13 +148,10 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
     matrix = np.asarray(cv2.getRotationMatrix2D((side / 2, side / 2), random.normal(0, 20), 1), np.float64)
     matrix[0] *= random.uniform(0.7, 1.1)
     matrix[:, 2] += random.uniform(0.15, 0.85, 2) * len(crop) - side / 2
+    alpha = oval(side, *random.uniform(0.5, 0.8) + np.array([0, random.uniform(0.05, 0.3)]))
     *layers, cover = (
         cv2.warpAffine(part, matrix, crop.shape[:2], flags=cv2.INTER_CUBIC)
-        for part in (
-            small[..., :4],
-            small[..., 4:],
-            oval(side, *random.uniform(0.5, 0.8) + np.array([0, random.uniform(0.05, 0.3)])),
-        )
+        for part in (small[..., :4], small[..., 4:], alpha)
     )
     crop[:] += cover.clip(0, 1)[..., None] * (np.dstack(layers).clip(0, 255) - crop)
 
@@ -200,16 +193,14 @@ def _degrade(photo: Pixels, random: np.random.Generator) -> NDArray[np.float32]:
         image += cv2.resize(decoded.astype(np.float32) - small, size, interpolation=cv2.INTER_CUBIC)
     if random.random() < 0.15:
         sharpness = 0.7 * random.random()
-        image = sharpness * image + (1 - sharpness) * np.asarray(
-            cv2.GaussianBlur(image, (3, 3), 0), np.float32
-        )
+        blurred = np.asarray(cv2.GaussianBlur(image, (3, 3), 0), np.float32)
+        image = sharpness * image + (1 - sharpness) * blurred
     if random.random() < 0.6:
         image = image + _NOISE * random.random() * random.standard_normal(image.shape, np.float32)
     if random.random() < 0.6:
         across = random.integers(3, 14)  # pixels
         rows, columns = size[1] // across + 1, size[0] // across + 1
         blotches = random.normal(0, _BLOTCHES * random.random(), (rows, columns, 3)).astype(np.float32)
-        image = image + cv2.resize(
-            blotches - blotches.mean(2, keepdims=True), size, interpolation=cv2.INTER_CUBIC
-        )
+        blotches -= blotches.mean(2, keepdims=True)
+        image = image + cv2.resize(blotches, size, interpolation=cv2.INTER_CUBIC)
     return image

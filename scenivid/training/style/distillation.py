@@ -74,9 +74,8 @@ class Distiller(nn.Module):
         """With examples: the distance from their texture, and the drift of colours that it may cause."""
         if self.texture_change is None:
             return {}
-        error = (
-            examples.texture_statistics(output) - examples.texture_statistics(target) - self.texture_change
-        )
+        change = examples.texture_statistics(output) - examples.texture_statistics(target)
+        error = change - self.texture_change
         drift = nn.functional.avg_pool2d(output[:, :3] - target[:, :3], 8)
         return {"texture": error.square().sum(), "drift": drift.abs().mean() + drift.diff(dim=1).abs().mean()}
 
@@ -102,9 +101,8 @@ def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list
     fit_transfer = partial(transfer_grade, examples=references, skin=recipe.skin, seed=recipe.run.seed)
     if recipe.teacher is None and recipe.pairs is None:
         grade = fit_transfer(post.grade, [_planes(pair[::4, ::4], PHOTO) for pair in measured])
-        current = [
-            stylize_with_grade(start, _planes(pair, PHOTO), recipe.ink, grade) for pair in measured[::2]
-        ]
+        sources = [_planes(pair, PHOTO) for pair in measured[::2]]
+        current = [stylize_with_grade(start, source, recipe.ink, grade) for source in sources]
     else:
         recolour = fit_transfer(Palette(strength=0.0), [_planes(pair[::4, ::4], TARGET) for pair in measured])
         for pair in photos:

@@ -76,12 +76,11 @@ def line_amount(images: Tensor) -> Tensor:
 
 def mean_texture(images: Sequence[Array]) -> Tensor:
     """The mean `texture_statistics` of images of any sizes, [3, h, w] each, after removing their grain."""
-    smooth = (
-        cv2.bilateralFilter(np.ascontiguousarray(image.transpose(1, 2, 0)), 7, 0.12, 3) for image in images
-    )
-    return torch.stack(
-        [texture_statistics(torch.from_numpy(image).permute(2, 0, 1)[None]) for image in smooth]
-    ).mean(0)
+    statistics = []
+    for image in images:
+        smooth = cv2.bilateralFilter(np.ascontiguousarray(image.transpose(1, 2, 0)), 7, 0.12, 3)
+        statistics.append(texture_statistics(torch.from_numpy(smooth).permute(2, 0, 1)[None]))
+    return torch.stack(statistics).mean(0)
 
 
 def estimate_ink(images: Sequence[Array]) -> float:

@@ -36,9 +36,8 @@ def orientation(rgb: Array, sigma: float) -> Orientation:
     x, y = cv2.Scharr(soft, -1, 1, 0, scale=1 / 32), cv2.Scharr(soft, -1, 0, 1, scale=1 / 32)
     xx, xy, yy = (blur(luma(product), sigma) for product in (x * x, x * y, y * y))
     angle = 0.5 * np.arctan2(2 * xy, xx - yy)
-    return Orientation(
-        np.dstack([-np.sin(angle), np.cos(angle)]), np.hypot(xx - yy, 2 * xy) / (xx + yy + 1e-7)
-    )
+    coherence = np.hypot(xx - yy, 2 * xy) / (xx + yy + 1e-7)
+    return Orientation(np.dstack([-np.sin(angle), np.cos(angle)]), coherence)
 
 
 def from_pixels(pixels: Pixels) -> Array:
@@ -101,10 +100,8 @@ def kuwahara(rgb: Array, radius: float) -> Array:
     along, across = radius * stretch * edges.tangent, radius / stretch * edges.normal
     rgb = blur(rgb, radius / 10)
     moments = np.dstack([rgb, luma(rgb * rgb)])
-    distance, angle = np.array(
-        [(distance, 2 * np.pi * index / count) for distance, count in _RINGS for index in range(count)],
-        np.float32,
-    ).T
+    polar = [(distance, 2 * np.pi * index / count) for distance, count in _RINGS for index in range(count)]
+    distance, angle = np.array(polar, np.float32).T
     offsets = zip(distance * np.cos(angle), distance * np.sin(angle), strict=True)
     samples = np.stack([warp(moments, x * along + y * across) for x, y in offsets])
     sector_angle = angle - np.linspace(0, 2 * np.pi, _SECTORS, endpoint=False, dtype=np.float32)[:, None]

@@ -157,9 +157,8 @@ def _skin_likeness(lab: Array) -> Array:
     direction = np.exp(1j * (middle + np.angle(colour * np.exp(-1j * middle)).clip(-reach, reach)))
     nearest = direction * (colour / direction).real.clip(*_SKIN_CHROMA)
     near = 1 - smooth_step(np.abs(colour - nearest), 0, _SKIN_FALLOFF)
-    return np.asarray(
-        near * smooth_step(lab[0], 0.08, 0.2) * (1 - smooth_step(lab[0], 0.92, 1.0)), np.float32
-    )
+    likeness = near * smooth_step(lab[0], 0.08, 0.2) * (1 - smooth_step(lab[0], 0.92, 1.0))
+    return np.asarray(likeness, np.float32)
 
 
 def _limit_skin_change(before: Array, after: Array) -> Array:

@@ -40,11 +40,11 @@ class Reconstruction(nn.Module):
         }
         if tiles:
             return losses
+        overlap = torch.minimum(line, target_line).mean()
         return losses | {
             "sharpness": F.l1_loss(_edge_statistics(output_gradients), _edge_statistics(target_gradients)),
             # A line is drawn or left out, where cross-entropy alone would make it faint.
-            "dice": 1
-            - 2 * torch.minimum(line, target_line).mean() / (line.mean() + target_line.mean() + 0.005),
+            "dice": 1 - 2 * overlap / (line.mean() + target_line.mean() + 0.005),
             "stray": (line * (1 - _near_lines(target_line))).mean(),
         }
 

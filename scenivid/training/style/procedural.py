@@ -41,7 +41,7 @@ _LOST_CONTRAST = 0.018, 0.05
 _OUTLINE = 0.004, 0.014
 """Gradient of the photograph across a border, per pixel, at which a line begins, and at which it is full."""
 _LENGTH = 22, 44
-"""Pixels from end to end of a stroke at which it begins to be drawn, and at which it is full."""
+"""Stroke lengths, in pixels, over which a stroke fades in from omitted to fully drawn."""
 _CROWDED = 0.012, 0.03
 """Coverage by short strokes over which a neighbourhood comes to count as foliage or gravel."""
 _FP16_MARK = 0x01306B47
@@ -61,9 +61,8 @@ def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
     clear = _add_local_contrast(rgb, brush.clarity)
     patches = kuwahara(clear, brush.radius)
     for _ in range(brush.merges):
-        patches = np.asarray(
-            cv2.bilateralFilter(shock(patches, brush.radius / 2, 2), 17, 0.07, 6), np.float32
-        )
+        sharpened = shock(patches, brush.radius / 2, 2)
+        patches = np.asarray(cv2.bilateralFilter(sharpened, 17, 0.07, 6), np.float32)
     patches = kuwahara(shock(patches, 0.42 * brush.radius, 0.3 * brush.radius), brush.radius)
     fine = blur_along(clear, orientation(clear, 1.5).tangent, 1)
     restored = _lost_details(fine, patches)
@@ -89,29 +88,22 @@ def outlines(drawn: Array, photo: Array) -> Array:
     def across(rgb: Array) -> Array:
         return (warp(rgb, normal) - warp(rgb, -normal)) / 2
 
-    step = across(soft)
-    gradient, sharp = (
-        np.sqrt(luma(difference * difference))
-        for difference in (step, across(blur(photo, 0.8) - blur(photo, 3)))
-    )
+    step, photo_step = across(soft), across(blur(photo, 0.8) - blur(photo, 3))
+    gradient = np.sqrt(luma(step * step))
+    sharp = cv2.dilate(np.sqrt(luma(photo_step * photo_step)), np.ones((3, 3)))
     neighbours = (warp(gradient, 1.8 * normal) + warp(gradient, -1.8 * normal)) / 2
     ridge = smooth_step((gradient - neighbours) / (gradient + 0.003), 0.08, 0.5)
     clutter = blur(gradient * (1 - orientation(drawn, 6).coherence), 9)
-    evidence = (
-        np.minimum(0.7 * gradient, cv2.dilate(sharp, np.ones((3, 3)))) * edges.coherence - 0.9 * clutter
-    )
+    evidence = np.minimum(0.7 * gradient, sharp) * edges.coherence - 0.9 * clutter
     line = ridge * smooth_step(blur_along(evidence, edges.tangent, 7), *_OUTLINE)
     line = warp(line, 0.7 * np.tanh(80 * luma(step))[..., None] * normal)
-    sky = smooth_step(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7) * smooth_step(
-        soft[..., 2] - soft[..., 0], -0.05, 0
-    )
+    # The erosions require sky or leaves on both sides of a border.
+    bright = smooth_step(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7)
+    sky = bright * smooth_step(soft[..., 2] - soft[..., 0], -0.05, 0)
     green = soft[..., 1] - np.maximum(0.97 * soft[..., 0], soft[..., 2])
-    leaves = smooth_step(
-        cv2.erode(green, np.ones((7, 7))), 0, 0.03
-    )  # on both sides of the border, as the sky
-    return np.asarray(
-        smooth_step(blur_along(line * (1 - sky) * (1 - leaves), edges.tangent, 2), 0.05, 0.85), np.float32
-    )
+    leaves = smooth_step(cv2.erode(green, np.ones((7, 7))), 0, 0.03)
+    line = blur_along(line * (1 - sky) * (1 - leaves), edges.tangent, 2)
+    return np.asarray(smooth_step(line, 0.05, 0.85), np.float32)
 
 
 @torch.inference_mode()

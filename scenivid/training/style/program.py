@@ -63,7 +63,6 @@ class StyleProgram:
         self.stream = BatchStream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
 
     def state(self) -> Mapping[str, Stateful]:
-        """Networks and optimisers."""
         names = "net", "ema", "optimizer", "discriminator", "d_optimizer"
         return {name: getattr(self, name) for name in names}
 
@@ -93,9 +92,8 @@ class StyleProgram:
         torch.nn.utils.clip_grad_norm_(parameters, _CLIP)
         self.optimizer.step()
         update_ema(self.ema.matrices, self.net.matrices, min(recipe.ema, (1 + index) / (10 + index)))
-        return (
-            {} if tiles else self.world.mean_metrics({name: loss.detach() for name, loss in losses.items()})
-        )
+        detached = {name: loss.detach() for name, loss in losses.items()}
+        return {} if tiles else self.world.mean_metrics(detached)
 
     @torch.no_grad()
     def samples(self) -> Tensor:

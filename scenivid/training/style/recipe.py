@@ -14,7 +14,7 @@ from scenivid.training.recipe import RunSettings, changeable
 ANCHOR = "aozora"
 """The style that distillation starts from, unless a recipe names another."""
 MIN_CROP = 3 * MULTIPLE
-"""Pixels. The shift loss needs an overlap that is left after a shift of up to `MULTIPLE` and its margins."""
+"""Smallest crop, in pixels: the shift loss needs an overlap after its largest shift and its margins."""
 
 
 @dataclass(frozen=True)
@@ -84,7 +84,7 @@ class Recipe:
     teacher: str | None = None
     """Any style, as for `--style`. None = the procedural teacher, unless `pairs` or `examples` are given."""
     pairs: Path | None = None
-    """Aligned pairs instead of `photos` and a teacher; see `data.samples.find_pairs` for the layouts."""
+    """Aligned pairs instead of `photos` and a teacher; see `data.datasets.find_pairs` for the layouts."""
     examples: Path | None = None
     """Unpaired images whose colours and texture are added to those of the teacher, or else of `start`."""
     skin: float = 1.0

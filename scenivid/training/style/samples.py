@@ -19,9 +19,8 @@ from scenivid.training.data.datasets import find_pairs
 from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.style.filters import Pixels
-from scenivid.training.style.heads import known_faces, portrait, synthetic_head
-from scenivid.training.style.patterns import clutter
 from scenivid.training.style.recipe import Recipe
+from scenivid.training.style.synthetic import clutter, known_faces, portrait, synthetic_head
 from scenivid.training.style.teachers import NO_TEACHER, Teacher, make_pair
 
 _log = logging.getLogger(__name__)
@@ -54,9 +53,8 @@ def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob
         teacher = replace(NO_TEACHER, key=teacher.key)
     portraits = scan(recipe.portraits) if recipe.portraits else ()
     heads: list[PairJob] = [partial(synthetic_head, teacher, 192)] * recipe.heads
-    heads += _portrait_jobs(
-        teacher, entries, "photos", np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2
-    )
+    sides = np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2
+    heads += _portrait_jobs(teacher, entries, "photos", sides)
     heads += _portrait_jobs(teacher, portraits, "portraits", [208])
     cluttered: list[PairJob] = [] if recipe.distils else [partial(clutter, teacher, 160)] * recipe.clutter
     files = [(entry.name, entry.size or entry.path.stat().st_size) for entry in (*entries, *portraits)]
@@ -76,9 +74,7 @@ def generate_pairs(
     """
     folder.mkdir(parents=True, exist_ok=True)
     # Kinds are interleaved, so that a set that is cut short keeps their proportions.
-    order = sorted(
-        (n / len(kind_jobs), kind, n) for kind, kind_jobs in jobs.items() for n in range(len(kind_jobs))
-    )
+    order = sorted((n / len(group), kind, n) for kind, group in jobs.items() for n in range(len(group)))
     paths = {(kind, number): folder / f"{kind}-{number:05d}.npz" for _, kind, number in order}
     reported = time.monotonic()
     for index, ((kind, number), path) in enumerate(paths.items()):

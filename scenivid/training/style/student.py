@@ -57,9 +57,8 @@ class Student(nn.Module):
                 kernel, bias = scale[:, None] * kernel, scale * bias + initial
             elif name.startswith("stem"):
                 kernel = _STEM_GAIN * kernel
-            weights[f"convolutions.{name}.weight"] = kernel.reshape(shape).contiguous(
-                memory_format=torch.channels_last
-            )
+            kernel = kernel.reshape(shape).contiguous(memory_format=torch.channels_last)
+            weights[f"convolutions.{name}.weight"] = kernel
             weights[f"convolutions.{name}.bias"] = bias.contiguous()
         return weights
 
@@ -110,6 +109,5 @@ class Student(nn.Module):
 def _emphasis(emphasis: Emphasis) -> Tensor:
     """Gain and bias of each output channel of the finer head, [2, 10]."""
     flatness, crispness, line, detail_bias, detail_gain = astuple(emphasis)
-    return torch.tensor(
-        [[1, 1, 1, 1, flatness, flatness, crispness, detail_gain, line, line], [0] * 7 + [detail_bias, 0, 0]]
-    )
+    gains = [1, 1, 1, 1, flatness, flatness, crispness, detail_gain, line, line]
+    return torch.tensor([gains, [0] * 7 + [detail_bias, 0, 0]])

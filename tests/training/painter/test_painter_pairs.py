@@ -13,8 +13,16 @@ from small_photos import make_photos
 from scenivid.errors import ConfigError, DataError
 from scenivid.pixels import to_float
 from scenivid.training.data.datasets import BatchStream
-from scenivid.training.painter.batches import Degradation, PairCrops, PairsByStrength, apply_degradation
-from scenivid.training.painter.pairs import CHUNK, PaintedPairs, PairStore, paint_all
+from scenivid.training.painter.pairs import (
+    CHUNK,
+    Degradation,
+    PaintedPairs,
+    PairCrops,
+    PairsByStrength,
+    PairStore,
+    apply_degradation,
+    paint_all,
+)
 from scenivid.training.painter.views import BORDER, PairSettings, sample_view
 
 SMALL = PairSettings(views=2, size=64, short_side=(64.0, 90.0))

@@ -12,7 +12,7 @@ import torch
 from scenivid.errors import CheckpointError
 from scenivid.training.data.images import ImageEntry
 from scenivid.training.run.distributed import World
-from scenivid.training.style import heads, patterns, procedural
+from scenivid.training.style import procedural, synthetic
 from scenivid.training.style.batches import StyleBatches
 from scenivid.training.style.losses import Reconstruction, shift_loss
 from scenivid.training.style.recipe import Brush, Recipe
@@ -74,8 +74,8 @@ def test_small_high_contrast_details_are_restored():
 def test_the_finer_a_pattern_is_the_flatter_it_becomes(monkeypatch):
     left = []
     for length in (6, 35):
-        monkeypatch.setattr(patterns, "_TILE_LENGTHS", (length, length + 0.01))
-        photo, target = (np.diff(one[..., 1]).std() for one in patterns.tiles(np.random.default_rng(1), 160))
+        monkeypatch.setattr(synthetic, "_TILE_LENGTHS", (length, length + 0.01))
+        photo, target = (np.diff(one[..., 1]).std() for one in synthetic.tiles(np.random.default_rng(1), 160))
         left.append(target / photo)
     assert left[0] < 0.5 and left[1] > 0.9
 
@@ -115,7 +115,7 @@ def test_when_time_is_up_there_is_one_pair_of_each_kind(recipe):
 
 def test_only_portraits_whose_faces_are_known_are_used(recipe, tmp_path):
     (tmp_path / "portraits").mkdir()
-    for name in (next(iter(heads.known_faces("portraits"))), "stranger.jpg"):
+    for name in (next(iter(synthetic.known_faces("portraits"))), "stranger.jpg"):
         cv2.imwrite(str(tmp_path / "portraits" / name), disc(side=400))
     assert len(pairs_of(replace(recipe, portraits=tmp_path / "portraits"))["head"]) == 2
 
@@ -123,7 +123,7 @@ def test_only_portraits_whose_faces_are_known_are_used(recipe, tmp_path):
 def test_a_portrait_is_cut_around_its_face(tmp_path):
     cv2.imwrite(str(tmp_path / "head.png"), disc(300, 25)[:, 80:])
     entry = ImageEntry(tmp_path / "head.png", "head.png")
-    pair = heads.portrait(UNCHANGED, 96, entry, (70, 150, 50), np.random.default_rng(1))
+    pair = synthetic.portrait(UNCHANGED, 96, entry, (70, 150, 50), np.random.default_rng(1))
     for image in (pair[..., PHOTO], pair[..., TARGET]):
         assert image[40:56, 40:56, 1].mean() < 0.6 * image[:12, :, 1].mean()
 

@@ -1,10 +1,14 @@
-"""Training pairs of heads, which few free photographs show: augmented portraits and synthetic heads.
+"""Training pairs of what few free photographs show: heads, tiled surfaces, leaves and pebbles.
 
-Targets are made at a large size, with eyes and mouths kept intact; `batches` shrinks them to small faces.
+Heads are augmented portraits or drawn from ellipses. Their targets are generated at a large size, with eyes
+and mouths kept intact, and `batches` shrinks them to small faces. Fine periodic textures flicker most when
+the camera moves, so the finer tiles are, the flatter their targets. Leaves and pebbles show where to omit
+lines.
 """
 
 from __future__ import annotations
 
+import math
 import tomllib
 from pathlib import Path
 
@@ -14,12 +18,16 @@ import numpy as np
 from scenivid.imaging.oklab import smooth_step
 from scenivid.training.data.images import ImageEntry, decode
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
-from scenivid.training.style.teachers import TARGET, Teacher, make_pair
+from scenivid.training.style.teachers import LINE, TARGET, Teacher, make_pair
 
 HEAD_SIDE = 2.0
 """Side of a head's square, in widths of its face."""
 _SKIN = 0.92, 0.68, 0.54
 """RGB of light skin."""
+_TILE_LENGTHS = 5, 40
+"""Range of a tile's length, in pixels."""
+_NO_CONTRAST, _FULL_CONTRAST = 2, 15
+"""Tile lengths between which the fraction of contrast that the target keeps rises from 0 to 1."""
 
 
 def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
@@ -34,9 +42,8 @@ def portrait(
     """Make the pair of a head that is cropped from one of `known_faces`."""
     x, y, width = face
     square = cv2.getRectSubPix(np.asarray(decode(entry)), (round(HEAD_SIDE * width),) * 2, (x, y))
-    return _augment_head(
-        teacher, random, cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC) / np.float32(255)
-    )
+    resized = cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC)
+    return _augment_head(teacher, random, resized / np.float32(255))
 
 
 def synthetic_head(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
@@ -52,6 +59,32 @@ def oval(side: int, inner: float, outer: float) -> Array:
     return np.asarray(1 - smooth_step(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
 
 
+def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
+    """A random tiled surface and its target, RGB in 0..255; it needs no teacher, so each step has its own."""
+    length = float(np.exp(random.uniform(*np.log(_TILE_LENGTHS))))
+    surface = _tiled_surface(random, 2 * length, 2 * side)
+    photo = cv2.resize(surface, (side, side), interpolation=cv2.INTER_AREA)
+    contrast = float(np.clip((length - _NO_CONTRAST) / (_FULL_CONTRAST - _NO_CONTRAST), 0, 1))
+    tone = blur(photo, length / 2)
+    return np.asarray(photo, np.float32), tone + contrast * (photo - tone)
+
+
+def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
+    """Make a pair of overlapping leaves or pebbles, whose target has no lines."""
+    length, narrow = random.uniform(3, 10), random.uniform(0.3, 0.9)
+    colour = random.uniform(0.3, 0.7) * np.exp(random.normal((0, 0, -0.4), 0.3) * random.random())
+    image = np.full((2 * side, 2 * side, 3), 0.2 * colour, np.float32)
+    for _ in range(int(1.5 * side**2 / (narrow * length**2))):
+        size, angle = length * random.uniform(0.7, 2), random.uniform(0, 180)
+        tone = colour * random.uniform(0.15, 1.6) * random.uniform(0.92, 1.08, 3)
+        centre, axes = random.integers(2 * side, size=2).tolist(), (round(size), round(narrow * size))
+        cv2.ellipse(image, centre, axes, angle, 0, 360, tone.tolist(), -1)
+    photo = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
+    pair = make_pair(teacher, np.asarray(255 * photo.clip(0, 1) + 0.5, np.uint8))
+    pair[..., LINE] = 0
+    return pair
+
+
 def _augment_head(teacher: Teacher, random: np.random.Generator, rgb: Array) -> Pixels:
     """The pair of a head after a random warp and changes of lighting and skin tone."""
     side = len(rgb)
@@ -63,9 +96,8 @@ def _augment_head(teacher: Teacher, random: np.random.Generator, rgb: Array) -> 
     rgb = warp(rgb, field(5, 2, 0.02 * side), cv2.INTER_CUBIC).clip(0, 1) ** random.uniform(0.7, 1.5)
     rgb = (rgb * random.uniform(0.55, 1.05) * np.exp(field(4, 1, 0.18) + field(1, 3, 0.05))).clip(0, 1)
     light = np.log(luma(rgb) + 0.05)
-    strong = smooth_step(
-        blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70), 0.05, 0.11
-    )
+    contrast = blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70)
+    strong = smooth_step(contrast, 0.05, 0.11)
     pair = make_pair(teacher, np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
     pair[..., TARGET] = _darken_features(pair[..., TARGET].astype(np.float32))
     return pair
@@ -89,22 +121,17 @@ def _draw_head(random: np.random.Generator, side: int, width: float) -> tuple[Ar
         """Draw an ellipse; its position, from the centre of the face, and its size are in face widths."""
         position = rotation @ (x * width, y * width) + side / 2
         mask = np.zeros((side, side), np.float32)
-        centre, axes = (
-            (round(16 * float(value)) for value in pair)
-            for pair in (position, (wide * width / 2, high * width / 2))
-        )
-        cv2.ellipse(mask, tuple(centre), tuple(axes), angle, 0, 360, 1.0, -1, cv2.LINE_AA, 4)
+        centre = [round(16 * float(value)) for value in position]  # with 4 fractional bits
+        axes = [round(16 * float(length * width / 2)) for length in (wide, high)]
+        cv2.ellipse(mask, centre, axes, angle, 0, 360, 1.0, -1, cv2.LINE_AA, 4)
         if soft:
             mask[:] = blur(mask, soft * width)
         image[:] += mask[..., None] * (colour - image)
         if not soft:
             np.maximum(alpha, mask[..., None], out=alpha)
 
-    skin = (
-        np.array(_SKIN, np.float32)
-        * random.uniform(0.35, 1.05)
-        * random.uniform(0.93, 1.07, 3).astype(np.float32)
-    )
+    skin = np.array(_SKIN, np.float32) * random.uniform(0.35, 1.05)
+    skin *= random.uniform(0.93, 1.07, 3).astype(np.float32)
     hair = np.array((0.5, 0.34, 0.2), np.float32) * random.uniform(0.1, 1.6)
     lips = skin * np.array((0.85, 0.5, 0.5), np.float32)
     white = np.array((0.88, 0.86, 0.83), np.float32)
@@ -127,3 +154,30 @@ def _draw_head(random: np.random.Generator, side: int, width: float) -> tuple[Ar
     mouth = dark if random.random() < 0.6 else white
     ellipse(yaw, 0.42, 0.34, random.uniform(0.02, 0.07), mouth)
     return image, alpha
+
+
+def _tiled_surface(random: np.random.Generator, length: float, side: int) -> Array:
+    """Draw rows of tiles with random tones and joints between them, rotated, tilted and sheared."""
+    height = length * random.uniform(0.3, 1.3)
+    angle, tilt = random.uniform(-0.6, 0.6), random.uniform(-0.3, 0.3)
+    cos, sin = math.cos(angle), math.sin(angle)
+    y, x = np.mgrid[:side, :side].astype(np.float32) - np.float32(side / 2)
+    depth = 1 + tilt * y / side
+    across = (x * cos + y * sin) / depth / length + 500
+    down = (y * cos - x * sin) / depth / height + 500
+    across += random.normal(0, 0.5) * (down - 500) * height / length
+    across += 0.5 * int(random.integers(2)) * (np.floor(down) % 2)
+    tones = random.normal(0, random.uniform(0.02, 0.12), (101, 101)).astype(np.float32)
+    tone = tones[np.floor(down).astype(int) % 101, np.floor(across).astype(int) % 101]
+    along, below = across - np.floor(across), down - np.floor(down)
+    joint = random.uniform(0.04, 0.14)
+    edge = np.minimum(np.minimum(along, 1 - along) * length, np.minimum(below, 1 - below) * height)
+    between = np.clip(joint * length - edge, 0, 1)
+    light = 1 + tone + random.uniform(-0.3, 0.3) * (below - 0.5)
+    light -= random.uniform(0, 0.5) * int(random.integers(2)) * (2 * (along) - 1) ** 2  # curved tiles
+    colour, gap = random.uniform(0.25, 0.8) * random.uniform(0.45, 1.2, 3), random.uniform(0.3, 1.6)
+    if random.random() < 0.6:  # clay, which has the colours of skin
+        colour = np.sort(colour)[::-1]
+    image = colour.astype(np.float32) * (light * (1 + between * (gap - 1)))[..., None]
+    image = cv2.GaussianBlur(image.clip(0, 1).astype(np.float32), (0, 0), random.uniform(0.8, 2.2))
+    return np.asarray(255 * image, np.float32)
