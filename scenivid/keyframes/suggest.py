@@ -87,7 +87,7 @@ def cell_descriptors(bgr: Bitmap) -> Plane:
 
 def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
     """Return each cell's similarity to its nearest neighbour in `reference`, 0 to 1, [frames, cells]."""
-    distances = np.empty((len(frames), len(reference)), np.float32)
+    distances = np.empty((len(frames), len(frames[0])), np.float32)
     norms = (reference**2).sum(1)
     for row, cells in zip(distances, frames, strict=True):
         row[:] = ((cells**2).sum(1)[:, None] + norms - 2 * cells @ reference.T).min(1)

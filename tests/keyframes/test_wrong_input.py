@@ -111,3 +111,14 @@ def test_jpeg_and_webp_of_other_sizes_and_a_time_beyond_the_end_are_located(
     assert len(tracked) == 3
     for time in ("0:00.042 (frame 1)", "0:00.167 (frame 4)", "0:00.292 (frame 7)"):
         assert f"is painted over {time}, according to its content" in caplog.text
+
+
+def test_a_shot_without_a_keyframe_is_compared_with_several_keyframes(
+    tmp_path: Path, tracked: list[Bitmap], caplog: pytest.LogCaptureFixture
+) -> None:
+    video, folder = panned(tmp_path / "video", 1, 2, frames=4), tmp_path / "painted"
+    for number in (0, 3):
+        paint_frame(video, number, folder / frame_file_name(video, Fraction(number, 24)))
+    with caplog.at_level(logging.INFO, "scenivid"):
+        prepare.keyframe_settings(video, folder, SETTINGS)
+    assert len(tracked) == 2 and "1 of 2 shots have a keyframe" in caplog.text
