@@ -1,3 +1,3 @@
-"""The window: a page and an HTTP API on this machine, over jobs that are runs of the command line."""
+"""The web UI: a front end and an HTTP API on this machine, whose jobs are runs of the command line."""
 
-import scenivid.machine.cores  # noqa: F401  before torch, whose threads then sleep while they wait: others work too
+import scenivid.machine.cores  # noqa: F401  before torch, so that its idle threads sleep instead of spinning

@@ -1,15 +1,15 @@
-"""Access control: a layer around the whole server, before any route.
+"""Access control: ASGI middleware around the whole server.
 
-- A server that listens on this machine alone answers to this machine's own names only, so that a page from
-  elsewhere can't reach it by a name of its own that points here (DNS rebinding).
-- What changes something must come from our own page, or from a program, which sends no `Origin`.
-- A server that others reach has a secret address, `http://host:port/KEY/`: whoever opens it gets a cookie;
-  programs put the key into every address, or send it as `Authorization: Bearer …`.
-- Browsers don't bind cookies to a port: the names of ours have a word of the home in them, so that two
-  servers on one machine don't log each other out.
-- With several users, whoever knows a secret is a user: browsers get theirs as a cookie, programs send one of
-  their own choice, `Authorization: Bearer …`. Only a digest of it is kept. `/me/SECRET` is a user's own link.
-- HEAD is answered as GET is, without the body: FastAPI's routes know GET alone.
+- A server that listens only on this machine accepts only this machine's host names, so that another site
+  can't reach it through a name of its own that points here (DNS rebinding).
+- A request that changes state must come from our own front end, or from a program, which sends no `Origin`.
+- An exposed server has a secret URL, `http://host:port/KEY/`. A browser that opens it gets a cookie; programs
+  put the key into every URL, or send it as `Authorization: Bearer …`.
+- Browsers don't bind cookies to a port, so cookie names end in a suffix that identifies the home folder.
+  Otherwise two servers on one machine would log each other out.
+- With --multi-user, each secret is a user. Browsers get theirs as a cookie, and programs choose one and send
+  it as `Authorization: Bearer …`. Only its digest is stored. `/me/SECRET` is a user's personal link.
+- HEAD is answered like GET, without the body, because FastAPI's routes handle only GET.
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Re
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 SINGLE_USER = "me"
-"""The user where there is only one."""
+"""The user name when the server runs without --multi-user."""
 COOKIE = "scenivid"
-"""Cookie with a user's secret; after it comes the word of the home. Earlier releases had none."""
+"""Name of the cookie with a user's secret, followed by `cookie_suffix`; earlier releases had no suffix."""
 KEY_COOKIE = "scenivid-key"
-"""Cookie with the key, likewise."""
+"""Name of the cookie with the key of the secret URL, also followed by the suffix."""
 MIN_SECRET_LENGTH = 16
-"""Characters of a secret, at least: a shorter one could be guessed."""
+"""A shorter secret could be guessed."""
 _LOOPBACK = {"127.0.0.1", "::1", "localhost"}
 _SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 _POLICY = (
@@ -54,49 +54,48 @@ _PAGE = (
 
 @dataclass(frozen=True)
 class AccessControl:
-    """The ASGI layer. It puts the user's name into the request's state."""
+    """The middleware. It rejects unauthorized requests, and puts the user's name into the request's state."""
 
     app: ASGIApp
     host: str
     """Host name or address at which the server listens."""
     multi_user: bool = False
     key: str | None = None
-    """Key in the secret address; None lets everybody in who reaches the server."""
+    """Key of the secret URL; None admits everybody who can reach the server."""
     names: tuple[str, ...] = ()
-    """Other names that it answers to."""
-    known: Callable[[str], bool] = lambda user: False
-    """Tells whether a user has been here before: their secret then gives access as the key does."""
-    word: str = ""
-    """What tells this home's cookies from those of others on this machine."""
+    """Additional host names to accept."""
+    user_exists: Callable[[str], bool] = lambda user: False
+    """Whether a user exists. The secret of an existing user grants access like the key."""
+    suffix: str = ""
+    """Distinguishes this server's cookies from those of others on this machine."""
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Let a request pass, or answer it."""
-        if scope["type"] == "websocket":  # nothing of ours uses them
+        if scope["type"] == "websocket":  # no route uses them
             await send({"type": "websocket.close", "code": 1008})
             return
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
         headers = Headers(scope=scope)
-        refused = self._refused(scope, headers)
-        if refused is not None:
-            await JSONResponse({"error": refused[1]}, refused[0])(scope, receive, send)
+        rejection = self._rejection(scope, headers)
+        if rejection is not None:
+            await JSONResponse({"error": rejection[1]}, rejection[0])(scope, receive, send)
             return
         secret = self._secret(headers)
-        if (answer := self._log_in(scope, headers)) is not None:
-            await answer(scope, receive, send)
+        if (response := self._log_in(scope, headers)) is not None:
+            await response(scope, receive, send)
             return
         scope, in_address = self._without_key(scope)
-        if not (in_address or self._allowed(headers, secret)):
+        if not (in_address or self._is_authorized(headers, secret)):
             await _unauthorized(scope)(scope, receive, send)
             return
-        new = None
+        new_secret = None
         if self.multi_user and secret is None:
             if scope["path"].startswith("/api"):
                 error = f"send `Authorization: Bearer` and a secret of {MIN_SECRET_LENGTH} characters"
                 await JSONResponse({"error": error}, 401)(scope, receive, send)
                 return
-            new = secret = secrets.token_urlsafe(24)
+            new_secret = secret = secrets.token_urlsafe(24)
         state = scope.setdefault("state", {})
         state["user"] = user_of(secret) if self.multi_user and secret else SINGLE_USER
         state["link"] = f"/me/{secret}" if self.multi_user and secret else None
@@ -104,10 +103,9 @@ class AccessControl:
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 _add_headers(MutableHeaders(scope=message))
-                if new is not None:
-                    message["headers"].append(
-                        (b"set-cookie", _cookie_header(self._named(COOKIE), new).encode())
-                    )
+                if new_secret is not None:
+                    cookie = _cookie_header(self._cookie_name(COOKIE), new_secret)
+                    message["headers"].append((b"set-cookie", cookie.encode()))
             await send(message)
 
         if scope["method"] == "HEAD":
@@ -115,7 +113,7 @@ class AccessControl:
         else:
             await self.app(scope, receive, send_with_headers)
 
-    def _refused(self, scope: Scope, headers: Headers) -> tuple[int, str] | None:
+    def _rejection(self, scope: Scope, headers: Headers) -> tuple[int, str] | None:
         host = headers.get("host", "")
         if not self._is_own_host(_hostname(host)):
             return 403, f"unknown host {host[:80]!r}: start the server with --name, or use its IP address"
@@ -123,14 +121,14 @@ class AccessControl:
             origin = headers.get("origin")
             foreign = origin is not None and urlsplit(origin).netloc != host
             if foreign or headers.get("sec-fetch-site") in ("cross-site", "same-site"):
-                return (
-                    403,
-                    "cross-origin requests are refused (a proxy must forward the Host header with its port)",
+                reason = (
+                    "cross-origin requests are refused (a proxy must forward the Host header with its port)"
                 )
+                return 403, reason
         return None
 
     def _is_own_host(self, name: str) -> bool:
-        """Whether a page of that host may be ours: others could point names of theirs at this machine."""
+        """Whether to accept this host name; anybody can point a name of their own at this machine."""
         if name in _LOOPBACK or name in self.names:
             return True
         if self.host in _LOOPBACK:
@@ -139,64 +137,64 @@ class AccessControl:
         return self.key is None or own or _is_ip_address(name)
 
     def _log_in(self, scope: Scope, headers: Headers) -> Response | None:
-        """Somebody opens the secret address, or a link of their own: a cookie, and on to the page."""
+        """Answer the secret URL or a personal link with a cookie and a redirect; None for other paths."""
         path = scope["path"]
         if self.key is not None and hmac.compare_digest(path.strip("/").encode(), self.key.encode()):
-            return _with_cookie(headers, self._named(KEY_COOKIE), self.key)
+            return _with_cookie(headers, self._cookie_name(KEY_COOKIE), self.key)
         secret = path.removeprefix("/me/").strip("/")
         if not (self.multi_user and path.startswith("/me/") and len(secret) >= MIN_SECRET_LENGTH):
             return None
-        if not self.known(user_of(secret)):
+        if not self.user_exists(user_of(secret)):
             return HTMLResponse(_PAGE.format("This link does not belong to any user."), 404)
         if scope["method"] != "POST" and headers.get("sec-fetch-site") in ("cross-site", "same-site"):
             button = '<form method="post"><button>Open the files of this link</button></form>'
-            return HTMLResponse(_PAGE.format(button))  # another page may not choose whose files are seen
-        return _with_cookie(headers, self._named(COOKIE), secret)
+            return HTMLResponse(_PAGE.format(button))  # another site must not switch the user
+        return _with_cookie(headers, self._cookie_name(COOKIE), secret)
 
     def _without_key(self, scope: Scope) -> tuple[Scope, bool]:
-        """The request as it would be without the key in its address, and whether it was there."""
-        first, _, rest = scope["path"].removeprefix("/").partition("/")
+        """Return the request without the key in its path, and whether the key was there."""
+        first, _, remainder = scope["path"].removeprefix("/").partition("/")
         if self.key is None or not hmac.compare_digest(first.encode(), self.key.encode()):
             return scope, False
-        return {**scope, "path": f"/{rest}", "raw_path": quote(f"/{rest}").encode()}, True
+        return {**scope, "path": f"/{remainder}", "raw_path": quote(f"/{remainder}").encode()}, True
 
-    def _allowed(self, headers: Headers, secret: str | None) -> bool:
-        if self.key is None or (self.multi_user and secret is not None and self.known(user_of(secret))):
+    def _is_authorized(self, headers: Headers, secret: str | None) -> bool:
+        if self.key is None or (self.multi_user and secret is not None and self.user_exists(user_of(secret))):
             return True
-        given = (_bearer(headers), self._cookie(headers, KEY_COOKIE))
-        return any(hmac.compare_digest(one.encode(), self.key.encode()) for one in given if one)
+        candidates = (_bearer(headers), self._cookie(headers, KEY_COOKIE))
+        return any(hmac.compare_digest(item.encode(), self.key.encode()) for item in candidates if item)
 
     def _secret(self, headers: Headers) -> str | None:
-        found = _bearer(headers) or self._cookie(headers, COOKIE)
-        return found if found and len(found) >= MIN_SECRET_LENGTH else None
+        secret = _bearer(headers) or self._cookie(headers, COOKIE)
+        return secret if secret and len(secret) >= MIN_SECRET_LENGTH else None
 
     def _cookie(self, headers: Headers, name: str) -> str | None:
-        """Ours, or the one that an earlier release gave."""
-        return _cookie(headers, self._named(name)) or _cookie(headers, name)
+        """Read a cookie under its current name, or under the unsuffixed name of earlier releases."""
+        return _cookie(headers, self._cookie_name(name)) or _cookie(headers, name)
 
-    def _named(self, cookie: str) -> str:
-        return f"{cookie}-{self.word}" if self.word else cookie
+    def _cookie_name(self, cookie: str) -> str:
+        return f"{cookie}-{self.suffix}" if self.suffix else cookie
 
 
 def address_key(home: Path) -> str:
-    """The key of a home's secret address: the same one at each start, so that links last."""
-    return _persistent_token(home / "key", MIN_SECRET_LENGTH)
+    """Return the key of the secret URL. It persists in `home`, so that links survive a restart."""
+    return _persistent_token(home / "key")
 
 
 def cookie_suffix(home: Path) -> str:
-    """The word in the names of a home's cookies; whoever reads it learns nothing."""
-    return hashlib.sha256(_persistent_token(home / "cookies", MIN_SECRET_LENGTH).encode()).hexdigest()[:8]
+    """Return the suffix of this home's cookie names: a digest, which reveals nothing."""
+    return hashlib.sha256(_persistent_token(home / "cookies").encode()).hexdigest()[:8]
 
 
-def _persistent_token(file: Path, shortest: int) -> str:
-    """What a file holds; something random, if it's new."""
-    if file.is_file() and len(word := file.read_text(encoding="ascii").strip()) >= shortest:
-        return word
-    word = secrets.token_urlsafe(16)
+def _persistent_token(file: Path) -> str:
+    """Read a token from `file`, or create the file with a random one."""
+    if file.is_file() and len(token := file.read_text(encoding="ascii").strip()) >= MIN_SECRET_LENGTH:
+        return token
+    token = secrets.token_urlsafe(16)
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     file.touch(0o600)
-    file.write_text(word, encoding="ascii")
-    return word
+    file.write_text(token, encoding="ascii")
+    return token
 
 
 def is_exposed(host: str, names: tuple[str, ...]) -> bool:
@@ -205,12 +203,11 @@ def is_exposed(host: str, names: tuple[str, ...]) -> bool:
 
 
 def _with_cookie(headers: Headers, cookie: str, value: str) -> Response:
-    answer = RedirectResponse("/", 303)
-    _add_headers(answer.headers)
-    answer.headers.append(
-        "Set-Cookie", _cookie_header(cookie, value, headers.get("x-forwarded-proto") == "https")
-    )
-    return answer
+    response = RedirectResponse("/", 303)
+    _add_headers(response.headers)
+    secure = headers.get("x-forwarded-proto") == "https"
+    response.headers.append("Set-Cookie", _cookie_header(cookie, value, secure))
+    return response
 
 
 def _unauthorized(scope: Scope) -> Response:
@@ -221,20 +218,20 @@ def _unauthorized(scope: Scope) -> Response:
 
 
 async def _head(app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
-    """What GET would answer, up to the body."""
-    with anyio.CancelScope() as rest:
+    """Answer a HEAD request with the headers of the corresponding GET."""
+    with anyio.CancelScope() as remainder:
 
-        async def answer(message: Message) -> None:
-            if message["type"] == "http.response.start" and not rest.cancel_called:
+        async def response(message: Message) -> None:
+            if message["type"] == "http.response.start" and not remainder.cancel_called:
                 await send(message)
                 await send({"type": "http.response.body"})
-                rest.cancel()  # or a film would be read for nobody
+                remainder.cancel()  # otherwise a whole video would be read and discarded
 
-        await app({**scope, "method": "GET"}, receive, answer)
+        await app({**scope, "method": "GET"}, receive, response)
 
 
 def user_of(secret: str) -> str:
-    """The name of whoever knows `secret`."""
+    """Derive a user's name from their secret."""
     return hashlib.sha256(secret.encode()).hexdigest()[:32]
 
 
@@ -244,21 +241,21 @@ def _bearer(headers: Headers) -> str | None:
 
 
 def _cookie(headers: Headers, name: str) -> str | None:
-    """A cookie by its name. Whatever other programs on this machine have set beside it is passed over."""
-    for one in headers.get("cookie", "").split(";"):
-        key, _, value = one.partition("=")
+    """Read a cookie, ignoring malformed ones that other programs on this machine may have set."""
+    for item in headers.get("cookie", "").split(";"):
+        key, _, value = item.partition("=")
         if key.strip() == name and value.strip():
             return value.strip().strip('"')
     return None
 
 
 def _cookie_header(name: str, value: str, secure: bool = False) -> str:
-    more = "; Secure" if secure else ""
-    return f"{name}={value}; Path=/; HttpOnly; SameSite=Lax; Max-Age=31536000{more}"
+    flags = "; Secure" if secure else ""
+    return f"{name}={value}; Path=/; HttpOnly; SameSite=Lax; Max-Age=31536000{flags}"
 
 
 def _is_ip_address(name: str) -> bool:
-    """Whether it is an IP address: nobody can point one elsewhere."""
+    """Whether `name` is an IP address, which is not subject to DNS rebinding."""
     try:
         ipaddress.ip_address(name)
     except ValueError:
@@ -272,7 +269,7 @@ def _machine_name() -> str:
 
 
 def _hostname(host: str) -> str:
-    """Without the port."""
+    """Strip the port from a Host header."""
     return urlsplit(f"//{host}").hostname or ""
 
 
@@ -280,4 +277,4 @@ def _add_headers(headers: MutableHeaders) -> None:
     headers["X-Content-Type-Options"] = "nosniff"
     headers["Referrer-Policy"] = "same-origin"
     headers.setdefault("Content-Security-Policy", _POLICY)
-    headers.setdefault("Cache-Control", "no-cache")  # or old files meet new ones after an upgrade
+    headers.setdefault("Cache-Control", "no-cache")  # otherwise an upgrade would mix old and new files

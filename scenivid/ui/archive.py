@@ -1,4 +1,4 @@
-"""Several results as one ZIP, written while it is sent: nothing of it lies in memory or on the disk."""
+"""Streams several files as one ZIP archive, without holding the archive in memory or on disk."""
 
 from __future__ import annotations
 
@@ -8,52 +8,43 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 _CHUNK_BYTES = 2**20
-"""Bytes read and sent at a time."""
 
 
-class _Buffer(io.RawIOBase):
-    """Takes what the archive writes, until it is fetched."""
+class _Unseekable(io.BytesIO):
+    """A buffer that `zipfile` treats as a pipe, so that it never returns to bytes that were already sent."""
 
-    def __init__(self) -> None:
-        self._held = bytearray()
+    def tell(self) -> int:
+        raise io.UnsupportedOperation
 
-    def writable(self) -> bool:
-        return True
-
-    def write(self, data: object) -> int:
-        piece = bytes(data)  # type: ignore[call-overload]
-        self._held += piece
-        return len(piece)
-
-    def taken(self) -> bytes:
-        """What has come since the last time."""
-        piece = bytes(self._held)
-        self._held.clear()
-        return piece
+    def drain(self) -> bytes:
+        data = self.getvalue()
+        self.seek(0)
+        self.truncate()
+        return data
 
 
 def stream_zip(files: Sequence[tuple[str, Path]]) -> Iterator[bytes]:
-    """An archive of these names and files. Nothing is compressed: videos are already."""
-    sent = _Buffer()
-    with zipfile.ZipFile(sent, "w", zipfile.ZIP_STORED) as archive:
+    """Yield an archive of (name, path) pairs. It is uncompressed, since videos are compressed already."""
+    buffer = _Unseekable()
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_STORED) as archive:
         for name, path in files:
             info = zipfile.ZipInfo.from_file(path, name)
             with path.open("rb") as source, archive.open(info, "w", force_zip64=True) as entry:
-                while piece := source.read(_CHUNK_BYTES):
-                    entry.write(piece)
-                    yield sent.taken()
-    yield sent.taken()
+                while chunk := source.read(_CHUNK_BYTES):
+                    entry.write(chunk)
+                    yield buffer.drain()
+    yield buffer.drain()
 
 
 def unique_names(names: Sequence[str]) -> list[str]:
-    """The same names, with a number where one comes again."""
-    found: list[str] = []
-    taken: set[str] = set()
+    """Number the names that repeat, ignoring case: a.mp4, a-2.mp4."""
+    unique: list[str] = []
+    drain: set[str] = set()
     for name in names:
         path, count = Path(name), 1
-        while name.lower() in taken:
+        while name.lower() in drain:
             count += 1
             name = f"{path.stem}-{count}{path.suffix}"
-        taken.add(name.lower())
-        found.append(name)
-    return found
+        drain.add(name.lower())
+        unique.append(name)
+    return unique

@@ -1,4 +1,4 @@
-"""The choices made in the window, as one value, and the command line that they stand for."""
+"""The options of a web UI job, and the command line that they correspond to."""
 
 from __future__ import annotations
 
@@ -30,27 +30,26 @@ FORMATS: Mapping[str, tuple[str, str | None]] = {
     "png": (".png", None),
     "jpg": (".jpg", None),
 }
-"""Formats of results: suffix, and codec where it isn't the suffix's usual one."""
+"""Output formats, each with its suffix, and its codec unless that is the suffix's default."""
 IMAGE_FORMATS = ("png", "jpg")
 STYLE_OPTIONS = (
     "style", "strength", "ink", "consistency", "paint", "sky", "glow", "faces", "face_strength", "only",
     "twos", "like",
 )  # fmt: skip
-"""What a look consists of."""
+"""The options that make up a saved style."""
 PAINTED = "painted"
-"""Name of the style that painted frames make, and of the folder that holds them."""
+"""The style name of jobs with painted keyframes, and the name of the folder that holds those."""
 _ALWAYS_SET = ("strength", "consistency", "paint")
 """The options of a style that can't be None."""
 _MAX_KEYFRAMES = 50
-"""Painted frames that a film can have here."""
 Files = Mapping[str, Path]
-"""The files of `Choices.uploads`, by the name of the option."""
+"""Maps an option's name to the file of its upload; see `Choices.uploads`."""
 NO_FILES: Files = MappingProxyType({})
 
 
 @dataclass(frozen=True)
 class Choices:
-    """The dials. Those that are called like options of `scenivid stylize` are the same, with their ranges."""
+    """The options of a job. Those named like a field of `StylizeSettings` have its meaning and range."""
 
     style: str = StylizeSettings.style
     strength: float = StylizeSettings.strength
@@ -60,24 +59,24 @@ class Choices:
     start: float | None = None
     duration: float | None = None
     format: str | None = None
-    """One of `FORMATS`; None: mp4 for what moves, png for a picture."""
+    """One of `FORMATS`; None means mp4 for a video and png for an image."""
     on_error: str = StylizeSettings.on_error
     painted: tuple[str, ...] | None = None
-    """Uploads: frames of this film that were painted over. They take the place of `style`."""
+    """Upload names of painted keyframes, which replace `style`."""
     minutes: object = None
-    """Without effect: earlier versions learnt from them for so long."""
+    """Ignored; earlier versions trained on the keyframes for this long."""
     hdr: str | None = None
     sky: str | None = None
-    """One of `SKIES`, or an upload. Here and below, None leaves it to the style."""
+    """One of `SKIES`, or an upload name. Here and below, None uses the style's value."""
     glow: float | None = None
     faces: str | None = None
     face_strength: float | None = None
     only: str | None = None
     mask: str | None = None
-    """An upload."""
+    """An upload name."""
     twos: bool | None = None
     like: str | None = None
-    """An upload."""
+    """An upload name."""
     quality: str | None = None
     size: str | None = None
 
@@ -99,86 +98,79 @@ class Choices:
             raise ConfigError(f"format must be one of {', '.join(FORMATS)}, got {self.format!r}")
 
     @classmethod
-    def of(cls, values: Mapping[str, Any]) -> Choices:
-        """Choices from the plain values of a request; those that are missing are the style's.
+    def from_json(cls, values: Mapping[str, Any]) -> Choices:
+        """Build the options from a request's JSON values; missing ones come from the style.
 
         Raises:
-            ConfigError: one is unknown or out of range, or there is no such style here.
+            ConfigError: an option is unknown or out of range, or the style is not installed.
         """
         known = [field.name for field in fields(cls)]
         for name in values:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
-        own = _style_options(choices.style, _styles_version()) if choices.painted is None else {}
-        return replace(choices, **{name: own[name] for name in _ALWAYS_SET if name in own.keys() - values})
+        defaults = _style_options(choices.style, _styles_version()) if choices.painted is None else {}
+        return replace(
+            choices, **{name: defaults[name] for name in _ALWAYS_SET if name in defaults.keys() - values}
+        )
 
     @property
     def uploads(self) -> dict[str, str]:
-        """The options whose value is an upload, and those uploads."""
+        """The options whose value is an upload name, with those names."""
         return {name: value for name in ("sky", "mask", "like") if _is_upload(value := getattr(self, name))}
 
-    def kind(self, still: bool) -> str:
-        """The format of the result.
+    def output_format(self, still: bool) -> str:
+        """Return the result's key in `FORMATS`; `still` says that the source is an image.
 
         Raises:
-            ConfigError: a picture as a video, or the other way round.
+            ConfigError: a video format or keyframes were requested for an image, or an image format for a
+                video.
         """
         if still and self.painted:
             raise ConfigError("painted keyframes need a video, and this is an image: choose a style")
-        wanted = self.format or ("png" if still else "mp4")
-        if still != (wanted in IMAGE_FORMATS):
-            kinds = [name for name in FORMATS if (name in IMAGE_FORMATS) == still]
-            raise ConfigError(f"{wanted} doesn't suit this source: choose one of {', '.join(kinds)}")
-        return wanted
-
-    def suffix(self, still: bool) -> str:
-        """Suffix of the result's name."""
-        return FORMATS[self.kind(still)][0]
+        output_format = self.format or ("png" if still else "mp4")
+        if still != (output_format in IMAGE_FORMATS):
+            suitable = [name for name in FORMATS if (name in IMAGE_FORMATS) == still]
+            raise ConfigError(
+                f"{output_format} doesn't suit this source: choose one of {', '.join(suitable)}"
+            )
+        return output_format
 
     def arguments(self, still: bool, painted: str = PAINTED, files: Files = NO_FILES) -> list[str]:
-        """Options of `scenivid stylize`: every dial, as the user's own defaults may be others.
+        """Return the arguments of `scenivid stylize`, with all style options, to override config.toml.
 
         Args:
-            still: the source is a picture.
-            painted: the folder that holds the painted frames, if there are any.
+            still: the source is an image.
+            painted: the folder that holds the painted keyframes, if there are any.
             files: the paths that replace `uploads`.
         """
-        found = ["--painted", painted] if self.painted else ["--style", self.style]
+        arguments = ["--painted", painted] if self.painted else ["--style", self.style]
         for field in fields(self)[1:]:
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
-            if (
-                field.name in OPTIONS
-                and value is not None
-                and (field.name in STYLE_OPTIONS or value != field.default)
-            ):
-                flag = field.name.replace("_", "-")
+            needed = field.name in STYLE_OPTIONS or value != field.default
+            if field.name in OPTIONS and value is not None and needed:
+                flag = "inference-size" if field.name == "paint" else field.name.replace("_", "-")
                 if isinstance(value, bool):
-                    found.append(f"--{flag}" if value else f"--no-{flag}")
+                    arguments.append(f"--{flag}" if value else f"--no-{flag}")
                 else:
-                    found += [f"--{flag}", format_value(value)]
-        codec = FORMATS[self.kind(still)][1]
-        return found + (["--codec", codec] if codec else [])
+                    arguments += [f"--{flag}", format_value(value)]
+        codec = FORMATS[self.output_format(still)][1]
+        return arguments + (["--codec", codec] if codec else [])
 
     def command(self, source: str, output: str, still: bool, files: Files = NO_FILES) -> str:
-        """The command that gives the same result in a terminal."""
+        """Return the shell command that gives the same result in a terminal."""
         names = [f"./{name}" if name.startswith("-") else name for name in (source, output)]
         titles = {name: Path(path.name) for name, path in files.items()}
         words = ["scenivid", "stylize", *names, *self.arguments(still, files=titles)]
         return " ".join(map(_powershell_quote, words)) if sys.platform == "win32" else shlex.join(words)
 
     def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
-        """The choices as settings of the engine, without the range, the size and the format."""
+        """Convert to the engine's settings, without the time range, the size and the format."""
         values: dict[str, Any] = {
             name: value for name in (*STYLE_OPTIONS, "quality") if (value := getattr(self, name)) is not None
         }
         values |= {name: files[name] for name in self.uploads}
         return StylizeSettings(device=device, **values)
-
-
-def installed_styles() -> list[str]:
-    """Styles by name that are on this machine, and 'none'. Files have no names: the page opens none."""
-    return [*(entry.name for entry in entries() if entry.path is not None), "none"]
 
 
 def _styles_version() -> tuple[object, ...]:
@@ -190,19 +182,20 @@ def _styles_version() -> tuple[object, ...]:
 
 
 @lru_cache(maxsize=64)
-def _style_options(name: str, installed: tuple[object, ...]) -> Mapping[str, Any]:
-    """The options that a style sets. Listing the styles takes longer than a thumbnail, hence the cache.
+def _style_options(name: str, version: tuple[object, ...]) -> Mapping[str, Any]:
+    """Return the options that a style sets. Listing the styles is slower than a thumbnail, hence the cache.
 
     Raises:
-        ConfigError: there is no such style here.
+        ConfigError: the style is not installed. File names are refused, so that a request can't open files.
     """
-    if name not in installed_styles():
-        raise ConfigError(f"no style {name!r}; available: {', '.join(installed_styles())}")
+    available = [*(entry.name for entry in entries() if entry.path is not None), "none"]
+    if name not in available:
+        raise ConfigError(f"no style {name!r}; available: {', '.join(available)}")
     return StylizeSettings(name).look.options
 
 
 def as_text(files: Files) -> dict[str, str]:
-    """Files for JSON."""
+    """Convert the paths to strings, for JSON."""
     return {name: str(path) for name, path in files.items()}
 
 
@@ -212,17 +205,17 @@ def as_paths(files: Mapping[str, str]) -> dict[str, Path]:
 
 
 def format_value(value: float | str) -> str:
-    """A value as the command line takes it; numbers to six places: times to the microsecond."""
+    """Format a value as a command-line argument; numbers get six decimals, so times keep microseconds."""
     return value if isinstance(value, str) else f"{value:.6f}".rstrip("0").rstrip(".")
 
 
 def exact_time(value: float | None) -> Fraction | None:
-    """A time as `scenivid stylize` reads it."""
+    """Convert seconds to the exact value that `scenivid stylize` would parse from `format_value`."""
     return None if value is None else Fraction(format_value(value))
 
 
 def _powershell_quote(word: str) -> str:
-    """A word as PowerShell takes it for itself: it ends a quotation at typographic quotes, too."""
+    """Quote an argument for PowerShell, which also ends a quotation at typographic quotes."""
     if re.fullmatch(r"[\w.:/\\-]+", word, re.ASCII):
         return word
     return "'" + re.sub("['‘’‚‛]", r"\g<0>\g<0>", word) + "'"
@@ -233,10 +226,7 @@ def _is_upload(value: object) -> bool:
 
 
 def _check_keyframes(painted: object) -> tuple[str, ...]:
-    if (
-        not isinstance(painted, list | tuple)
-        or not 0 < len(painted) <= _MAX_KEYFRAMES
-        or not all(map(_is_upload, painted))
-    ):
+    names = tuple(painted) if isinstance(painted, list | tuple) else ()
+    if not (0 < len(names) <= _MAX_KEYFRAMES and all(map(_is_upload, names))):
         raise ConfigError(f"painted must be a list of 1 to {_MAX_KEYFRAMES} uploads, got {painted!r}")
-    return tuple(painted)
+    return names

@@ -1,4 +1,4 @@
-"""Turns errors written for the command line into text for the page, with buttons that fix them."""
+"""Rewrites command-line error messages for the web UI, and turns their advice into buttons."""
 
 from __future__ import annotations
 
@@ -16,13 +16,12 @@ _REPLACEMENTS = {
 }
 _MEMORY = "out of memory"
 _SMALLER_INFERENCE_SIDE = 360
-"""Painting size, in pixels, offered when memory ran out: two thirds of the usual one, for less than half of
-the memory."""
+"""Offered when memory ran out, in pixels; it needs less than half the memory of the default size."""
 
 
 @dataclass(frozen=True)
 class ErrorHint:
-    """An error for the page."""
+    """An error message for the web UI, with the fixes that it offers."""
 
     text: str
     offers: tuple[dict[str, Any], ...] = ()
@@ -30,24 +29,19 @@ class ErrorHint:
 
 
 def explain_error(error: str, start: float | None = None) -> ErrorHint:
-    """The page's text for an error, and the fixes it offers.
-
-    Args:
-        error: in one line.
-        start: where the part that was asked for begins, in seconds.
-    """
-    for typed, said in _REPLACEMENTS.items():
-        error = error.replace(typed, said)
-    if found := _DAMAGE.search(error):
+    """Convert a one-line error; `start` is the job's start time in seconds."""
+    for original, replacement in _REPLACEMENTS.items():
+        error = error.replace(original, replacement)
+    if match := _DAMAGE.search(error):
         offers = []
-        until = float(found["until"] or 0) - (start or 0)
+        until = float(match["until"] or 0) - (start or 0)
         if until > 0:
             settings = {"duration": round(until, 3)}
             offers.append({"label": f"Use the first {until:.1f} s", "settings": settings})
         offers.append({"label": "Skip damaged frames", "settings": {"on_error": "skip"}})
-        return ErrorHint(error[: found.start()] + error[found.end() :], tuple(offers))
-    if found := _RESTART.search(error):
-        return ErrorHint(error[: found.start()], ({"label": "Start over", "settings": {}},))
+        return ErrorHint(error[: match.start()] + error[match.end() :], tuple(offers))
+    if match := _RESTART.search(error):
+        return ErrorHint(error[: match.start()], ({"label": "Start over", "settings": {}},))
     if error.startswith(_MEMORY):
         label = f"Stylize at {_SMALLER_INFERENCE_SIDE}p"
         return ErrorHint(_MEMORY, ({"label": label, "settings": {"paint": _SMALLER_INFERENCE_SIDE}},))

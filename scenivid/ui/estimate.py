@@ -1,9 +1,10 @@
-"""Estimates how long jobs will take: from those that are done, before them from a frame painted now."""
+"""Estimates how long jobs will take, from finished jobs or else by timing one frame."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from math import prod
 from pathlib import Path
@@ -24,73 +25,64 @@ from scenivid.ui.work.queue import Queue
 from scenivid.video.size import FrameShape
 
 _STARTUP_S = 2.0
-"""Seconds until a job's process paints, about."""
+"""Approximate seconds until a job's process stylizes its first frame."""
 _SOURCE_COST, _OUTPUT_COST = 0.07, 0.18
-"""Time for a pixel of the source (decoding) and of the result (upscaling, encoding) relative to a painted
-one; fitted to the speeds of `aozora` at 540p, 1080p and 2160p."""
+"""Cost of a source pixel (decoding) and of an output pixel (upscaling, encoding), relative to a pixel of
+inference; fitted to the speeds of `aozora` at 540p, 1080p and 2160p.
+"""
 _REUSE_COST = 0.8
-"""Time for a painted pixel of typical footage when results are reused, relative to that without."""
+"""Cost of inference on typical footage with tile reuse, relative to that without."""
 _EFFECT_COST = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
 _MIN_FRAMES = 10
-"""Frames from which a job shows the pace; shorter ones, images above all, are mostly start-up time."""
+"""Jobs with fewer frames, above all images, are mostly start-up time and don't show the speed."""
 
 
 @dataclass(frozen=True)
 class JobSpeed:
-    """The speed of a job."""
-
     pixel_s: float
-    """Seconds for a unit of `_frame_cost`."""
-    begin_s: float
-    """Seconds until it began to paint."""
+    """Seconds per unit of `_frame_cost`."""
+    startup_s: float
 
 
 Measure = Callable[[SourceFile, Choices], tuple[float, tuple[int, int]]]
-"""Paints a frame: seconds, and its height and width."""
+"""Stylizes one frame, and returns the seconds that it took and its (height, width)."""
 
 
 def estimate(
     queue: Queue, sources: Sequence[SourceFile], choices: Choices, measure: Measure | None = None
 ) -> dict[str, Any]:
-    """Frames of these sources, and the seconds that they will take; None if nothing tells.
+    """Return the total `frames` of these sources and the estimated `seconds`, which is None if unknown.
 
     Raises:
         ConfigError: the size is too large.
     """
     counts = [_frame_count(source, choices) for source in sources]
-    pace = _last_job_speed(queue, choices, alike=True)
-    if pace is None and measure is not None and sources:
-        took, size = measure(sources[0], choices)
-        pace = JobSpeed(took / _frame_cost(size, choices, still=True), _STARTUP_S)
-    pace = pace or _last_job_speed(queue, choices, alike=False)
-    if pace is None:
+    speed = _last_job_speed(queue, choices, same_model=True)
+    if speed is None and measure is not None and sources:
+        seconds, size = measure(sources[0], choices)
+        speed = JobSpeed(seconds / _frame_cost(size, choices, still=True), _STARTUP_S)
+    speed = speed or _last_job_speed(queue, choices, same_model=False)
+    if speed is None:
         return {"frames": sum(counts), "seconds": None}
-    pixels = [
-        _frame_cost((source.height, source.width), choices) * _effects_factor(choices) for source in sources
-    ]
-    painted = sum(count * each for count, each in zip(counts, pixels, strict=True))
-    return {
-        "frames": sum(counts),
-        "seconds": round(pace.begin_s * len(sources) + painted * pace.pixel_s, 1),
-    }
+    cost = sum(
+        count * _frame_cost((source.height, source.width), choices) * _effects_factor(choices)
+        for count, source in zip(counts, sources, strict=True)
+    )
+    return {"frames": sum(counts), "seconds": round(speed.startup_s * len(sources) + cost * speed.pixel_s, 1)}
 
 
 def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = False) -> int:
-    """Pixels that the style paints of a frame of this height and width.
+    """Return the pixels that the model processes for a frame of this (height, width).
 
-    Args:
-        reused: discount them as for a typical video frame, if these choices reuse results.
+    With `reused`, they are discounted as for a typical video frame, if these options reuse tiles.
     """
     card, settings = None, _settings(choices)
     if choices.style not in (PAINTED, "none"):
-        try:
+        with suppress(ScenividError):  # the style of a finished job may have been removed
             card = card_of(choices.style)
-        except ScenividError:  # it was there when that job ran
-            card = None
-    small = inference_size(
-        settings, size, inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE)
-    )
+    side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE)
+    small = inference_size(settings, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
     context = MULTIPLE if reused and card and card.architecture == "pyramid" else None
     return round(prod(larger or small) * (_REUSE_COST if plan_reuse(settings, context, size, small) else 1))
@@ -107,10 +99,9 @@ def output_size(size: tuple[int, int], choices: Choices, still: bool = False) ->
 
 
 def _frame_cost(size: tuple[int, int], choices: Choices, still: bool = False) -> float:
-    """The cost of a frame of this height and width without effects, in painted pixels.
+    """Return the cost of a frame of this (height, width) without effects, in pixels of inference.
 
-    Args:
-        still: it is a preview, which keeps its size and reuses nothing.
+    `still` means a still preview, which keeps its size and reuses no tiles.
     """
     output = size if still else output_size(size, choices)
     return (
@@ -137,29 +128,24 @@ def _source_size(job: UiJob) -> tuple[int, int] | None:
     return info.height, info.width
 
 
-def _last_job_speed(queue: Queue, choices: Choices, alike: bool) -> JobSpeed | None:
-    """Pace of the last job that is done.
-
-    Args:
-        alike: only those with the same style and size of painting.
-    """
-    found = []
+def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpeed | None:
+    """Return the last finished job's speed; `same_model` requires this style and inference size."""
+    speeds = []
     for job in queue.finished():
-        if alike and (job.choices.style, job.choices.paint) != (choices.style, choices.paint):
+        if same_model and (job.choices.style, job.choices.paint) != (choices.style, choices.paint):
             continue
         report = queue.jobs.report(job) or {}
         size = re.fullmatch(r"(\d+)x(\d+)", str(report.get("settings", {}).get("paint")))
         if size and report.get("frames", 0) >= _MIN_FRAMES and job.started and job.finished:
-            pixels = _frame_cost(
-                _source_size(job) or (int(size[2]), int(size[1])), job.choices
-            ) * _effects_factor(job.choices)
-            begin_s = max(0.0, job.finished - job.started - report["seconds"])
-            found.append((job.finished, JobSpeed(report["seconds"] / report["frames"] / pixels, begin_s)))
-    return max(found, key=lambda one: one[0])[1] if found else None
+            source_size = _source_size(job) or (int(size[2]), int(size[1]))
+            pixels = _frame_cost(source_size, job.choices) * _effects_factor(job.choices)
+            startup_s = max(0.0, job.finished - job.started - report["seconds"])
+            speeds.append((job.finished, JobSpeed(report["seconds"] / report["frames"] / pixels, startup_s)))
+    return max(speeds, key=lambda entry: entry[0])[1] if speeds else None
 
 
 def _frame_count(source: SourceFile, choices: Choices) -> int:
     if source.still or source.duration is None:
         return source.frames or 1
-    left = max(0.0, source.duration - (choices.start or 0))
-    return max(1, round(min(left, choices.duration or left) * source.rate_hz))
+    remaining = max(0.0, source.duration - (choices.start or 0))
+    return max(1, round(min(remaining, choices.duration or remaining) * source.rate_hz))

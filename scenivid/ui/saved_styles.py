@@ -1,8 +1,8 @@
-"""Looks that people keep: a style and its dials, with a picture of their own frame.
+"""Styles that users save in the web UI: a set of options with a thumbnail.
 
 <home>/users/<user>/looks/<id>.toml     options of `scenivid stylize`, as in config.toml
-                          <id>.jpg      the picture
-                          <id>.sky      the upload that is its sky, if any; the TOML has that file's name
+                          <id>.jpg      the thumbnail
+                          <id>.sky      the upload name of its sky, if any; the TOML has the file's name
                           <id>.like     the same for its reference image
 """
 
@@ -20,12 +20,12 @@ from scenivid.engine.style_files import save_style
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import atomic
 from scenivid.ui.archive import stream_zip
-from scenivid.ui.choices import NO_FILES, STYLE_OPTIONS, Choices, Files
+from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files
 from scenivid.ui.sources import Sources
 from scenivid.ui.storage import Storage, clean_name, is_id, new_id
 
 _MAX_STYLES = 100
-"""Looks that a user can keep."""
+"""Limit for each user."""
 _MAX_NAME_LENGTH = 60
 """Characters of a saved style's name; the rest is cut off."""
 _FILE_OPTIONS = ("sky", "like")
@@ -34,7 +34,7 @@ _FILE_OPTIONS = ("sky", "like")
 
 @dataclass(frozen=True)
 class SavedStyle:
-    """A look that somebody keeps."""
+    """A user's saved style, with the files of the options that are uploads."""
 
     id: str
     name: str
@@ -42,80 +42,69 @@ class SavedStyle:
     files: Files = field(default_factory=dict)
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values, for the API."""
         address = f"/api/looks/{self.id}"
+        command = self.choices.command("videos", "stylized", False, self.files)
         return {
             "id": self.id, "name": self.name, "look": _explicit_options(self.choices),
-            "command": batch_command(self.choices, self.files),
+            "command": command.replace("scenivid stylize", "scenivid batch", 1),
             "picture": f"{address}/picture", "file": f"{address}/file", "style_file": f"{address}/style",
         }  # fmt: skip
 
 
-def batch_command(choices: Choices, files: Files = NO_FILES) -> str:
-    """The command line that gives a folder of films this look."""
-    return choices.command("videos", "stylized", False, files).replace(
-        "scenivid stylize", "scenivid batch", 1
-    )
-
-
-def save(place: Storage, user: str, name: str, choices: Choices, picture: bytes) -> SavedStyle:
-    """Keep a look.
+def save(storage: Storage, user: str, name: str, choices: Choices, thumbnail: bytes) -> SavedStyle:
+    """Save a style with its JPEG thumbnail.
 
     Raises:
-        ConfigError: there are too many, or the name is none.
+        ConfigError: it has painted keyframes, its name is not printable, or the user has too many styles.
     """
     if choices.painted:
         raise ConfigError("painted keyframes belong to one video and can't be saved in a style")
     name = " ".join(name.split())[:_MAX_NAME_LENGTH] or choices.style
     if not name.isprintable():
         raise ConfigError("a saved style's name must be printable")
-    if len(load_all(place, user)) >= _MAX_STYLES:
+    if len(load_all(storage, user)) >= _MAX_STYLES:
         raise ConfigError(f"{_MAX_STYLES} styles are saved already: delete some first")
-    look = SavedStyle(new_id(), name, choices, _files(place, user, choices))
-    file = place.looks(user) / f"{look.id}.toml"
-    file.with_suffix(".jpg").write_bytes(picture)
-    for option in look.files:
+    style = SavedStyle(new_id(), name, choices, _files(storage, user, choices))
+    file = storage.saved_styles(user) / f"{style.id}.toml"
+    file.with_suffix(".jpg").write_bytes(thumbnail)
+    for option in style.files:
         file.with_suffix(f".{option}").write_text(choices.uploads[option], encoding="utf-8")
-    values = _explicit_options(choices) | {option: path.name for option, path in look.files.items()}
+    values = _explicit_options(choices) | {option: path.name for option, path in style.files.items()}
     lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in values.items()]
     with atomic.atomic_write(file) as part:
         part.write_text("\n".join([f"# {name}", *lines, ""]), encoding="utf-8")
-    return look
+    return style
 
 
-def load_all(place: Storage, user: str) -> list[SavedStyle]:
-    """All of a user's looks, the last one first. What can't be read is passed over."""
-    files = sorted(place.looks(user).glob("*.toml"), key=lambda file: -file.stat().st_mtime_ns)
-    found = []
+def load_all(storage: Storage, user: str) -> list[SavedStyle]:
+    """Load a user's saved styles, newest first, skipping those that can't be read."""
+    files = sorted(storage.saved_styles(user).glob("*.toml"), key=lambda file: -file.stat().st_mtime_ns)
+    styles = []
     for file in files:
         with contextlib.suppress(OSError, ValueError, TypeError, ConfigError, InputError):
-            found.append(_read(place, user, file))
-    return found
+            styles.append(_read(storage, user, file))
+    return styles
 
 
-def file_of(place: Storage, user: str, number: str, suffix: str) -> Path:
-    """Where a look (`.toml`) or its picture (`.jpg`) lies.
-
-    Raises:
-        InputError: no such look.
-    """
-    file = place.looks(user) / f"{number}{suffix}"
-    if not is_id(number) or not file.is_file():
-        raise InputError(f"no saved style {number!r}")
+def file_of(storage: Storage, user: str, style_id: str, suffix: str) -> Path:
+    """Return a saved style's options (`.toml`) or thumbnail (`.jpg`); raise `InputError` if it is unknown."""
+    file = storage.saved_styles(user) / f"{style_id}{suffix}"
+    if not is_id(style_id) or not file.is_file():
+        raise InputError(f"no saved style {style_id!r}")
     return file
 
 
-def style_download(place: Storage, user: str, number: str) -> tuple[str, bytes]:
+def style_download(storage: Storage, user: str, style_id: str) -> tuple[str, bytes]:
     """The name and content of a saved style as a style file, or as a ZIP archive if it needs other files.
 
     Raises:
         InputError: no such saved style.
         ConfigError: its style is no longer installed.
     """
-    look = _read(place, user, file_of(place, user, number, ".toml"))
-    name = Path(clean_name(f"{look.name.replace('/', '-')}.toml"))
+    style = _read(storage, user, file_of(storage, user, style_id, ".toml"))
+    name = Path(clean_name(f"{style.name.replace('/', '-')}.toml"))
     with TemporaryDirectory() as folder:
-        save_style(folder / name, look.choices.settings(files=look.files), look.name)
+        save_style(folder / name, style.choices.settings(files=style.files), style.name)
         paths = sorted(path for path in Path(folder).rglob("*") if path.is_file())
         if len(paths) == 1:
             return paths[0].name, paths[0].read_bytes()
@@ -123,23 +112,19 @@ def style_download(place: Storage, user: str, number: str) -> tuple[str, bytes]:
         return f"{name.stem}.zip", b"".join(stream_zip(members))
 
 
-def delete(place: Storage, user: str, number: str) -> None:
-    """Remove a look.
-
-    Raises:
-        InputError: no such look.
-    """
-    file_of(place, user, number, ".toml").unlink()
+def delete(storage: Storage, user: str, style_id: str) -> None:
+    """Delete a saved style; raise `InputError` if it is unknown."""
+    file_of(storage, user, style_id, ".toml").unlink()
     for suffix in ".jpg", *(f".{option}" for option in _FILE_OPTIONS):
-        (place.looks(user) / f"{number}{suffix}").unlink(missing_ok=True)
+        (storage.saved_styles(user) / f"{style_id}{suffix}").unlink(missing_ok=True)
 
 
-def _files(place: Storage, user: str, choices: Choices) -> Files:
+def _files(storage: Storage, user: str, choices: Choices) -> Files:
     uploads = choices.uploads
-    return {name: Sources(place).uploaded(user, uploads[name]) for name in _FILE_OPTIONS if name in uploads}
+    return {name: Sources(storage).uploaded(user, uploads[name]) for name in _FILE_OPTIONS if name in uploads}
 
 
-def _read(place: Storage, user: str, file: Path) -> SavedStyle:
+def _read(storage: Storage, user: str, file: Path) -> SavedStyle:
     text = file.read_text(encoding="utf-8")
     known = {field.name for field in fields(Choices)}
     values = {key: value for key, value in tomllib.loads(text).items() if key in known}
@@ -147,11 +132,10 @@ def _read(place: Storage, user: str, file: Path) -> SavedStyle:
         if file.with_suffix(f".{option}").is_file():
             values[option] = file.with_suffix(f".{option}").read_text(encoding="utf-8")
     choices = Choices(**values)
-    return SavedStyle(
-        file.stem, text.partition("\n")[0].removeprefix("# "), choices, _files(place, user, choices)
-    )
+    name = text.partition("\n")[0].removeprefix("# ")
+    return SavedStyle(file.stem, name, choices, _files(storage, user, choices))
 
 
 def _explicit_options(choices: Choices) -> dict[str, Any]:
-    """What was set; what a style decides itself is left out."""
+    """Return the style options that were set, without those left to the base style."""
     return {name: value for name in STYLE_OPTIONS if (value := getattr(choices, name)) is not None}

@@ -1,11 +1,10 @@
-"""The server: the page, the API and the files of the page, behind the gate."""
+"""The web server: the front end's static files and the API, behind access control."""
 
 from __future__ import annotations
 
 import mimetypes
-import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -17,7 +16,6 @@ from scenivid.ui.service import UiService, open_service
 from scenivid.ui.sources import resolve_folders
 
 PORT = 7860
-"""Port of the window by default."""
 _STATIC = Path(__file__).with_name("static")
 _MIME_TYPES = {
     ".js": "text/javascript", ".css": "text/css", ".html": "text/html", ".json": "application/json",
@@ -29,11 +27,11 @@ browsers don't run a module of that type: https://github.com/encode/starlette/is
 
 @dataclass(frozen=True)
 class ServerSettings:
-    """How the window is served."""
+    """The options of `scenivid ui`."""
 
     host: str = "127.0.0.1"
     port: int = PORT
-    """0 takes a free one."""
+    """0 picks a free port."""
     folders: tuple[Path, ...] = ()
     """Files below these may be stylized by their path."""
     home: Path | None = None
@@ -43,11 +41,11 @@ class ServerSettings:
     device: str = "auto"
     multi_user: bool = False
     names: tuple[str, ...] = ()
-    """Other names that browsers know it by, as behind a proxy."""
+    """Additional host names to accept, for example behind a proxy."""
 
 
-def build_app(studio: UiService, settings: ServerSettings) -> Any:
-    """The whole as an ASGI application.
+def build_app(service: UiService, settings: ServerSettings) -> Any:
+    """Build the ASGI application.
 
     Raises:
         DependencyError: fastapi isn't installed.
@@ -66,8 +64,8 @@ def build_app(studio: UiService, settings: ServerSettings) -> Any:
         mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
     open_to_others = is_exposed(settings.host, settings.names)
-    key = address_key(studio.place.home) if open_to_others else None
-    add_api(app, studio, RemoteAccess(settings.host, key))
+    key = address_key(service.storage.home) if open_to_others else None
+    add_api(app, service, RemoteAccess(settings.host, key))
     app.mount("/scenivid", StaticFiles(directory=_STATIC))
     app.get("/", include_in_schema=False)(lambda: FileResponse(_STATIC / "index.html"))
     return AccessControl(
@@ -76,21 +74,18 @@ def build_app(studio: UiService, settings: ServerSettings) -> Any:
         settings.multi_user,
         key,
         settings.names,
-        lambda user: user in studio.place.users(),
-        cookie_suffix(studio.place.home),
+        lambda user: user in service.storage.users(),
+        cookie_suffix(service.storage.home),
     )
 
 
 def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
-    """Serve until somebody stops it.
-
-    Args:
-        ready: called with the page's address as soon as it answers.
+    """Serve until the process is interrupted; `ready` is called with the URL once it accepts connections.
 
     Raises:
         DependencyError: uvicorn or fastapi isn't installed.
-        ConfigError: the port is taken, or another server works in this home.
-        InputError: a folder isn't there.
+        ConfigError: the port is taken, or another server uses this home folder.
+        InputError: a folder doesn't exist.
     """
     try:
         import uvicorn
@@ -99,40 +94,25 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     home = settings.home or state_dir() / "ui"
     folders = resolve_folders(settings.folders)
     with (
-        open_service(home, folders, settings.at_once, settings.device) as studio,
-        _beside(studio.stills.warm_up),
+        open_service(home, folders, settings.at_once, settings.device) as service,
+        ThreadPoolExecutor(1, "scenivid-warm-up") as background,
     ):
-        app = build_app(studio, settings)
+        background.submit(service.stills.warm_up)
+        app = build_app(service, settings)
         config = uvicorn.Config(
-            app,
-            settings.host,
-            settings.port,
-            log_level="warning",
-            timeout_graceful_shutdown=2,
-            lifespan="on",
+            app, settings.host, settings.port, log_level="warning", timeout_graceful_shutdown=2, lifespan="on"
         )
         try:
             socket = config.bind_socket()
-        except SystemExit as exc:  # how uvicorn says that it can't
+        except SystemExit as exc:  # uvicorn exits if it can't bind
             raise ConfigError(
                 f"can't listen on {settings.host}:{settings.port}: is the port in use?"
             ) from exc
         port = socket.getsockname()[1]
         with socket:
-            socket.listen()  # who comes before the server has begun waits for it
+            socket.listen()  # early connections wait until the server runs
             ready(local_url(settings.host, port, f"{app.key}/" if app.key else ""))
             uvicorn.Server(config).run(sockets=[socket])
-
-
-@contextmanager
-def _beside(work: Callable[[], None]) -> Iterator[None]:
-    """Do something in a thread of its own meanwhile."""
-    thread = threading.Thread(target=work, name="scenivid-beside")
-    thread.start()
-    try:
-        yield
-    finally:
-        thread.join()
 
 
 def _missing_dependency(exc: ImportError) -> DependencyError:

@@ -1,4 +1,4 @@
-"""The functions of the window, for the page and for the API."""
+"""The state of a web UI server, and the operations of the API that span several of its parts."""
 
 from __future__ import annotations
 
@@ -18,120 +18,116 @@ from scenivid.machine import locks
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import entries
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files, as_text
-from scenivid.ui.disk import Housekeeping, free_space, usage
+from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
-from scenivid.ui.sources import SourceFile, Sources, cached_probe
+from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
 from scenivid.ui.storage import UPLOAD, Storage, strip_folders
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
-from scenivid.ui.work.comparison import LAYOUTS
-from scenivid.ui.work.jobs import JobStore, UiJob, as_json, result_name
-from scenivid.ui.work.moving_files import count_frames
+from scenivid.ui.work.jobs import JobStore, UiJob, result_name
+from scenivid.ui.work.preview import PREVIEW_S, count_frames
 from scenivid.ui.work.propagation import is_propagated, keyframe_coverage, propagation_file, read_notes
 from scenivid.ui.work.queue import Queue
+from scenivid.ui.work.tasks import LAYOUTS
 from scenivid.ui.work.views import VIEWS, reuse_originals
 
-PREVIEW_S = 5.0
-"""Seconds of a moving preview."""
 _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, eq=False)
 class UiService:
-    """What serves the users of one home."""
+    """The storage, job queue, background tasks and preview renderer of one home folder."""
 
-    place: Storage
+    storage: Storage
     sources: Sources
     queue: Queue
     tasks: BackgroundTasks
     stills: StillRenderer
     device: str
 
-    def moving(
+    def start_preview(
         self, user: str, source: SourceFile, at: float, choices: Choices, watched: bool = False
     ) -> BackgroundTask:
-        """Begin five seconds with and without coherence; `watched`: they end when nobody asks for them."""
+        """Start a short video preview at `at` seconds; if `watched`, it stops when nobody polls it."""
         if source.still:
             raise ConfigError(f"{source.title} is an image: only videos have a video preview")
-        choices.kind(source.still)
-        plain = asdict(choices) | {"start": None, "duration": None, "format": None, "size": None}
-        state = source.path.stat()
+        choices.output_format(source.still)
+        options = asdict(choices) | {"start": None, "duration": None, "format": None, "size": None}
+        stat = source.path.stat()
         values = {
-            "source": str(source.path), "at": at, "seconds": PREVIEW_S, "choices": plain,
+            "source": str(source.path), "at": at, "seconds": PREVIEW_S, "choices": options,
             "device": self.device, "files": as_text(self.files(user, choices)),
         }  # fmt: skip
-        key = hashlib.sha256(json.dumps([values, state.st_mtime_ns, state.st_size]).encode()).hexdigest()[:16]
-        return self.tasks.submit(user, "moving", key, self.place.previews(user), values, watched)
+        key = hashlib.sha256(json.dumps([values, stat.st_mtime_ns, stat.st_size]).encode()).hexdigest()[:16]
+        return self.tasks.submit(user, "moving", key, self.storage.previews(user), values, watched)
 
-    def pictures(self, user: str, choices: Choices) -> tuple[Path, ...]:
-        """The painted frames that are named.
+    def keyframe_files(self, user: str, choices: Choices) -> tuple[Path, ...]:
+        """Return the files of the painted keyframes.
 
         Raises:
-            InputError: one isn't here.
-            ConfigError: one is no picture.
+            InputError: an upload doesn't exist.
+            ConfigError: an upload is not an image.
         """
-        found = [self.sources.find(user, name) for name in choices.painted or ()]
-        for one in found:
-            if not one.still:
-                raise ConfigError(f"{one.title} is not an image: paint over a frame and upload that")
-        return tuple(one.path for one in found)
+        items = [self.sources.find(user, name) for name in choices.painted or ()]
+        for upload in items:
+            if not upload.still:
+                raise ConfigError(f"{upload.title} is not an image: paint over a frame and upload that")
+        return tuple(upload.path for upload in items)
 
     def files(self, user: str, choices: Choices) -> Files:
-        """The sky, the mask and the reference image that are named.
+        """Return the files of the sky, the mask and the reference image, where those are uploads.
 
         Raises:
-            InputError: one isn't here.
+            InputError: an upload doesn't exist.
             ConfigError: the sky or the reference image is a video.
         """
-        found = {option: self.sources.find(user, name) for option, name in choices.uploads.items()}
+        items = {option: self.sources.find(user, name) for option, name in choices.uploads.items()}
         for option, use in ("sky", "the sky"), ("like", "the colours"):
-            if option in found and not found[option].still:
-                raise ConfigError(f"{found[option].title} is not an image: choose a PNG or JPEG for {use}")
-        return {option: source.path for option, source in found.items()}
+            if option in items and not items[option].still:
+                raise ConfigError(f"{items[option].title} is not an image: choose a PNG or JPEG for {use}")
+        return {option: source.path for option, source in items.items()}
 
-    def learning(
+    def start_propagation(
         self, user: str, source: SourceFile, at: float, choices: Choices, watched: bool = False
     ) -> BackgroundTask:
-        """Begin to follow painted frames along their film.
+        """Start propagating painted keyframes through their video.
 
         Raises:
-            ConfigError: there are none, or the source is a picture.
+            ConfigError: there are no keyframes, or the source is an image.
         """
-        choices.kind(source.still)
+        choices.output_format(source.still)
         if not choices.painted:
             raise ConfigError("no keyframes were given: painted must be a list of uploads")
         values = {
             "source": str(source.path), "at": at, "length": source.duration, "device": self.device,
-            "pictures": [str(path) for path in self.pictures(user, choices)],
+            "pictures": [str(path) for path in self.keyframe_files(user, choices)],
             "choices": {"painted": choices.painted, "paint": choices.paint},
         }  # fmt: skip
         key = propagation_file(source.path, choices).stem
-        return self.tasks.submit(user, "learning", key, self.place.previews(user), values, watched)
+        return self.tasks.submit(user, "learning", key, self.storage.previews(user), values, watched)
 
-    def shown_task(self, task: BackgroundTask) -> dict[str, Any]:
-        """A task for the API; with how much of a preview is there, or what is known of painted frames."""
-        shown = task.as_json()
+    def task_json(self, task: BackgroundTask) -> dict[str, Any]:
+        """Serialize a task, with the finished frames of a preview or the coverage of painted keyframes."""
+        values = task.as_json()
         if task.kind == "moving":
             folders = [Path(path).parent for path in task.values["files"].values()]
             error = task.error and strip_folders(task.error, *folders)
-            return shown | {"error": error, "frames": count_frames(task.folder)}
+            return values | {"error": error, "frames": count_frames(task.folder)}
         if task.kind == "learning":
             error = None if task.error is None else explain_error(task.error).text
-            found = {"followed": is_propagated(task.key), "keyframes": keyframe_coverage(task.key)}
-            return shown | {"error": error, "notes": read_notes(task.folder), **found}
-        return shown
+            items = {"followed": is_propagated(task.key), "keyframes": keyframe_coverage(task.key)}
+            return values | {"error": error, "notes": read_notes(task.folder), **items}
+        return values
 
-    def of_job(self, user: str, number: str, kind: str) -> BackgroundTask:
-        """Begin the views, the flicker figures or a comparison of a finished job.
+    def start_job_task(self, user: str, job_id: str, kind: str) -> BackgroundTask:
+        """Start a task on a finished job: its playable copies, flicker metrics or a before/after video.
 
         Raises:
-            InputError: no such job.
-            ConfigError: it isn't finished.
+            InputError: there is no such job.
+            ConfigError: the job isn't finished, or the task needs a video.
         """
-        job = self.queue.get(user, number)
+        job = self.queue.get_done(user, job_id)
         folder = self.queue.jobs.folder(job)
-        if job.state != "done":
-            raise ConfigError(f"job {job.number} is {job.state}, not done")
         if kind == "flicker" and job.still:
             raise ConfigError("flicker can only be measured in a video")
         if kind in LAYOUTS and job.still:
@@ -140,16 +136,12 @@ class UiService:
             "source": str(job.source_path), "result": str(folder / job.result),
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
         }  # fmt: skip
-        made = kind == "views" and reuse_originals(values, folder)
-        return self.tasks.submit(user, kind, job.id, folder, values, made=made)
+        done = kind == "views" and reuse_originals(values, folder)
+        return self.tasks.submit(user, kind, job.id, folder, values, done=done)
 
-    def view(self, user: str, number: str, which: str) -> Path:
-        """The file that the page plays for a job's 'source' or 'result'.
-
-        Raises:
-            InputError: it isn't made (yet).
-        """
-        job = self.queue.get(user, number)
+    def view(self, user: str, job_id: str, which: str) -> Path:
+        """Return the playable file of a job's 'source' or 'result'; raises as `views` does."""
+        job = self.queue.get(user, job_id)
         folder = self.queue.jobs.folder(job)
         name: str | None = self.views(job).get(which, {}).get("file")
         if name:
@@ -157,111 +149,91 @@ class UiService:
         return job.source_path if which == "source" else folder / job.result
 
     def views(self, job: UiJob) -> dict[str, Any]:
-        """What `tasks` has said of a job's views.
-
-        Raises:
-            InputError: nothing yet.
-        """
+        """Read a job's `VIEWS` file; raise `InputError` if it doesn't exist yet."""
         try:
             values = json.loads((self.queue.jobs.folder(job) / VIEWS).read_text(encoding="utf-8"))
         except (OSError, ValueError):
             raise InputError(f"the views of job {job.number} have not been created yet") from None
         return dict(values)
 
-    def view_rate(self, job: UiJob) -> float:
-        """Frames a second of its result."""
-        return float(cached_probe(self.queue.jobs.folder(job) / job.result).rate_hz)
-
     def command(self, user: str, name: str, choices: Choices) -> dict[str, Any]:
-        """The line to type for a source, with the names people know."""
+        """Return the equivalent command line, with the user's file names instead of the server's paths."""
         source = self.sources.find(user, name)
         title = source.title if name.startswith(UPLOAD) else str(source.path)
         files = self.files(user, choices)
         return {"command": choices.command(title, result_name(source, choices), source.still, files)}
-
-    def disk(self, user: str) -> dict[str, Any]:
-        """What the user's files take."""
-        return usage(self.place, self.queue, user).as_json()
-
-    def free_disk(self, user: str, keep: list[str]) -> dict[str, Any]:
-        """Remove what no job needs, but the sources in `keep`."""
-        return free_space(self.place, self.queue, user, keep).as_json()
-
-    def shown(self, job: UiJob) -> dict[str, Any]:
-        """A job for the API."""
-        return as_json(job, self.queue.jobs)
 
 
 @contextlib.contextmanager
 def open_service(
     home: Path, folders: tuple[Path, ...] = (), at_once: int = 1, device: str = "auto"
 ) -> Iterator[UiService]:
-    """A studio at work; on leaving, what runs is stopped, to go on next time.
+    """Start the service. On exit, running jobs are stopped, and they resume at the next start.
 
     Raises:
-        ConfigError: another server works in this home.
+        ConfigError: another server uses this home folder.
     """
-    place = Storage(home)
+    storage = Storage(home)
     home.mkdir(parents=True, exist_ok=True, mode=0o700)
-    with locks.hold(home / "server.lock") as alone:
-        if not alone:
+    with locks.hold(home / "server.lock") as locked:
+        if not locked:
             raise ConfigError(f"another scenivid ui is using {home}: stop it, or pass a different --home")
-        queue, tasks = Queue(JobStore(place), at_once, device), BackgroundTasks()
-        keeping = Housekeeping(place, queue)
-        studio = UiService(place, Sources(place, folders), queue, tasks, StillRenderer(device), device)
-        keeping.start()
+        queue, tasks = Queue(JobStore(storage), at_once, device), BackgroundTasks()
+        housekeeping = Housekeeping(storage, queue)
+        service = UiService(storage, Sources(storage, folders), queue, tasks, StillRenderer(device), device)
+        housekeeping.start()
         queue.start()
         tasks.start()
         try:
-            yield studio
+            yield service
         finally:
-            keeping.close()
+            housekeeping.close()
             queue.close()
             tasks.close()
-            studio.stills.close()
+            service.stills.close()
 
 
 def style_cards() -> list[dict[str, Any]]:
-    """Styles that are on this machine, for the cards."""
-    found = []
+    """Describe the installed styles for the front end's style tiles."""
+    items = []
     for entry in entries():
-        if entry.path is not None:
-            card, preset = entry.card, resolve_style_file(entry.name)
-            try:
-                own = StylizeSettings(entry.name).look.options
-            except ConfigError as exc:
-                _log.warning("%s", exc)
-                continue
-            sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
-            found.append(
-                {
-                    "name": entry.name,
-                    "about": card.description,
-                    "ink": bool(card.params.get("line")) if card.params else False,
-                    "lines": DEFAULT_INK if card.ink is None else card.ink,
-                    "licence": card.licence,
-                    "commercial_use": card.commercial_use,
-                    "effects": {"sky": sky, "glow": preset.glow, "faces": preset.faces},
-                    "defaults": {
-                        name: value
-                        for name, value in own.items()
-                        if name in STYLE_OPTIONS and not isinstance(value, Path)
-                    },
-                }
-            )
-    return found
+        if entry.path is None:
+            continue
+        card, preset = entry.card, resolve_style_file(entry.name)
+        try:
+            options = StylizeSettings(entry.name).look.options
+        except ConfigError as exc:
+            _log.warning("%s", exc)
+            continue
+        sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
+        names = [
+            name for name, value in options.items() if name in STYLE_OPTIONS and not isinstance(value, Path)
+        ]
+        items.append(
+            {
+                "name": entry.name,
+                "about": card.description,
+                "ink": bool(card.params.get("line")) if card.params else False,
+                "lines": DEFAULT_INK if card.ink is None else card.ink,
+                "licence": card.licence,
+                "commercial_use": card.commercial_use,
+                "effects": {"sky": sky, "glow": preset.glow, "faces": preset.faces},
+                "defaults": {name: options[name] for name in names},
+            }
+        )
+    return items
 
 
 def split_request(values: dict[str, Any], known: tuple[str, ...]) -> tuple[dict[str, Any], Choices]:
-    """The values of a request that aren't dials, and the dials.
+    """Split a request into its own fields, whose names are `known`, and the job options.
 
     Raises:
-        InputError: no source is named.
-        ConfigError: a dial is unknown or out of range.
+        InputError: the source is missing.
+        ConfigError: an option is unknown or out of range.
     """
-    own = {name: values[name] for name in known if name in values}
-    if not isinstance(own.get("source"), str):
+    fields = {name: values[name] for name in known if name in values}
+    if not isinstance(fields.get("source"), str):
         raise InputError(
             "source is required: the 'upload:…' name that PUT /api/uploads/NAME returned, or a path"
         )
-    return own, Choices.of({name: value for name, value in values.items() if name not in known})
+    return fields, Choices.from_json({name: value for name, value in values.items() if name not in known})

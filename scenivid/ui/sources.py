@@ -1,32 +1,41 @@
-"""What may be stylized: files that were brought, and files below the folders named at start."""
+"""The sources that the web UI may read: uploads, and files under the folders given with --folder."""
 
 from __future__ import annotations
 
 import contextlib
 import shutil
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
-from functools import lru_cache
+from fractions import Fraction
+from functools import lru_cache, wraps
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from scenivid.errors import InputError
+from scenivid.errors import ConfigError, InputError
+from scenivid.stages.analyse.cuts import CutDetector
+from scenivid.ui.choices import exact_time
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
 from scenivid.ui.uploads import PART
 from scenivid.video.info import VideoInfo
-from scenivid.video.open import probe
+from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.poster import poster_time
+from scenivid.video.reading.reader import VideoReader
 
+MAX_CUT_SEARCH_S = 30.0
+"""Seconds that one request may search for scene cuts."""
+_LEAD_IN = 6
+"""Frames before the range that the cut detector sees, since it compares each frame with the last few."""
 _HEIF_SUFFIXES = (".heic", ".heif", ".avif")
-"""Suffixes of pictures that are read as videos are."""
+"""Suffixes of images that are decoded as one-frame videos."""
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True)
 class SourceFile:
-    """Something that can be stylized."""
+    """A video, image or image sequence, with the properties that the front end needs."""
 
     name: str
-    """How the API calls it: `upload:<id>`, or its path."""
+    """Its name in the API: `upload:<id>`, or its path."""
     path: Path
     title: str
     """The file's name, for display."""
@@ -37,11 +46,19 @@ class SourceFile:
     duration: float | None
     """Seconds."""
     still: bool
-    """A picture: one frame, without a length."""
+    """Whether it is a single image."""
     hdr: bool = False
 
+    @classmethod
+    def from_info(cls, name: str, path: Path, info: VideoInfo) -> SourceFile:
+        photograph = info.frames == 1 and path.suffix.lower() in _HEIF_SUFFIXES
+        still = path.is_file() and (len(info.names) == 1 or photograph)
+        duration = None if still or info.duration is None else float(info.duration)
+        rate_hz, hdr = float(info.rate_hz), info.color.hdr
+        return cls(name, path, path.name, info.width, info.height, rate_hz, info.frames, duration, still, hdr)
+
     def as_json(self) -> dict[str, Any]:
-        """Plain values, for the API. Where it lies isn't said."""
+        """Serialize for the API, without the server's path."""
         values = asdict(self)
         del values["path"]
         return values | {"poster": 0.0 if self.still else poster_at(self.path)}
@@ -49,39 +66,39 @@ class SourceFile:
 
 @dataclass(frozen=True)
 class Sources:
-    """Everything that a user may name."""
+    """Resolves the source names of the API to files."""
 
-    place: Storage
+    storage: Storage
     folders: tuple[Path, ...] = ()
     """Files below these may be named by their path."""
 
     def find(self, user: str, name: str) -> SourceFile:
-        """The source of this name.
+        """Find and probe a source.
 
         Raises:
-            InputError: no such thing, not below the folders, or no video and no picture.
+            InputError: it doesn't exist, is outside the folders, or is neither a video nor an image.
         """
-        path = self.uploaded(user, name) if name.startswith(UPLOAD) else self._named(name)
+        path = self.uploaded(user, name) if name.startswith(UPLOAD) else self._resolve_path(name)
         try:
             info = cached_probe(path)
         except FileNotFoundError as exc:
             raise InputError(f"{path.name} no longer exists") from exc
         except InputError as exc:
             raise InputError(str(exc).replace(f"{path}", path.name)) from exc
-        return describe_source(name, path, info)
+        return SourceFile.from_info(name, path, info)
 
     def begin_upload(self, user: str, name: str) -> tuple[str, Path]:
-        """A name for the API, and the file to fill; `finish_upload` comes after."""
-        number = new_id()
-        folder = self.place.uploads(user) / number
+        """Return a new upload's name and the partial file to write; call `finish_upload` afterwards."""
+        upload_id = new_id()
+        folder = self.storage.uploads(user) / upload_id
         folder.mkdir()
-        return f"{UPLOAD}{number}", folder / f"{clean_name(name)}{PART}"
+        return f"{UPLOAD}{upload_id}", folder / f"{clean_name(name)}{PART}"
 
     def finish_upload(self, user: str, name: str, part: Path) -> SourceFile:
-        """The file is whole: what is it?
+        """Rename a complete upload and probe it.
 
         Raises:
-            InputError: neither a video nor a picture; nothing of it is kept.
+            InputError: it is neither a video nor an image, and has been deleted.
         """
         try:
             part.replace(part.with_name(part.name.removesuffix(PART)))
@@ -91,25 +108,21 @@ class Sources:
             raise
 
     def drop_upload(self, part: Path) -> None:
-        """Forget what came of a file so far."""
+        """Delete an upload, complete or not."""
         shutil.rmtree(part.parent, ignore_errors=True)
 
     def uploaded(self, user: str, name: str) -> Path:
-        """The file of an upload.
-
-        Raises:
-            InputError: there is none of this name.
-        """
-        number = name.removeprefix(UPLOAD)
-        if is_id(number):
+        """Return the file of a complete upload; raise `InputError` if there is none of this name."""
+        upload_id = name.removeprefix(UPLOAD)
+        if is_id(upload_id):
             with contextlib.suppress(OSError):
-                for path in (self.place.uploads(user) / number).iterdir():
+                for path in (self.storage.uploads(user) / upload_id).iterdir():
                     if not path.name.endswith(PART):
-                        self.place.touch(path)
+                        self.storage.touch(path)
                         return path
         raise InputError(f"no upload {name!r}: upload the file first")
 
-    def _named(self, name: str) -> Path:
+    def _resolve_path(self, name: str) -> Path:
         if not self.folders:
             raise InputError("the server was started without --folder: upload the file instead")
         if not name or "\0" in name:
@@ -122,69 +135,72 @@ class Sources:
             inside = any(path.is_relative_to(folder) for folder in self.folders)
         except (OSError, RuntimeError, ValueError):
             inside = False
-        if not inside:  # the same for what isn't there: nobody learns which files there are
-            places = ", ".join(str(folder) for folder in self.folders)
-            raise InputError(f"{name}: no such file in {places}")
+        if not inside:  # one message for both cases, so that it doesn't reveal which files exist
+            allowed = ", ".join(str(folder) for folder in self.folders)
+            raise InputError(f"{name}: no such file in {allowed}")
         if not (path.is_file() or path.is_dir()):
             raise InputError(f"{name}: neither a file nor a folder")
         return path
 
 
-def cached_probe(path: Path) -> VideoInfo:
-    """What `probe` says, asked once as long as the file is the same: every move of a dial asks.
+def _cached_by_file(function: Callable[[Path], _T], max_size: int = 64) -> Callable[[Path], _T]:
+    """Cache a function of a file until the file changes, since every move of a slider calls it again."""
+    cached = lru_cache(max_size)(lambda path, mtime_ns, size: function(path))
 
-    Raises:
-        FileNotFoundError: it is gone.
-        InputError: neither a video nor a picture.
-    """
-    state = path.stat()
-    return _cached_probe(path, state.st_mtime_ns, state.st_size)
+    @wraps(function)
+    def call(path: Path) -> _T:
+        stat = path.stat()
+        return cached(path, stat.st_mtime_ns, stat.st_size)
 
-
-@lru_cache(maxsize=64)
-def _cached_probe(path: Path, changed_ns: int, size: int) -> VideoInfo:
-    return probe(path)
+    return call
 
 
+cached_probe = _cached_by_file(probe)
+_cached_scan = _cached_by_file(scan_video, 8)
+"""The frame times of a long video take longer to read than a frame."""
+
+
+@_cached_by_file
 def poster_at(path: Path) -> float:
-    """Seconds at which a film shows something: the moment that is seen where no other is asked for."""
-    state = path.stat()
-    return _poster_at(path, state.st_mtime_ns, state.st_size)
-
-
-@lru_cache(maxsize=64)
-def _poster_at(path: Path, changed_ns: int, size: int) -> float:
+    """Return the time in seconds of a frame that is not blank, which is the default for previews."""
     try:
         return float(poster_time(path))
-    except InputError:  # whoever wants to see the frame is told
+    except InputError:  # reported when the frame itself is requested
         return 0.0
 
 
-def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:
-    """The folders as they really are.
+def open_at(source: SourceFile, start: Fraction | None) -> VideoReader:
+    """Open a reader at `start`, reusing the file's cached frame times."""
+    scan = _cached_scan(source.path)
+    return open_scanned(scan, start) if scan else open_video(source.path, start=start)
 
-    Raises:
-        InputError: one isn't there.
-    """
+
+def resolve_folders(folders: Sequence[Path]) -> tuple[Path, ...]:
+    """Resolve symbolic links in the folders; raise `InputError` if one doesn't exist."""
     for folder in folders:
         if not folder.is_dir():
             raise InputError(f"{folder}: no such folder")
     return tuple(folder.resolve() for folder in folders)
 
 
-def describe_source(name: str, path: Path, info: VideoInfo) -> SourceFile:
-    """What the page needs to know of a source."""
-    photograph = info.frames == 1 and path.suffix.lower() in _HEIF_SUFFIXES
-    still = path.is_file() and (len(info.names) == 1 or photograph)
-    return SourceFile(
-        name,
-        path,
-        path.name,
-        info.width,
-        info.height,
-        float(info.rate_hz),
-        info.frames,
-        None if still or info.duration is None else float(info.duration),
-        still,
-        info.color.hdr,
-    )
+def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
+    """Return the times of the frames that begin a new shot, with `start` < time <= `end`.
+
+    Raises:
+        ConfigError: the range is empty or longer than `MAX_CUT_SEARCH_S`.
+        InputError: the source can't be read there.
+    """
+    if not 0 < end - start <= MAX_CUT_SEARCH_S:
+        raise ConfigError(f"end must be after start, by at most {MAX_CUT_SEARCH_S:g} seconds")
+    if source.still or (source.duration is not None and start >= source.duration):
+        return []
+    frame_s = 1 / max(source.rate_hz, 1.0)
+    first = max(0.0, start - _LEAD_IN * frame_s)
+    detector, times = CutDetector(), []
+    with open_at(source, exact_time(first)) as reader:
+        for clip in reader.clips(1):
+            if (time := round(float(clip.pts[0] - reader.info.start), 6)) > end:
+                break
+            if detector.cuts(clip)[0]:
+                times.append(time)
+    return [time for time in times[1:] if time > start]  # the first frame always begins a shot

@@ -1,10 +1,10 @@
-"""Where the window keeps what people bring and what is made of it.
+"""The folders in which the web UI stores uploads, jobs and previews.
 
-<home>/users/<user>/uploads/<id>/<name>     a file that was brought
-                    jobs/<id>/job.json      what was asked for, and how it stands (`jobs`)
-                              <result>      and, beside it, what `--resume` goes on with
-                    looks/                  looks that they keep (`looks`)
-                    previews/<key>/         moving previews; may go at any time
+<home>/users/<user>/uploads/<id>/<name>     an uploaded file
+                    jobs/<id>/job.json      a job's options and state; see `work.jobs`
+                              <result>      its result, next to the work directory of `--resume`
+                    looks/                  saved styles; see `saved_styles`
+                    previews/<key>/         video previews, which may be deleted at any time
 """
 
 from __future__ import annotations
@@ -26,28 +26,28 @@ UPLOAD = "upload:"
 _HOUR_S = 3600.0
 _DAY_S = 24 * _HOUR_S
 _MAX_STEM_BYTES = 120
-"""Bytes of a file's name without its suffix: results add to it, and file systems end at 255."""
+"""Limit of a file name without its suffix; result names add to it, and file systems allow 255 bytes."""
 
 
 def new_id() -> str:
-    """A random name that can't be guessed."""
+    """Return a random ID that can't be guessed."""
     return secrets.token_hex(8)
 
 
 def is_id(text: str) -> bool:
-    """Whether `text` may be one of ours: what isn't never becomes a part of a path."""
+    """Whether `text` has the form of `new_id`. Only such text may become part of a path."""
     return _ID.fullmatch(text) is not None
 
 
 def clean_name(name: str) -> str:
-    """A file name without folders, and without what a terminal or a file system would obey."""
+    """Reduce a name to a safe file name: no folders, control characters or reserved names."""
     last = name.replace("\\", "/").rpartition("/")[2]
-    kept = "".join(char if char.isprintable() and char not in '<>:"|?*' else "_" for char in last)
-    kept = kept.strip(". ") or "unnamed"
-    kept = f"_{kept}" if is_reserved_name(kept) else kept
-    stem, dot, suffix = kept.rpartition(".")
+    safe = "".join(char if char.isprintable() and char not in '<>:"|?*' else "_" for char in last)
+    safe = safe.strip(". ") or "unnamed"
+    safe = f"_{safe}" if is_reserved_name(safe) else safe
+    stem, dot, suffix = safe.rpartition(".")
     if not dot:
-        return kept[:_MAX_STEM_BYTES]
+        return safe[:_MAX_STEM_BYTES]
     while len(os.fsencode(stem)) > _MAX_STEM_BYTES:
         stem = stem[:-1]
     return f"{stem}.{suffix[:10]}"
@@ -55,33 +55,28 @@ def clean_name(name: str) -> str:
 
 @dataclass(frozen=True)
 class Storage:
-    """The folders of one home."""
+    """The per-user folders under one home folder, which are created on first use."""
 
     home: Path
 
     def users(self) -> list[str]:
-        """Everybody who has left something here."""
         folder = self.home / "users"
         return sorted(path.name for path in folder.iterdir() if path.is_dir()) if folder.is_dir() else []
 
     def uploads(self, user: str) -> Path:
-        """What a user has brought."""
-        return self._made(user, "uploads")
+        return self._folder(user, "uploads")
 
     def jobs(self, user: str) -> Path:
-        """A user's jobs."""
-        return self._made(user, "jobs")
+        return self._folder(user, "jobs")
 
     def previews(self, user: str) -> Path:
-        """What may go at any time."""
-        return self._made(user, "previews")
+        return self._folder(user, "previews")
 
-    def looks(self, user: str) -> Path:
-        """Looks that a user keeps."""
-        return self._made(user, "looks")
+    def saved_styles(self, user: str) -> Path:
+        return self._folder(user, "looks")
 
-    def tidy(self, used: set[Path]) -> None:
-        """Remove uploads that nobody has asked for in a day and that are not among `used` (files)."""
+    def delete_expired(self, used: set[Path]) -> None:
+        """Delete uploads that have not been accessed for a day, unless their file is in `used`."""
         for user in self.users():
             for folder in self.unused(user, used):
                 with contextlib.suppress(OSError):
@@ -95,33 +90,33 @@ class Storage:
         return [folder for folder in folders if not any(path.parent == folder for path in used)]
 
     def touch(self, upload: Path) -> None:
-        """Keep an upload for another day, since somebody has used it."""
+        """Extend an upload's lifetime to a day from now."""
         with contextlib.suppress(OSError):
             if upload.parent.stat().st_mtime < time.time() - _HOUR_S / 6:
                 os.utime(upload.parent)
 
-    def let_go(self, source: Path) -> None:
-        """Let an upload be removed within the hour, since its jobs are gone."""
+    def expire_soon(self, source: Path) -> None:
+        """Shorten an upload's lifetime to at most an hour, because its jobs were deleted."""
         with contextlib.suppress(OSError):
             if source.is_relative_to(self.home / "users"):
-                asked = source.parent.stat().st_mtime
-                os.utime(source.parent, (asked, min(asked, time.time()) - _DAY_S + _HOUR_S))
+                last_use = source.parent.stat().st_mtime
+                os.utime(source.parent, (last_use, min(last_use, time.time()) - _DAY_S + _HOUR_S))
 
-    def _made(self, user: str, kind: str) -> Path:
+    def _folder(self, user: str, kind: str) -> Path:
         folder = self.home / "users" / user / kind
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         return folder
 
 
-def strip_folders(text: str, *places: Path) -> str:
-    """A message with file names in place of the server's paths."""
-    for place in places:
-        text = text.replace(f"{place}{os.sep}", "")
+def strip_folders(text: str, *folders: Path) -> str:
+    """Remove these folders from the paths in a message, leaving only file names."""
+    for storage in folders:
+        text = text.replace(f"{storage}{os.sep}", "")
     return text
 
 
 def folder_size(folder: Path) -> int:
-    """Size of a folder on the disk, in bytes."""
+    """Return the total size of the files under a folder, in bytes."""
     total = 0
     for path in folder.rglob("*"):
         with contextlib.suppress(OSError):

@@ -1,4 +1,4 @@
-"""A studio in a temporary home, and people who visit a server with their browsers."""
+"""A service in a temporary home, and people who visit a server with their browsers."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from fake_children import Pretended, make_studio
+from fake_children import FakeChildren, make_service
 from quick_server import QuickServer, quick_server
 from servers import Server, serving
 
@@ -21,28 +21,28 @@ VIEWPORT: sync_api.ViewportSize = {"width": 1280, "height": 900}
 
 
 @pytest.fixture
-def children() -> Pretended:
+def children() -> FakeChildren:
     """All children of the test."""
-    return Pretended()
+    return FakeChildren()
 
 
 @pytest.fixture
-def studio(tmp_path: Path, children: Pretended) -> Iterator[UiService]:
-    """A studio at work; files below `tmp_path/named` may be named by path."""
-    made = make_studio(tmp_path, children)
-    made.queue.start()
-    made.tasks.start()
-    yield made
-    made.queue.close()
-    made.tasks.close()
+def service(tmp_path: Path, children: FakeChildren) -> Iterator[UiService]:
+    """A service at work; files below `tmp_path/named` may be named by path."""
+    created = make_service(tmp_path, children)
+    created.queue.start()
+    created.tasks.start()
+    yield created
+    created.queue.close()
+    created.tasks.close()
 
 
 @pytest.fixture
 def wrong() -> Iterator[list[str]]:
     """What the console complains of: it fails the test."""
-    said: list[str] = []
-    yield said
-    assert not said
+    message: list[str] = []
+    yield message
+    assert not message
 
 
 @pytest.fixture(scope="module")
@@ -82,9 +82,9 @@ def visit(
     """Opens the page as somebody new, at 1280 pixels."""
     from pages import PATIENCE_MS
 
-    def complain(said: sync_api.ConsoleMessage) -> None:
-        if said.type in ("error", "warning"):
-            wrong.append(said.text)
+    def complain(message: sync_api.ConsoleMessage) -> None:
+        if message.type in ("error", "warning"):
+            wrong.append(message.text)
 
     def fail(error: sync_api.Error) -> None:
         wrong.append(str(error))

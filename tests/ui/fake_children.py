@@ -1,4 +1,4 @@
-"""A studio whose children are only pretended."""
+"""A service with fake child processes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ WAIT_S = 60
 """Until a thread must have done what takes it no time: a machine may be busy."""
 
 
-class Pretended:
+class FakeChildren:
     """Stands in for children: each waits until the test lets it go, then writes its result or fails."""
 
     def __init__(self) -> None:
@@ -34,14 +34,14 @@ class Pretended:
         self.changed = threading.Condition()
         self.ticks = 0
 
-    def __call__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> PretendedChild:
+    def __call__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> FakeChild:
         with self.changed:
             self.begun.append(list(arguments))
             self.changed.notify_all()
-        return PretendedChild(self, list(arguments))
+        return FakeChild(self, list(arguments))
 
     def tick(self) -> None:
-        """Have every child that runs tell how far it is once more."""
+        """Have every child that runs report its progress once more."""
         with self.changed:
             self.ticks += 1
 
@@ -51,20 +51,20 @@ class Pretended:
             assert self.changed.wait_for(lambda: len(self.begun) >= count, WAIT_S)
 
 
-class PretendedChild:
+class FakeChild:
     """One of them."""
 
-    def __init__(self, play: Pretended, arguments: list[str]) -> None:
+    def __init__(self, play: FakeChildren, arguments: list[str]) -> None:
         self._play, self._arguments = play, arguments
         self._stopped = threading.Event()
         self.error: str | None = None
 
     def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
         progress({"done": 1, "total": 2, "eta_seconds": 3.0})
-        told = self._play.ticks
+        reported = self._play.ticks
         while not self._play.go.wait(0.01):
-            if told != self._play.ticks:
-                told = self._play.ticks
+            if reported != self._play.ticks:
+                reported = self._play.ticks
                 progress({"done": 1, "total": 2, "eta_seconds": 2.0})
             if self._stopped.is_set():
                 return 143
@@ -79,15 +79,16 @@ class PretendedChild:
         self._stopped.set()
 
 
-def make_studio(folder: Path, children: Pretended, at_once: int = 1) -> UiService:
-    """A studio that doesn't work yet."""
-    place = Storage(folder / "home")
+def make_service(folder: Path, children: FakeChildren, at_once: int = 1) -> UiService:
+    """A service that doesn't work yet."""
+    storage = Storage(folder / "home")
     named = folder / "named"
     named.mkdir(exist_ok=True)
-    return UiService(
-        place, Sources(place, (named.resolve(),)), Queue(JobStore(place), at_once, "cpu", begin=children),
-        BackgroundTasks(children), StillRenderer("cpu"), "cpu",
-    )  # fmt: skip
+    sources, queue = (
+        Sources(storage, (named.resolve(),)),
+        Queue(JobStore(storage), at_once, "cpu", spawn=children),
+    )
+    return UiService(storage, sources, queue, BackgroundTasks(children), StillRenderer("cpu"), "cpu")
 
 
 def wait_until(true: Callable[[], bool]) -> None:

@@ -1,4 +1,4 @@
-"""A real server whose painting takes no time: every colour becomes its opposite. For tests of the page."""
+"""A real server for front-end tests, whose style takes no time: it inverts the colours."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from scenivid.ui.storage import Storage
 from scenivid.ui.work import latest_frame, tasks
 from scenivid.ui.work.background import BackgroundTasks
 from scenivid.ui.work.jobs import JobStore
-from scenivid.ui.work.moving_files import VARIANTS, frame_file
+from scenivid.ui.work.preview import VARIANTS, frame_file
 from scenivid.ui.work.queue import Queue
 from scenivid.video.open import open_video
 
@@ -38,11 +38,11 @@ PREVIEW_FRAMES = 24
 class QuickStills(StillRenderer):
     """Stills in opposite colours."""
 
-    def _paint(self, clip: Clip, settings: StylizeSettings, *size: object) -> Still:
+    def _render(self, clip: Clip, settings: StylizeSettings, *size: object) -> Still:
         height, width = clip.array.shape[2:]
-        return Still(encode_jpeg(clip), encode_jpeg(Clip(_painted(clip.array), clip.pts)), width, height)
+        return Still(encode_jpeg(clip), encode_jpeg(Clip(_invert(clip.array), clip.pts)), width, height)
 
-    def frame_s(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
+    def time_frame(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
         return 1.0, (source.height, source.width)
 
 
@@ -77,34 +77,34 @@ class QuickChild:
         """As if the job had reached its fourth frame."""
         with open_video(source, start=Fraction(3, 24)) as reader:
             frame = next(iter(reader.clips(1)))
-            latest_frame.write_frame(self._result.parent, Clip(_painted(frame.array), frame.pts), reader.info)
+            latest_frame.write_frame(self._result.parent, Clip(_invert(frame.array), frame.pts), reader.info)
 
     def stop(self) -> None:
         self._stopped.set()
 
 
-def _painted(pixels: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
+def _invert(pixels: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
     return 255 - pixels
 
 
 def film(source: Path, output: Path) -> int:
-    """The film in opposite colours, or the picture; how many frames it has."""
+    """Write the video or image with inverted colours, and return its frame count."""
     count = 0
-    with av.open(str(source)) as film, av.open(str(output), "w") as made:
-        stream: Any = made.add_stream("png" if output.suffix == ".png" else "libx264", rate=24)
+    with av.open(str(source)) as film, av.open(str(output), "w") as created:
+        stream: Any = created.add_stream("png" if output.suffix == ".png" else "libx264", rate=24)
         for frame in film.decode(video=0):
             if not count:
                 stream.width, stream.height = frame.width, frame.height
                 stream.pix_fmt = "rgb24" if output.suffix == ".png" else "yuv420p"
-            painted = av.VideoFrame.from_ndarray(_painted(frame.to_ndarray(format="rgb24")), "rgb24")
-            made.mux(stream.encode(painted))
+            painted = av.VideoFrame.from_ndarray(_invert(frame.to_ndarray(format="rgb24")), "rgb24")
+            created.mux(stream.encode(painted))
             count += 1
-        made.mux(stream.encode())
+        created.mux(stream.encode())
     return count
 
 
 def preview(values: dict[str, Any]) -> None:
-    """A second of a moving preview."""
+    """Write one second of a video preview."""
     folder = Path(values["folder"])
     for way in VARIANTS:
         (folder / way).mkdir()
@@ -114,7 +114,7 @@ def preview(values: dict[str, Any]) -> None:
                 break
             pixels = np.moveaxis(frame.to_ndarray(format="rgb24"), 2, 0)[None]
             for way in VARIANTS:
-                shown = pixels if way == "source" else _painted(pixels)
+                shown = pixels if way == "source" else _invert(pixels)
                 frame_file(folder, way, number).write_bytes(encode_jpeg(Clip(shown, (0,))))  # type: ignore[arg-type]
 
 
@@ -129,11 +129,11 @@ class QuickServer:
 @contextmanager
 def quick_server(home: Path, port: int = 0, **settings: Any) -> Iterator[QuickServer]:
     """A server in a thread of this process, at 127.0.0.1."""
-    place = Storage(home)
+    storage = Storage(home)
     home.mkdir(exist_ok=True)
-    queue, tasks = Queue(JobStore(place), 1, "cpu", begin=QuickChild), BackgroundTasks(QuickChild)
-    studio = UiService(place, Sources(place), queue, tasks, QuickStills("cpu"), "cpu")
-    app = build_app(studio, ServerSettings(**settings))
+    queue, tasks = Queue(JobStore(storage), 1, "cpu", spawn=QuickChild), BackgroundTasks(QuickChild)
+    service = UiService(storage, Sources(storage), queue, tasks, QuickStills("cpu"), "cpu")
+    app = build_app(service, ServerSettings(**settings))
     config = uvicorn.Config(app, log_level="warning", timeout_graceful_shutdown=1)
     with socket.create_server(("127.0.0.1", port)) as listening:
         server = uvicorn.Server(config)
@@ -151,4 +151,4 @@ def quick_server(home: Path, port: int = 0, **settings: Any) -> Iterator[QuickSe
             thread.join()
             queue.close()
             tasks.close()
-            studio.stills.close()
+            service.stills.close()

@@ -46,14 +46,14 @@ def serving(home: Path, *options: str, paths: Sequence[Path] = ()) -> Iterator[S
     with subprocess.Popen(words, stderr=subprocess.PIPE, text=True, env=environment) as process:
         try:
             assert process.stderr is not None
-            said = []
+            message = []
             for line in process.stderr:
-                said.append(line)
+                message.append(line)
                 if found := re.search(r"http://\S+/", line):
                     yield Server(found[0], home, process)
                     break
             else:
-                raise AssertionError("".join(said))
+                raise AssertionError("".join(message))
         finally:
             process.terminate()
             try:

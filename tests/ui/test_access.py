@@ -1,4 +1,4 @@
-"""Who is asked for, and what browsers are told."""
+"""Access control: users, secret URLs, host names and response headers."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def _client(
     return TestClient(AccessControl(Starlette(routes=[Route("/", _who)]), host, multi_user), base_url=base)
 
 
-def test_alone_everybody_is_the_same() -> None:
+def test_without_multi_user_everybody_is_one_user() -> None:
     answer = _client().get("/", headers={"Authorization": "Bearer somebody-elses-secret"})
     assert answer.text == SINGLE_USER and "set-cookie" not in answer.headers
 
@@ -38,7 +38,7 @@ def test_each_browser_is_a_user_and_stays_the_same_one() -> None:
     assert one.cookies[COOKIE] not in first.text
 
 
-def test_a_program_is_whoever_knows_its_secret() -> None:
+def test_an_api_client_is_identified_by_its_secret() -> None:
     mine = {"Authorization": "Bearer a-secret-of-my-own"}
     assert _client(multi_user=True).get("/", headers=mine).text == user_of("a-secret-of-my-own")
 
@@ -49,13 +49,13 @@ def test_no_cookie_becomes_a_path(cookie: str) -> None:
     assert len(user) == 32 and set(user) <= set("0123456789abcdef")
 
 
-def test_at_an_address_for_everybody_any_name_of_the_host_is_answered() -> None:
-    assert _client("0.0.0.0", base="http://studio.lan:7860").get("/").status_code == 200
-    assert _client("127.0.0.1", base="http://studio.lan:7860").get("/").status_code == 403
+def test_an_exposed_server_without_a_key_accepts_any_host_name() -> None:
+    assert _client("0.0.0.0", base="http://service.lan:7860").get("/").status_code == 200
+    assert _client("127.0.0.1", base="http://service.lan:7860").get("/").status_code == 403
     assert _client("127.0.0.1", base="http://[::1]:7860").get("/").status_code == 200
 
 
-def test_browsers_are_told_to_load_nothing_from_elsewhere() -> None:
+def test_the_content_security_policy_allows_only_our_own_origin() -> None:
     headers = _client().get("/").headers
     assert "default-src 'self'" in headers["content-security-policy"]
     assert headers["x-content-type-options"] == "nosniff"
@@ -77,7 +77,7 @@ def _open_client(
     return TestClient(gate, base_url=base)
 
 
-def test_where_others_reach_it_only_the_secret_address_opens_it() -> None:
+def test_an_exposed_server_requires_the_secret_url() -> None:
     client = _open_client()
     assert client.get("/").status_code == client.get("/api/jobs").status_code == 401
     assert client.get("/another-key-of-an-address/api/jobs").status_code == 401

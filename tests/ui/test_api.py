@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import anyio
 import pytest
-from fake_children import Pretended, wait_until
+from fake_children import FakeChildren, wait_until
 from fastapi.testclient import TestClient
 from PIL import Image
 from small_runs import make_clip
@@ -28,14 +28,14 @@ from scenivid.ui.stills import Still
 
 
 @pytest.fixture
-def client(studio: UiService) -> Iterator[TestClient]:
+def client(service: UiService) -> Iterator[TestClient]:
     """A program that uses the API."""
-    with _client(studio) as client:
+    with _client(service) as client:
         yield client
 
 
-def _client(studio: UiService, multi_user: bool = False, host: str = "127.0.0.1") -> TestClient:
-    app = build_app(studio, ServerSettings(host, multi_user=multi_user))
+def _client(service: UiService, multi_user: bool = False, host: str = "127.0.0.1") -> TestClient:
+    app = build_app(service, ServerSettings(host, multi_user=multi_user))
     return TestClient(app, base_url="http://127.0.0.1:7860", raise_server_exceptions=False)
 
 
@@ -57,7 +57,8 @@ def test_submit_status_result(client: TestClient, upload: str) -> None:
     released = "id number source title settings state progress created error command result"
     assert set(released.split()) <= status.keys()
     assert status["command"] == (
-        "scenivid stylize in.mkv in-cel.mp4 --style cel --strength 1 --ink 0.5 --consistency 0.7 --paint auto"
+        "scenivid stylize in.mkv in-cel.mp4 --style cel --strength 1 --ink 0.5 --consistency 0.7"
+        " --inference-size auto"
     )
     assert [found["id"] for found in client.get("/api/jobs").json()] == [status["id"]]
     result = client.get(status["result"])
@@ -68,7 +69,7 @@ def test_submit_status_result(client: TestClient, upload: str) -> None:
     assert client.get(job).status_code == 404
 
 
-def test_cancel_and_resume(client: TestClient, upload: str, children: Pretended) -> None:
+def test_cancel_and_resume(client: TestClient, upload: str, children: FakeChildren) -> None:
     children.go.clear()
     job = f"/api/jobs/{client.post('/api/jobs', json={'source': upload}).json()['id']}"
     children.wait_for(1)
@@ -99,23 +100,23 @@ def test_a_wrong_request_is_answered_in_one_line(client: TestClient, values: obj
     assert says in answer.json()["error"] and "\n" not in answer.json()["error"]
 
 
-def test_a_body_that_is_no_json_is_said_so(client: TestClient) -> None:
+def test_a_body_that_is_not_json_is_reported(client: TestClient) -> None:
     assert "not valid JSON" in client.post("/api/jobs", content=b"{").json()["error"]
 
 
-def test_a_text_file_named_mp4_is_refused_and_not_kept(client: TestClient, studio: UiService) -> None:
+def test_a_text_file_named_mp4_is_refused_and_not_kept(client: TestClient, service: UiService) -> None:
     answer = client.put("/api/uploads/notes.mp4", content=b"This is a text file.")
     assert answer.status_code == 422
     assert answer.json()["error"].startswith("notes.mp4: not a video file")
-    assert not list(studio.place.uploads("me").iterdir())
+    assert not list(service.storage.uploads("me").iterdir())
 
 
 @pytest.mark.parametrize("name", ["..%2F..%2F..%2Fevil.mkv", "%2Fetc%2Fevil.mkv", "a%2F..%2Fevil.mkv"])
-def test_no_upload_leaves_its_folder(client: TestClient, studio: UiService, clip: Path, name: str) -> None:
+def test_no_upload_leaves_its_folder(client: TestClient, service: UiService, clip: Path, name: str) -> None:
     answer = client.put(f"/api/uploads/{name}", content=clip.read_bytes())
     assert answer.status_code == 201 and answer.json()["title"] == "evil.mkv"
-    files = list(studio.place.home.parent.rglob("*evil*"))
-    assert [path.parent.parent for path in files] == [studio.place.uploads("me")]
+    files = list(service.storage.home.parent.rglob("*evil*"))
+    assert [path.parent.parent for path in files] == [service.storage.uploads("me")]
 
 
 @pytest.mark.parametrize(
@@ -138,17 +139,17 @@ def test_whatever_goes_wrong_is_one_line(client: TestClient, method: str, addres
     assert list(answer.json()) == ["error"] and "\n" not in answer.json()["error"]
 
 
-def test_an_upload_never_lies_in_memory_as_a_whole(studio: UiService) -> None:
+def test_an_upload_is_streamed_to_disk(service: UiService) -> None:
     size, block = 96 * 2**20, b"\0" * 2**16
     written: list[int] = []
     answered: list[int] = []
 
     def finished(user: str, name: str, part: Path) -> SourceFile:
         written.append(part.stat().st_size)
-        return Sources.finish_upload(studio.sources, user, name, part)
+        return Sources.finish_upload(service.sources, user, name, part)
 
-    object.__setattr__(studio.sources, "finish_upload", finished)
-    app = build_app(studio, ServerSettings())
+    object.__setattr__(service.sources, "finish_upload", finished)
+    app = build_app(service, ServerSettings())
     left = size
 
     async def receive() -> Message:
@@ -170,15 +171,15 @@ def test_an_upload_never_lies_in_memory_as_a_whole(studio: UiService) -> None:
     assert peak < size / 10
 
 
-def test_an_upload_that_has_no_room_is_refused_before_it_begins(client: TestClient) -> None:
+def test_an_upload_that_exceeds_the_disk_space_is_refused_before_it_begins(client: TestClient) -> None:
     answer = client.put("/api/uploads/big.mp4", content=b"", headers={"Content-Length": str(10**16)})
     assert answer.status_code == 507 and "not enough disk space" in answer.json()["error"]
 
 
-def test_users_see_their_own_files_only(studio: UiService, clip: Path) -> None:
+def test_users_see_their_own_files_only(service: UiService, clip: Path) -> None:
     one = {"Authorization": "Bearer the-first-ones-secret"}
     other = {"Authorization": "Bearer the-other-ones-secret"}
-    with _client(studio, multi_user=True) as client:
+    with _client(service, multi_user=True) as client:
         assert client.get("/api/jobs").status_code == 401
         assert client.get("/api/jobs", headers={"Authorization": "Bearer short"}).status_code == 401
         source = client.put("/api/uploads/in.mkv", content=clip.read_bytes(), headers=one).json()["name"]
@@ -221,14 +222,14 @@ def test_head_answers_where_get_does(client: TestClient, upload: str) -> None:
     assert client.head("/api/uploads/x").status_code == client.get("/api/uploads/x").status_code
 
 
-def test_stills_that_wait_leave_room_for_an_upload(
-    studio: UiService, clip: Path, monkeypatch: pytest.MonkeyPatch
+def test_pending_stills_do_not_block_an_upload(
+    service: UiService, clip: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    make_clip(studio.sources.folders[0] / "in.mkv")
+    make_clip(service.sources.folders[0] / "in.mkv")
     go_on = threading.Event()
     still = Still(b"", b"", 1, 1)
-    monkeypatch.setattr(studio.stills, "still", lambda *_: go_on.wait(60) and still)
-    with _client(studio) as client, ThreadPoolExecutor(101) as people:  # more than the server has threads
+    monkeypatch.setattr(service.stills, "still", lambda *_, **__: go_on.wait(60) and still)
+    with _client(service) as client, ThreadPoolExecutor(101) as people:  # more than the server has threads
         waiting = [
             people.submit(client.post, "/api/stills", json={"source": "in.mkv", "thumbnail": number % 2 == 0})
             for number in range(100)
@@ -241,8 +242,8 @@ def test_stills_that_wait_leave_room_for_an_upload(
         assert {asked.result().status_code for asked in waiting} == {200}
 
 
-def test_a_still_is_the_frame_at_that_second(client: TestClient, studio: UiService) -> None:
-    make_clip(studio.sources.folders[0] / "in.mkv")
+def test_a_still_is_the_frame_at_that_second(client: TestClient, service: UiService) -> None:
+    make_clip(service.sources.folders[0] / "in.mkv")
     body = {"source": "in.mkv", "at": 0.3, "style": "none"}
     before = client.post("/api/stills", json=body | {"before": True})
     after = client.post("/api/stills", json=body)
@@ -256,8 +257,8 @@ def test_a_still_is_the_frame_at_that_second(client: TestClient, studio: UiServi
     assert thumbnail.status_code == 200 and thumbnail.content != before.content
 
 
-def test_a_job_of_a_picture_is_a_picture(client: TestClient, studio: UiService) -> None:
-    Image.new("RGB", (64, 48), "teal").save(studio.sources.folders[0] / "a.png")
+def test_a_job_of_an_image_produces_an_image(client: TestClient, service: UiService) -> None:
+    Image.new("RGB", (64, 48), "teal").save(service.sources.folders[0] / "a.png")
     assert client.get("/api/sources?source=a.png").json()["still"] is True
     job = client.post("/api/jobs", json={"source": "a.png"}).json()
     assert job["result_name"] == "a-aozora.png"
@@ -266,8 +267,8 @@ def test_a_job_of_a_picture_is_a_picture(client: TestClient, studio: UiService) 
     assert client.post(f"/api/jobs/{job['id']}/flicker").status_code == 422
 
 
-def test_a_new_moving_preview_stops_the_one_before(
-    client: TestClient, upload: str, children: Pretended
+def test_a_new_video_preview_stops_the_previous_one(
+    client: TestClient, upload: str, children: FakeChildren
 ) -> None:
     children.go.clear()
     first = client.post("/api/previews", json={"source": upload, "at": 0}).json()
@@ -281,22 +282,22 @@ def test_a_new_moving_preview_stops_the_one_before(
     wait_until(lambda: client.get(f"/api/previews/{other['id']}").json()["state"] == "done")
 
 
-def test_a_file_is_announced_and_goes_on_where_the_connection_was_lost(
-    client: TestClient, studio: UiService, clip: Path
+def test_an_upload_resumes_where_the_connection_was_lost(
+    client: TestClient, service: UiService, clip: Path
 ) -> None:
     data = clip.read_bytes()
     begun = client.post("/api/uploads", json={"name": "in.2024.mkv", "size": len(data)})
     assert (begun.status_code, begun.json()["received"]) == (201, 0)
     at = f"/api/uploads/{begun.json()['name'].removeprefix('upload:')}"
     assert client.patch(f"{at}?at=0", content=data[:1000]).json()["received"] == 1000
-    studio.place.tidy(set())  # a server that starts again leaves it
+    service.storage.delete_expired(set())  # a server that starts again leaves it
     wrong = client.patch(f"{at}?at=0", content=data)
     assert (wrong.status_code, wrong.json()["received"]) == (409, 1000)
     assert client.get(at).json()["received"] == 1000
     done = client.patch(f"{at}?at=1000", content=data[1000:])
     assert (done.status_code, done.json()["title"], done.json()["width"]) == (201, "in.2024.mkv", 96)
     assert client.get(at).json() == done.json()  # whoever didn't hear the answer asks again
-    assert studio.sources.find("me", done.json()["name"]).path.read_bytes() == data
+    assert service.sources.find("me", done.json()["name"]).path.read_bytes() == data
     assert client.delete(at).status_code == 204
     assert client.get(at).status_code == 404
 
@@ -309,15 +310,17 @@ def test_a_file_is_announced_and_goes_on_where_the_connection_was_lost(
         ({"name": "a.mp4", "size": "9"}, 422, "size"), ({"size": 9}, 422, "name and size"),
     ],
 )  # fmt: skip
-def test_what_has_no_room_or_no_size_is_refused_before_its_first_byte(
-    client: TestClient, studio: UiService, values: dict[str, object], status: int, says: str
+def test_an_oversized_or_empty_upload_is_refused_before_its_first_byte(
+    client: TestClient, service: UiService, values: dict[str, object], status: int, says: str
 ) -> None:
     answer = client.post("/api/uploads", json=values)
     assert answer.status_code == status and says in answer.json()["error"]
-    assert not list(studio.place.uploads("me").iterdir())
+    assert not list(service.storage.uploads("me").iterdir())
 
 
-def test_files_on_their_way_keep_their_room(client: TestClient, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unfinished_uploads_reserve_their_disk_space(
+    client: TestClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(
         uploads.shutil, "disk_usage", lambda _: SimpleNamespace(free=uploads.RESERVED_BYTES + 1000)
     )
@@ -332,7 +335,7 @@ def test_more_than_was_announced_is_refused(client: TestClient) -> None:
     assert answer.status_code == 422 and "announced" in answer.json()["error"]
 
 
-def test_the_list_of_routes_names_every_body_and_every_dial(client: TestClient) -> None:
+def test_openapi_describes_every_body_and_every_option(client: TestClient) -> None:
     paths = client.get("/api/openapi.json").json()["paths"]
     jobs = paths["/api/jobs"]["post"]["requestBody"]["content"]["application/json"]["schema"]
     assert set(jobs["properties"]) == {"source", *(field.name for field in fields(Choices))}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from fake_children import Pretended, wait_until
+from fake_children import FakeChildren, wait_until
 from servers import h264_clip
 
 from scenivid.ui.choices import Choices
@@ -14,17 +14,17 @@ from scenivid.ui.work.background import ABANDON_S, BackgroundTasks
 
 
 @pytest.fixture
-def tasks(children: Pretended) -> object:
+def tasks(children: FakeChildren) -> object:
     """Errands by a clock that the test moves."""
-    made = BackgroundTasks(children, lambda: made.now)
-    made.now = 0.0
-    made.start()
-    yield made
-    made.close()
+    created = BackgroundTasks(children, lambda: created.now)
+    created.now = 0.0
+    created.start()
+    yield created
+    created.close()
 
 
-def test_show_and_flicker_dont_wait_for_a_strangers_preview(
-    tasks: BackgroundTasks, children: Pretended, tmp_path: Path
+def test_views_and_flicker_dont_wait_for_another_users_preview(
+    tasks: BackgroundTasks, children: FakeChildren, tmp_path: Path
 ) -> None:
     children.go.clear()
     for user, kind in (("one", "moving"), ("other", "moving"), ("me", "views"), ("me", "flicker")):
@@ -36,7 +36,7 @@ def test_show_and_flicker_dont_wait_for_a_strangers_preview(
 
 
 def test_a_preview_of_a_closed_page_ends_and_leaves_nothing(
-    tasks: BackgroundTasks, children: Pretended, tmp_path: Path
+    tasks: BackgroundTasks, children: FakeChildren, tmp_path: Path
 ) -> None:
     children.go.clear()
     running, other = (tasks.submit(user, "moving", "x", tmp_path, {}, watched=True) for user in "ab")
@@ -47,25 +47,25 @@ def test_a_preview_of_a_closed_page_ends_and_leaves_nothing(
     assert tasks.get("b", other.id).state == "running"
     tasks.now = ABANDON_S + 1
     children.tick()
-    wait_until(lambda: tasks._known[running.id].state == "stopped")
+    wait_until(lambda: tasks._jobs[running.id].state == "stopped")
     children.go.set()
-    wait_until(lambda: tasks._known[asked_by_a_program.id].state == "done")
-    wait_until(lambda: tasks._known[waiting.id].state == "stopped")
-    wait_until(lambda: tasks._known[other.id].state == "done")
+    wait_until(lambda: tasks._jobs[asked_by_a_program.id].state == "done")
+    wait_until(lambda: tasks._jobs[waiting.id].state == "stopped")
+    wait_until(lambda: tasks._jobs[other.id].state == "done")
     assert not (tmp_path / running.id).exists()
 
 
 def test_what_a_browser_plays_is_shown_without_any_work(
-    studio: UiService, children: Pretended, tmp_path: Path
+    service: UiService, children: FakeChildren, tmp_path: Path
 ) -> None:
-    clip = h264_clip(studio.sources.folders[0] / "in.mp4", frames=3)
-    source = studio.sources.find("me", "in.mp4")
-    job = studio.queue.submit("me", source, Choices(start=0.04))
-    wait_until(lambda: studio.queue.get("me", job.id).state == "done")
-    (studio.queue.jobs.folder(job) / job.result).write_bytes(clip.read_bytes())
+    clip = h264_clip(service.sources.folders[0] / "in.mp4", frames=3)
+    source = service.sources.find("me", "in.mp4")
+    job = service.queue.submit("me", source, Choices(start=0.04))
+    wait_until(lambda: service.queue.get("me", job.id).state == "done")
+    (service.queue.jobs.folder(job) / job.result).write_bytes(clip.read_bytes())
     begun = len(children.begun)
-    assert studio.of_job("me", job.id, "views").state == "done"
+    assert service.start_job_task("me", job.id, "views").state == "done"
     assert len(children.begun) == begun
-    views = studio.views(studio.queue.get("me", job.id))
+    views = service.views(service.queue.get("me", job.id))
     assert {name: view["offset"] for name, view in views.items()} == {"source": 0.04, "result": 0.0}
-    assert studio.view("me", job.id, "source") == clip
+    assert service.view("me", job.id, "source") == clip

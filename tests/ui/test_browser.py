@@ -54,7 +54,7 @@ def test_source_and_result_play_in_step(page: sync_api.Page, clip: Path) -> None
     shot(page, "result")
 
 
-def test_a_film_that_is_done_before_the_page_sees_it_run_is_shown(page: sync_api.Page, clip: Path) -> None:
+def test_a_job_that_finishes_before_the_first_poll_is_shown(page: sync_api.Page, clip: Path) -> None:
     def when_done(route: sync_api.Route) -> None:
         wait_for(lambda: all(job["state"] == "done" for job in route.fetch().json()))
         route.continue_()
@@ -66,7 +66,9 @@ def test_a_film_that_is_done_before_the_page_sees_it_run_is_shown(page: sync_api
     expect(page.get_by_role("button", name="Pause")).to_be_visible()
 
 
-def test_a_preview_moves_while_it_is_painted_and_stops_at_any_frame(page: sync_api.Page, clip: Path) -> None:
+def test_a_preview_plays_while_it_is_rendered_and_pauses_at_any_frame(
+    page: sync_api.Page, clip: Path
+) -> None:
     bring(page, clip)
     page.get_by_label("Frame", exact=True).fill("2")
     page.get_by_role("button", name="Play").click()
@@ -113,12 +115,13 @@ def test_options_reach_the_command_line_and_survive_a_reload(page: sync_api.Page
     assert float(lines.input_value()) == own  # where the style itself is
     page.get_by_label("Strength", exact=True).fill("0.5")
     command = page.locator(".command code")
-    plain = "scenivid stylize walk.mp4 walk-cel.mp4 --style cel --strength 0.5 --consistency 0.7 --paint auto"
+    plain = "scenivid stylize walk.mp4 walk-cel.mp4 --style cel --strength 0.5 --consistency 0.7"
+    plain += " --inference-size auto"
     expect(command).to_have_text(plain)
     lines.fill("0.4")
     for name in "Fine", "Animate on twos", "Draft":
         page.get_by_label(name).check()
-    expect(command).to_have_text(re.compile(r"--ink 0\.4 .*--paint full --twos --quality draft"))
+    expect(command).to_have_text(re.compile(r"--ink 0\.4 .*--inference-size full --twos --quality draft"))
     page.reload()
     page.get_by_text("Advanced").click()
     assert page.get_by_label("Strength", exact=True).input_value() == "0.5"
@@ -127,7 +130,9 @@ def test_options_reach_the_command_line_and_survive_a_reload(page: sync_api.Page
     expect(command).to_have_text(plain.replace("0.5", "1"))
 
 
-def test_painting_during_an_upload_takes_the_look_of_that_moment(page: sync_api.Page, clip: Path) -> None:
+def test_a_job_started_during_an_upload_uses_the_options_of_that_moment(
+    page: sync_api.Page, clip: Path
+) -> None:
     held: list[sync_api.Route] = []
     page.route("**/api/uploads/*", held.append)
     page.locator("#file").set_input_files(clip)
@@ -155,7 +160,7 @@ def test_the_browsers_own_copy_may_load_later_than_its_upload(page: sync_api.Pag
     assert video.evaluate(loaded) == "loadedmetadata"
 
 
-def test_an_upload_goes_on_after_a_lost_connection(page: sync_api.Page, clip: Path, wrong: list[str]) -> None:
+def test_an_upload_resumes_after_a_lost_connection(page: sync_api.Page, clip: Path, wrong: list[str]) -> None:
     page.route("**/api/uploads/*", lambda route: route.abort())
     page.locator("#file").set_input_files(clip)
     page.locator(".files").get_by_text("connection lost").wait_for()
@@ -164,7 +169,7 @@ def test_an_upload_goes_on_after_a_lost_connection(page: sync_api.Page, clip: Pa
     wrong[:] = [text for text in wrong if "ERR_FAILED" not in text]
 
 
-def test_what_cant_be_painted_is_said_at_once(page: sync_api.Page, tmp_path: Path, wrong: list[str]) -> None:
+def test_an_unusable_file_is_reported_at_once(page: sync_api.Page, tmp_path: Path, wrong: list[str]) -> None:
     for name, text, says in (("notes.mp4", "This is text.", "not a video file"), ("none.mp4", "", "0 bytes")):
         (tmp_path / name).write_text(text)
         page.locator("#file").set_input_files(tmp_path / name)
@@ -180,7 +185,7 @@ def test_what_cant_be_painted_is_said_at_once(page: sync_api.Page, tmp_path: Pat
     wrong[:] = [text for text in wrong if "status of 422" not in text and "status of 507" not in text]
 
 
-def test_a_removed_film_comes_back(page: sync_api.Page, clip: Path) -> None:
+def test_a_removed_job_can_be_restored(page: sync_api.Page, clip: Path) -> None:
     bring(page, clip)
     paint(page)
     film = page.locator(".card")
@@ -192,7 +197,7 @@ def test_a_removed_film_comes_back(page: sync_api.Page, clip: Path) -> None:
     expect(film).to_have_attribute("data-state", "done")
 
 
-def test_a_film_goes_on_in_the_page_after_its_server_started_again(
+def test_a_job_resumes_in_the_web_ui_after_a_server_restart(
     browser: sync_api.Browser, tmp_path: Path, clip: Path
 ) -> None:
     page = browser.new_page(reduced_motion="reduce")
@@ -209,7 +214,7 @@ def test_a_film_goes_on_in_the_page_after_its_server_started_again(
         page.close()
 
 
-def test_two_windows_on_one_machine_dont_log_each_other_out(
+def test_two_servers_on_one_machine_dont_log_each_other_out(
     browser: sync_api.Browser, tmp_path: Path
 ) -> None:
     page = browser.new_page(reduced_motion="reduce")
@@ -254,7 +259,7 @@ def test_android_gets_its_note_from_a_worker(
         expect(page).to_have_title("scenivid")
 
 
-def test_two_people_dont_see_each_others_films(visit: Visit, clip: Path) -> None:
+def test_two_users_dont_see_each_others_videos(visit: Visit, clip: Path) -> None:
     one, other = visit(), visit()
     bring(one, clip)
     paint(one)
@@ -305,7 +310,7 @@ def _violations(page: sync_api.Page) -> list[tuple[str, str]]:
     return [(one["help"], node["html"]) for one in found for node in one["nodes"]]
 
 
-def test_frames_of_a_film_are_all_there(page: sync_api.Page, clip: Path, tmp_path: Path) -> None:
+def test_a_video_has_all_its_frames(page: sync_api.Page, clip: Path, tmp_path: Path) -> None:
     bring(page, clip)
     paint(page)
     with av.open(str(saved(page, page.get_by_role("link", name="Save video"), tmp_path))) as file:

@@ -1,4 +1,4 @@
-"""The dials: ranges as on the command line, and the command line that means the same."""
+"""A job's options have the command line's ranges, and convert to an equivalent command."""
 
 from __future__ import annotations
 
@@ -20,15 +20,16 @@ from scenivid.ui import server
 from scenivid.ui.choices import FORMATS, STYLE_OPTIONS, Choices, exact_time, format_value
 
 
-def test_the_defaults_are_the_command_lines_but_said_all_the_same() -> None:
+def test_the_defaults_match_the_command_line_and_are_passed_explicitly() -> None:
     assert Choices().settings() == StylizeSettings()
     assert (
         Choices().command("in.mp4", "out.mp4", False)
-        == "scenivid stylize in.mp4 out.mp4 --style aozora --strength 1 --consistency 0.7 --paint auto"
+        == "scenivid stylize in.mp4 out.mp4 --style aozora --strength 1 --consistency 0.7"
+        " --inference-size auto"
     )
 
 
-def test_the_page_offers_every_format_and_begins_with_the_defaults() -> None:
+def test_the_front_end_offers_every_format_and_starts_with_the_defaults() -> None:
     source = Path(__file__).resolve().parents[2] / "web" / "src"
     back_end, state = ((source / name).read_text("utf-8") for name in ("http/main.ts", "ui/state.ts"))
     assert set(json.loads(re.findall(r"formats: (\[.*\])", back_end)[0])) == set(FORMATS)
@@ -56,9 +57,9 @@ def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
     options = {name: value for name, value in context.params.items() if name not in own}
     start, duration = context.params["start"], context.params["duration"]
     understood = settings_from(options, start=start, duration=duration)
-    wanted = choices.settings()
+    expected = choices.settings()
     for name in ("style", "strength", "ink", "consistency", "paint"):
-        assert getattr(understood, name) == getattr(wanted, name)
+        assert getattr(understood, name) == getattr(expected, name)
     assert (understood.start, understood.duration, understood.codec) == (
         Fraction(3, 2),
         Fraction(1, 5),
@@ -84,16 +85,16 @@ def test_on_windows_the_command_line_is_powershells(monkeypatch: pytest.MonkeyPa
 )  # fmt: skip
 def test_what_makes_no_sense_is_refused_in_one_line(values: dict[str, object]) -> None:
     with pytest.raises(ConfigError, match=r"^.+$"):
-        Choices.of(values)
+        Choices.from_json(values)
 
 
-def test_a_picture_becomes_a_picture_and_a_video_a_video() -> None:
-    assert Choices().suffix(True) == ".png" and Choices().suffix(False) == ".mp4"
+def test_an_image_becomes_an_image_and_a_video_a_video() -> None:
+    assert Choices().output_format(True) == "png" and Choices().output_format(False) == "mp4"
     with pytest.raises(ConfigError, match="png, jpg"):
-        Choices(format="gif").suffix(True)
+        Choices(format="gif").output_format(True)
     with pytest.raises(ConfigError, match="mp4"):
-        Choices(format="png").suffix(False)
-    assert all(Choices(format=name).suffix(name in ("png", "jpg")) == FORMATS[name][0] for name in FORMATS)
+        Choices(format="png").output_format(False)
+    assert all(Choices(format=name).output_format(name in ("png", "jpg")) == name for name in FORMATS)
 
 
 def test_seconds_are_what_the_command_line_reads() -> None:

@@ -60,9 +60,9 @@ def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
     Image.new("RGB", (960, 540), "orange").save(sky)
     bring(page, clip)
 
-    def asked(**wanted):
+    def asked(**expected):
         return page.expect_request(
-            lambda sent: sent.url.endswith("/stills") and wanted.items() <= sent.post_data_json.items()
+            lambda sent: sent.url.endswith("/stills") and expected.items() <= sent.post_data_json.items()
         )
 
     with asked(style="aozora", sky="dusk", small=True), asked(style="cel", sky="dusk", thumbnail=True):

@@ -19,14 +19,13 @@ from scenivid.ui import face_models
 from scenivid.ui.choices import Choices
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.work.jobs import RECORD
-from scenivid.ui.work.moving_files import frame_file
-from scenivid.ui.work.preview import render_preview
+from scenivid.ui.work.preview import frame_file, render_preview
 from scenivid.weights import wheel
 
 
 @pytest.fixture
-def client(studio):
-    with TestClient(build_app(studio, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
+def client(service):
+    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
         yield client
 
 
@@ -54,7 +53,7 @@ def finished(client, children, **values):
     return job, children.begun[-1]
 
 
-def test_a_job_carries_the_effects_and_keeps_its_uploads(client, studio, video, children):
+def test_a_job_carries_the_effects_and_keeps_its_uploads(client, service, video, children):
     sky, mask = image(client, "my sky.png"), image(client, "matte.png")
     effects = {"sky": sky, "glow": 0, "faces": "anime", "face_strength": 0.5, "only": "people", "mask": mask}
     job, words = finished(client, children, source=video, **effects)
@@ -64,24 +63,24 @@ def test_a_job_carries_the_effects_and_keeps_its_uploads(client, studio, video, 
     )
     client.post("/api/disk/free", json={})
     assert all(Path(words[words.index(option) + 1]).is_file() for option in ("--sky", "--mask"))
-    (stored,) = studio.queue.jobs.load()
-    assert stored.files == studio.queue.get(stored.user, stored.id).files
+    (stored,) = service.queue.jobs.load()
+    assert stored.files == service.queue.get(stored.user, stored.id).files
 
 
-def test_a_job_of_an_earlier_release_has_no_effects(client, studio, video, children):
+def test_a_job_of_an_earlier_release_has_no_effects(client, service, video, children):
     finished(client, children, source=video)
-    (record,) = studio.place.home.glob(f"users/*/jobs/*/{RECORD}")
+    (record,) = service.storage.home.glob(f"users/*/jobs/*/{RECORD}")
     values = json.loads(record.read_text())
     del values["files"]
     values["choices"] = {"style": "cel"}
     record.write_text(json.dumps(values))
-    (stored,) = studio.queue.jobs.load()
+    (stored,) = service.queue.jobs.load()
     assert (stored.choices, stored.files) == (Choices("cel"), {})
 
 
 @pytest.mark.parametrize("option", ["sky", "mask"])
-def test_a_sky_or_mask_is_never_a_path(client, studio, video, option):
-    named = studio.sources.folders[0] / "sky.png"
+def test_a_sky_or_mask_is_never_a_path(client, service, video, option):
+    named = service.sources.folders[0] / "sky.png"
     Image.new("RGB", (960, 640)).save(named)
     for value, status in (str(named), 422), ("sky.png", 422), (["day"], 422), ("upload:../sky.png", 404):
         for route in "jobs", "stills", "previews":
@@ -126,11 +125,11 @@ def test_previews_use_the_frame_of_the_mask_at_their_time(client, tmp_path):
         assert [glows(frame_file(tmp_path, way, number)) for number in range(3)] == [False, True, False]
 
 
-def test_a_mask_or_sky_that_does_not_fit_is_named_without_its_folder(client, studio, video):
+def test_a_mask_or_sky_that_does_not_fit_is_named_without_its_folder(client, service, video):
     for option in "mask", "sky":
         answer = client.post("/api/stills", json={"source": video, option: image(client, "a.png", (8, 64))})
         assert answer.status_code == 422 and "a.png" in answer.json()["error"]
-        assert str(studio.place.home) not in answer.json()["error"]
+        assert str(service.storage.home) not in answer.json()["error"]
 
 
 def test_a_preset_keeps_its_sky_but_no_mask(client, video):
@@ -170,9 +169,9 @@ def test_results_have_no_location_and_images_are_not_resumed(client, video, chil
     assert "--strip-location" in words and "--resume" not in words
 
 
-def test_scripts_have_their_type_whatever_the_system_says(studio, monkeypatch):
+def test_scripts_have_their_type_whatever_the_system_says(service, monkeypatch):
     mimetypes.init()
     monkeypatch.setitem(mimetypes.types_map, ".js", "text/plain")
     assert mimetypes.guess_type("main.js")[0] == "text/plain"
-    with TestClient(build_app(studio, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
+    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
         assert client.get("/scenivid/main.js").headers["content-type"].startswith("text/javascript")

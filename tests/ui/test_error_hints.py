@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from fake_children import Pretended, wait_until
+from fake_children import FakeChildren, wait_until
 
 from scenivid.errors import InputError
 from scenivid.ui.choices import Choices
@@ -34,7 +34,7 @@ def test_options_become_buttons(error: str, text: str, labels: list[str]) -> Non
     assert (found.text, [offer["label"] for offer in found.offers]) == (text, labels)
 
 
-def test_what_a_cut_off_file_says_is_offered(tmp_path: Path, clip: Path) -> None:
+def test_the_advice_for_a_truncated_file_is_offered(tmp_path: Path, clip: Path) -> None:
     """The reader's own words, so that neither changes without the other."""
     part = tmp_path / "part.mkv"
     part.write_bytes(clip.read_bytes()[: clip.stat().st_size // 2])
@@ -45,15 +45,15 @@ def test_what_a_cut_off_file_says_is_offered(tmp_path: Path, clip: Path) -> None
     assert found.offers[0]["label"].startswith("Use the first")
 
 
-def test_an_offer_gives_a_job_that_goes_well(studio: UiService, clip: Path, children: Pretended) -> None:
-    (studio.sources.folders[0] / "in.mkv").write_bytes(clip.read_bytes())
+def test_an_offer_gives_a_job_that_goes_well(service: UiService, clip: Path, children: FakeChildren) -> None:
+    (service.sources.folders[0] / "in.mkv").write_bytes(clip.read_bytes())
     children.error = "damaged; add --duration 0.2, or pass over what is damaged with --on-error skip"
-    source = studio.sources.find("me", "in.mkv")
-    job = studio.queue.submit("me", source, Choices(start=0.1))
-    wait_until(lambda: studio.queue.get("me", job.id).state == "failed")
-    shown = studio.shown(studio.queue.get("me", job.id))
+    source = service.sources.find("me", "in.mkv")
+    job = service.queue.submit("me", source, Choices(start=0.1))
+    wait_until(lambda: service.queue.get("me", job.id).state == "failed")
+    shown = service.queue.jobs.as_json(service.queue.get("me", job.id))
     assert (shown["error"], shown["offers"][0]["settings"]) == ("damaged", {"duration": 0.1})
-    again = studio.queue.submit("me", source, Choices(on_error="skip"))
+    again = service.queue.submit("me", source, Choices(on_error="skip"))
     children.wait_for(2)
     assert children.begun[1][children.begun[1].index("--on-error") + 1] == "skip"
     assert "--on-error skip" in again.command

@@ -24,7 +24,7 @@ DROP = """([name, bytes]) => {
 }"""
 
 
-def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page, tmp_path: Path) -> None:
+def test_a_hobbyist_on_a_phone_downloads_a_before_and_after(page: sync_api.Page, tmp_path: Path) -> None:
     page.set_viewport_size({"width": 390, "height": 844})
     clip = h264_clip(tmp_path / "phone.mp4", frames=24, size=(160, 96))
     page.evaluate(DROP, [clip.name, base64.b64encode(clip.read_bytes()).decode()])
@@ -32,7 +32,7 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
     page.get_by_text("Advanced").click()
     page.get_by_label("Lines").fill("0.6")
     for part in page.locator(".wipe"), page.locator(".timeline"):
-        expect(part).to_be_in_viewport()  # the picture stays in sight while one chooses
+        expect(part).to_be_in_viewport()  # the preview stays visible while the user chooses
     expect(page.locator("#start")).to_be_in_viewport()
     assert page.evaluate("document.scrollingElement.scrollWidth") <= 390
     paint(page)
@@ -44,13 +44,13 @@ def test_a_hobbyist_on_a_phone_takes_a_before_and_after_home(page: sync_api.Page
     shot(page, "hobbyist")
 
 
-def test_somebody_without_a_film_tries_ours(page: sync_api.Page) -> None:
+def test_a_user_without_a_video_tries_the_sample(page: sync_api.Page) -> None:
     page.get_by_role("button", name="Try the example video").click()
     page.locator(".wipe").wait_for()
     expect(page.locator(".files")).to_contain_text("1280 × 720")
 
 
-def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(
+def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     page: sync_api.Page, tmp_path: Path
 ) -> None:
     bring(page, h264_clip(tmp_path / "walk.mp4", frames=12))
@@ -77,14 +77,16 @@ def test_a_film_maker_holds_two_looks_together_and_takes_a_part_with_one(
     expect(page.locator(".actions")).to_have_attribute("data-state", "done")
 
 
-def test_a_studio_does_three_clips_with_one_look_at_one_press(page: sync_api.Page, tmp_path: Path) -> None:
+def test_a_studio_renders_three_clips_in_one_style_with_one_click(
+    page: sync_api.Page, tmp_path: Path
+) -> None:
     clips = [h264_clip(tmp_path / f"{number}.mp4", frames=1, size=(64, 48)) for number in range(4)]
     bring(page, *clips)
     page.get_by_role("radio", name="cel").check()
     page.get_by_label("Stylize 3.mp4").uncheck()
     expect(page.locator("#start")).to_have_text("Stylize 3 files")
     paint(page)
-    shot(page, "studio")
+    shot(page, "service")
     archive = saved(page, page.locator(".actions").get_by_role("link", name="Save all 3"), tmp_path)
     with zipfile.ZipFile(archive) as files:
         assert sorted(files.namelist()) == [f"{number}-cel.mp4" for number in range(3)]

@@ -21,8 +21,8 @@ from scenivid.video.open import open_video
 
 
 @pytest.fixture
-def client(studio):
-    with TestClient(build_app(studio, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
+def client(service):
+    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860") as client:
         yield client
 
 
@@ -97,7 +97,11 @@ def test_options_that_a_request_leaves_out_are_the_styles(client, tmp_path, monk
     (paths.models_dir() / "mine.toml").write_text('base = "cel"\nstrength = 0.5\ntwos = true')
     (card,) = (card for card in client.get("/api/styles").json() if card["name"] == "mine")
     assert card["defaults"] == {"strength": 0.5, "twos": True}
-    settings = Choices.of({"style": "mine"}).settings()
+    settings = Choices.from_json({"style": "mine"}).settings()
     assert (settings.strength, settings.twos) == (0.5, True)
-    words = Choices.of({"style": "mine", "strength": 1, "twos": False, "size": "720p"}).arguments(False)
-    assert " ".join(words).endswith("--strength 1 --consistency 0.7 --paint auto --no-twos --size 720p")
+    words = Choices.from_json({"style": "mine", "strength": 1, "twos": False, "size": "720p"}).arguments(
+        False
+    )
+    assert " ".join(words).endswith(
+        "--strength 1 --consistency 0.7 --inference-size auto --no-twos --size 720p"
+    )

@@ -28,7 +28,7 @@ def test_a_missing_package_is_named_with_its_extra(
     [([], True, True, True), ([], False, True, False), ([], True, False, False),
      (["--open"], False, False, True), (["--no-open"], True, True, False)],
 )  # fmt: skip
-def test_the_browser_opens_where_somebody_sits_before_it(
+def test_the_browser_opens_only_on_a_desktop_terminal(
     options: list[str], terminal: bool, desktop: bool, opened: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     launched: list[str] = []

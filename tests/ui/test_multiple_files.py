@@ -36,43 +36,43 @@ def test_results_of_one_name_get_numbers() -> None:
     assert unique_names(["a.mp4", "A.mp4", "b.mp4", "a.mp4"]) == ["a.mp4", "A-2.mp4", "b.mp4", "a-3.mp4"]
 
 
-def test_the_time_of_jobs_follows_from_one_that_is_done(studio: UiService, clip: Path) -> None:
+def test_the_time_of_jobs_follows_from_one_that_is_done(service: UiService, clip: Path) -> None:
     small = SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 11, 0.44, False)
     large = SourceFile("large", clip, "large", 960, 640, 25.0, 250, 10.0, False)
-    assert estimate(studio.queue, [small, large], Choices()) == {"frames": 261, "seconds": None}
-    found = estimate(studio.queue, [large], Choices(quality="best"), lambda *_: (0.5, (640, 960)))
+    assert estimate(service.queue, [small, large], Choices()) == {"frames": 261, "seconds": None}
+    found = estimate(service.queue, [large], Choices(quality="best"), lambda *_: (0.5, (640, 960)))
     assert found == {"frames": 250, "seconds": pytest.approx(250 * 0.5, abs=3)}  # from a frame painted now
     full = Choices(paint="full", quality="best")
-    job = studio.queue.submit("me", small, full)
-    wait_until(lambda: studio.queue.get("me", job.id).state == "done")
+    job = service.queue.submit("me", small, full)
+    wait_until(lambda: service.queue.get("me", job.id).state == "done")
     report = {"frames": 10, "seconds": 1.0, "settings": {"paint": "96x64"}}
-    (studio.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
-    found = estimate(studio.queue, [large], replace(full, start=2.0))
+    (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
+    found = estimate(service.queue, [large], replace(full, start=2.0))
     assert found["frames"] == 200
     assert found["seconds"] == pytest.approx(200 * 0.1 * 100, rel=0.01)  # a hundred times the pixels
 
 
-def test_an_image_sets_no_pace_and_effects_add_to_the_estimate(studio, clip):
+def test_an_image_job_sets_no_speed_and_effects_add_to_the_estimate(service, clip):
     source = SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 1000, 40.0, False)
-    job = studio.queue.submit("me", source, Choices())
-    wait_until(lambda: studio.queue.get("me", job.id).state == "done")
+    job = service.queue.submit("me", source, Choices())
+    wait_until(lambda: service.queue.get("me", job.id).state == "done")
     report = {"frames": 1, "seconds": 3.0, "settings": {"paint": "96x64"}}
-    (studio.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
+    (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
     plain, with_sky = (
-        estimate(studio.queue, [source], choices, lambda *_: (0.1, (64, 96)))["seconds"]
+        estimate(service.queue, [source], choices, lambda *_: (0.1, (64, 96)))["seconds"]
         for choices in (Choices(), Choices(sky="day"))
     )
     assert plain == pytest.approx(100, abs=3) and plain < with_sky < 1.5 * plain
 
 
-def test_the_estimate_follows_quality_and_size(studio, clip):
+def test_the_estimate_follows_quality_and_size(service, clip):
     source = SourceFile(str(clip), clip, clip.name, 1920, 1080, 25.0, 1000, 40.0, False)
-    job = studio.queue.submit("me", replace(source, width=96, height=64), Choices(quality="best"))
-    wait_until(lambda: studio.queue.get("me", job.id).state == "done")
+    job = service.queue.submit("me", replace(source, width=96, height=64), Choices(quality="best"))
+    wait_until(lambda: service.queue.get("me", job.id).state == "done")
     report = {"frames": 1000, "seconds": 1.0, "settings": {"paint": "96x64"}}
-    (studio.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
+    (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
     best, standard, smaller, draft = (
-        estimate(studio.queue, [source], Choices(**values))["seconds"]
+        estimate(service.queue, [source], Choices(**values))["seconds"]
         for values in ({"quality": "best"}, {}, {"size": "720p"}, {"quality": "draft"})
     )
     assert best > standard > smaller > draft and draft < 0.4 * best

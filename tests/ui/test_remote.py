@@ -14,7 +14,7 @@ from scenivid.machine.addresses import lan_url, local_url
     ("host", "opened"),
     [("127.0.0.1", "127.0.0.1"), ("0.0.0.0", "127.0.0.1"), ("::", "[::1]"), ("::1", "[::1]")],
 )
-def test_no_browser_is_sent_to_an_address_that_stands_for_all(host: str, opened: str) -> None:
+def test_no_browser_is_sent_to_a_wildcard_address(host: str, opened: str) -> None:
     assert local_url(host, 7860, "key/") == f"http://{opened}:7860/key/"
 
 

@@ -14,32 +14,34 @@ from scenivid.ui.storage import Storage
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> Storage:
+def storage(tmp_path: Path) -> Storage:
     return Storage(tmp_path)
 
 
-def test_a_look_is_kept_as_options_of_the_command_line(place: Storage) -> None:
+def test_a_style_is_saved_as_command_line_options(storage: Storage) -> None:
     choices = Choices("cel", 0.6, 0.25, 0.4, 720, start=3.0)
-    kept = saved_styles.save(place, "me", "Küste\n am Abend", choices, b"jpeg")
-    (found,) = saved_styles.load_all(place, "me")
+    kept = saved_styles.save(storage, "me", "Küste\n am Abend", choices, b"jpeg")
+    (found,) = saved_styles.load_all(storage, "me")
     assert found == saved_styles.SavedStyle(kept.id, "Küste am Abend", Choices("cel", 0.6, 0.25, 0.4, 720))
-    file = saved_styles.file_of(place, "me", kept.id, ".toml")
+    file = saved_styles.file_of(storage, "me", kept.id, ".toml")
     assert tomllib.loads(file.read_text(encoding="utf-8")) == {
         "style": "cel", "strength": 0.6, "ink": 0.25, "consistency": 0.4, "paint": 720
     }  # fmt: skip
-    assert saved_styles.file_of(place, "me", kept.id, ".jpg").read_bytes() == b"jpeg"
+    assert saved_styles.file_of(storage, "me", kept.id, ".jpg").read_bytes() == b"jpeg"
     assert found.as_json()["command"] == (
-        "scenivid batch videos stylized --style cel --strength 0.6 --ink 0.25 --consistency 0.4 --paint 720"
+        "scenivid batch videos stylized --style cel --strength 0.6 --ink 0.25 --consistency 0.4"
+        " --inference-size 720"
     )
 
 
-def test_a_look_belongs_to_who_keeps_it_and_can_be_forgotten(place: Storage) -> None:
-    kept = saved_styles.save(place, "me", "", Choices(), b"")
+def test_a_saved_style_belongs_to_its_user_and_can_be_deleted(storage: Storage) -> None:
+    kept = saved_styles.save(storage, "me", "", Choices(), b"")
     assert (
-        saved_styles.load_all(place, "me")[0].name == "aozora" and saved_styles.load_all(place, "other") == []
+        saved_styles.load_all(storage, "me")[0].name == "aozora"
+        and saved_styles.load_all(storage, "other") == []
     )
     for user, number in (("other", kept.id), ("me", "../looks"), ("me", "0" * 16)):
         with pytest.raises(InputError, match="no saved style"):
-            saved_styles.delete(place, user, number)
-    saved_styles.delete(place, "me", kept.id)
-    assert saved_styles.load_all(place, "me") == [] and not list(place.looks("me").iterdir())
+            saved_styles.delete(storage, user, number)
+    saved_styles.delete(storage, "me", kept.id)
+    assert saved_styles.load_all(storage, "me") == [] and not list(storage.saved_styles("me").iterdir())

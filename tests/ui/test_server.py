@@ -25,7 +25,7 @@ def ask(server: Server, path: str, values: object = None) -> Any:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="no SIGKILL")
-def test_a_job_goes_on_after_its_server_was_killed_and_gives_the_command_lines_bytes(
+def test_a_job_resumes_after_its_server_was_killed_and_matches_the_command_line(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     named, patches = tmp_path / "named", tmp_path / "patches"
@@ -51,15 +51,16 @@ def test_a_job_goes_on_after_its_server_was_killed_and_gives_the_command_lines_b
         wait_for(lambda: ask(server, f"/api/jobs/{job['id']}")["state"] == "done")
     log = (folder / "log.jsonl").read_text()
     first = [json.loads(line)["done"] for line in log.splitlines() if '"progress"' in line]
-    assert first[0] == 1 and 1 not in first[1:]  # the second run began after the first one's pieces
+    assert first[0] == 1 and 1 not in first[1:]  # the second run began after the first one's segments
     plain = tmp_path / "plain.mp4"
     words = [sys.executable, "-m", "scenivid", "stylize", str(clip), str(plain), "--style", "random",
-             "--strength", "0.8", "--consistency", "0.7", "--paint", "auto", "--device", "cpu"]  # fmt: skip
+             "--strength", "0.8", "--consistency", "0.7", "--inference-size", "auto",
+             "--device", "cpu"]  # fmt: skip
     subprocess.run(words, check=True, capture_output=True)
     assert (folder / job["result_name"]).read_bytes() == plain.read_bytes()
 
 
-def test_one_server_a_home(server: Server) -> None:
+def test_only_one_server_may_use_a_home_folder(server: Server) -> None:
     with pytest.raises(AssertionError, match="another scenivid ui"), serving(server.home):
         pass
 

@@ -30,7 +30,7 @@ def source(tmp_path: Path) -> SourceFile:
     return Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", "in.mp4")
 
 
-def test_torch_is_told_that_its_threads_may_sleep_before_it_loads() -> None:
+def test_the_wait_policy_is_set_before_torch_loads() -> None:
     code = (
         "import importlib.abc, os, sys\n"
         "class Watch(importlib.abc.MetaPathFinder):\n"
@@ -45,19 +45,19 @@ def test_torch_is_told_that_its_threads_may_sleep_before_it_loads() -> None:
 
 
 def test_a_style_is_loaded_once(source: SourceFile, monkeypatch: pytest.MonkeyPatch) -> None:
-    made: list[object] = []
+    created: list[object] = []
     once = model_cache.ModelCache._once
 
     def counted(self: model_cache.ModelCache, key: tuple[object, ...], make: object) -> object:
-        return once(self, key, lambda: made.append(key) or make())  # type: ignore
+        return once(self, key, lambda: created.append(key) or make())  # type: ignore
 
     monkeypatch.setattr(model_cache.ModelCache, "_once", counted)
     stills = StillRenderer("cpu")
     stills.warm_up()
-    known = len(made)
+    known = len(created)
     for at in (0.2, 0.4, 0.8):
         stills.still("me", source, at, Choices())
-    assert known > 0 and not [key for key in made[known:] if "aozora" in key]
+    assert known > 0 and not [key for key in created[known:] if "aozora" in key]
 
 
 def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -69,11 +69,11 @@ def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: 
         assert go_on.wait(30)
         return Still(b"", b"", 1, 1, str(choices.strength))
 
-    monkeypatch.setattr(stills, "_paint", paint)
+    monkeypatch.setattr(stills, "_render", paint)
 
     def ask(strength: float, thumbnail: bool) -> threading.Thread:
-        look = replace(Choices(), strength=strength)
-        thread = threading.Thread(target=stills.still, args=("me", source, 0.1, look, thumbnail))
+        style = replace(Choices(), strength=strength)
+        thread = threading.Thread(target=stills.still, args=("me", source, 0.1, style, thumbnail))
         thread.start()
         return thread
 
@@ -88,7 +88,7 @@ def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: 
     assert painted == [0.1, 0.3, 0.2]
 
 
-def test_where_finer_strokes_are_asked_for_more_is_painted_than_shown(tmp_path: Path) -> None:
+def test_a_large_inference_size_is_rendered_before_downscaling(tmp_path: Path) -> None:
     h264_clip(tmp_path / "large.mp4", frames=1, size=(1920, 1080))
     source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", "large.mp4")
     stills = StillRenderer("cpu")
@@ -113,18 +113,18 @@ def test_the_time_of_a_frame_leaves_out_what_loads_its_style(
     monkeypatch.setattr(stills_module.time, "perf_counter", lambda: now[0])
     stills = StillRenderer("cpu")
     for _ in range(2):
-        assert stills.frame_s(source, Choices()) == (0.5, (96, 160))
+        assert stills.time_frame(source, Choices()) == (0.5, (96, 160))
 
 
-def test_pictures_have_square_pixels(tmp_path: Path) -> None:
+def test_stills_have_square_pixels(tmp_path: Path) -> None:
     clip = h264_clip(tmp_path / "in.mp4", frames=2, aspect=Fraction(4, 3))
     source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
     still = StillRenderer("cpu").still("me", source, 0.0, Choices(style="none"))
-    for picture in (still.before, still.after, poster(clip)):
-        assert Image.open(io.BytesIO(picture)).size == (213, 96)
+    for image in (still.before, still.after, poster(clip)):
+        assert Image.open(io.BytesIO(image)).size == (213, 96)
 
 
-def test_where_no_time_is_asked_for_a_film_shows_something(tmp_path: Path) -> None:
+def test_the_default_time_skips_blank_frames(tmp_path: Path) -> None:
     clip = h264_clip(tmp_path / "in.mp4", frames=24, black=8)
     source = Sources(Storage(tmp_path / "home"), (tmp_path,)).find("me", clip.name)
     assert 0.25 < source.as_json()["poster"] < 0.5

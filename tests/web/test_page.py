@@ -1,4 +1,4 @@
-"""The page in a real browser: a clip goes in, a film comes out, as it does on a phone."""
+"""The page in a real browser: a clip goes in, a video comes out, as it does on a phone."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def minute(path: Path) -> Path:
     y, x = np.mgrid[: SIZE[1], : SIZE[0]]
     tone = np.sin(np.arange(1024) * 2 * np.pi * 12 / 1024, dtype=np.float32)[None]
     with av.open(str(path), "w") as file:
-        video, sound = file.add_stream("libx264", rate=30), file.add_stream("aac", rate=48_000, layout="mono")
+        video, audio = file.add_stream("libx264", rate=30), file.add_stream("aac", rate=48_000, layout="mono")
         video.width, video.height, video.pix_fmt = *SIZE, "yuv420p"
         video.codec_context.time_base = Fraction(1, 1000)
         for index in range(90):
@@ -76,18 +76,18 @@ def minute(path: Path) -> Path:
         for index in range(60 * 48_000 // 1024):
             samples = av.AudioFrame.from_ndarray(tone, "fltp", "mono")
             samples.rate, samples.pts, samples.time_base = 48_000, 1024 * index, Fraction(1, 48_000)
-            file.mux(sound.encode(samples))
-        file.mux([*video.encode(), *sound.encode()])
+            file.mux(audio.encode(samples))
+        file.mux([*video.encode(), *audio.encode()])
     return path
 
 
 def read(path: Path) -> tuple[list[float], list[bytes]]:
-    """Times of the frames, from the first one on, and the packets of the sound."""
+    """Times of the frames, from the first one on, and the audio packets."""
     with av.open(str(path)) as file:
         times = [frame.time for frame in file.decode(video=0)]
     with av.open(str(path)) as file:
-        sound = [bytes(packet) for packet in file.demux(audio=0) if packet.size]
-    return [time - times[0] for time in times], sound
+        audio = [bytes(packet) for packet in file.demux(audio=0) if packet.size]
+    return [time - times[0] for time in times], audio
 
 
 def memory_mb() -> float:
@@ -96,7 +96,7 @@ def memory_mb() -> float:
     return sum(each.memory_info().rss for each in processes if "chrom" in each.name()) / 2**20
 
 
-def test_a_film_keeps_times_and_sound_and_a_minute_needs_little_memory(
+def test_a_video_keeps_timestamps_and_audio_and_a_minute_needs_little_memory(
     page: sync_api.Page, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     source, film = minute(tmp_path / "minute.mp4"), tmp_path / "film.mp4"
@@ -106,17 +106,17 @@ def test_a_film_keeps_times_and_sound_and_a_minute_needs_little_memory(
     seconds = finished(page, film)
     grown = memory_mb() - before
     assert str(page.locator("html").get_attribute("data-where")).startswith("WebAssembly")
-    (times, sound), (made, kept) = read(source), read(film)
-    assert made == pytest.approx(times, abs=2e-3)
-    assert kept == sound
+    (times, audio), (created, kept) = read(source), read(film)
+    assert created == pytest.approx(times, abs=2e-3)
+    assert kept == audio
     with capsys.disabled():
         sys.stdout.write(
-            f"\nthe page: {len(made) / seconds:.1f} frames a second, {grown:.0f} MB for a minute\n"
+            f"\nthe page: {len(created) / seconds:.1f} frames a second, {grown:.0f} MB for a minute\n"
         )
     assert grown < 250
 
 
-def test_a_draft_is_steadier_than_its_source(page, tmp_path):
+def test_a_draft_flickers_less_than_its_source(page, tmp_path):
     source, result = tmp_path / "source.mp4", tmp_path / "result.mp4"
     stylize(CLIP, source, StylizeSettings(style="none", duration=Fraction(2, 5), size=168))
     choose(page, source, quality="draft")

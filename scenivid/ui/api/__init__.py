@@ -1,7 +1,8 @@
-"""The HTTP API. Everything is JSON but what is brought and fetched; an error is `{"error": "one line"}`."""
+"""The HTTP API. All bodies are JSON except for files, and an error is `{"error": "one line"}`."""
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Any
 
 from fastapi import APIRouter, FastAPI, Request
@@ -12,11 +13,11 @@ from starlette.concurrency import run_in_threadpool
 from scenivid.errors import ConfigError, InputError, OutputError, ScenividError, one_line
 from scenivid.ui.api.jobs import add_jobs
 from scenivid.ui.api.messages import read_json, user_of
-from scenivid.ui.api.painted import add_painted
 from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.saved_styles import add_saved_styles
 from scenivid.ui.api.schemas import JOB_OPTIONS, SOURCE, json_body
 from scenivid.ui.api.uploads import add_uploads
+from scenivid.ui.disk import free_space, usage
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.remote import RemoteAccess, qr_svg
 from scenivid.ui.service import UiService, split_request, style_cards
@@ -25,7 +26,7 @@ _METHODS = ["GET", "POST", "PUT", "DELETE", "PATCH"]
 _STATUS: list[tuple[type[Exception], int]] = [(ConfigError, 422), (InputError, 404), (OutputError, 507)]
 
 
-def add_api(app: FastAPI, studio: UiService, reach: RemoteAccess) -> None:
+def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
     """Add the routes below /api."""
     router = APIRouter(prefix="/api")
 
@@ -35,22 +36,22 @@ def add_api(app: FastAPI, studio: UiService, reach: RemoteAccess) -> None:
 
     @router.get("/sources", summary="Get the properties of a source: ?source=upload:… or a path")
     def describe(request: Request, source: str) -> dict[str, Any]:
-        return studio.sources.find(user_of(request), source).as_json()
+        return service.sources.find(user_of(request), source).as_json()
 
     @router.get("/here", summary="Get the configuration of this server")
-    def here(request: Request) -> dict[str, Any]:
-        studio.place.jobs(user_of(request))  # from now on the link is known
-        folders = [str(folder) for folder in studio.sources.folders]
+    def configuration(request: Request) -> dict[str, Any]:
+        service.storage.jobs(user_of(request))  # creates the user's folder, which makes their link valid
+        folders = [str(folder) for folder in service.sources.folders]
         return {
             "folders": folders,
             "link": request.state.link,
-            "phone": reach.address(request),
-            "painting": None,  # earlier versions lacked a package here
+            "phone": remote.address(request),
+            "painting": None,  # kept for clients of earlier versions, which reported a missing package here
         }
 
     @router.get("/phone.svg", summary="Get the address for phones as a QR code")
     def phone(request: Request) -> Response:
-        address = reach.address(request)
+        address = remote.address(request)
         if address is None:
             raise InputError(
                 "the server is only reachable from this machine: start it with `scenivid ui --phone`"
@@ -63,12 +64,12 @@ def add_api(app: FastAPI, studio: UiService, reach: RemoteAccess) -> None:
         summary="Get the command line for a source and options",
     )
     async def command(request: Request) -> dict[str, Any]:
-        own, choices = split_request(await read_json(request), ("source",))
-        return await run_in_threadpool(studio.command, user_of(request), own["source"], choices)
+        fields, choices = split_request(await read_json(request), ("source",))
+        return await run_in_threadpool(service.command, user_of(request), fields["source"], choices)
 
     @router.get("/disk", summary="Get the disk space used by your files, and the free space")
     def disk(request: Request) -> dict[str, Any]:
-        return studio.disk(user_of(request))
+        return asdict(usage(service.storage, service.queue, user_of(request)))
 
     @router.post(
         "/disk/free",
@@ -81,16 +82,17 @@ def add_api(app: FastAPI, studio: UiService, reach: RemoteAccess) -> None:
         keep = (await read_json(request)).get("keep", [])
         if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
             raise ConfigError("keep must be a list of source names")
-        return await run_in_threadpool(studio.free_disk, user_of(request), keep)
+        return asdict(
+            await run_in_threadpool(free_space, service.storage, service.queue, user_of(request), keep)
+        )
 
-    add_uploads(router, studio)
-    add_jobs(router, studio)
-    add_previews(router, studio)
-    add_painted(router, studio)
-    add_saved_styles(router, studio)
+    add_uploads(router, service)
+    add_jobs(router, service)
+    add_previews(router, service)
+    add_saved_styles(router, service)
 
     @router.api_route("/{rest:path}", methods=_METHODS, include_in_schema=False)
-    def nowhere(rest: str) -> None:
+    def unknown_route(rest: str) -> None:
         raise InputError(f"no route /api/{rest}; /api/openapi.json lists the routes")
 
     app.include_router(router)
@@ -100,12 +102,12 @@ def add_api(app: FastAPI, studio: UiService, reach: RemoteAccess) -> None:
 
 async def _validation_response(request: Request, exc: Exception) -> Response:
     assert isinstance(exc, RequestValidationError)
-    wrong = ", ".join(f"{error['loc'][-1]}: {error['msg']}" for error in exc.errors())
-    return JSONResponse({"error": wrong}, 422)
+    problem = ", ".join(f"{error['loc'][-1]}: {error['msg']}" for error in exc.errors())
+    return JSONResponse({"error": problem}, 422)
 
 
 async def _error_response(request: Request, exc: Exception) -> Response:
     status = next((status for kind, status in _STATUS if isinstance(exc, kind)), 400)
-    wrong = explain_error(one_line(exc))
-    offers = {"offers": wrong.offers} if wrong.offers else {}
-    return JSONResponse({"error": wrong.text, **offers}, status)
+    problem = explain_error(one_line(exc))
+    offers = {"offers": problem.offers} if problem.offers else {}
+    return JSONResponse({"error": problem.text, **offers}, status)

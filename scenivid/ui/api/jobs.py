@@ -1,4 +1,4 @@
-"""Jobs: submitted, followed, fetched, forgotten."""
+"""Routes that submit, query, cancel and delete jobs, and deliver their results."""
 
 from __future__ import annotations
 
@@ -16,14 +16,15 @@ from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
 from scenivid.ui.service import UiService, split_request
+from scenivid.ui.sources import cached_probe
 from scenivid.ui.stills import poster
 from scenivid.ui.work import latest_frame
-from scenivid.ui.work.comparison import LAYOUTS
+from scenivid.ui.work.tasks import LAYOUTS
 
 
-def add_jobs(router: APIRouter, studio: UiService) -> None:
+def add_jobs(router: APIRouter, service: UiService) -> None:
     """Add the routes below /jobs."""
-    queue = studio.queue
+    queue = service.queue
 
     @router.post(
         "/jobs",
@@ -32,15 +33,15 @@ def add_jobs(router: APIRouter, studio: UiService) -> None:
         summary="Submit a job: a source and options",
     )
     async def submit(request: Request) -> dict[str, Any]:
-        own, choices = split_request(await read_json(request), ("source",))
+        fields, choices = split_request(await read_json(request), ("source",))
         user = user_of(request)
 
-        def queued() -> dict[str, Any]:
-            source = studio.sources.find(user, own["source"])
-            pictures, files = studio.pictures(user, choices), studio.files(user, choices)
-            return studio.shown(queue.submit(user, source, choices, pictures, files))
+        def enqueue() -> dict[str, Any]:
+            source = service.sources.find(user, fields["source"])
+            keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
+            return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 
-        return await run_in_threadpool(queued)
+        return await run_in_threadpool(enqueue)
 
     @router.post(
         "/estimate",
@@ -49,40 +50,39 @@ def add_jobs(router: APIRouter, studio: UiService) -> None:
         ),
         summary="Estimate the frames and seconds of jobs for these `sources`, and the first one's size",
     )
-    async def estimated(request: Request) -> dict[str, Any]:
+    async def estimate_jobs(request: Request) -> dict[str, Any]:
         values = await read_json(request)
         names = values.pop("sources", None)
         if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
             raise ConfigError("sources must be a list of source names")
-        user, choices = user_of(request), Choices.of(values)
+        user, choices = user_of(request), Choices.from_json(values)
 
-        def found() -> dict[str, Any]:
-            sources = [studio.sources.find(user, name) for name in names]
-            studio.files(user, choices)  # refuses what a job would refuse
-            answer = estimate(queue, sources, choices, studio.stills.frame_s)
+        def compute() -> dict[str, Any]:
+            sources = [service.sources.find(user, name) for name in names]
+            service.files(user, choices)  # refuses what a job would refuse
+            estimates = estimate(queue, sources, choices, service.stills.time_frame)
             for first in sources[:1]:
-                answer["height"], answer["width"] = output_size(
-                    (first.height, first.width), choices, first.still
-                )
-            return answer
+                size = output_size((first.height, first.width), choices, first.still)
+                estimates["height"], estimates["width"] = size
+            return estimates
 
-        return await run_in_threadpool(found)
+        return await run_in_threadpool(compute)
 
     @router.get("/jobs", summary="List all jobs, newest first")
     def jobs(request: Request) -> list[dict[str, Any]]:
-        return [studio.shown(job) for job in queue.all(user_of(request))]
+        return [queue.jobs.as_json(job) for job in queue.all(user_of(request))]
 
     @router.get("/jobs/{number}", summary="Get the status of a job")
     def status(number: str, request: Request) -> dict[str, Any]:
-        return studio.shown(queue.get(user_of(request), number))
+        return queue.jobs.as_json(queue.get(user_of(request), number))
 
     @router.post("/jobs/{number}/cancel", summary="Cancel a job; its progress is kept")
     def cancel(number: str, request: Request) -> dict[str, Any]:
-        return studio.shown(queue.cancel(user_of(request), number))
+        return queue.jobs.as_json(queue.cancel(user_of(request), number))
 
     @router.post("/jobs/{number}/resume", summary="Resume a cancelled or failed job")
     def resume(number: str, request: Request) -> dict[str, Any]:
-        return studio.shown(queue.resume(user_of(request), number))
+        return queue.jobs.as_json(queue.resume(user_of(request), number))
 
     @router.delete(
         "/jobs/{number}",
@@ -94,57 +94,51 @@ def add_jobs(router: APIRouter, studio: UiService) -> None:
         source = queue.get(user, number).source_path
         queue.remove(user, number, undo)
         if source not in queue.files():
-            studio.place.let_go(source)
+            service.storage.expire_soon(source)
 
     @router.post("/jobs/{number}/restore", summary="Restore a deleted job")
     def restore(number: str, request: Request) -> dict[str, Any]:
-        return studio.shown(queue.restore(user_of(request), number))
+        return queue.jobs.as_json(queue.restore(user_of(request), number))
 
-    _add_results(router, studio)
+    _add_results(router, service)
 
 
-def _add_results(router: APIRouter, studio: UiService) -> None:
-    """What jobs have made: files, figures, and what a browser plays."""
-    queue = studio.queue
+def _add_results(router: APIRouter, service: UiService) -> None:
+    """Add the routes for the results of jobs: downloads, flicker metrics and playable copies."""
+    queue = service.queue
 
     @router.get("/results.zip", summary="Download all finished results, or those of ?job=…&job=…")
     def results(request: Request, job: Annotated[list[str] | None, Query()] = None) -> Response:
         user = user_of(request)
-        wanted = [queue.get(user, number) for number in job] if job else queue.all(user)[::-1]
-        done = [one for one in wanted if one.state == "done"]
+        selected = [queue.get(user, number) for number in job] if job else queue.all(user)[::-1]
+        done = [entry for entry in selected if entry.state == "done"]
         if not done:
             raise InputError("no job is done yet")
-        names = unique_names([one.result for one in done])
-        files = [(name, queue.jobs.folder(one) / one.result) for name, one in zip(names, done, strict=True)]
+        names = unique_names([entry.result for entry in done])
+        files = [(name, queue.jobs.result(entry)) for name, entry in zip(names, done, strict=True)]
         headers = {"Content-Disposition": 'attachment; filename="scenivid.zip"'}
         return StreamingResponse(stream_zip(files), media_type="application/zip", headers=headers)
 
     @router.get("/jobs/{number}/result", summary="Download the result")
     def result(number: str, request: Request) -> FileResponse:
-        job = queue.get(user_of(request), number)
-        if job.state != "done":
-            raise ConfigError(f"job {job.number} is {job.state}, not done")
-        return FileResponse(queue.jobs.folder(job) / job.result, filename=job.result)
+        job = queue.get_done(user_of(request), number)
+        return FileResponse(queue.jobs.result(job), filename=job.result)
 
     @router.get("/jobs/{number}/poster", summary="Get a thumbnail of the result (JPEG)")
-    def picture(number: str, request: Request) -> Response:
-        job = queue.get(user_of(request), number)
-        if job.state != "done":
-            raise ConfigError(f"job {job.number} is {job.state}, not done")
+    def thumbnail(number: str, request: Request) -> Response:
+        job = queue.get_done(user_of(request), number)
         headers = {"Cache-Control": "private, max-age=86400"}
-        return Response(poster(queue.jobs.folder(job) / job.result), media_type="image/jpeg", headers=headers)
+        return Response(poster(queue.jobs.result(job)), media_type="image/jpeg", headers=headers)
 
     @router.get(
         "/jobs/{number}/frame", summary="Get the newest frame of a running job, at `latest_frame` (JPEG)"
     )
     def frame(number: str, request: Request) -> Response:
-        job = queue.get(user_of(request), number)
+        file = queue.jobs.folder(queue.get(user_of(request), number)) / latest_frame.IMAGE
         try:
-            return Response(
-                (queue.jobs.folder(job) / latest_frame.IMAGE).read_bytes(), media_type="image/jpeg"
-            )
+            return Response(file.read_bytes(), media_type="image/jpeg")
         except OSError:
-            return Response(status_code=204)  # it has none yet, or has ended meanwhile
+            return Response(status_code=204)  # the job has no frame yet, or has just ended
 
     @router.post(
         "/jobs/{number}/comparisons",
@@ -156,7 +150,7 @@ def _add_results(router: APIRouter, studio: UiService) -> None:
         way, user = (await read_json(request)).get("way"), user_of(request)
         if way not in LAYOUTS:
             raise ConfigError(f"way must be one of {', '.join(LAYOUTS)}, got {way!r}")
-        return (await run_in_threadpool(studio.of_job, user, number, way)).as_json()
+        return (await run_in_threadpool(service.start_job_task, user, number, way)).as_json()
 
     @router.get("/jobs/{number}/comparisons/{way}", summary="Download a before/after video (MP4)")
     def comparison(number: str, way: str, request: Request) -> FileResponse:
@@ -168,7 +162,7 @@ def _add_results(router: APIRouter, studio: UiService) -> None:
 
     @router.post("/jobs/{number}/flicker", status_code=202, summary="Measure how much the result flickers")
     def flicker(number: str, request: Request) -> dict[str, Any]:
-        return studio.of_job(user_of(request), number, "flicker").as_json()
+        return service.start_job_task(user_of(request), number, "flicker").as_json()
 
     @router.post(
         "/jobs/{number}/views",
@@ -176,20 +170,20 @@ def _add_results(router: APIRouter, studio: UiService) -> None:
         summary="Create copies of source and result that browsers can play",
     )
     def make_views(number: str, request: Request) -> dict[str, Any]:
-        return studio.of_job(user_of(request), number, "views").as_json()
+        return service.start_job_task(user_of(request), number, "views").as_json()
 
     @router.get("/jobs/{number}/views", summary="Get the URLs of those copies")
     def views(number: str, request: Request) -> dict[str, Any]:
         job = queue.get(user_of(request), number)
-        made = studio.views(job)
-        rate = None if job.still else studio.view_rate(job)
+        available = service.views(job)
+        rate = None if job.still else float(cached_probe(queue.jobs.result(job)).rate_hz)
         return {
             name: {"url": f"/api/jobs/{job.id}/views/{name}", "offset": view["offset"], "rate": rate}
-            for name, view in made.items()
+            for name, view in available.items()
         }
 
     @router.get("/jobs/{number}/views/{which}", summary="Get the playable source or result")
     def view(number: str, which: str, request: Request) -> Response:
         if which not in ("source", "result"):
             raise InputError("views are 'source' and 'result'")
-        return inline_file(studio.view(user_of(request), number, which))
+        return inline_file(service.view(user_of(request), number, which))

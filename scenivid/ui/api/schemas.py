@@ -1,4 +1,4 @@
-"""What the OpenAPI page says of request bodies: FastAPI knows only those that it reads itself."""
+"""OpenAPI schemas of the request bodies, which FastAPI can't derive because the routes parse them."""
 
 from __future__ import annotations
 
@@ -12,25 +12,22 @@ from scenivid.ui.choices import FORMATS, Choices
 
 
 def _schema(option: Option) -> dict[str, Any]:
-    """What a value of an option may be."""
-    found: dict[str, Any] = {"type": "string"}
+    """Return the JSON schema of an option's value."""
+    schema: dict[str, Any] = {"type": "string"}
     if option.kind in ("number", "whole", "time"):
-        found = {"type": "integer" if option.kind == "whole" else "number", "minimum": option.minimum}
+        schema = {"type": "integer" if option.kind == "whole" else "number", "minimum": option.minimum}
         if option.maximum < math.inf:
-            found["maximum"] = option.maximum
+            schema["maximum"] = option.maximum
     if option.kind == "flag":
-        found = {"type": "boolean"}
+        schema = {"type": "boolean"}
     if option.choices:
-        words = {"enum": option.choices}
-        found = found | words if found["type"] == "string" else {"oneOf": [found, words]}
-    return found | {"description": option.help}
+        enum = {"enum": option.choices}
+        schema = schema | enum if schema["type"] == "string" else {"oneOf": [schema, enum]}
+    return schema | {"description": option.help}
 
 
 SECONDS = {"type": "number", "minimum": 0}
-SOURCE = {
-    "type": "string",
-    "description": "the name of an upload (`upload:…`), or a path inside a --folder",
-}
+SOURCE = {"type": "string", "description": "the name of an upload (`upload:…`), or a path inside a --folder"}
 TEXT = {"type": "string"}
 FLAG = {"type": "boolean"}
 JOB_OPTIONS: dict[str, Any] = {
@@ -50,13 +47,13 @@ JOB_OPTIONS: dict[str, Any] = {
 }
 
 
-def json_body(needed: dict[str, Any], more: dict[str, Any] | None = None) -> dict[str, Any]:
-    """For `openapi_extra`: a JSON object with these fields."""
-    schema = {"type": "object", "required": list(needed), "properties": needed | (more or {})}
+def json_body(required: dict[str, Any], optional: dict[str, Any] | None = None) -> dict[str, Any]:
+    """Return the `openapi_extra` of a route whose body is a JSON object with these fields."""
+    schema = {"type": "object", "required": list(required), "properties": required | (optional or {})}
     return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}
 
 
 def file_body() -> dict[str, Any]:
-    """For `openapi_extra`: the bytes of a file."""
+    """Return the `openapi_extra` of a route whose body is a file."""
     schema = {"type": "string", "format": "binary"}
     return {"requestBody": {"required": True, "content": {"application/octet-stream": {"schema": schema}}}}

@@ -1,4 +1,4 @@
-"""Files are brought: as one body, or piece by piece, going on after a lost connection."""
+"""Routes for uploads, either in one request or in chunks that resume after a lost connection."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ from scenivid.ui.service import UiService
 from scenivid.ui.storage import UPLOAD
 
 
-def add_uploads(router: APIRouter, studio: UiService) -> None:
+def add_uploads(router: APIRouter, service: UiService) -> None:
     """Add the routes below /uploads."""
-    place, sources = studio.place, studio.sources
-    turns: defaultdict[str, int] = defaultdict(int)
+    storage, sources = service.storage, service.sources
+    generations: defaultdict[str, int] = defaultdict(int)
     locks: defaultdict[str, anyio.Lock] = defaultdict(anyio.Lock)
 
     @router.post(
@@ -36,15 +36,15 @@ def add_uploads(router: APIRouter, studio: UiService) -> None:
         ),
         summary="Start a resumable upload; fails if there is no disk space for it",
     )
-    async def announce(request: Request) -> dict[str, Any]:
+    async def start(request: Request) -> dict[str, Any]:
         values = await read_json(request)
         name, size = values.get("name"), values.get("size")
         if not isinstance(name, str):
             raise ConfigError("name and size (in bytes) are required")
         if values.get("painting"):
             uploads.check_keyframe(name, size)  # type: ignore[arg-type]
-        begun = await run_in_threadpool(uploads.begin, place, user_of(request), name, size)  # type: ignore[arg-type]
-        return begun.as_json()
+        started = await run_in_threadpool(uploads.begin, storage, user_of(request), name, size)  # type: ignore[arg-type]
+        return started.as_json()
 
     @router.get(
         "/uploads/{number}", summary="Get the progress of an upload, or the properties of a finished one"
@@ -52,7 +52,7 @@ def add_uploads(router: APIRouter, studio: UiService) -> None:
     def status(number: str, request: Request) -> dict[str, Any]:
         user = user_of(request)
         try:
-            return uploads.find(place, user, number).as_json()
+            return uploads.find(storage, user, number).as_json()
         except InputError:
             return sources.find(user, f"{UPLOAD}{number}").as_json()
 
@@ -61,36 +61,38 @@ def add_uploads(router: APIRouter, studio: UiService) -> None:
         openapi_extra=file_body(),
         summary="Upload a chunk; ?at=… is its offset in bytes",
     )
-    async def piece(number: str, at: int, request: Request) -> Any:
+    async def upload_chunk(number: str, at: int, request: Request) -> Any:
         user = user_of(request)
-        turns[number] += 1
-        turn = turns[number]
-        async with locks[number]:  # of a connection that was lost, the rest may still be coming
-            upload = uploads.find(place, user, number)
+        generations[number] += 1
+        generation = generations[number]
+        async with locks[number]:  # the rest of a lost connection's chunk may still be arriving
+            upload = uploads.find(storage, user, number)
             if at != upload.received:
                 return JSONResponse(
                     {"error": "wrong offset: continue at `received`", **upload.as_json()}, 409
                 )
             try:
-                await _receive(request, upload.part, lambda: turns[number] == turn, upload.size - at)
+                await _receive(
+                    request, upload.part, lambda: generations[number] == generation, upload.size - at
+                )
             except ClientDisconnect:
                 return Response(status_code=499)
             if upload.received < upload.size:
                 return upload.as_json()
-            return await _finish_upload(studio, user, upload.name, upload.whole())
+            return await _finish_upload(service, user, upload.name, upload.complete())
 
     @router.delete("/uploads/{number}", status_code=204, summary="Delete an upload that is not in use")
-    def forget(number: str, request: Request) -> None:
+    def delete(number: str, request: Request) -> None:
         user = user_of(request)
         try:
-            part = uploads.find(place, user, number).part
+            part = uploads.find(storage, user, number).part
         except InputError:
             part = sources.find(user, f"{UPLOAD}{number}").path
-            if part in in_use(place, studio.queue):
+            if part in in_use(storage, service.queue):
                 raise ConfigError(
                     f"{part.name} is used by a job or a saved style: delete that first"
                 ) from None
-        turns[number] += 1
+        generations[number] += 1
         sources.drop_upload(part)
 
     @router.put(
@@ -102,7 +104,7 @@ def add_uploads(router: APIRouter, studio: UiService) -> None:
     async def upload(name: str, request: Request) -> Any:
         user = user_of(request)
         length = int(request.headers.get("content-length") or 0)
-        await run_in_threadpool(uploads.check_disk_space, place, user, length)
+        await run_in_threadpool(uploads.check_disk_space, storage, user, length)
         source, part = sources.begin_upload(user, name)
         try:
             await _receive(request, part)
@@ -112,29 +114,33 @@ def add_uploads(router: APIRouter, studio: UiService) -> None:
         except BaseException:
             sources.drop_upload(part)
             raise
-        return await _finish_upload(studio, user, source, part)
+        return await _finish_upload(service, user, source, part)
 
 
-async def _finish_upload(studio: UiService, user: str, name: str, part: Path) -> Response:
-    """What the whole file is; of what is no video and no picture, nothing is kept."""
+async def _finish_upload(service: UiService, user: str, name: str, part: Path) -> Response:
+    """Answer with the properties of a complete upload, or delete it if it is neither a video nor an image."""
     try:
-        found = await run_in_threadpool(lambda: studio.sources.finish_upload(user, name, part).as_json())
+        properties = await run_in_threadpool(
+            lambda: service.sources.finish_upload(user, name, part).as_json()
+        )
     except InputError as exc:
         return JSONResponse({"error": str(exc)}, 422)
-    return JSONResponse(found, 201)
+    return JSONResponse(properties, 201)
 
 
-async def _receive(request: Request, part: Path, wanted: Any = lambda: True, most: int | None = None) -> None:
-    """The body to the end of a file, a piece at a time: it is never in memory as a whole."""
+async def _receive(
+    request: Request, part: Path, is_current: Any = lambda: True, max_bytes: int | None = None
+) -> None:
+    """Stream the body to the end of `part`, until `is_current` reports that a newer request took over."""
     try:
         async with await anyio.open_file(part, "ab") as file:
             async for chunk in request.stream():
-                if not wanted():
+                if not is_current():
                     return
-                if most is not None:
-                    if len(chunk) > most:
+                if max_bytes is not None:
+                    if len(chunk) > max_bytes:
                         raise ConfigError("the upload is larger than its announced size")
-                    most -= len(chunk)
+                    max_bytes -= len(chunk)
                 await file.write(chunk)
     except OSError as exc:
         raise OutputError(f"the file can't be stored: {exc.strerror or exc}") from exc

@@ -1,1 +1,1 @@
-"""What the window has done apart from the server: jobs one after the other, and short tasks."""
+"""Work that the web UI runs in child processes: queued jobs and short background tasks."""

@@ -1,6 +1,6 @@
-"""Short tasks of the page (`background_run`), in a child each; forgotten when the server ends.
+"""Schedules the short tasks in `tasks`, each in a child process. They don't survive a server restart.
 
-Each kind has workers of its own: to show what is finished never waits for somebody's preview.
+Each kind has its own workers, so that viewing a finished job never waits for somebody's preview.
 """
 
 from __future__ import annotations
@@ -16,44 +16,43 @@ from typing import Any, Literal
 
 from scenivid.errors import InputError, one_line
 from scenivid.ui.storage import new_id
-from scenivid.ui.work.child import Child, Spawn
-from scenivid.ui.work.runner import ChildRunner
+from scenivid.ui.work.child import Child, ChildRunner, Spawn
 
 _MAX_TASKS = 100
-"""Finished tasks that can still be asked for; older ones are dropped with their previews."""
+TaskState = Literal["queued", "running", "stopped", "failed", "done"]
+"""Tasks whose state is kept; older finished ones are dropped, with their previews."""
 _WORKERS = {"views": 2, "moving": 2, "learning": 1, "flicker": 1, "wipe": 1, "upright": 1}
-"""Tasks of a kind that are done at the same time."""
+"""Concurrent tasks of each kind. The API calls a video preview "moving", and propagation "learning"."""
 _TRANSIENT = ("moving", "learning")
 """Kinds that only concern the current view: a new task ends the last one, and each has its own folder."""
 ABANDON_S = 30.0
-"""Seconds after which a `watched` task ends if nobody asks for its state."""
+"""Seconds after which a `watched` task is stopped if nobody polls its state."""
 
 
 @dataclass(frozen=True)
 class BackgroundTask:
-    """One task, and how it stands."""
+    """A task and its current state."""
 
     id: str
     user: str
     kind: str
     """One of `_WORKERS`."""
     key: str
-    """What it is for: the same thing isn't made twice."""
+    """Identifies the task's input, so that the same work is not done twice."""
     folder: Path
-    """Where it puts what it makes."""
+    """Where its output is written."""
     values: Mapping[str, Any]
-    state: Literal["queued", "running", "stopped", "failed", "done"] = "queued"
+    state: TaskState = "queued"
     error: str | None = None
     progress: Mapping[str, Any] | None = None
     watched: bool = False
-    """Whether the task ends when no open page asks for it any more."""
-    asked: float = 0.0
-    """When somebody last asked, by the clock."""
+    """Whether the task is stopped when nobody polls it any more."""
+    polled_at: float = 0.0
+    """When its state was last polled, in seconds of the scheduler's clock."""
     before: int = 0
     """Tasks of its kind that are ahead in the queue."""
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values, for the API."""
         values = asdict(self)
         return {name: values[name] for name in ("id", "kind", "state", "error", "progress", "before")}
 
@@ -61,16 +60,16 @@ class BackgroundTask:
 class BackgroundTasks(ChildRunner):
     """Runs tasks. All methods may be called from any thread."""
 
-    def __init__(self, begin: Spawn = Child, clock: Callable[[], float] = time.monotonic) -> None:
-        """`begin` starts a child; `clock` gives seconds."""
+    def __init__(self, spawn: Spawn = Child, clock: Callable[[], float] = time.monotonic) -> None:
+        """`spawn` starts a child process, and `clock` returns seconds."""
         threads = [
             threading.Thread(target=self._serve, args=(kind,), name=f"scenivid-{kind}-{index}", daemon=True)
             for kind, count in _WORKERS.items()
             for index in range(count)
         ]
-        super().__init__(begin, threads)
+        super().__init__(spawn, threads)
         self._clock = clock
-        self._known: dict[str, BackgroundTask] = {}
+        self._tasks: dict[str, BackgroundTask] = {}
 
     def submit(
         self,
@@ -80,89 +79,74 @@ class BackgroundTasks(ChildRunner):
         folder: Path,
         values: Mapping[str, Any],
         watched: bool = False,
-        made: bool = False,
+        done: bool = False,
     ) -> BackgroundTask:
-        """Start a task, unless the same thing is done or in progress already.
+        """Start a task, unless one with the same key is queued, running or done.
 
-        A user's older previews, and tasks that follow painted frames, are stopped: nobody wants them now.
-
-        Args:
-            user: who wants it.
-            kind: one of `_WORKERS`.
-            key: what it is for.
-            folder: where it is put; what is passing gets a folder of its own there.
-            values: for the task.
-            watched: end it when nobody asks how it stands.
-            made: it is there already, and only to be remembered.
+        A new preview or propagation stops the user's older one, which is obsolete. The arguments are the
+        fields of `BackgroundTask`; a transient task gets its own subfolder of `folder`. With `done`, the
+        output exists already and the task is only recorded.
         """
         with self._changed:
-            for task in self._known.values():
+            for task in self._tasks.values():
                 same = (task.user, task.kind, task.key) == (user, kind, key)
                 if same and task.state in ("queued", "running", "done") and not self._stopping(task):
                     return self._keep_alive(task)
             if kind in _TRANSIENT:
-                for task in list(self._known.values()):
+                for task in list(self._tasks.values()):
                     if (task.user, task.kind) == (user, kind) and task.state in ("queued", "running"):
                         self._stop(task)
-            state: Literal["done", "queued"] = "done" if made else "queued"
-            number = new_id()
-            folder = folder / number if kind in _TRANSIENT else folder
+            state: TaskState = "done" if done else "queued"
+            task_id = new_id()
+            folder = folder / task_id if kind in _TRANSIENT else folder
             task = BackgroundTask(
-                number, user, kind, key, folder, values, state, watched=watched, asked=self._clock()
+                task_id, user, kind, key, folder, values, state, watched=watched, polled_at=self._clock()
             )
-            self._known[task.id] = task
-            self._forget()
+            self._tasks[task.id] = task
+            self._prune()
             self._changed.notify_all()
             return task
 
-    def get(self, user: str, number: str) -> BackgroundTask:
-        """A user's task.
-
-        Raises:
-            InputError: no such task.
-        """
+    def get(self, user: str, task_id: str) -> BackgroundTask:
+        """Return a user's task and keep it alive; raise `InputError` if there is no such task."""
         with self._changed:
-            task = self._known.get(number)
+            task = self._tasks.get(task_id)
             if task is None or task.user != user:
-                raise InputError(f"no preview {number!r}: previews are discarded when the server restarts")
+                raise InputError(f"no preview {task_id!r}: previews are discarded when the server restarts")
             return self._keep_alive(task)
 
-    def cancel(self, user: str, number: str) -> BackgroundTask:
-        """Stop a task; nothing happens to one that has ended.
-
-        Raises:
-            InputError: no such task.
-        """
+    def cancel(self, user: str, task_id: str) -> BackgroundTask:
+        """Stop a task unless it has ended; raise `InputError` if there is no such task."""
         with self._changed:
-            self._stop(self.get(user, number))
-            return self._known[number]
+            self._stop(self.get(user, task_id))
+            return self._tasks[task_id]
 
     def _keep_alive(self, task: BackgroundTask) -> BackgroundTask:
-        """Note that somebody asks for it."""
-        waiting = [one.id for one in self._known.values() if (one.kind, one.state) == (task.kind, "queued")]
+        """Record that the task was polled, and update its position in the queue."""
+        waiting = [
+            other.id for other in self._tasks.values() if (other.kind, other.state) == (task.kind, "queued")
+        ]
         before = waiting.index(task.id) if task.id in waiting else 0
-        self._known[task.id] = replace(task, asked=self._clock(), before=before)
-        return self._known[task.id]
+        self._tasks[task.id] = replace(task, polled_at=self._clock(), before=before)
+        return self._tasks[task.id]
 
     def _stopping(self, task: BackgroundTask) -> bool:
         return task.state == "running" and task.id in self._stop_requested
 
     def _abandoned(self, task: BackgroundTask) -> bool:
-        return task.watched and self._clock() - task.asked > ABANDON_S
+        return task.watched and self._clock() - task.polled_at > ABANDON_S
 
     def _stop(self, task: BackgroundTask) -> None:
         if task.state == "queued":
-            self._known[task.id] = replace(task, state="stopped")
+            self._tasks[task.id] = replace(task, state="stopped")
         elif task.state == "running":
-            self._stop_requested.add(task.id)
-            if child := self._children.get(task.id):
-                child.stop()
+            self._request_stop(task.id)
 
-    def _forget(self) -> None:
-        """Drop the oldest that have ended, with what a preview made."""
-        ended = [task for task in self._known.values() if task.state not in ("queued", "running")]
-        for task in ended[: max(0, len(self._known) - _MAX_TASKS)]:
-            del self._known[task.id]
+    def _prune(self) -> None:
+        """Drop the oldest finished tasks beyond `_MAX_TASKS`, with their preview files."""
+        ended = [task for task in self._tasks.values() if task.state not in ("queued", "running")]
+        for task in ended[: max(0, len(self._tasks) - _MAX_TASKS)]:
+            del self._tasks[task.id]
             if task.kind in _TRANSIENT:
                 shutil.rmtree(task.folder, ignore_errors=True)
 
@@ -170,39 +154,35 @@ class BackgroundTasks(ChildRunner):
         while (task := self._next(kind)) is not None:
             try:
                 state, error = self._run(task)
-            except Exception as exc:  # the next one has its turn
+            except Exception as exc:  # the worker must survive for the next task
                 state, error = "failed", one_line(exc)
             if task.kind in _TRANSIENT and state != "done":
                 shutil.rmtree(task.folder, ignore_errors=True)
             with self._changed:
-                self._known[task.id] = replace(
-                    self._known[task.id],
-                    state=state,  # type: ignore[arg-type]
-                    error=error,
-                )
+                self._tasks[task.id] = replace(self._tasks[task.id], state=state, error=error)
 
     def _next(self, kind: str) -> BackgroundTask | None:
         with self._changed:
             while not self._closing:
-                for task in list(self._known.values()):
+                for task in list(self._tasks.values()):
                     if (task.kind, task.state) != (kind, "queued"):
                         continue
                     if self._abandoned(task):
                         self._stop(task)
                         continue
-                    self._known[task.id] = replace(task, state="running")
+                    self._tasks[task.id] = replace(task, state="running")
                     return task
                 self._changed.wait()
             return None
 
-    def _run(self, task: BackgroundTask) -> tuple[str, str | None]:
+    def _run(self, task: BackgroundTask) -> tuple[TaskState, str | None]:
         task.folder.mkdir(parents=True, exist_ok=True)
         with self._changed:
             if task.id in self._stop_requested or self._closing:
                 return "stopped", None
             arguments = [task.kind, json.dumps({**task.values, "folder": str(task.folder)})]
             log = task.folder / f"{task.kind}.log.jsonl"
-            child = self._begin(arguments, task.folder / f"{task.kind}.out", log, log.with_suffix(".lock"))
+            child = self._spawn(arguments, task.folder / f"{task.kind}.out", log, log.with_suffix(".lock"))
             self._children[task.id] = child
         try:
             status = child.follow(lambda values: self._progress(task.id, values))
@@ -215,8 +195,8 @@ class BackgroundTasks(ChildRunner):
             return "stopped", None
         return "failed", child.error or f"exited with status {status}"
 
-    def _progress(self, number: str, values: dict[str, Any]) -> None:
+    def _progress(self, task_id: str, values: dict[str, Any]) -> None:
         with self._changed:
-            task = self._known[number] = replace(self._known[number], progress=values)
+            task = self._tasks[task_id] = replace(self._tasks[task_id], progress=values)
             if self._abandoned(task):
                 self._stop(task)

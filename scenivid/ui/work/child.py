@@ -1,9 +1,8 @@
-"""What runs apart from the server, one process each: `python -m scenivid.ui.work.child COMMAND …`.
+"""Child processes of the server: `python -m scenivid.ui.work.child LOCK COMMAND …`.
 
-`stylize …` is the command line's own, word for word. The others make what the page shows of a job. All end as
-after SIGTERM when their standard input does: so they are told to stop, and so they learn that whoever started
-them is gone, however it went. A child waits for the one before it on the same thing, so that a server that
-starts again at once finds nothing held.
+`stylize …` runs the command line unchanged, and the other commands are those of `tasks`. A child terminates
+as on SIGTERM when its stdin closes. That is how the server stops it, and how it notices that the server has
+died. A child first waits for LOCK, so that it never overlaps with the child of an earlier server.
 """
 
 from __future__ import annotations
@@ -25,39 +24,63 @@ from scenivid.machine.signals import cancellable
 _KILL_TIMEOUT_S = 10.0
 """Seconds that a child gets to stop before it is killed."""
 _NICENESS = 5
-"""Niceness of children, so that the page stays quick while they work."""
+"""Niceness of children, so that the server stays responsive while they work."""
 _log_lock = threading.Lock()
 
 
 class Process(Protocol):
-    """A child, seen from the server."""
+    """The server's view of a child process."""
 
     @property
     def error(self) -> str | None:
         """The last error that it reported."""
 
     def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
-        """Wait until it ends; its exit status. `progress` gets each progress line."""
+        """Wait until it ends and return its exit status; `progress` receives each progress event."""
 
     def stop(self) -> None:
-        """Tell it to end; `follow` returns soon. What it has finished stays, to go on with."""
+        """Ask it to stop, so that `follow` returns soon. Its finished work is kept for resuming."""
 
 
 Spawn = Callable[[Sequence[str], Path, Path, Path], Process]
-"""Starts a child: its arguments, the files of its output and its log, and its lock."""
+"""Starts a child, given its arguments, its stdout file, its log file and its lock file."""
+
+
+class ChildRunner:
+    """Base of the job queue and the background tasks: threads that each run one child at a time."""
+
+    def __init__(self, spawn: Spawn, threads: Sequence[threading.Thread]) -> None:
+        self._spawn, self._threads = spawn, threads
+        self._changed = threading.Condition()
+        self._children: dict[str, Process] = {}
+        self._stop_requested: set[str] = set()
+        self._closing = False
+
+    def start(self) -> None:
+        for thread in self._threads:
+            thread.start()
+
+    def close(self) -> None:
+        """Stop all children, and wait for the threads."""
+        with self._changed:
+            self._closing = True
+            for child in self._children.values():
+                child.stop()
+            self._changed.notify_all()
+        for thread in self._threads:
+            if thread.is_alive():
+                thread.join()
+
+    def _request_stop(self, name: str) -> None:
+        self._stop_requested.add(name)
+        if child := self._children.get(name):
+            child.stop()
 
 
 class Child:
-    """The server's side of one process."""
+    """A `Process` that runs this module. Its stdout goes to `result`, and its stderr is appended to `log`."""
 
     def __init__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> None:
-        """Start it.
-
-        Args:
-            result: gets its standard output.
-            log: gets what it says on the way, appended.
-            lock: held while it runs.
-        """
         package = str(Path(__file__).resolve().parents[3])
         paths = [package, *filter(None, [os.environ.get("PYTHONPATH")])]
         with result.open("wb") as output:
@@ -72,32 +95,25 @@ class Child:
             )
         self._log = log
         self.error: str | None = None
-        """The last error that it reported."""
 
     def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
-        """Wait until it ends; its exit status.
-
-        Args:
-            progress: gets each progress line.
-        """
         assert self._process.stderr is not None
         with self._process.stderr as stream, self._log.open("ab") as log:
             for line in stream:
                 log.write(line)
                 log.flush()
-                self._heard(line, progress)
+                self._handle_line(line, progress)
         status = self._process.wait()
         self._close_input()
         return status
 
     def stop(self) -> None:
-        """Tell it to end; `follow` returns soon. What it has finished stays, to go on with."""
         self._close_input()
         timer = threading.Timer(_KILL_TIMEOUT_S, self._process.kill)
         timer.daemon = True
         timer.start()
 
-    def _heard(self, line: bytes, progress: Callable[[dict[str, Any]], None]) -> None:
+    def _handle_line(self, line: bytes, progress: Callable[[dict[str, Any]], None]) -> None:
         try:
             values = json.loads(line)
         except ValueError:
@@ -117,14 +133,14 @@ class Child:
 
 
 def send_event(event: str, **values: Any) -> None:
-    """One line for the server."""
+    """Send an event to the server, as a JSON line on stderr."""
     with _log_lock:
         sys.stderr.write(json.dumps({"event": event, **values}) + "\n")
         sys.stderr.flush()
 
 
 def main(arguments: Sequence[str]) -> None:
-    """Do what the arguments say: the lock's path, then the command."""
+    """Run a child; the arguments are the path of its lock file, the command, and the command's arguments."""
     threading.Thread(target=_terminate_at_eof, args=(_detach_stdin(),), daemon=True).start()
     _lower_priority()
     lock, command, *rest = arguments
@@ -144,25 +160,25 @@ def main(arguments: Sequence[str]) -> None:
 
 
 def _detach_stdin() -> int:
-    """The standard input by another number; nothing comes in its place.
+    """Move stdin to a new file descriptor, which is returned, and put the null device in its place.
 
-    On Windows, whoever asks for the type of a pipe waits while somebody reads it, and libraries with a
-    C runtime of their own ask for that of the standard input as they load.
+    On Windows, querying the type of a pipe blocks while another thread reads it, and libraries with their own
+    C runtime query stdin when they load.
     """
-    pipe, nothing = os.dup(0), os.open(os.devnull, os.O_RDONLY)
-    os.dup2(nothing, 0)
-    os.close(nothing)
+    pipe, null = os.dup(0), os.open(os.devnull, os.O_RDONLY)
+    os.dup2(null, 0)
+    os.close(null)
     return pipe
 
 
 def _terminate_at_eof(pipe: int) -> None:
-    """Wait until nobody can write to `pipe` any more; then end as after SIGTERM."""
+    """Wait until `pipe` is closed, then raise SIGTERM in the main thread."""
     with contextlib.suppress(OSError):
         while os.read(pipe, 4096):
             pass
     if hasattr(signal, "pthread_kill"):
-        signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)  # wakes it if it waits
-    else:  # Windows, where os.kill would end the process before it could tidy up
+        signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)  # interrupts a blocking call
+    else:  # Windows, where os.kill would end the process before it could clean up
         signal.raise_signal(signal.SIGTERM)
 
 

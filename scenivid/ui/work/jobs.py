@@ -1,4 +1,4 @@
-"""Jobs, and how they are kept: one folder each, with everything that outlives the server in job.json."""
+"""Web UI jobs and their storage: one folder each, whose job.json survives a restart of the server."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
-from scenivid.errors import ConfigError, InputError, ScenividError
+from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
-from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, as_paths, as_text
+from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, as_text
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.sources import SourceFile
-from scenivid.ui.storage import Storage, clean_name, folder_size, is_id, new_id, strip_folders
+from scenivid.ui.storage import Storage, clean_name, is_id, strip_folders
 from scenivid.ui.work.latest_frame import latest_time
 
 JobState = Literal["queued", "running", "stopped", "failed", "done"]
@@ -24,7 +24,7 @@ REPORT = "report.json"
 """File with the final output of `stylize --json`."""
 FLICKER = "flicker.json"
 REMOVED = "removed"
-"""A file that marks what was removed a short while ago, and may still come back."""
+"""A marker file for a job that was removed recently, and can still be restored."""
 LOG = "log.jsonl"
 """File with the output of `stylize --progress json`."""
 VERSION = 1
@@ -36,37 +36,37 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class UiJob:
-    """One run of `scenivid stylize`: what, how, and how it stands."""
+    """One run of `scenivid stylize`, with its options and state. The fields are the keys of job.json."""
 
     id: str
     user: str
     number: int
-    """Counts a user's jobs; for people."""
+    """Counts a user's jobs from 1, for display."""
     source: str
     """Name of the source in the API."""
     source_path: Path
     title: str
-    """The source's name."""
+    """The source's file name, for display."""
     still: bool
     choices: Choices
     result: str
     """Name of the result, in the job's folder."""
     created: float
-    """Seconds since 1970, as are the next two."""
+    """Unix time in seconds, like `started` and `finished`."""
     state: JobState = "queued"
     started: float | None = None
     finished: float | None = None
     error: str | None = None
     """Why it failed, in one line."""
     progress: Mapping[str, Any] | None = None
-    """The last `scenivid.progress.JobState`, as JSON."""
+    """The last `scenivid.progress.ProgressState`, as JSON."""
     pictures: tuple[Path, ...] = ()
-    """Painted frames that it follows."""
+    """Files of the painted keyframes."""
     files: Files = field(default_factory=dict)
-    """Its sky and mask."""
+    """Files of the uploaded sky, mask and reference image."""
 
     def arguments(self, folder: Path) -> list[str]:
-        """What the command line is called with. Results are for sharing, so they have no location."""
+        """Return the command-line arguments. Results are for sharing, so the GPS location is removed."""
         return [
             "stylize", str(self.source_path), str(folder / self.result),
             *self.choices.arguments(self.still, str(folder / PAINTED), self.files),
@@ -80,51 +80,26 @@ class UiJob:
         return self.choices.command(source, self.result, self.still, self.files)
 
 
-def new_job(
-    user: str,
-    number: int,
-    source: SourceFile,
-    choices: Choices,
-    now: float,
-    pictures: tuple[Path, ...] = (),
-    files: Files = NO_FILES,
-) -> UiJob:
-    """A job to be done.
-
-    Raises:
-        ConfigError: the format doesn't suit the source, or the part asked for lies outside it.
-    """
-    if source.duration is not None and (choices.start or 0) >= source.duration:
-        raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
-    name = result_name(source, choices)
-    return UiJob(
-        new_id(), user, number, source.name, source.path, source.title, source.still, choices, name, now,
-        pictures=pictures, files=dict(files),
-    )  # fmt: skip
-
-
 def result_name(source: SourceFile, choices: Choices) -> str:
-    """The name of what `source` becomes: `clip-cel.mp4`.
-
-    Raises:
-        ConfigError: the format doesn't suit the source.
-    """
+    """Return the file name of the result, such as `clip-cel.mp4`; raises as `Choices.output_format`."""
     stem = Path(clean_name(source.title)).stem
-    return f"{stem}-{choices.style}{choices.suffix(source.still)}"
+    return f"{stem}-{choices.style}{FORMATS[choices.output_format(source.still)][0]}"
 
 
 class JobStore:
-    """All jobs on disk. Not for several threads at once: `queue` holds a lock."""
+    """The jobs on disk. It is not thread-safe; the queue calls it with its lock held."""
 
-    def __init__(self, place: Storage) -> None:
-        self._place = place
+    def __init__(self, storage: Storage) -> None:
+        self._storage = storage
 
     def folder(self, job: UiJob) -> Path:
-        """Where a job's files lie."""
-        return self._place.jobs(job.user) / job.id
+        return self._storage.jobs(job.user) / job.id
+
+    def result(self, job: UiJob) -> Path:
+        return self.folder(job) / job.result
 
     def save(self, job: UiJob) -> None:
-        """Write it down, whole or not at all."""
+        """Write the job's record atomically."""
         folder = self.folder(job)
         folder.mkdir(exist_ok=True)
         paths = {"source_path": str(job.source_path), "pictures": [str(path) for path in job.pictures]}
@@ -133,101 +108,88 @@ class JobStore:
             part.write_text(json.dumps(values), encoding="utf-8")
 
     def remove(self, job: UiJob) -> None:
-        """Remove all that is kept of it; its source stays."""
+        """Delete the job's folder, but not its source."""
         shutil.rmtree(self.folder(job), ignore_errors=True)
 
     def mark(self, job: UiJob, removed: bool) -> None:
-        """Note on the disk whether it is removed: the next server must know."""
+        """Record on disk whether the job is removed, so that the next server knows."""
         if removed:
             (self.folder(job) / REMOVED).touch()
         else:
             (self.folder(job) / REMOVED).unlink(missing_ok=True)
 
-    def size(self, job: UiJob) -> int:
-        """Bytes that it takes."""
-        return folder_size(self.folder(job))
-
     def load(self) -> list[UiJob]:
-        """Every job, oldest first. What can't be read is named in the log and left alone."""
-        found = []
-        for user in self._place.users():
-            for folder in sorted(self._place.jobs(user).iterdir()):
+        """Load all jobs, oldest first. Unreadable ones are logged and left on disk."""
+        jobs = []
+        for user in self._storage.users():
+            for folder in sorted(self._storage.jobs(user).iterdir()):
                 if not is_id(folder.name):
                     continue
                 removed = (folder / REMOVED).exists()
-                if removed or not (folder / RECORD).exists():  # or Windows held a file that was being played
+                if removed or not (folder / RECORD).exists():  # no record: Windows kept a file in use
                     shutil.rmtree(folder, ignore_errors=True)
                     continue
                 try:
-                    found.append(_read(folder / RECORD))
+                    jobs.append(_read(folder / RECORD))
                 except (OSError, ValueError, TypeError, KeyError, ScenividError) as exc:
                     _log.warning("job %s is skipped: %s", folder.name, exc)
-        return sorted(found, key=lambda job: job.created)
+        return sorted(jobs, key=lambda job: job.created)
 
     def report(self, job: UiJob) -> dict[str, Any] | None:
-        """What the run said at its end; None where it hasn't ended."""
+        """Return the run's final report, or None if it hasn't finished."""
         return _json(self.folder(job) / REPORT)
 
     def flicker(self, job: UiJob) -> dict[str, Any] | None:
-        """The flicker that was measured, if it was."""
+        """Return the flicker metrics, or None if they haven't been measured."""
         return _json(self.folder(job) / FLICKER)
 
-
-def as_json(job: UiJob, jobs: JobStore) -> dict[str, Any]:
-    """A job as the API shows it: no path of this machine in it but one that the user named."""
-    done = job.state == "done"
-    report = jobs.report(job) if done else None
-    notes = report.get("notes", ()) if report else ()
-    folders = [path.parent for path in job.files.values()]
-    wrong = None if job.error is None else explain_error(job.error, job.choices.start)
-    return {
-        "id": job.id,
-        "number": job.number,
-        "source": job.source,
-        "title": job.title,
-        "still": job.still,
-        "settings": asdict(job.choices),
-        "state": job.state,
-        "progress": job.progress,
-        "latest_frame": latest_time(jobs.folder(job)) if job.state == "running" else None,
-        "created": job.created,
-        "started": job.started,
-        "finished": job.finished,
-        "error": wrong and wrong.text,
-        "offers": list(wrong.offers) if wrong else [],
-        "command": job.command,
-        "result": f"/api/jobs/{job.id}/result" if done else None,
-        "result_name": job.result,
-        "size": (jobs.folder(job) / job.result).stat().st_size if done else None,
-        "notes": [strip_folders(note, *folders) for note in notes if _NOT_RESUMABLE not in note],
-        "frames": report.get("frames") if report else None,
-        "seconds": report.get("seconds") if report else None,
-        "keyframes": report.get("keyframes") if report else None,
-        "flicker": jobs.flicker(job) if done else None,
-    }
+    def as_json(self, job: UiJob) -> dict[str, Any]:
+        """Serialize a job for the API, without any server path that the user didn't name."""
+        done = job.state == "done"
+        report = (self.report(job) if done else None) or {}
+        notes = [note for note in report.get("notes", ()) if _NOT_RESUMABLE not in note]
+        folders = [path.parent for path in job.files.values()]
+        hint = None if job.error is None else explain_error(job.error, job.choices.start)
+        copied = (
+            "id",
+            "number",
+            "source",
+            "title",
+            "still",
+            "state",
+            "progress",
+            "created",
+            "started",
+            "finished",
+        )
+        return {
+            **{name: getattr(job, name) for name in copied},
+            "settings": asdict(job.choices),
+            "latest_frame": latest_time(self.folder(job)) if job.state == "running" else None,
+            "error": hint and hint.text,
+            "offers": list(hint.offers) if hint else [],
+            "command": job.command,
+            "result": f"/api/jobs/{job.id}/result" if done else None,
+            "result_name": job.result,
+            "size": self.result(job).stat().st_size if done else None,
+            "notes": [strip_folders(note, *folders) for note in notes],
+            **{name: report.get(name) for name in ("frames", "seconds", "keyframes")},
+            "flicker": self.flicker(job) if done else None,
+        }
 
 
 def transition(job: UiJob, state: JobState, **changes: Any) -> UiJob:
-    """The same job in another state.
-
-    Raises:
-        ConfigError: there is no way from its state to that one.
-    """
-    ways: dict[JobState, tuple[JobState, ...]] = {
+    """Return the job in a new state; raise `ConfigError` if it can't get there from its current one."""
+    allowed: dict[JobState, tuple[JobState, ...]] = {
         "queued": ("running", "stopped"),
         "running": ("stopped", "failed", "done", "queued"),
         "stopped": ("queued",),
         "failed": ("queued",),
         "done": (),
     }
-    if state not in ways[job.state]:
+    if state not in allowed[job.state]:
         raise ConfigError(f"job {job.number} is {job.state}: it can't become {state}")
     return replace(job, state=state, **changes)
-
-
-def no_job(number: str) -> InputError:
-    """The error for a job that isn't there, or is somebody else's: nobody learns which."""
-    return InputError(f"no job {number!r}")
 
 
 def _read(path: Path) -> UiJob:

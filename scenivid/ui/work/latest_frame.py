@@ -21,7 +21,7 @@ from scenivid.video.tonemap import as_sdr
 IMAGE = "latest.jpg"
 _TIME, _PART = "latest.txt", "latest.part"
 _INTERVAL_S = 1.0
-"""Seconds between two frames, so that they cost the job next to nothing."""
+"""Seconds between two written frames, so that they barely slow the job down."""
 _SHORT_SIDE = 540
 """Shorter side of the image, in pixels."""
 
@@ -44,8 +44,7 @@ def write_frame(folder: Path, frame: Clip | StoredClip, info: VideoInfo) -> None
 
 @contextlib.contextmanager
 def writing_frames(folder: Path) -> Iterator[None]:
-    """Keep the newest frame of the run inside this block in `folder`."""
-
+    """Inside this block, the engine's newest frame is written to `folder` once a second."""
     due = 0.0
 
     def write(frame: Clip | StoredClip, info: VideoInfo) -> None:
@@ -65,12 +64,10 @@ def writing_frames(folder: Path) -> Iterator[None]:
 
 
 def _jpeg(frame: Clip | StoredClip, info: VideoInfo) -> bytes:
-
     if not isinstance(frame, Clip):
         planes = Canvas.of(frame)
         rgb = colour.to_rgb(planes.luma, planes.chroma, planes.matrix, clamped=True)
         frame = Clip(np.multiply(rgb, 255, out=rgb).astype(np.uint8)[None], frame.pts)
     small = proxy_info(info, _SHORT_SIDE)
-    return encode_jpeg(
-        square_pixels(resize_clip(as_sdr(frame, info), small.width, small.height), info.sample_aspect), 85
-    )
+    frame = resize_clip(as_sdr(frame, info), small.width, small.height)
+    return encode_jpeg(square_pixels(frame, info.sample_aspect), 85)

@@ -1,52 +1,95 @@
-"""What painted frames make of their film: noted, so that each of its frames can be shown."""
+"""Propagates painted keyframes for the web UI, and records the result so that previews can use it."""
 
 from __future__ import annotations
 
 import hashlib
 import json
+import logging
 import shutil
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, DataError
 from scenivid.keyframes.rendering.coverage import read_keyframes
+from scenivid.machine.atomic import atomic_write
 from scenivid.machine.paths import cache_dir
+from scenivid.progress import Meter
 from scenivid.ui.archive import unique_names
-from scenivid.ui.choices import NO_FILES, Choices, Files
+from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time
+from scenivid.ui.storage import strip_folders
 
 _NOTES = "notes.json"
+_SHORT_S = 10.0
+"""In a video longer than this many seconds, the part that the user is viewing is propagated first."""
+_VIEW_S = 5.0
+"""Seconds of that part, as many as a video preview has."""
 
 
-def copy_keyframes(pictures: Sequence[Path], folder: Path) -> None:
-    """Copy pictures into one folder, as `--painted` wants them; without any, nothing happens."""
-    for name, path in zip(unique_names([path.name for path in pictures]), pictures, strict=True):
+def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
+    """Run the task that `UiService.start_propagation` describes, and write the `propagation_file`.
+
+    Raises:
+        DataError: a keyframe matches no frame of the video, or none has been painted over.
+    """
+    from scenivid.keyframes import prepare  # only the child process needs it
+
+    folder, source = Path(values["folder"]), Path(values["source"])
+    choices = Choices(**values["choices"])
+    private_folders = folder / PAINTED, source.parent
+    copy_keyframes([Path(path) for path in values["pictures"]], folder / PAINTED)
+    settings = choices.settings(values["device"])
+
+    @contextmanager
+    def show_progress(title: str, unit: str) -> Iterator[Callable[[int, int | None], None]]:
+        yield meter.begin(title)
+        meter.end()
+
+    def propagate(part: StylizeSettings) -> None:
+        with _record_notes(logging.getLogger(prepare.__name__), folder, private_folders):
+            try:
+                result = prepare.keyframe_settings(source, folder / PAINTED, part, shown=show_progress)
+            except DataError as exc:
+                raise DataError(strip_folders(str(exc), *private_folders)) from exc
+        with atomic_write(propagation_file(source, choices)) as file:
+            file.write_text(json.dumps({"style": result.style, "carried": str(result.carried)}), "utf-8")
+
+    if (values["length"] or 0.0) > _SHORT_S:
+        with suppress(DataError):  # the keyframes may belong to another part of the video
+            propagate(replace(settings, start=exact_time(values["at"]), duration=exact_time(_VIEW_S)))
+    propagate(settings)
+
+
+def copy_keyframes(keyframes: Sequence[Path], folder: Path) -> None:
+    """Copy keyframes into one folder, as `--painted` expects; without any, the folder is not created."""
+    for name, path in zip(unique_names([path.name for path in keyframes]), keyframes, strict=True):
         folder.mkdir(exist_ok=True)
         if not (folder / name).exists():
             shutil.copyfile(path, folder / name)
 
 
 def propagation_file(source: Path, choices: Choices) -> Path:
-    """File that notes where painted frames of a film are carried to."""
-    state = source.stat()
-    wanted = [str(source), state.st_mtime_ns, state.st_size, choices.painted]
-    return _file(f"window-{hashlib.sha256(json.dumps(wanted).encode()).hexdigest()[:24]}")
+    """Return the cache file that points to the propagation result for this source and these keyframes."""
+    stat = source.stat()
+    identity = [str(source), stat.st_mtime_ns, stat.st_size, choices.painted]
+    return _file(f"window-{hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:24]}")
 
 
 def is_propagated(stem: str) -> bool:
-    """Whether there is a `propagation_file` of this name: stills and previews can be shown."""
+    """Whether the `propagation_file` with this stem exists, so that stills and previews can be rendered."""
     return _file(stem).is_file()
 
 
 def keyframe_coverage(stem: str) -> dict[str, Any] | None:
-    """For the `propagation_file` of this name: where the keyframes are, and where the next one is needed."""
+    """Return where the keyframes are and where another is needed, for the stem of a `propagation_file`."""
     try:
-        found = read_keyframes(Path(json.loads(_file(stem).read_text(encoding="utf-8"))["carried"]))
+        coverage = read_keyframes(Path(json.loads(_file(stem).read_text(encoding="utf-8"))["carried"]))
     except (OSError, ValueError, KeyError, TypeError):
         return None
-    return found.as_json() if found else None
+    return coverage.as_json() if coverage else None
 
 
 def _file(stem: str) -> Path:
@@ -54,31 +97,45 @@ def _file(stem: str) -> Path:
 
 
 def engine_settings(source: Path, choices: Choices, device: str, files: Files = NO_FILES) -> StylizeSettings:
-    """`choices` for the engine, with what is known of painted frames if there are any.
+    """Convert `choices` to the engine's settings, including the propagation result if there are keyframes.
 
     Raises:
-        ConfigError: nothing is known of them.
+        ConfigError: the keyframes have not been propagated yet.
     """
-    plain = choices.settings(device, files)
+    settings = choices.settings(device, files)
     if not choices.painted:
-        return plain
+        return settings
     try:
-        held = json.loads(propagation_file(source, choices).read_text(encoding="utf-8"))
-        style, carried = Path(held["style"]), Path(held["carried"])
+        record = json.loads(propagation_file(source, choices).read_text(encoding="utf-8"))
+        style, carried = Path(record["style"]), Path(record["carried"])
     except (OSError, ValueError, KeyError, TypeError):
         style = carried = Path()
     if not (style.is_file() and carried.is_file()):
         raise ConfigError("these keyframes have not been propagated yet: call POST /api/painted first")
-    return replace(plain, style=str(style), carried=carried)
+    return replace(settings, style=str(style), carried=carried)
 
 
-def note_down(lines: Sequence[str], folder: Path) -> None:
-    """Save what is said of painted frames."""
-    (folder / _NOTES).write_text(json.dumps(lines), encoding="utf-8")
+@contextmanager
+def _record_notes(log: logging.Logger, folder: Path, private_folders: Sequence[Path]) -> Iterator[None]:
+    """Save the messages of `log` for `read_notes` as they occur, without the server's folders."""
+    lines: list[str] = []
+
+    class Listener(logging.Handler):
+        def emit(self, record: logging.LogRecord) -> None:
+            lines.append(strip_folders(record.getMessage(), *private_folders))
+            (folder / _NOTES).write_text(json.dumps(lines), encoding="utf-8")
+
+    listener = Listener()
+    log.setLevel(logging.INFO)
+    log.addHandler(listener)
+    try:
+        yield
+    finally:
+        log.removeHandler(listener)
 
 
 def read_notes(folder: Path) -> list[str]:
-    """What is said of painted frames so far."""
+    """Return the notes about the keyframes that a propagation has logged so far."""
     try:
         return [str(line) for line in json.loads((folder / _NOTES).read_text(encoding="utf-8"))]
     except (OSError, ValueError, TypeError):

@@ -1,4 +1,4 @@
-"""The queue of jobs: some run at once, each in a child process; it survives a restart of the server."""
+"""The job queue, which runs each job in a child process and survives a restart of the server."""
 
 from __future__ import annotations
 
@@ -11,14 +11,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import ConfigError, ScenividError, one_line
+from scenivid.errors import ConfigError, InputError, ScenividError, one_line
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
 from scenivid.ui.sources import SourceFile
-from scenivid.ui.storage import strip_folders
-from scenivid.ui.work.child import Child, Process, Spawn
-from scenivid.ui.work.jobs import LOG, REPORT, JobStore, UiJob, new_job, no_job, transition
+from scenivid.ui.storage import new_id, strip_folders
+from scenivid.ui.work.child import Child, ChildRunner, Spawn
+from scenivid.ui.work.jobs import LOG, REPORT, JobStore, UiJob, result_name, transition
 from scenivid.ui.work.propagation import copy_keyframes
-from scenivid.ui.work.runner import ChildRunner
 
 MAX_QUEUED = 200
 """Jobs that a user may have waiting."""
@@ -30,7 +29,7 @@ _log = logging.getLogger(__name__)
 class Queue(ChildRunner):
     """Runs jobs, oldest first, and takes turns between users. All methods may be called from any thread.
 
-    Jobs that run when it is closed go on when the next server starts.
+    Jobs that are running when it is closed resume when the next server starts.
     """
 
     def __init__(
@@ -39,27 +38,19 @@ class Queue(ChildRunner):
         at_once: int = 1,
         device: str = "auto",
         clock: Callable[[], float] = time.time,
-        begin: Spawn = Child,
+        spawn: Spawn = Child,
     ) -> None:
-        """Take up what an earlier server has left: what was running is queued again.
-
-        Args:
-            jobs: where they are kept.
-            at_once: jobs that run at the same time.
-            device: for `--device`.
-            clock: seconds since 1970.
-            begin: starts a child.
-        """
+        """Load the stored jobs and queue the interrupted ones again; `at_once` jobs run concurrently."""
         threads = [
             threading.Thread(target=self._serve, name=f"scenivid-jobs-{index}", daemon=True)
             for index in range(at_once)
         ]
-        super().__init__(begin, threads)
+        super().__init__(spawn, threads)
         self.jobs = jobs
         self._device, self._clock = device, clock
-        self._known = {job.id: self._recovered(job) for job in jobs.load()}
+        self._jobs = {job.id: self._recover(job) for job in jobs.load()}
         self._removed: dict[str, tuple[UiJob, float]] = {}
-        self._served: dict[str, float] = {}
+        self._last_started: dict[str, float] = {}
         """When each user's last job began."""
 
     def submit(
@@ -67,153 +58,132 @@ class Queue(ChildRunner):
         user: str,
         source: SourceFile,
         choices: Choices,
-        pictures: tuple[Path, ...] = (),
+        keyframes: tuple[Path, ...] = (),
         files: Files = NO_FILES,
     ) -> UiJob:
-        """Queue a job.
-
-        Args:
-            user: whose it is.
-            source: what is stylized.
-            choices: how.
-            pictures: the painted frames that `choices` names.
-            files: the sky and the mask that it names.
+        """Queue a job; `keyframes` and `files` are the files of the uploads that `choices` names.
 
         Raises:
-            ConfigError: it can't be done, or too many wait.
-            OutputError: it can't be written down.
+            ConfigError: the format or the start time doesn't suit the source, or too many jobs are queued.
+            OutputError: the job can't be saved.
         """
         with self._changed:
-            own = [job for job in self._known.values() if job.user == user]
-            if sum(job.state == "queued" for job in own) >= MAX_QUEUED:
+            user_jobs = [job for job in self._jobs.values() if job.user == user]
+            if sum(job.state == "queued" for job in user_jobs) >= MAX_QUEUED:
                 raise ConfigError(f"{MAX_QUEUED} jobs are waiting already: cancel some first")
-            number = max((job.number for job in [*own, *self.removed(user)]), default=0) + 1
-            job = new_job(user, number, source, choices, self._clock(), pictures, files)
-            self._keep(job)
-            return job
+            number = max((job.number for job in [*user_jobs, *self.removed(user)]), default=0) + 1
+            if source.duration is not None and (choices.start or 0) >= source.duration:
+                raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
+            job = UiJob(
+                new_id(), user, number, source.name, source.path, source.title, source.still, choices,
+                result_name(source, choices), self._clock(), pictures=keyframes, files=dict(files),
+            )  # fmt: skip
+            return self._update(job)
 
-    def get(self, user: str, number: str) -> UiJob:
-        """A user's job.
-
-        Raises:
-            InputError: no such job.
-        """
+    def get(self, user: str, job_id: str) -> UiJob:
+        """Return a user's job. An unknown job and another user's raise the same `InputError`."""
         with self._changed:
-            job = self._known.get(number)
+            job = self._jobs.get(job_id)
         if job is None or job.user != user:
-            raise no_job(number)
+            raise InputError(f"no job {job_id!r}")
+        return job
+
+    def get_done(self, user: str, job_id: str) -> UiJob:
+        """Like `get`, but raise `ConfigError` if the job has not finished successfully."""
+        job = self.get(user, job_id)
+        if job.state != "done":
+            raise ConfigError(f"job {job.number} is {job.state}, not done")
         return job
 
     def all(self, user: str) -> list[UiJob]:
         """A user's jobs, newest first."""
         with self._changed:
-            own = [job for job in self._known.values() if job.user == user]
-        return sorted(own, key=lambda job: -job.number)
+            user_jobs = [job for job in self._jobs.values() if job.user == user]
+        return sorted(user_jobs, key=lambda job: -job.number)
 
     def finished(self) -> list[UiJob]:
         """Everybody's jobs that are done."""
         with self._changed:
-            return [job for job in self._known.values() if job.state == "done"]
+            return [job for job in self._jobs.values() if job.state == "done"]
 
     def files(self) -> set[Path]:
-        """Every file that a job was made from."""
+        """Return the input files of all jobs, including those that can still be restored."""
         with self._changed:
             removed = [job for job, _ in self._removed.values()]
-            every = [*self._known.values(), *removed]
-            return {path for job in every for path in (job.source_path, *job.pictures, *job.files.values())}
+            jobs = [*self._jobs.values(), *removed]
+            return {path for job in jobs for path in (job.source_path, *job.pictures, *job.files.values())}
 
-    def cancel(self, user: str, number: str) -> UiJob:
-        """Stop a job; `resume` goes on with it.
-
-        Raises:
-            InputError: no such job.
-            ConfigError: it has ended.
-        """
+    def cancel(self, user: str, job_id: str) -> UiJob:
+        """Stop a job so that it can be resumed; raise `ConfigError` if it has already ended."""
         with self._changed:
-            job = self.get(user, number)
+            job = self.get(user, job_id)
             if job.state == "running":
-                self._stop_requested.add(job.id)
-                if child := self._children.get(job.id):
-                    child.stop()
+                self._request_stop(job.id)
                 return job
-            return self._keep(transition(job, "stopped", finished=self._clock()))
+            return self._update(transition(job, "stopped", finished=self._clock()))
 
-    def resume(self, user: str, number: str) -> UiJob:
-        """Queue a job again that was stopped or has failed; it goes on where it was.
-
-        Raises:
-            InputError: no such job.
-            ConfigError: it isn't stopped.
-        """
+    def resume(self, user: str, job_id: str) -> UiJob:
+        """Queue a stopped or failed job to continue where it was; raise `ConfigError` for any other."""
         with self._changed:
-            job = self.get(user, number)
-            return self._keep(transition(job, "queued", finished=None, error=None))
+            job = self.get(user, job_id)
+            return self._update(transition(job, "queued", finished=None, error=None))
 
-    def remove(self, user: str, number: str, undo: bool = False) -> None:
-        """Forget a job and its result; with `undo`, `restore` brings it back for a while.
-
-        Raises:
-            InputError: no such job.
-            ConfigError: it runs.
-        """
+    def remove(self, user: str, job_id: str, undo: bool = False) -> None:
+        """Delete a job and its result, unless it is running; with `undo`, it can be restored for `UNDO_S`."""
         with self._changed:
-            job = self.get(user, number)
+            job = self.get(user, job_id)
             if job.state == "running":
                 raise ConfigError(f"job {job.number} is running: cancel it first")
-            del self._known[job.id]
+            del self._jobs[job.id]
             if undo:
                 self.jobs.mark(job, removed=True)
                 self._removed[job.id] = (job, self._clock())
             else:
                 self.jobs.remove(job)
 
-    def restore(self, user: str, number: str) -> UiJob:
-        """Bring back a job that was removed.
-
-        Raises:
-            InputError: it is gone for good.
-        """
+    def restore(self, user: str, job_id: str) -> UiJob:
+        """Restore a removed job; raise `InputError` if it was deleted for good."""
         with self._changed:
-            job, _ = self._removed.get(number, (None, 0.0))
+            job, _ = self._removed.get(job_id, (None, 0.0))
             if job is None or job.user != user:
-                raise no_job(number)
-            del self._removed[number]
+                raise InputError(f"no job {job_id!r}")
+            del self._removed[job_id]
             self.jobs.mark(job, removed=False)
-            return self._keep(job)
+            return self._update(job)
 
     def removed(self, user: str) -> list[UiJob]:
-        """What `restore` can bring back."""
+        """Return the user's removed jobs that can still be restored."""
         with self._changed:
             return [job for job, _ in self._removed.values() if job.user == user]
 
     def purge(self, user: str | None = None) -> list[Path]:
-        """Remove for good what was removed an hour ago, or by one user; what they were made from."""
+        """Delete the removed jobs of `user`, or else all whose `UNDO_S` is over; return their sources."""
         with self._changed:
-            before = self._clock() - UNDO_S
-            gone = [
+            cutoff = self._clock() - UNDO_S
+            expired = [
                 job
                 for job, when in self._removed.values()
-                if (when < before if user is None else job.user == user)
+                if (when < cutoff if user is None else job.user == user)
             ]
-            for job in gone:
+            for job in expired:
                 del self._removed[job.id]
                 self.jobs.remove(job)
-        return [job.source_path for job in gone]
+        return [job.source_path for job in expired]
 
-    def _recovered(self, job: UiJob) -> UiJob:
+    def _recover(self, job: UiJob) -> UiJob:
         if job.state != "running":
             return job
-        if (self.jobs.folder(job) / job.result).exists():  # it appears only when it is complete
-            return self._saved(transition(job, "done", finished=self._clock()))
-        return self._saved(transition(job, "queued"))
+        if self.jobs.result(job).exists():  # it appears only when it is complete
+            return self._save(transition(job, "done", finished=self._clock()))
+        return self._save(transition(job, "queued"))
 
-    def _saved(self, job: UiJob) -> UiJob:
+    def _save(self, job: UiJob) -> UiJob:
         self.jobs.save(job)
         return job
 
-    def _keep(self, job: UiJob) -> UiJob:
-        """Write a job down and wake who waits; with the lock held."""
-        self._known[job.id] = self._saved(job)
+    def _update(self, job: UiJob) -> UiJob:
+        """Save a job and wake the workers. The caller holds the lock."""
+        self._jobs[job.id] = self._save(job)
         self._changed.notify_all()
         return job
 
@@ -221,22 +191,24 @@ class Queue(ChildRunner):
         while (job := self._next()) is not None:
             try:
                 self._run(job)
-            except Exception as exc:  # the next job has its turn whatever happens to this one
+            except Exception as exc:  # the worker must survive for the next job
                 if not isinstance(exc, ScenividError | OSError):
                     _log.exception("job %s", job.id)
                 with self._changed, contextlib.suppress(ScenividError, OSError):
-                    now = self._known[job.id]
-                    self._keep(transition(now, "failed", error=one_line(exc), finished=self._clock()))
+                    current = self._jobs[job.id]
+                    self._update(transition(current, "failed", error=one_line(exc), finished=self._clock()))
 
     def _next(self) -> UiJob | None:
-        """Wait for a job and mark it as running; None when all is to end."""
+        """Wait for a job and mark it as running; return None when the queue closes."""
         with self._changed:
             while not self._closing:
-                waiting = [job for job in self._known.values() if job.state == "queued"]
+                waiting = [job for job in self._jobs.values() if job.state == "queued"]
                 if waiting:
-                    turn = min(waiting, key=lambda job: (self._served.get(job.user, 0.0), job.created))
-                    self._served[turn.user] = time.monotonic()
-                    return self._keep(transition(turn, "running", started=self._clock(), progress=None))
+                    job = min(
+                        waiting, key=lambda each: (self._last_started.get(each.user, 0.0), each.created)
+                    )
+                    self._last_started[job.user] = time.monotonic()
+                    return self._update(transition(job, "running", started=self._clock(), progress=None))
                 self._changed.wait()
             return None
 
@@ -247,7 +219,7 @@ class Queue(ChildRunner):
             if self._closing:
                 return
             arguments = [*job.arguments(folder), "--device", self._device]
-            child = self._begin(arguments, folder / REPORT, folder / LOG, folder / "run.lock")
+            child = self._spawn(arguments, folder / REPORT, folder / LOG, folder / "run.lock")
             self._children[job.id] = child
             if job.id in self._stop_requested:
                 child.stop()
@@ -259,24 +231,20 @@ class Queue(ChildRunner):
                 stopped = job.id in self._stop_requested
                 self._stop_requested.discard(job.id)
         with self._changed:
-            job = self._known[job.id]
-            done = status == 0 and (folder / job.result).exists()
+            job = self._jobs[job.id]
+            done = status == 0 and self.jobs.result(job).exists()
             if done:
-                self._keep(transition(job, "done", finished=self._clock()))
+                self._update(transition(job, "done", finished=self._clock()))
             elif stopped:
-                self._keep(transition(job, "stopped", finished=self._clock()))
+                self._update(transition(job, "stopped", finished=self._clock()))
             elif not self._closing:
-                said = self._failure_reason(child, status)
+                killed = f"killed by signal {-status}, possibly out of memory"
+                reason = child.error or (killed if status < 0 else f"exited with status {status}")
                 uploads = [path.parent for path in (job.source_path, *job.files.values())]
-                error = strip_folders(said, folder / PAINTED, folder, *uploads)
-                self._keep(transition(job, "failed", error=error, finished=self._clock()))
+                error = strip_folders(reason, folder / PAINTED, folder, *uploads)
+                self._update(transition(job, "failed", error=error, finished=self._clock()))
 
-    def _failure_reason(self, child: Process, status: int) -> str:
-        if status < 0:
-            return child.error or f"killed by signal {-status}, possibly out of memory"
-        return child.error or f"exited with status {status}"
-
-    def _progress(self, number: str, values: dict[str, Any]) -> None:
+    def _progress(self, job_id: str, values: dict[str, Any]) -> None:
         with self._changed:
-            if number in self._known:  # kept in memory only: it changes each second
-                self._known[number] = replace(self._known[number], progress=values)
+            if job_id in self._jobs:  # kept in memory only: it changes each second
+                self._jobs[job_id] = replace(self._jobs[job_id], progress=values)

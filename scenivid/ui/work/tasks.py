@@ -1,60 +1,45 @@
-"""What a child makes for the page, besides jobs: short previews that move, videos to play, figures."""
+"""The short tasks that a child process runs for the web UI: previews, playable copies, metrics."""
 
 from __future__ import annotations
 
 import json
 import sys
 from collections.abc import Callable, Mapping
+from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from scenivid.errors import Cancelled, ScenividError, one_line
 from scenivid.machine import atomic
-from scenivid.progress import Meter, ProgressState
+from scenivid.progress import Meter
 from scenivid.ui.choices import exact_time
+from scenivid.ui.work.preview import render_preview
+from scenivid.ui.work.propagation import propagate_keyframes
+from scenivid.ui.work.views import make_views
 
-Tell = Callable[..., None]
-"""Called with an event and its values."""
+LAYOUTS = ("wipe", "upright")
+"""The API's names for `scenivid compare --wipe` and `--vertical`, which also name the videos."""
+_MAX_COMPARISON_S = Fraction(12)
+"""Seconds of a before/after video, enough for three wipes back and forth."""
 
 
-def run(command: str, values: Mapping[str, Any], tell: Tell) -> None:
-    """Do one task and exit: 0 done, 1 with an `error` told."""
-
-    def show(state: ProgressState) -> None:
-        tell("progress", **state.as_json())
-
-    meter = Meter(show)
+def run(kind: str, values: Mapping[str, Any], send_event: Callable[..., None]) -> None:
+    """Run one task; if it fails, send an `error` event and exit with status 1."""
+    meter = Meter(lambda state: send_event("progress", **state.as_json()))
     try:
-        _TASKS[command](values, meter)
+        _TASKS[kind](values, meter)
     except Cancelled as stop:
         sys.exit(stop.status)
-    except Exception as exc:  # the last place where it can become a line for people
+    except Exception as exc:  # even a bug of ours is reported in one line
         if not isinstance(exc, ScenividError):
             sys.excepthook(type(exc), exc, exc.__traceback__)
-        tell("error", text=one_line(exc))
+        send_event("error", text=one_line(exc))
         sys.exit(1)
 
 
-def _moving(values: Mapping[str, Any], meter: Meter) -> None:
-    from scenivid.ui.work.preview import render_preview
-
-    render_preview(values, meter)
-
-
-def _learning(values: Mapping[str, Any], meter: Meter) -> None:
-    from scenivid.ui.work.learning import propagate_keyframes
-
-    propagate_keyframes(values, meter)
-
-
-def _views(values: Mapping[str, Any], meter: Meter) -> None:
-    from scenivid.ui.work.views import make_views
-
-    make_views(values, meter)
-
-
 def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
-    """How much a job's result flickers, beside its source."""
+    """Measure the flicker of a job's result and of its source, and write flicker.json."""
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
     from scenivid.evaluation.summary import describe_flicker
 
@@ -65,8 +50,8 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
         long_side=640,
         perceptual=False,
     )
-    tell = meter.begin("flicker")
-    report = evaluate_flicker(Path(values["source"]), Path(values["result"]), None, settings, tell)
+    progress = meter.begin("flicker")
+    report = evaluate_flicker(Path(values["source"]), Path(values["result"]), None, settings, progress)
     meter.end()
     rows = [
         {"key": row.key, "label": row.label, "better": row.better,
@@ -75,28 +60,38 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
         if row.values.get("output") is not None
     ]  # fmt: skip
     figures = {row.key: row.values.get("output") for row in report.rows}
-    found = {
+    summary = {
         "frames": report.frames, "verdict": describe_flicker(report), "rows": rows, "figures": figures,
         "warnings": list(report.warnings),
     }  # fmt: skip
     with atomic.atomic_write(Path(values["folder"]) / "flicker.json") as part:
-        part.write_text(json.dumps(found), encoding="utf-8")
+        part.write_text(json.dumps(summary), encoding="utf-8")
 
 
-def _comparison(way: str) -> Callable[[Mapping[str, Any], Meter], None]:
-    def make(values: Mapping[str, Any], meter: Meter) -> None:
-        from scenivid.ui.work.comparison import make_comparison
+def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
+    """Write a short before/after video into the job's folder."""
+    from scenivid.video.compare import compare
 
-        make_comparison(way, values, meter)
-
-    return make
+    start, duration = exact_time(values["start"]), exact_time(values["duration"])
+    compare(
+        Path(values["source"]),
+        Path(values["result"]),
+        Path(values["folder"]) / f"{layout}.mp4",
+        wipe=layout == "wipe",
+        upright=layout == "upright",
+        start=start,
+        duration=min(duration or _MAX_COMPARISON_S, _MAX_COMPARISON_S),
+        overwrite=True,
+        strip_location=True,
+        progress=meter.begin(layout),
+    )
+    meter.end()
 
 
 _TASKS: Mapping[str, Callable[[Mapping[str, Any], Meter], None]] = {
-    "moving": _moving,
-    "learning": _learning,
-    "views": _views,
+    "moving": render_preview,
+    "learning": propagate_keyframes,
+    "views": make_views,
     "flicker": _flicker,
-    "wipe": _comparison("wipe"),
-    "upright": _comparison("upright"),
+    **{layout: partial(_comparison, layout) for layout in LAYOUTS},
 }
