@@ -1,1 +1,1 @@
-"""A stream stylised while it is watched: the newest frame, at a size that keeps up."""
+"""Real-time stylization of a stream: always the newest frame, at a size that reaches the frame rate."""

@@ -1,4 +1,4 @@
-"""Settings that can change while one watches: the look, and how much of the picture shows the source."""
+"""Settings that the viewer can change during a live stream: the style and the before/after split."""
 
 from __future__ import annotations
 
@@ -19,27 +19,25 @@ _OPTIONS = _STYLE_OPTIONS | {"split": Option("", "number", 0, 1)}
 
 
 class LiveControls:
-    """The current look; may be used from any thread."""
+    """The current style settings and split position. All methods may be called from any thread."""
 
     def __init__(self, settings: StylizeSettings) -> None:
-        """`settings`: where the dials stand at first."""
         self._lock = threading.Lock()
         self._settings, self._split = settings, 0.0
-        here = [entry.name for entry in entries() if entry.path is not None]
-        self.styles = here if settings.style in here else [settings.style, *here]
-        """Names to choose from."""
+        installed = [entry.name for entry in entries() if entry.path is not None]
+        self.styles = installed if settings.style in installed else [settings.style, *installed]
+        """Names of the styles that the viewer offers."""
 
     @property
     def settings(self) -> StylizeSettings:
-        """The look."""
         with self._lock:
             return self._settings
 
-    def turn(self, values: Mapping[str, Any]) -> None:
-        """Change some of them: `style`, `strength`, `ink`, `consistency`, and `split`, as `wiped` has it.
+    def update(self, values: Mapping[str, Any]) -> None:
+        """Set any of `style`, `strength`, `ink`, `consistency` and `split`.
 
         Raises:
-            ConfigError: one is unknown or out of range; nothing is turned then.
+            ConfigError: a name is unknown or a value is out of range; nothing is changed then.
         """
         for name, value in values.items():
             if name == "style":
@@ -52,17 +50,16 @@ class LiveControls:
             else:
                 _OPTIONS[name].check(name, value)
         with self._lock:
-            look = {name: value for name, value in values.items() if name != "split"}
-            self._settings = replace(self._settings, **look)
+            changes = {name: value for name, value in values.items() if name != "split"}
+            self._settings = replace(self._settings, **changes)
             self._split = values.get("split", self._split)
 
-    def wiped(self, before: npt.NDArray[Any], after: npt.NDArray[Any]) -> npt.NDArray[Any]:
-        """`after`, with the frame as it came on the left, up to the share `split` of the width."""
+    def split_screen(self, before: npt.NDArray[Any], after: npt.NDArray[Any]) -> npt.NDArray[Any]:
+        """Return `after`, with the left fraction `split` of its width replaced by `before`."""
         edge = round(self._split * before.shape[1])
         return np.concatenate([before[:, :edge, :3], after[:, edge:, :3]], axis=1) if edge else after
 
     def as_json(self) -> dict[str, Any]:
-        """The current values."""
         with self._lock:
-            shares = {name: getattr(self._settings, name) for name in _STYLE_OPTIONS}
-            return {"style": self._settings.style, "styles": self.styles, "split": self._split, **shares}
+            options = {name: getattr(self._settings, name) for name in _STYLE_OPTIONS}
+            return {"style": self._settings.style, "styles": self.styles, "split": self._split, **options}

@@ -1,4 +1,4 @@
-"""The loop of a live stream: take the newest frame, stylise it, show it."""
+"""The loop of a live stream: take the newest frame, stylize it, show it."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ _FPS_WINDOW_S = 3.0
 _TIMEOUT_S = 20.0
 """Seconds without a frame after which a stream counts as dead."""
 _JPEG_QUALITY = 90
-"""Quality of JPEG, 1 to 100: artefacts are hard to see, and a local connection has room for it."""
+"""From 1 to 100. Artefacts are hard to see at this quality, and a local connection has the bandwidth."""
 _AUTO_INTERVAL = 3
-"""Frames that may be drawn from the last painting while the next is made, with `key_frames='auto'`."""
+"""With `key_frames='auto'`, one inference may take the time of this many frames."""
 _STABLE_FRAMES = 15
-"""Frames at one size before it is reported, so that the search for it isn't."""
+"""Frames at one size before it is reported, so that the sizes tried on the way are not."""
 
 
 @dataclass(frozen=True)
@@ -43,21 +43,21 @@ class LiveSettings:
     """Settings of a live stream."""
 
     rate_hz: float = 15.0
-    """Frames a second that the size is chosen for."""
+    """Target frame rate, from which the size is chosen."""
     side: int | None = None
     """Shorter side, in pixels; None for the largest that reaches the rate."""
     loop: bool = False
-    """Begin a file again at its end."""
+    """Restart a file when it ends."""
     duration_s: float | None = None
-    """End after so long; None for never."""
+    """Stop after this many seconds; None never stops."""
 
 
 @dataclass(frozen=True)
 class Status:
-    """How a stream is doing, for people."""
+    """Statistics of a running stream."""
 
     fps: float
-    """Frames that were shown in each of the last seconds."""
+    """Frames shown per second, over the last few seconds."""
     delay_ms: float
     """Median delay of the last frames, from when they were due to when they were shown."""
     width: int
@@ -68,15 +68,13 @@ class Status:
 
     @property
     def size(self) -> str:
-        """Width x height."""
         return f"{self.width}x{self.height}"
 
 
 class Screen(Protocol):
-    """Shows the frames."""
+    """Receives the stylized frames."""
 
-    def show(self, jpeg: bytes, status: Status) -> None:
-        """Show a picture."""
+    def show(self, jpeg: bytes, status: Status) -> None: ...
 
 
 def run_live(
@@ -84,96 +82,92 @@ def run_live(
     settings: StylizeSettings,
     live: LiveSettings,
     screen: Screen,
-    changed: Callable[[Status], None] = lambda status: None,
+    on_resize: Callable[[Status], None] = lambda status: None,
     stylizer: Stylizer | None = None,
-    dials: LiveControls | None = None,
+    controls: LiveControls | None = None,
 ) -> Status:
-    """Stylize a stream onto a screen until it ends; frames that come too quickly are passed over.
+    """Stylize a stream onto `screen` until it ends, dropping frames that arrive too quickly.
 
     Args:
-        source: as of `sources.open_stream`.
-        settings: what is about files has no meaning here; with `key_frames`, a painting may take the time of
-            so many frames, and those that come meanwhile are drawn from the one before.
-        live: size and rate.
-        screen: shows the frames.
-        changed: called whenever a size has been chosen.
-        stylizer: used in place of `settings.style`.
-        dials: turned meanwhile; they take the place of `settings`.
+        source: a camera, URL or file, as for `sources.open_stream`.
+        settings: file options are ignored. With `key_frames`, one inference may take the time of that many
+            frames, and those that arrive meanwhile are warped from the previous output.
+        on_resize: called whenever the frame size has settled.
+        stylizer: replaces `settings.style`.
+        controls: settings that change during the stream; they replace `settings`.
 
     Raises:
-        InputError: the stream can't be opened, gives no frame, or is silent for long.
-        CheckpointError, ConfigError: as of `FrameStylizer`.
+        InputError: the stream can't be opened, has no frames, or stalls.
+        CheckpointError, ConfigError: as for `FrameStylizer`.
     """
-    painter, tally = _LiveStylizer(stylizer), _Statistics()
+    model, statistics = _LiveStylizer(stylizer), _Statistics()
     sizes: AdaptiveSize | None = None
-    short = reported = 0
+    short_side = reported = 0
     with (
-        LatestFrameReader(lambda: open_stream(source, settings.reading), loop=live.loop) as newest,
-        closing(painter),
+        LatestFrameReader(lambda: open_stream(source, settings.reading), loop=live.loop) as reader,
+        closing(model),
     ):
-        ends = None if live.duration_s is None else time.monotonic() + live.duration_s
-        while (frame := _next_frame(newest, source)) is not None:
-            if sizes is None or min(frame.pixels.shape[:2]) != short:
-                short = min(frame.pixels.shape[:2])
-                sizes = AdaptiveSize(live.rate_hz, short, live.side)
+        deadline = None if live.duration_s is None else time.monotonic() + live.duration_s
+        while (frame := _next_frame(reader, source)) is not None:
+            if sizes is None or min(frame.pixels.shape[:2]) != short_side:
+                short_side = min(frame.pixels.shape[:2])
+                sizes = AdaptiveSize(live.rate_hz, short_side, live.side)
             width, height = _scaled_size(frame.pixels, sizes.side)
-            look = dials.settings if dials else settings
-            if painter.set(look, width, height):  # loading took time: this frame is old by now
-                frame = _next_frame(newest, source) or frame
+            effective = controls.settings if controls else settings
+            if model.load(effective, width, height):  # loading took time: this frame is old by now
+                frame = _next_frame(reader, source) or frame
             start = time.monotonic()
             pixels = _resize(frame.pixels, width, height)
-            painted = painter(pixels)
-            jpeg = _encode_jpeg(dials.wiped(pixels, painted) if dials else painted)
-            sizes.see(max(time.monotonic() - start, painter.share_s))
-            status = tally.add(frame, width, height, newest.dropped)
+            stylized = model(pixels)
+            jpeg = _encode_jpeg(controls.split_screen(pixels, stylized) if controls else stylized)
+            sizes.record(max(time.monotonic() - start, model.inference_s_per_frame))
+            status = statistics.add(frame, width, height, reader.dropped)
             screen.show(jpeg, status)
-            if height != reported and tally.settled:
-                changed(status)
+            if height != reported and statistics.is_stable:
+                on_resize(status)
                 reported = height
-            if ends is not None and time.monotonic() >= ends:
+            if deadline is not None and time.monotonic() >= deadline:
                 break
-    if tally.last is None:
+    if statistics.last is None:
         raise InputError(f"{display_name(source)}: no frame was received")
-    return tally.last
+    return statistics.last
 
 
 class _LiveStylizer:
-    """One look, at one size at a time."""
+    """Holds a stylizer for the current settings and size, and reloads it when they change."""
 
     def __init__(self, stylizer: Stylizer | None) -> None:
-        self._given = stylizer
+        self._stylizer = stylizer
         self._style: FrameStylizer | AsyncStylizer | None = None
-        self._apart = 1
-        self._wanted: tuple[StylizeSettings, int, int] | None = None
+        self._interval = 1
+        self._loaded: tuple[StylizeSettings, int, int] | None = None
 
-    def set(self, settings: StylizeSettings, width: int, height: int) -> bool:
-        """Load a look for a size; False if it is loaded already."""
-        if self._wanted == (settings, width, height):
+    def load(self, settings: StylizeSettings, width: int, height: int) -> bool:
+        """Load the style for these settings and this size; return False if it is already loaded."""
+        if self._loaded == (settings, width, height):
             return False
         self.close()
-        keys = settings.key_frames
-        self._apart = 1 if settings.style == "none" else _AUTO_INTERVAL if keys == "auto" else keys
-        look = settings
-        if (
-            settings.paint == "auto" and min(width, height) <= DEFAULT_INFERENCE_SIZE
-        ):  # it is that small to be quick
-            look = replace(settings, paint="full")
-        style = FrameStylizer(look, width, height, stylizer=self._given)
-        self._style = style if self._apart == 1 else AsyncStylizer(style, width, height)
-        self._wanted = (settings, width, height)
-        self._style(np.zeros((height, width, 3), np.uint8))  # what is slow only once
+        interval = settings.key_frames
+        self._interval = 1 if settings.style == "none" else _AUTO_INTERVAL if interval == "auto" else interval
+        effective = settings
+        # A frame this small was already downscaled for speed.
+        if settings.paint == "auto" and min(width, height) <= DEFAULT_INFERENCE_SIZE:
+            effective = replace(settings, paint="full")
+        style = FrameStylizer(effective, width, height, stylizer=self._stylizer)
+        self._style = style if self._interval == 1 else AsyncStylizer(style, width, height)
+        self._loaded = (settings, width, height)
+        self._style(np.zeros((height, width, 3), np.uint8))  # warm-up
         self._style.forget()
         return True
 
     def __call__(self, pixels: Pixels) -> Pixels:
-        """A frame of the size that was set, stylised."""
         assert self._style is not None
         return self._style(pixels)
 
     @property
-    def share_s(self) -> float:
-        """Seconds of painting for each frame that is shown, where some are drawn meanwhile."""
-        return self._style.painting_s / self._apart if isinstance(self._style, AsyncStylizer) else 0.0
+    def inference_s_per_frame(self) -> float:
+        """Background inference time per shown frame, in seconds; 0 without frame interpolation."""
+        return self._style.inference_s / self._interval if isinstance(self._style, AsyncStylizer) else 0.0
 
     def close(self) -> None:
         if self._style is not None:
@@ -181,7 +175,7 @@ class _LiveStylizer:
 
 
 class _Statistics:
-    """Counts what was shown."""
+    """Tracks the frame rate and latency of the shown frames."""
 
     def __init__(self) -> None:
         self.last: Status | None = None
@@ -191,7 +185,7 @@ class _Statistics:
         self._size, self._since = (0, 0), 0
 
     def add(self, frame: ReceivedFrame, width: int, height: int, dropped: int) -> Status:
-        """One more frame is ready to be shown."""
+        """Record a frame that is about to be shown, and return the updated status."""
         now = time.monotonic()
         if self._size != (width, height):
             self._size, self._since = (width, height), self._shown
@@ -209,20 +203,20 @@ class _Statistics:
         return self.last
 
     @property
-    def settled(self) -> bool:
-        """Whether enough was shown at the present size to tell of it."""
+    def is_stable(self) -> bool:
+        """Whether enough frames were shown at the current size to report it."""
         return self._shown - self._since >= _STABLE_FRAMES
 
 
-def _next_frame(newest: LatestFrameReader, source: str) -> ReceivedFrame | None:
+def _next_frame(reader: LatestFrameReader, source: str) -> ReceivedFrame | None:
     try:
-        return newest.take(_TIMEOUT_S)
+        return reader.take(_TIMEOUT_S)
     except TimeoutError as exc:
         raise InputError(f"{display_name(source)}: no frame was received for {_TIMEOUT_S:g} s") from exc
 
 
 def _scaled_size(pixels: Pixels, side: int) -> tuple[int, int]:
-    """Width and height, even, with a shorter side of `side`; the frame's own where it is no larger."""
+    """Return an even width and height with the shorter side `side`; a frame is never upscaled."""
     height, width = pixels.shape[:2]
     if side >= min(height, width):
         return width, height
@@ -237,7 +231,7 @@ def _resize(pixels: Pixels, width: int, height: int) -> Pixels:
 
 
 def _encode_jpeg(pixels: Pixels) -> bytes:
-    done, data = cv2.imencode(".jpg", pixels[..., 2::-1], [cv2.IMWRITE_JPEG_QUALITY, _JPEG_QUALITY])
-    assert done
+    ok, data = cv2.imencode(".jpg", pixels[..., 2::-1], [cv2.IMWRITE_JPEG_QUALITY, _JPEG_QUALITY])
+    assert ok
     jpeg: bytes = data.tobytes()
     return jpeg

@@ -19,7 +19,7 @@ catching up in a rush."""
 
 @dataclass(frozen=True, eq=False)
 class ReceivedFrame:
-    """A frame, and when it came."""
+    """A frame with the time at which it was due."""
 
     pixels: npt.NDArray[Any]
     """RGB, uint8, [H, W, 3]."""
@@ -28,38 +28,36 @@ class ReceivedFrame:
 
 
 class LatestFrameReader:
-    """Reads a stream in a thread of its own, in its own time, and keeps one frame. Use it in `with`."""
+    """Reads a stream in real time in a thread, and keeps only the newest frame. Use it in `with`."""
 
-    def __init__(self, opened: Callable[[], Generator[LiveFrame, None, None]], *, loop: bool = False) -> None:
-        """
-        Args:
-            opened: opens the stream.
-            loop: open it again at its end.
-        """
+    def __init__(
+        self, open_frames: Callable[[], Generator[LiveFrame, None, None]], *, loop: bool = False
+    ) -> None:
+        """`open_frames` opens the stream; with `loop`, it is called again whenever the stream ends."""
         self.dropped = 0
-        """Frames that nobody took in time."""
-        self._opened, self._loop = opened, loop
-        self._wake = threading.Condition()
+        """Frames that were replaced before `take` fetched them."""
+        self._open_frames, self._loop = open_frames, loop
+        self._changed = threading.Condition()
         self._stop = threading.Event()
-        self._held: ReceivedFrame | None = None
+        self._latest: ReceivedFrame | None = None
         self._ended = False
         self._error: BaseException | None = None
         self._thread = threading.Thread(target=self._run, name="scenivid-newest", daemon=True)
 
-    def take(self, patience_s: float | None = None) -> ReceivedFrame | None:
-        """The newest frame that wasn't taken yet, waited for; None at the end of the stream.
+    def take(self, timeout_s: float | None = None) -> ReceivedFrame | None:
+        """Wait for a new frame and return it, or None at the end of the stream.
 
         Raises:
-            TimeoutError: nothing came.
-            InputError: what reading raised.
+            TimeoutError: no frame arrived within `timeout_s`.
+            InputError: reading failed.
         """
-        with self._wake:
-            if not self._wake.wait_for(lambda: self._held or self._ended, patience_s):
+        with self._changed:
+            if not self._changed.wait_for(lambda: self._latest or self._ended, timeout_s):
                 raise TimeoutError("no frame was received")
-            if self._held is None and self._error is not None:
+            if self._latest is None and self._error is not None:
                 raise self._error
-            taken, self._held = self._held, None
-            return taken
+            frame, self._latest = self._latest, None
+            return frame
 
     def __enter__(self) -> LatestFrameReader:
         self._thread.start()
@@ -67,7 +65,7 @@ class LatestFrameReader:
 
     def __exit__(self, *_: object) -> None:
         self._stop.set()
-        self._thread.join(5)  # a camera that never answers must not hold the program
+        self._thread.join(5)  # a camera that hangs must not block the exit
 
     def _run(self) -> None:
         try:
@@ -75,28 +73,28 @@ class LatestFrameReader:
             while again and not self._stop.is_set():
                 self._read()
                 again = self._loop
-        except BaseException as error:  # whoever takes is told
+        except BaseException as error:  # `take` raises it
             self._error = error
         finally:
-            with self._wake:
+            with self._changed:
                 self._ended = True
-                self._wake.notify_all()
+                self._changed.notify_all()
 
     def _read(self) -> None:
-        stream = self._opened()
+        stream = self._open_frames()
         try:
-            began = None
-            for shot in stream:
+            start = None
+            for frame in stream:
                 now = time.monotonic()
-                began = now if began is None else began
-                due = now if shot.due is None else began + float(shot.due)
-                if now - due > _MAX_LATE_S:  # it can't be decoded any quicker: it plays slower
-                    began, due = began + now - due, now
+                start = now if start is None else start
+                due = now if frame.due is None else start + float(frame.due)
+                if now - due > _MAX_LATE_S:  # decoding is too slow, so the schedule shifts
+                    start, due = start + now - due, now
                 if self._stop.wait(max(0.0, due - now)):
                     return
-                with self._wake:
-                    self.dropped += self._held is not None
-                    self._held = ReceivedFrame(shot.pixels, due)
-                    self._wake.notify_all()
+                with self._changed:
+                    self.dropped += self._latest is not None
+                    self._latest = ReceivedFrame(frame.pixels, due)
+                    self._changed.notify_all()
         finally:
             stream.close()

@@ -1,4 +1,4 @@
-"""Cameras, files and addresses as frames in their own time."""
+"""Reads frames from cameras, files and network streams, with the time at which each is due."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from fractions import Fraction
-from itertools import count
+from itertools import chain
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -40,7 +40,7 @@ from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.tonemap import as_sdr
 
 SCHEMES = ("http", "https", "rtsp")
-"""Addresses that may be opened: only ever the one that the user has typed."""
+"""Supported URL schemes. Only the URL that the user has typed is ever opened."""
 _PROTOCOLS = "http,https,httpproxy,tls,tcp,rtsp,rtp,udp"
 """Protocols that FFmpeg may use for them; never files."""
 _URL = re.compile(r"([a-z][a-z0-9+.-]+)://", re.IGNORECASE)
@@ -55,21 +55,19 @@ class LiveFrame:
     pixels: npt.NDArray[Any]
     """RGB, uint8, [H, W, 3]."""
     due: Fraction | None
-    """When it is to be shown, in seconds after the first; None where it comes when it is due."""
+    """Presentation time in seconds after the first frame; None for live sources, whose frames are due now."""
 
 
 def open_stream(source: str, how: ReadSettings | None = None) -> Generator[LiveFrame, None, None]:
-    """The frames of a camera ('0', '/dev/video0'), an address, a file or `-`.
-
-    Files say when each frame is due; cameras and live addresses give it when it is.
+    """Open a camera ('0', '/dev/video0'), a URL, a file or `-`, and return its frames.
 
     Raises:
-        InputError: it can't be opened, or the address is of a kind that is not.
+        InputError: it can't be opened, or the URL's scheme is not supported.
     """
     how = how or ReadSettings()
-    found = _URL.match(source)
-    if found is not None:
-        scheme = found[1].lower()
+    match = _URL.match(source)
+    if match is not None:
+        scheme = match[1].lower()
         if scheme not in SCHEMES:
             raise InputError(f"{display_name(source)}: only {', '.join(SCHEMES)} addresses are supported")
         return _url(source, how)
@@ -79,7 +77,7 @@ def open_stream(source: str, how: ReadSettings | None = None) -> Generator[LiveF
 
 
 def display_name(source: str) -> str:
-    """The name of a source for people: without the password that an address may hold."""
+    """Return the name of a source for display, without the credentials that a URL may contain."""
     if _URL.match(source) is None:
         return source
     with suppress(ValueError):
@@ -92,7 +90,7 @@ def display_name(source: str) -> str:
 
 def _camera(name: str) -> Generator[LiveFrame, None, None]:
     level = cv2.utils.logging.getLogLevel()
-    cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_SILENT)  # our error tells
+    cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_SILENT)  # we report the failure ourselves
     try:
         camera = cv2.VideoCapture(int(name) if name.isdecimal() else name)
     finally:
@@ -103,12 +101,12 @@ def _camera(name: str) -> Generator[LiveFrame, None, None]:
                 f"camera {name} can't be opened: check that it is connected, that access is allowed, and "
                 "that no other program is using it"
             )
-        camera.set(cv2.CAP_PROP_BUFFERSIZE, 1)  # an old picture is of no use
+        camera.set(cv2.CAP_PROP_BUFFERSIZE, 1)  # buffered frames would add latency
         while True:
-            came, picture = camera.read()
-            if not came:
+            ok, bgr = camera.read()
+            if not ok:
                 return
-            yield LiveFrame(np.ascontiguousarray(picture[..., ::-1]), None)
+            yield LiveFrame(np.ascontiguousarray(bgr[..., ::-1]), None)
     finally:
         camera.release()
 
@@ -121,10 +119,7 @@ def _file(path: Path, how: ReadSettings) -> Generator[LiveFrame, None, None]:
 
 def _url(url: str, how: ReadSettings) -> Generator[LiveFrame, None, None]:
     name, scheme = Path(display_name(url)), url.partition(":")[0].lower()
-    options = {
-        "format_whitelist": f"{DEMUXERS},rtsp,sdp,rtp",
-        "protocol_whitelist": _PROTOCOLS,
-    }
+    options = {"format_whitelist": f"{DEMUXERS},rtsp,sdp,rtp", "protocol_whitelist": _PROTOCOLS}
     if scheme == "rtsp":
         options["rtsp_flags"] = "prefer_tcp"  # UDP doesn't come through most routers
     else:
@@ -136,19 +131,19 @@ def _url(url: str, how: ReadSettings) -> Generator[LiveFrame, None, None]:
         )  # fmt: skip
     except (av.FFmpegError, OSError, ValueError) as exc:
         reason = getattr(exc, "strerror", None) or exc
-        own = "; a self-signed certificate must be given in SSL_CERT_FILE" if scheme == "https" else ""
-        raise InputError(f"{display_name(url)}: can't be opened ({reason}){own}") from exc
+        hint = "; a self-signed certificate must be given in SSL_CERT_FILE" if scheme == "https" else ""
+        raise InputError(f"{display_name(url)}: can't be opened ({reason}){hint}") from exc
     with closing(container):
         yield from _container_frames(container, name, how)
 
 
 def _tls_options() -> dict[str, str]:
-    """Options by which FFmpeg checks certificates, as it does by itself from version 9 on.
+    """Return the options that make FFmpeg verify certificates, as it does by default from version 9.
 
-    http addresses get them too: they may lead on to https.
+    http URLs get them too, because they may redirect to https.
     """
-    known = ssl.get_default_verify_paths().cafile  # PyAV's wheels don't know where this system has them
-    return {"tls_verify": "1"} | ({"ca_file": known} if known else {})
+    ca_file = ssl.get_default_verify_paths().cafile  # PyAV's wheels don't know where this system has them
+    return {"tls_verify": "1"} | ({"ca_file": ca_file} if ca_file else {})
 
 
 def _container_frames(container: InputContainer, name: Path, how: ReadSettings) -> Iterator[LiveFrame]:
@@ -156,17 +151,12 @@ def _container_frames(container: InputContainer, name: Path, how: ReadSettings) 
     check_size(stream, name, how.max_pixels)
     live = container.duration is None
     frames = decode(container, stream, name, failed=lambda: None)
-    head = next(frames, None)
-    if head is None:
+    first = next(frames, None)
+    if first is None:
         raise InputError(f"{name}: no frame was received")
-    info = describe(container, stream, head, name)
-
-    def timed() -> Iterator[VideoFrame]:
-        yield _with_pts(head, 0)
-        for number, frame in zip(count(1), frames, strict=False):
-            yield _with_pts(frame, number)
-
-    clips = frames_to_clips(timed(), info, 1, ReadDiagnostics(name))
+    info = describe(container, stream, first, name)
+    timed = (_with_pts(frame, number) for number, frame in enumerate(chain([first], frames)))
+    clips = frames_to_clips(timed, info, 1, ReadDiagnostics(name))
     yield from _live_frames((as_sdr(clip, info) for clip in clips), info, live)
 
 
@@ -177,7 +167,7 @@ def _with_pts(frame: VideoFrame, number: int) -> VideoFrame:
 
 
 def _live_frames(clips: Iterator[Clip], info: VideoInfo, live: bool) -> Iterator[LiveFrame]:
-    """The frames with square pixels, which the viewer and the effects assume."""
+    """Yield 8-bit frames with square pixels, which the viewer and the effects assume."""
     for clip in clips:
         pixels = interleave(convert_depth(clip.array[0], np.uint8))
         if info.sample_aspect != 1:

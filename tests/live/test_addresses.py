@@ -27,8 +27,8 @@ def site(clip: Path, tmp_path: Path) -> Iterator[tuple[str, Path]]:
         pytest.skip("no openssl")
     key, own = tmp_path / "key.pem", tmp_path / "own.pem"
     name = ["-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"]
-    made = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-keyout", str(key)]
-    subprocess.run([*made, "-out", str(own), *name], check=True, capture_output=True)
+    created = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-keyout", str(key)]
+    subprocess.run([*created, "-out", str(own), *name], check=True, capture_output=True)
 
     class Quiet(SimpleHTTPRequestHandler):
         def log_message(self, format: str, *args: object) -> None: ...

@@ -1,4 +1,4 @@
-"""Live frames drawn from the last painting while the next one is painted."""
+"""Live frames are warped from the last model output while the next one is computed."""
 
 from __future__ import annotations
 
@@ -48,13 +48,13 @@ def shot(seed: int = 0) -> list[np.ndarray]:
     return list(planar.permute(0, 2, 3, 1).numpy().astype(np.uint8))
 
 
-def test_frames_between_look_as_if_they_were_painted(following: tuple[AsyncStylizer, Darker]) -> None:
+def test_warped_frames_resemble_the_models_output(following: tuple[AsyncStylizer, Darker]) -> None:
     for frame in shot():
         styled = following[0](frame)
         assert np.abs(styled[8:-8, 8:-8] - frame[8:-8, 8:-8] / 2).mean() < 3
 
 
-def test_frames_go_on_while_one_is_painted(following: tuple[AsyncStylizer, Darker]) -> None:
+def test_frames_continue_during_inference(following: tuple[AsyncStylizer, Darker]) -> None:
     follower, style = following
     first, *others = shot()
     follower(first)
@@ -65,7 +65,7 @@ def test_frames_go_on_while_one_is_painted(following: tuple[AsyncStylizer, Darke
     style.may.set()
 
 
-def test_a_new_shot_and_what_nothing_explains_are_painted(following: tuple[AsyncStylizer, Darker]) -> None:
+def test_a_new_shot_and_unmatched_frames_wait_for_the_model(following: tuple[AsyncStylizer, Darker]) -> None:
     follower, style = following
     frame = shot()[0]
     follower(frame)
@@ -73,7 +73,7 @@ def test_a_new_shot_and_what_nothing_explains_are_painted(following: tuple[Async
     assert np.abs(follower(other) - other / 2.0).mean() < 8 and style.calls == 2
 
 
-def test_an_error_of_the_painter_reaches_who_shows(following: tuple[AsyncStylizer, Darker]) -> None:
+def test_an_error_of_the_model_reaches_the_caller(following: tuple[AsyncStylizer, Darker]) -> None:
     following[1].fails = True
     with pytest.raises(InputError, match="no picture"):
         following[0](shot()[0])

@@ -63,7 +63,7 @@ def grey(level: int) -> np.ndarray[Any, Any]:
     return np.full((8, 8, 3), level, np.uint8)
 
 
-def test_who_is_slow_gets_the_newest_frame_and_knows_what_was_missed() -> None:
+def test_a_slow_consumer_gets_the_newest_frame_and_drops_are_counted() -> None:
     all_came = threading.Event()
 
     def stream() -> Generator[LiveFrame, None, None]:
@@ -91,7 +91,7 @@ def test_frames_of_a_file_come_when_they_are_due() -> None:
     assert (gaps >= 0.049).all()
 
 
-def test_an_error_of_the_stream_reaches_who_takes_and_silence_is_noticed() -> None:
+def test_stream_errors_and_stalls_reach_the_consumer() -> None:
     def broken() -> Generator[LiveFrame, None, None]:
         yield LiveFrame(grey(1), None)
         raise InputError("the cable is out")
@@ -112,8 +112,8 @@ def test_an_error_of_the_stream_reaches_who_takes_and_silence_is_noticed() -> No
 
 
 def test_a_file_is_shown_at_its_pace_and_ends(clip: Path) -> None:
-    screen, told = Screen(), []
-    status = run_live(str(clip), SETTINGS, LiveSettings(), screen, told.append)
+    screen, reported = Screen(), []
+    status = run_live(str(clip), SETTINGS, LiveSettings(), screen, reported.append)
     assert status.shown == len(screen.shown) and status.shown + status.dropped <= FRAMES
     assert status.size == "96x64"
     picture = cv2.imdecode(np.frombuffer(screen.shown[-1][0], np.uint8), cv2.IMREAD_COLOR)
@@ -136,7 +136,7 @@ def test_a_stream_that_ends_while_the_style_loads_shows_its_last_frame(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     one = (LiveFrame(np.zeros((64, 96, 3), np.uint8), None) for _ in range(1))
-    monkeypatch.setattr(f"{run_live.__module__}.shots", lambda *_: one)
+    monkeypatch.setattr(f"{run_live.__module__}.open_stream", lambda *_: one)
     assert run_live("0", SETTINGS, LiveSettings(), Screen()).shown == 1
 
 
@@ -149,7 +149,7 @@ def test_a_slow_style_drops_frames_and_never_falls_behind(clip: Path) -> None:
     assert delays[-1] < 2 * 1000 / max(status.fps, 0.5) + 500, "one frame waits, one is worked on"
 
 
-def test_a_small_size_is_painted_as_it_is(clip: Path) -> None:
+def test_a_small_frame_is_stylized_at_full_size(clip: Path) -> None:
     class Seeing(Slow):
         card = ModelCard(name="seeing", architecture="redraw")
 
@@ -164,7 +164,7 @@ def test_a_small_size_is_painted_as_it_is(clip: Path) -> None:
     assert sizes == {(64, 96)}
 
 
-def test_with_key_frames_a_film_is_shown_too(clip: Path) -> None:
+def test_a_video_is_shown_with_frame_interpolation(clip: Path) -> None:
     settings = StylizeSettings(device="cpu", key_frames="auto")
     status = run_live(str(clip), settings, LiveSettings(side=64), Screen(), stylizer=Slow())
     assert status.size == "96x64" and 0 < status.shown <= FRAMES
@@ -220,7 +220,7 @@ def test_a_playlist_on_the_web_can_not_name_files_of_this_machine(site: str, cli
             list(open_stream(f"{site}/{name}"))
 
 
-def test_passwords_in_addresses_are_not_told() -> None:
+def test_passwords_in_urls_are_not_printed() -> None:
     assert display_name("rtsp://me:secret@camera.local:554/a?b") == "rtsp://camera.local:554/a?b"
     assert display_name("film.mp4") == "film.mp4" and display_name("0") == "0"
 
@@ -272,7 +272,7 @@ def _has_ipv6() -> bool:
         return False
 
 
-def test_the_page_shows_the_stream_and_how_it_is_doing() -> None:
+def test_the_viewer_shows_the_stream_and_its_status() -> None:
     with LiveServer("a film", "cel") as server:
         assert b'<img src="stream"' in _get(server.address)
         assert json.loads(_get(f"{server.address}status"))["shown"] == 0
@@ -285,8 +285,13 @@ def test_the_page_shows_the_stream_and_how_it_is_doing() -> None:
             assert (
                 stream.read(18) == b"\xff\xd8first\r\n--frame\r\n"
             )  # Chromium shows it when the next begins
-        told = json.loads(_get(f"{server.address}status"))
-        assert (told["name"], told["style"], told["width"], told["fps"]) == ("a film", "cel", 96, 15.0)
+        reported = json.loads(_get(f"{server.address}status"))
+        assert (reported["name"], reported["style"], reported["width"], reported["fps"]) == (
+            "a film",
+            "cel",
+            96,
+            15.0,
+        )
 
 
 @pytest.mark.skipif(not _has_ipv6(), reason="no IPv6 here")
@@ -314,11 +319,16 @@ def _turn(address: str, values: object) -> dict[str, Any]:
     return found
 
 
-def test_the_look_is_turned_while_one_watches_and_wiped_against_the_frame_as_it_came() -> None:
-    dials = LiveControls(SETTINGS)
-    with LiveServer("a film", "none", dials=dials) as server:
-        told = _turn(server.address, {"style": "cel", "strength": 0.5, "split": 0.25})
-        assert (told["style"], told["strength"], told["split"], told["dials"]) == ("cel", 0.5, 0.25, True)
+def test_the_viewer_changes_the_style_and_the_split() -> None:
+    controls = LiveControls(SETTINGS)
+    with LiveServer("a film", "none", controls=controls) as server:
+        reported = _turn(server.address, {"style": "cel", "strength": 0.5, "split": 0.25})
+        assert (reported["style"], reported["strength"], reported["split"], reported["dials"]) == (
+            "cel",
+            0.5,
+            0.25,
+            True,
+        )
         for wrong in ({"style": "/x.onnx"}, {"strength": 2}, {"ink": True}, {"typo": 1}, [1]):
             with pytest.raises(urllib.error.HTTPError) as refused:
                 _turn(server.address, wrong)
@@ -327,24 +337,28 @@ def test_the_look_is_turned_while_one_watches_and_wiped_against_the_frame_as_it_
         with pytest.raises(urllib.error.HTTPError) as refused:
             _turn(server.address.rsplit("/", 2)[0] + "/guess/", {"strength": 1})
         refused.value.close()
-    assert (dials.settings.style, dials.settings.strength, dials.settings.device) == ("cel", 0.5, "cpu")
-    assert dials.wiped(grey(1), grey(9))[0, :, 0].tolist() == [1, 1, 9, 9, 9, 9, 9, 9]
+    assert (controls.settings.style, controls.settings.strength, controls.settings.device) == (
+        "cel",
+        0.5,
+        "cpu",
+    )
+    assert controls.split_screen(grey(1), grey(9))[0, :, 0].tolist() == [1, 1, 9, 9, 9, 9, 9, 9]
 
 
-def test_a_stream_follows_its_dials(clip: Path) -> None:
-    dials = LiveControls(SETTINGS)
+def test_a_stream_follows_its_controls(clip: Path) -> None:
+    controls = LiveControls(SETTINGS)
 
     class Turning(Screen):
         def show(self, jpeg: bytes, status: Status) -> None:
             super().show(jpeg, status)
-            dials.turn({"split": 1.0})
+            controls.update({"split": 1.0})
 
     screen = Turning()
-    run_live(str(clip), StylizeSettings(style="missing"), LiveSettings(), screen, dials=dials)
+    run_live(str(clip), StylizeSettings(style="missing"), LiveSettings(), screen, controls=controls)
     assert len(screen.shown) > 1
 
 
-def test_nobody_sees_it_who_does_not_know_the_word_or_comes_by_another_name() -> None:
+def test_a_wrong_token_or_host_name_is_refused() -> None:
     with LiveServer("a camera", "cel") as server:
         root = server.address.rsplit("/", 2)[0]
         assert _refused(f"{root}/") == _refused(f"{root}/stream") == _refused(f"{root}/guess/stream") == 404
@@ -359,7 +373,7 @@ def test_an_address_that_is_taken_is_one_line() -> None:
             LiveServer("a", "b", port=port)
 
 
-def test_the_command_shows_a_file_and_tells_where_and_how(
+def test_the_command_shows_a_file_and_prints_its_url_and_status(
     clip: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(SystemExit) as stopped:

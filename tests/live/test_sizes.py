@@ -12,7 +12,7 @@ def settle(sizes: AdaptiveSize, pixels_a_second: float, frames: int = 600) -> li
     used = []
     for _ in range(frames):
         used.append(sizes.side)
-        sizes.see(sizes.side**2 * 16 / 9 / pixels_a_second)
+        sizes.record(sizes.side**2 * 16 / 9 / pixels_a_second)
     return used
 
 
