@@ -68,8 +68,8 @@ def data(tmp_path_factory: pytest.TempPathFactory) -> Path:
         folder = place / "open" / kind
         folder.mkdir(parents=True)
         for index in range(4):
-            picture = np.random.default_rng(index).integers(0, 255, (20, 30, 3), np.uint8)
-            cv2.imwrite(str(folder / f"{index}.png"), cv2.resize(picture, (480, 320)))
+            image = np.random.default_rng(index).integers(0, 255, (20, 30, 3), np.uint8)
+            cv2.imwrite(str(folder / f"{index}.png"), cv2.resize(image, (480, 320)))
     return place
 
 
@@ -81,13 +81,13 @@ def home(tmp_path: Path, small: Path, data: Path, monkeypatch: pytest.MonkeyPatc
     (tmp_path / "train").symlink_to(ROOT / "train")
     (tmp_path / "data").symlink_to(data)
     _, frame = cv2.VideoCapture(str(small)).read()
-    for folder, picture in (("before", frame), ("after", 255 - frame // 2), ("painted", 255 - frame // 2)):
+    for folder, image in (("before", frame), ("after", 255 - frame // 2), ("painted", 255 - frame // 2)):
         (tmp_path / folder).mkdir()
-        cv2.imwrite(str(tmp_path / folder / "clip.png"), picture)
+        cv2.imwrite(str(tmp_path / folder / "clip.png"), image)
     (tmp_path / "paintings").symlink_to(tmp_path / "data" / "open" / "paintings")
     shutil.copy(find("cel"), tmp_path / "my_style.safetensors")
     (tmp_path / "photos").symlink_to(tmp_path / "data" / "open" / "photos")
-    (tmp_path / "films").symlink_to(tmp_path / "examples")
+    (tmp_path / "videos").symlink_to(tmp_path / "examples")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     return tmp_path
@@ -142,10 +142,10 @@ def test_the_last_line_of_json_is_the_contract(home: Path, capsys: pytest.Captur
     assert _status("stylize", "examples/clip.mp4", "out.mkv", "--style", "none", "--codec", "ffv1",
                    "--duration", "0.2", "--json") == 0  # fmt: skip
     captured = capsys.readouterr()
-    said = json.loads(captured.out.splitlines()[-1])
-    assert said["frames"] == 5 and said["output"] == "out.mkv"
-    assert set(said["stages"]) == {"decode", "translate", "flow", "steady", "finish", "encode"}
-    assert "settings" in said and "frames in" in captured.err
+    message = json.loads(captured.out.splitlines()[-1])
+    assert message["frames"] == 5 and message["output"] == "out.mkv"
+    assert set(message["stages"]) == {"decode", "translate", "flow", "steady", "finish", "encode"}
+    assert "settings" in message and "frames in" in captured.err
 
 
 @pytest.mark.parametrize(
@@ -212,7 +212,7 @@ def test_the_clip_of_the_examples_can_be_had_anywhere_and_stylized_without_a_com
     assert (tmp_path / "out.mp4").is_file()
 
 
-def test_styles_fit_a_terminal_and_begin_with_their_look(
+def test_styles_fit_a_terminal_and_begin_with_their_description(
     home: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
@@ -233,8 +233,8 @@ def test_a_failed_file_makes_the_batch_fail(home: Path, capsys: pytest.CaptureFi
     (home / "shots").mkdir()
     (home / "shots" / "bad.mp4").write_text("text")
     assert _status("batch", "shots", "out", "--style", "none", "--json") == 1
-    said = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert said["failed"] == 1 and said["jobs"][0]["status"] == "failed"
+    message = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert message["failed"] == 1 and message["jobs"][0]["status"] == "failed"
 
 
 def test_times_are_exact() -> None:

@@ -11,7 +11,7 @@ from importlib import import_module
 
 import click
 
-from scenivid.cli.command import BROKEN_PIPE
+from scenivid.cli.command import BROKEN_PIPE, COMMAND_ALIASES, command_names
 from scenivid.cli.config import read_defaults
 from scenivid.cli.stopping import NOTHING_LEFT, exit_now, stop_watchdog
 from scenivid.cli.terminal import close, configure, fail, say
@@ -22,7 +22,7 @@ from scenivid.machine.signals import INTERRUPTED, cancellable
 COMMANDS = {
     "demo": "Write a short sample clip for trying the examples.",
     "stylize": "Stylize a video, an image or an image sequence.",
-    "steady": "Deflicker a video that was stylized by another program.",
+    "deflicker": "Deflicker a video that was stylized by another program.",
     "batch": "Stylize all videos and images in a folder.",
     "frame": "Export frames to paint over as keyframes.",
     "live": "Stylize a webcam or a network stream in real time.",
@@ -40,20 +40,18 @@ COMMANDS = {
 _HELP_OPTIONS = {"-h", "--help", "--help-all", "--version"}
 """Options that work even if the user's defaults are broken."""
 _COMPLETION = "_SCENIVID_COMPLETE"
-"""Set by the shell that wants a word completed."""
+"""Environment variable that the shell sets to request tab completion."""
 _STOPPED = f"stopped; {NOTHING_LEFT}"
-_ALIASES = {"models": "styles"}
-"""Former names, still understood."""
 
 
 class _LazyGroup(click.Group):
-    """A group that imports a command's file only when the command is asked for: `--help` stays quick."""
+    """A group that imports a command's module only when the command is used, which keeps `--help` fast."""
 
     def list_commands(self, context: click.Context) -> list[str]:
         return list(COMMANDS)
 
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
-        name = _ALIASES.get(name, name)
+        name = COMMAND_ALIASES.get(name, name)
         if name not in COMMANDS:
             return None
         command: click.Command = import_module(f"scenivid.cli.commands.{name}").command
@@ -62,23 +60,25 @@ class _LazyGroup(click.Group):
     def resolve_command(
         self, context: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        name = args[0]
-        close = difflib.get_close_matches(name.lower(), [*COMMANDS, *_ALIASES], n=1)
-        if self.get_command(context, name) is None and close and not name.startswith("-"):
-            context.fail(f"no command {name!r}; did you mean {close[0]!r}?")
-        return super().resolve_command(context, args)
+        name = COMMAND_ALIASES.get(args[0], args[0])
+        matches = difflib.get_close_matches(name.lower(), [*COMMANDS, *COMMAND_ALIASES], n=1)
+        if name not in COMMANDS and matches and not name.startswith("-"):
+            context.fail(
+                f"no command {name!r}; did you mean {COMMAND_ALIASES.get(matches[0], matches[0])!r}?"
+            )
+        return super().resolve_command(context, [name, *args[1:]])
 
     def invoke(self, context: click.Context) -> object:
         try:
             return super().invoke(context)
-        except KeyboardInterrupt as stop:  # click would end the line, though it may be one of JSON
+        except KeyboardInterrupt as stop:  # click would print a newline, even if stderr carries JSON lines
             if sys.stderr.isatty():
                 click.echo(err=True)
             raise Cancelled(_STOPPED) from stop
 
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
-            formatter.write_dl(list(COMMANDS.items()))
+            formatter.write_dl([(", ".join(command_names(name)), text) for name, text in COMMANDS.items()])
 
 
 @click.group(cls=_LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
@@ -100,30 +100,31 @@ _EXTRAS = {"train": "train", "learn": "train", "eval": "eval", "export": "onnx"}
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Run the command line and exit: 0 done, 1 an error the user can fix, 2 wrong usage.
+    """Run the command line and exit with 0 on success, 1 on an error or 2 on wrong usage.
 
-    141 where nobody reads the output any more. A program that was stopped dies of the signal once all is
-    tidy: for a shell 130 after Ctrl-C, 143 after SIGTERM, 129 after SIGHUP.
+    The status is 141 if the reader of stdout closed the pipe. An interrupted run cleans up and then ends by
+    the signal, which a shell reports as 130 for Ctrl-C, 143 for SIGTERM and 129 for SIGHUP.
     """
-    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # threads that spin starve a machine that is shared
+    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # spinning threads starve a shared machine
     words = list(sys.argv[1:] if arguments is None else arguments)
     if "#" in words:
-        del words[words.index("#") :]  # zsh hands on the comment behind a command
+        del words[words.index("#") :]  # zsh passes a trailing comment on as arguments
     if words and _is_file(words[0]):
         words.insert(0, "stylize")
     debug = "--debug" in words or os.environ.get("SCENIVID_DEBUG") == "1"
     configure(verbose="--verbose" in words or "-v" in words, debug=debug)
-    prompt = arguments is None and words[:1] in (["stylize"], ["steady"], ["batch"], ["live"])
+    name = COMMAND_ALIASES.get(words[0], words[0]) if words else ""
+    watchdog = arguments is None and name in ("stylize", "deflicker", "batch", "live")
     try:
-        with cancellable(), stop_watchdog() if prompt else nullcontext():
+        with cancellable(), stop_watchdog() if watchdog else nullcontext():
             status = _run(words, debug)
-    except (Cancelled, KeyboardInterrupt) as stop:  # between two lines of ours
+    except (Cancelled, KeyboardInterrupt) as stop:  # the signal arrived outside the handlers of `_run`
         status = stop.status if isinstance(stop, Cancelled) else INTERRUPTED
     finally:
         close()
-    if arguments is None and status > 128 and (prompt or status != BROKEN_PIPE):
+    if arguments is None and status > 128 and (watchdog or status != BROKEN_PIPE):
         exit_now(status)
-    if status == BROKEN_PIPE:  # what stdout still holds has nowhere to go
+    if status == BROKEN_PIPE:  # flushing stdout at exit would fail again
         with suppress(OSError, ValueError):
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     sys.exit(status)
@@ -131,7 +132,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 def _is_file(word: str) -> bool:
     """Whether the first word names a source instead of a command."""
-    if word in COMMANDS or word in _ALIASES or (word.startswith("-") and word != "-"):
+    if word in COMMANDS or word in COMMAND_ALIASES or (word.startswith("-") and word != "-"):
         return False
     return word == "-" or "." in word or os.path.lexists(word)
 
@@ -153,12 +154,12 @@ def _run(words: list[str], debug: bool) -> int:
     except Cancelled as stop:
         say(str(stop), "stopped")
         return stop.status
-    except Exception as error:  # the last place where a fault of ours can become a line
+    except Exception as error:  # even a bug of ours is reported in one line
         if debug:
             raise
         if isinstance(error, ModuleNotFoundError):
-            wanted = [extra for word, extra in _EXTRAS.items() if word in words[:2]]
-            fail(one_line(explain_import_error(error, *wanted[:1])))
+            extras = [extra for word, extra in _EXTRAS.items() if word in words[:2]]
+            fail(one_line(explain_import_error(error, *extras[:1])))
         else:
             fail(one_line(error))
         return 1

@@ -1,4 +1,4 @@
-"""Opens an address in the user's browser."""
+"""Opens a URL in the user's browser."""
 
 from __future__ import annotations
 
@@ -10,6 +10,11 @@ import threading
 from collections.abc import Mapping
 
 import click
+
+
+def has_desktop() -> bool:
+    """Whether a graphical browser is available; otherwise a text browser would take over the terminal."""
+    return sys.platform in ("darwin", "win32") or bool({"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys())
 
 
 def open_browser(address: str) -> None:
@@ -24,7 +29,7 @@ def open_browser(address: str) -> None:
 
 
 def system_environment(environment: Mapping[str, str]) -> dict[str, str]:
-    """The variables as they were before the portable build started.
+    """Return the environment variables as they were before the portable build started.
 
     PyInstaller puts the build's folder into LD_LIBRARY_PATH and saves the user's value, if there was one. A
     browser that loads the build's older libstdc++ or libssl doesn't start.

@@ -1,8 +1,9 @@
-"""The command class of all commands: headings and examples in the help, options from the environment."""
+"""The base class of all commands: examples and headings in the help, and options from the environment."""
 
 from __future__ import annotations
 
 import os
+import re
 import textwrap
 from collections.abc import Mapping
 from pathlib import Path
@@ -14,18 +15,22 @@ from click.core import ParameterSource
 from scenivid.machine.filenames import resolve_unicode_form
 
 BROKEN_PIPE = 141
-"""Exit status when nobody reads the output any more: as if SIGPIPE had ended the process."""
+"""Exit status if the reader of stdout closed the pipe, as if SIGPIPE had ended the process."""
+COMMAND_ALIASES = {"steady": "deflicker", "models": "styles"}
+"""Maps former command names, which still work, to the current ones."""
+_RENAMED_OPTIONS = {"paint": "inference-size", "key-frames": "interpolate", "upright": "vertical"}
+"""Maps former option names, which still work and name the Python parameters, to the current ones."""
 _TERM_WIDTH = 30
-"""Width of the column of options in the help, so that all descriptions begin at the same one."""
+"""Width of the option column in the help, so that the descriptions of all sections line up."""
 _HELP_ALL = "scenivid.help_all"
-"""Key in the context's `meta`: --help-all was given."""
+"""Key in the context's `meta` that records --help-all."""
 
 
 class Command(click.Command):
-    """A command whose help begins with examples that a test runs, and that knows --debug and --verbose.
+    """A command with --debug and --verbose, whose help begins with examples that a test runs.
 
     Args:
-        headings: of its options, each with the names below it; without any, they are one list.
+        headings: maps each help heading to the names of its options, separated by spaces.
         common: names of the options that --help explains, separated by spaces. It only names the others,
             which --help-all explains. If empty, --help explains every option.
     """
@@ -58,43 +63,40 @@ class Command(click.Command):
         )
 
     def get_params(self, context: click.Context) -> list[click.Parameter]:
-        """All parameters. Like --help, --help-all can't be set by config.toml or the environment."""
+        """Add --help-all, which like --help can't be set by config.toml or the environment."""
         return [*super().get_params(context), self._help_all]
 
     def parse_args(self, context: click.Context, args: list[str]) -> list[str]:
-        """Parse; a word that came from the environment is named as such, and files are found by names whose
-        accents are stored in another form.
-        """
+        """Parse; an invalid value names its environment variable, and paths get their stored Unicode form."""
         try:
             rest = super().parse_args(context, args)
         except click.BadParameter as error:
             name = error.param.name if error.param is not None else None
             source = context.get_parameter_source(name) if name else None
             if source is ParameterSource.ENVIRONMENT and isinstance(error.param, click.Option):
-                used = next(each for each in error.param.envvar or () if os.environ.get(each))
-                text = f"{error.message} (from the environment: {used})"
+                variable = next(each for each in error.param.envvar or () if os.environ.get(each))
+                text = f"{error.message} (from the environment: {variable})"
                 raise click.BadParameter(text, context, error.param) from error
             raise
         context.params = {name: _resolve_paths(value) for name, value in context.params.items()}
         return rest
 
     def invoke(self, context: click.Context) -> Any:
-        """Run; end quietly if the reader of the output has gone."""
         try:
             return super().invoke(context)
-        except BrokenPipeError:  # click would make it an error like any other
+        except BrokenPipeError:  # exit quietly; click would report it like any other error
             context.exit(BROKEN_PIPE)
 
     def sections(self, context: click.Context) -> list[tuple[str, list[tuple[str, str]]]]:
-        """Headings, each with its options: how they are written, and what they do."""
+        """Return each help heading with the (usage, description) rows of its options."""
         options = [each for each in self.get_params(context) if isinstance(each, click.Option)]
-        records = {option_name(option): option.get_help_record(context) for option in options}
-        left = {name: record for name, record in records.items() if record is not None}
-        found = [
-            (heading, [left.pop(name) for name in names.split() if name in left])
+        records = {option_names(option)[0]: option.get_help_record(context) for option in options}
+        unlisted = {name: record for name, record in records.items() if record is not None}
+        grouped = [
+            (heading, [unlisted.pop(name) for name in names.split() if name in unlisted])
             for heading, names in self.headings.items()
         ]
-        return [(heading, rows) for heading, rows in [("Options", [*left.values()]), *found] if rows]
+        return [(heading, rows) for heading, rows in [("Options", [*unlisted.values()]), *grouped] if rows]
 
     def format_options(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the examples, then the options below their headings."""
@@ -106,9 +108,10 @@ class Command(click.Command):
                 formatter.write(f"  {example}\n")
         sections, others = self.sections(context), []
         if self.common and not context.meta.get(_HELP_ALL):
-            named = {_long_name(row[0]): row for _, rows in sections for row in rows}
-            sections = [("Common options", [named.pop(f"--{name}") for name in self.common])]
-            others = sorted(named.keys() - {"--help", "--help-all"})
+            by_name = {_long_names(row[0])[0]: row for _, rows in sections for row in rows}
+            sections = [("Common options", [by_name.pop(f"--{name}") for name in self.common])]
+            names = sorted(by_name.keys() - {"--help", "--help-all"})
+            others = [", ".join(_long_names(by_name[name][0])) for name in names]
         for heading, rows in sections:
             with formatter.section(heading):
                 formatter.write_dl(
@@ -127,31 +130,42 @@ def _show_all(context: click.Context, parameter: click.Parameter, value: bool) -
         context.exit()
 
 
-def _long_name(term: str) -> str:
-    """The option in a term of the help: `--quiet` for "-q, --quiet"."""
-    return next(word for word in term.split() if word.startswith("--"))
+def _long_names(term: str) -> list[str]:
+    """Return the long names in a help term: `--quiet` for "-q, --quiet". A flag's negation is left out."""
+    return re.findall(r"--[\w-]+", term.partition(" / ")[0])
 
 
 def _resolve_paths(value: Any) -> Any:
-    """A value with the paths in it as they are stored."""
     if isinstance(value, tuple):
         return tuple(_resolve_paths(each) for each in value)
     return resolve_unicode_form(value) if isinstance(value, Path) else value
 
 
-def option_name(option: click.Option) -> str:
-    """An option's name as people write it, without dashes before it."""
-    return max(option.opts, key=len).lstrip("-")
+def spellings(parameter: str) -> list[str]:
+    """Return the flags that set a Python parameter, the current one first: --inference-size and --paint."""
+    name = parameter.replace("_", "-")
+    return [f"--{_RENAMED_OPTIONS[name]}", f"--{name}"] if name in _RENAMED_OPTIONS else [f"--{name}"]
+
+
+def option_names(option: click.Option) -> list[str]:
+    """Return an option's long names without the leading dashes, the current one first."""
+    return [name.removeprefix("--") for name in option.opts if name.startswith("--")]
+
+
+def command_names(command: str) -> list[str]:
+    """Return a command's name, followed by its aliases."""
+    return [command, *(alias for alias, name in COMMAND_ALIASES.items() if name == command)]
 
 
 def _environment_names(command: str, option: click.Option) -> list[str]:
-    """Names in the environment that set an option: SCENIVID_BATCH_STYLE before SCENIVID_STYLE.
+    """Return the variables that set an option, by precedence: SCENIVID_BATCH_STYLE, then SCENIVID_STYLE.
 
-    The short ones are for what the commands that stylize share.
+    The short form exists only for options that the stylizing commands share.
     """
-    names = [f"SCENIVID_{command}_{option_name(option)}"]
+    prefixes = [f"SCENIVID_{name}" for name in command_names(command)]
     if getattr(option, "shared", False):
-        names.append(f"SCENIVID_{option_name(option)}")
+        prefixes.append("SCENIVID")
+    names = [f"{prefix}_{name}" for prefix in prefixes for name in option_names(option)]
     return [name.upper().replace("-", "_") for name in names]
 
 

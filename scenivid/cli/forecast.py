@@ -1,4 +1,4 @@
-"""Tells once how long a run will take, after its first frames, and only if that is long."""
+"""Prints an estimate of a long run's duration once, after its first frames."""
 
 from __future__ import annotations
 
@@ -14,50 +14,49 @@ from scenivid.progress import RateEstimator, describe_duration
 from scenivid.video.open import probe
 from scenivid.video.reading.settings import ReadSettings
 
-_LEAST_S, _LEAST = 5.0, 4
-"""Seconds and frames, counted from the first ones, after which the rate is reliable enough for a
-forecast."""
+_MIN_S, _MIN_FRAMES = 5.0, 4
+"""Seconds and frames after the first progress report that make the rate reliable enough for a forecast."""
 _LONG_S = 180.0
-"""Seconds left from which a forecast is worth a line."""
+"""A forecast is printed only if at least this many seconds remain."""
 
 
 def with_forecast(
-    tell: ProgressCallback,
+    progress: ProgressCallback,
     source: Path,
-    how: ReadSettings,
+    reading: ReadSettings,
     clock: Callable[[], float] = time.monotonic,
     advice: str | None = None,
 ) -> ProgressCallback:
-    """`tell`, extended so that it also prints once how long a long run will take, and `advice` for it."""
-    began: tuple[float, int] | None = None
-    pace = RateEstimator()
-    waiting = sys.stderr.isatty() and terminal.is_human_readable()
+    """Wrap `progress` so that it also prints the forecast for a long run, followed by `advice`."""
+    first: tuple[float, int] | None = None
+    estimator = RateEstimator()
+    pending = sys.stderr.isatty() and terminal.is_human_readable()
 
     def update(done: int, expected: int | None) -> None:
-        nonlocal began, waiting
-        tell(done, expected)
-        if not waiting or expected is None:
+        nonlocal first, pending
+        progress(done, expected)
+        if not pending or expected is None:
             return
         now = clock()
-        rate = pace.update(now, done)
-        began = began or (now, done)
-        if rate is None or now - began[0] < _LEAST_S or done - began[1] < _LEAST:
+        rate = estimator.update(now, done)
+        first = first or (now, done)
+        if rate is None or now - first[0] < _MIN_S or done - first[1] < _MIN_FRAMES:
             return
-        waiting = False
-        each = 1 / rate
-        if each * (expected - done) >= _LONG_S:
-            terminal.say(_forecast_text(source, how, each, expected - done), "forecast")
+        pending = False
+        frame_s = 1 / rate
+        if frame_s * (expected - done) >= _LONG_S:
+            terminal.say(_forecast_text(source, reading, frame_s, expected - done), "forecast")
             if advice is not None:
                 terminal.say(advice, "forecast")
 
     return update
 
 
-def _forecast_text(source: Path, how: ReadSettings, each_s: float, left: int) -> str:
-    rest = f"{source.name} will be done in about {describe_duration(each_s * left)}"
+def _forecast_text(source: Path, reading: ReadSettings, frame_s: float, remaining: int) -> str:
+    text = f"{source.name} will be done in about {describe_duration(frame_s * remaining)}"
     try:
-        info = probe(source, how)
+        info = probe(source, reading)
     except ScenividError:  # a pipe
-        return rest
-    minute = describe_duration(each_s * 60 * float(info.rate_hz))
-    return f"a minute of {min(info.width, info.height)}p footage takes about {minute} on this machine: {rest}"
+        return text
+    minute = describe_duration(frame_s * 60 * float(info.rate_hz))
+    return f"a minute of {min(info.width, info.height)}p footage takes about {minute} on this machine: {text}"

@@ -1,4 +1,4 @@
-"""Options that several commands share. Those that are settings of films are declared in `engine.settings`."""
+"""Options that several commands share, and their help headings. Most are generated from `engine.settings`."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
+from scenivid.cli.command import spellings
 from scenivid.cli.parameters import CountOrWord, FiniteRange, FrameRate, FrameSize, NonEmptyPath, Seconds
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
@@ -17,39 +18,63 @@ from scenivid.machine.filenames import resolve_unicode_form
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
+LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
+_EXTRA_OPTIONS = {
+    "Style": "painted",
+    "Deflickering": "",
+    "Time and size": "rate loop size",
+    "Input": "as",
+    "Output": "",
+    "Performance": "",
+    "Long videos and clusters": "workers ray shard",
+    "Damaged files": "",
+    "ONNX models": "onnx-layout onnx-range onnx-channels onnx-tensorrt",
+}
+"""The headings in order, each with its options that aren't declared in `engine.settings`."""
+_FLAGS = {name: spellings(name)[0].removeprefix("--") for name in OPTIONS}
+VIDEO_HEADINGS = {
+    heading: " ".join([*(_FLAGS[name] for name in OPTIONS if OPTIONS[name].heading == heading), extra])
+    for heading, extra in _EXTRA_OPTIONS.items()
+} | LOGGING_HEADINGS
+"""Help headings of the commands that render video."""
+json_option = click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+
 
 def progress_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    """--progress, --quiet and --log-file; `progress.progress_meter` and `terminal` heed them."""
+    """Add --progress, --quiet and --log-file, which configure `terminal` and the progress display."""
     return _add_shared(function, _PROGRESS)
 
 
 def stylize_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    """All options of `stylize` that `batch` shares."""
+    """Add all options that `stylize` and `batch` share."""
     return _add_shared(function, _STYLIZE)
 
 
 def shared_options(names: str) -> Decorator:
-    """Those of them that have these names, with spaces between."""
+    """Add some of the `stylize_options`; `names` are separated by spaces."""
     return lambda function: _add_shared(function, {name: _STYLIZE[name] for name in names.split()})
 
 
 def setting_option(name: str, default: object = None) -> Decorator:
-    """A setting of films as an option, with the setting's own default unless one is given."""
-    option, usual = OPTIONS[name], default or getattr(StylizeSettings, name)
-    flag = name.replace("_", "-")
+    """Add the option for a field of `StylizeSettings`, with the field's default unless one is given."""
+    option, value = OPTIONS[name], default or getattr(StylizeSettings, name)
+    flags = spellings(name)
+    if option.kind == "flag" and name in STYLE_OPTIONS:
+        flags = [f"--{_FLAGS[name]}/--no-{_FLAGS[name]}"]
     return click.option(
-        f"--{flag}/--no-{flag}" if option.kind == "flag" and name in STYLE_OPTIONS else f"--{flag}",
+        *flags,
+        name,
         type=_parameter_type(option),
         is_flag=option.kind == "flag",
-        default=usual,
-        show_default=usual is not None and option.kind != "flag",
+        default=value,
+        show_default=value is not None and option.kind != "flag",
         metavar=option.metavar,
         help=option.help,
     )
 
 
 def without_style_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
-    """The values of options, without those that a style file can set and the user has not."""
+    """Drop the style options that the user has not set, so that the style file's values apply."""
     context = click.get_current_context(silent=True)
     return {
         name: value
@@ -63,7 +88,6 @@ def without_style_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _parameter_type(option: Option) -> click.ParamType[Any] | None:
-    """What reads the words of the command line."""
     if option.kind == "number":
         return FiniteRange(option.minimum, option.maximum)
     if option.kind == "whole":
@@ -71,7 +95,7 @@ def _parameter_type(option: Option) -> click.ParamType[Any] | None:
     if option.choices:
         return click.Choice(option.choices)
     types = {
-        "file": NonEmptyPath(folder=False),
+        "file": NonEmptyPath(dir_okay=False),
         "path": NonEmptyPath(),
         "time": Seconds(),
         "rate": FrameRate(),
@@ -81,7 +105,7 @@ def _parameter_type(option: Option) -> click.ParamType[Any] | None:
 
 
 def _add_shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:
-    """Add options, marked as those that several commands have."""
+    """Add options and mark them as shared, which lets top-level keys and short variable names set them."""
     for option in reversed([*options.values()]):
         function = option(function)
         function.__click_params__[-1].shared = True  # type: ignore[attr-defined]
@@ -116,8 +140,8 @@ _PROGRESS = {
         callback=_log_file, help="Append all messages to this file, with timestamps."),
 }  # fmt: skip
 _SINGLE_VIDEO = ("start", "duration", "stream")
-"""Settings that make sense for one film only."""
-_STYLIZE = {name.replace("_", "-"): setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
+"""Settings that apply to a single video, and therefore not to `batch`."""
+_STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
                                 help="Tensor layout of an ONNX model."),
@@ -130,7 +154,7 @@ _STYLIZE = {name.replace("_", "-"): setting_option(name) for name in OPTIONS if 
     "onnx-tensorrt": click.option(
         "--onnx-tensorrt", is_flag=True,
         help="Compile an ONNX model with TensorRT (NVIDIA GPUs). The first run takes minutes."),
-    "json": click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout."),
+    "json": json_option,
 }  # fmt: skip
-SHARED = (*_STYLIZE, *_PROGRESS)
-"""Names of the options that the commands which stylize share."""
+SHARED = {*_STYLIZE, *_PROGRESS, *(name.replace("_", "-") for name in OPTIONS if name not in _SINGLE_VIDEO)}
+"""Current and former names of the options that the stylizing commands share."""

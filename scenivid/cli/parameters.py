@@ -15,14 +15,12 @@ from scenivid.video.size import OutputSize
 
 
 class NonEmptyPath(click.Path):
-    """A path that isn't empty: an empty one would stand for the current folder."""
+    """A path that isn't empty, since an empty one would mean the current folder."""
 
-    def __init__(self, folder: bool = True) -> None:
-        """`folder`: whether it may be one."""
-        super().__init__(path_type=Path, dir_okay=folder)
+    def __init__(self, dir_okay: bool = True) -> None:
+        super().__init__(path_type=Path, dir_okay=dir_okay)
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Any:
-        """The path; a usage error for an empty one."""
         if not str(value):
             self.fail("the name is empty")
         return super().convert(expand_home(value) if isinstance(value, str) else value, param, context)
@@ -34,7 +32,6 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]
     name = "time"
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Fraction:
-        """Exact seconds; a usage error for anything else."""
         if isinstance(value, Fraction):
             return value
         parts = str(value)[:40].split(":")
@@ -58,7 +55,6 @@ class FrameRate(click.ParamType):  # type: ignore[type-arg]
     name = "rate"
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Fraction:
-        """Exact frames a second; a usage error for anything else."""
         try:
             rate = Fraction(value)
         except (ValueError, ZeroDivisionError):
@@ -74,7 +70,6 @@ class FrameSize(click.ParamType):  # type: ignore[type-arg]
     name = "size"
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> str:
-        """The text; a usage error unless it is a size."""
         try:
             OutputSize.parse(value)
         except ConfigError as exc:
@@ -83,7 +78,7 @@ class FrameSize(click.ParamType):  # type: ignore[type-arg]
 
 
 class CountOrWord(click.ParamType):  # type: ignore[type-arg]
-    """A positive whole number, or one of a few words."""
+    """A positive integer, or one of a few words."""
 
     name = "N"
 
@@ -91,7 +86,6 @@ class CountOrWord(click.ParamType):  # type: ignore[type-arg]
         self.words = words
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> int | str:
-        """The number, or the word."""
         if value in self.words:
             return str(value)
         try:
@@ -109,7 +103,6 @@ class FiniteRange(click.FloatRange):
     name = "number"
 
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> float:
-        """The number; a usage error for anything else."""
         number = float(super().convert(value, param, context))
         if not math.isfinite(number):
             self.fail(f"{value!r} is not a number")

@@ -1,4 +1,4 @@
-"""The progress of a run as a bar where a person is looking, and as lines elsewhere."""
+"""Shows the progress of a run as a bar on a terminal, and as lines elsewhere."""
 
 from __future__ import annotations
 
@@ -9,43 +9,22 @@ from contextlib import contextmanager
 
 import click
 from rich.console import Console
-from rich.progress import (
-    BarColumn,
-    MofNCompleteColumn,
-    Progress,
-    ProgressColumn,
-    Task,
-    TextColumn,
-    TimeElapsedColumn,
-)
-from rich.text import Text
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 
 from scenivid.cli import terminal
-from scenivid.cli.terminal import Mode, escape_controls
-from scenivid.progress import Meter, ParallelMeter, ProgressDisplay, ProgressState
+from scenivid.cli.terminal import escape_controls
+from scenivid.progress import Meter, ProgressDisplay, ProgressState
 
 ProgressCallback = Callable[[int, int | None], None]
 _PLAIN_S, _JSON_S = 10.0, 1.0
-"""Least seconds between two progress lines, as text and as JSON."""
+"""Minimum seconds between two progress lines, as text and as JSON."""
 
 
 @contextmanager
-def progress_meter(unit: str = "frames", files: int = 1) -> Iterator[Meter]:
-    """A meter whose states are shown as the options of the command say (see `options.progress_options`)."""
-    with _display() as show:
-        yield Meter(show, unit, files)
-
-
-@contextmanager
-def parallel_meter(files: int) -> Iterator[ParallelMeter]:
-    """`progress_meter` for files processed in parallel."""
-    with _display() as show:
-        yield ParallelMeter(show, files=files)
-
-
-@contextmanager
-def _display() -> Iterator[ProgressDisplay]:
-    mode = _mode()
+def progress_display() -> Iterator[ProgressDisplay]:
+    """Open the display that --progress and --quiet select."""
+    context = click.get_current_context(silent=True)
+    mode = context.meta.get("scenivid.progress", "auto") if context else "auto"
     if terminal.formatter() is None:  # --quiet; the log file still gets its lines
         yield _line_display(_PLAIN_S, on_stderr=False)
     elif mode == "json":
@@ -54,41 +33,36 @@ def _display() -> Iterator[ProgressDisplay]:
         yield _line_display(_PLAIN_S)
     else:
         with _bar_display() as show:
-            also = _line_display(_PLAIN_S, on_stderr=False)
-            yield lambda state: (show(state), also(state))[0]
+            log = _line_display(_PLAIN_S, on_stderr=False)
+            yield lambda state: (show(state), log(state))[0]
 
 
 @contextmanager
 def show_progress(title: str, unit: str = "frames", resumed: bool = False) -> Iterator[ProgressCallback]:
-    """The progress of one thing: call what this yields with (done, expected or None).
+    """Show the progress of one task; call the yielded function with (done, expected or None).
 
     Args:
-        resumed: the first call may come in the middle; the rate counts from there.
+        resumed: the first call may report earlier work, which is then left out of the rate.
     """
-    with progress_meter(unit) as meter:
-        tell: ProgressCallback | None = None
+    with progress_display() as show:
+        meter = Meter(show, unit)
+        callback: ProgressCallback | None = None
 
         def update(done: int, expected: int | None) -> None:
-            nonlocal tell
-            tell = tell or meter.begin(title, done=done if resumed else 0)
-            tell(done, expected)
+            nonlocal callback
+            callback = callback or meter.begin(title, done=done if resumed else 0)
+            callback(done, expected)
 
         if not resumed:
-            tell = meter.begin(title)
+            callback = meter.begin(title)
         yield update
         meter.end()
-
-
-def _mode() -> Mode:
-    context = click.get_current_context(silent=True)
-    mode: Mode = context.meta.get("scenivid.progress", "auto") if context else "auto"
-    return mode
 
 
 def _line_display(
     every_s: float, on_stderr: bool = True, clock: Callable[[], float] = time.monotonic
 ) -> ProgressDisplay:
-    """The first state, then one in so many seconds, and each file's last."""
+    """Return a display that prints the first state, one every `every_s` seconds, and each file's last."""
     due = clock()
 
     def show(state: ProgressState) -> None:
@@ -100,34 +74,21 @@ def _line_display(
     return show
 
 
-class _RateColumn(ProgressColumn):
-    """Rate and time left, as the meter has them."""
-
-    def render(self, task: Task) -> Text:
-        return Text(str(task.fields.get("words", "")), style="cyan")
-
-
 @contextmanager
 def _bar_display() -> Iterator[ProgressDisplay]:
     columns = [
         TextColumn("{task.description}", markup=False), BarColumn(), MofNCompleteColumn(),
-        TimeElapsedColumn(), _RateColumn(),
+        TimeElapsedColumn(), TextColumn("{task.fields[rate]}", style="cyan", markup=False),
     ]  # fmt: skip
     with Progress(*columns, console=Console(stderr=True), transient=False) as progress:
-        file = progress.add_task("", total=None)
-        whole = progress.add_task("files", total=None, visible=False)
+        file = progress.add_task("", total=None, rate="")
+        overall = progress.add_task("files", total=None, visible=False, rate="")
 
         def show(state: ProgressState) -> None:
-            words = state.line().partition(", ")[2]
-            progress.update(
-                file,
-                description=escape_controls(state.name),
-                completed=state.done,
-                total=state.total,
-                words=words,
-            )
+            name, rate = escape_controls(state.name), state.line().partition(", ")[2]
+            progress.update(file, description=name, completed=state.done, total=state.total, rate=rate)
             if state.files > 1:
                 finished = state.file if state.finished else state.file - 1
-                progress.update(whole, completed=finished, total=state.files, visible=True)
+                progress.update(overall, completed=finished, total=state.files, visible=True)
 
         yield show

@@ -1,4 +1,4 @@
-"""Makes one film; shared by the commands that have a source and an output."""
+"""Renders one video and prints the outcome, for the commands `stylize` and `deflicker`."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ def render_video(
     ray: str | None,
     as_json: bool,
 ) -> None:
-    """Run the engine, on a pool if one is asked for, and print what was done.
+    """Run the engine, on a worker pool if one is requested, and print a summary.
 
     Raises:
-        click.UsageError: words that don't go together.
+        click.UsageError: an option can't be combined with a pipe.
     """
     from scenivid.cli.forecast import with_forecast
     from scenivid.dispatch import stylize_video
@@ -44,48 +44,47 @@ def render_video(
         raise click.UsageError(
             "--json and the video can't both go to stdout; use --progress json, which reports on stderr"
         )
-    shared = workers != 1 or ray is not None
-    if shared and "-" in (str(source), str(output), str(settings.painted_film)):
+    parallel = workers != 1 or ray is not None
+    if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
         resume_hint(lambda: _resume_hint(output, settings.resume)),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
-        show_progress(source.name) as shows,
+        show_progress(source.name) as display,
     ):
-        has_draft = (
+        draft_helps = (
             settings.paints
             and settings.quality != "draft"
             and not (settings.carried or settings.painted_film)
         )
-        advice = _DRAFT_ADVICE if has_draft and is_cpu(settings.device) else None
-        tell = shows if as_json else with_forecast(shows, source, settings.reading, advice=advice)
-        report = stylize_video(source, output, settings, tell, pool=pool)
+        advice = _DRAFT_ADVICE if draft_helps and is_cpu(settings.device) else None
+        progress = display if as_json else with_forecast(display, source, settings.reading, advice=advice)
+        report = stylize_video(source, output, settings, progress, pool=pool)
     for note in report.notes:
         terminal.say(note)
-    place = "standard output" if str(output) == "-" else report.output
+    destination = "standard output" if str(output) == "-" else report.output
     frames = count_noun(report.frames, "frame")
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
     size = f" at {resized}" if (resized := report.settings.get("output_size")) else ""
     draft = "; a draft is at most 540p unless you pass --size" if size and settings.size is None else ""
-    more = draft + _keyframe_hint(report)
-    terminal.say(f"{place}: {frames}{size} in {report.seconds:.1f} s{rate}{more}", "done")
+    hints = draft + _keyframe_hint(report)
+    terminal.say(f"{destination}: {frames}{size} in {report.seconds:.1f} s{rate}{hints}", "done")
     if as_json:
         click.echo(json.dumps(report.as_json()))
 
 
 def _keyframe_hint(report: Report) -> str:
-    """For a run with painted keyframes: where another would help most."""
-    doubt = keyframes.least_certain if (keyframes := report.keyframes) else None
-    if doubt is None:
+    """For a run with painted keyframes, suggest the frame where another one would help most."""
+    uncertain = keyframes.least_certain if (keyframes := report.keyframes) else None
+    if uncertain is None:
         return ""
-    at = math.floor(doubt.time * 1000 + 1e-6) / 1000  # rounded up, it would name the next frame
-    return (
-        f"; least certain at frame {doubt.frame}: to paint it, export it with `scenivid frame --at {at:.3f}`"
-    )
+    at = math.floor(uncertain.time * 1000 + 1e-6) / 1000  # rounding up would select the next frame
+    command = f"scenivid frame --at {at:.3f}"
+    return f"; least certain at frame {uncertain.frame}: to paint it, export it with `{command}`"
 
 
 def default_output(source: Path, style: str, codec: str | None) -> Path:
-    """NAME-STYLE next to the source: an image for an image, else a video in a container that holds `codec`.
+    """Return NAME-STYLE next to the source: an image for an image, else a video that can hold `codec`.
 
     Raises:
         click.UsageError: the source is a pipe, which has no name.
@@ -112,7 +111,7 @@ def default_output(source: Path, style: str, codec: str | None) -> Path:
 
 
 def _resume_hint(output: Path, resume: bool) -> str:
-    """What a stop keeps now, and how to go on."""
+    """Describe what remains if the run is stopped now, and how to resume it."""
     from scenivid.engine.segments.journal import count_finished_frames
 
     if str(output) == "-":
@@ -122,6 +121,5 @@ def _resume_hint(output: Path, resume: bool) -> str:
     frames = count_finished_frames(output.resolve() if output.is_symlink() else output)
     if not frames:
         return "no segment was finished yet: the same command starts from the beginning"
-    return (
-        f"{count_noun(frames, 'frame')} {'is' if frames == 1 else 'are'} kept; run the same command to resume"
-    )
+    verb = "is" if frames == 1 else "are"
+    return f"{count_noun(frames, 'frame')} {verb} kept; run the same command to resume"

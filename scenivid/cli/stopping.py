@@ -1,6 +1,4 @@
-"""Ends a run within two seconds of Ctrl-C or SIGTERM, even if the main thread hangs in native code, and says
-what is kept of it.
-"""
+"""Ends a run within two seconds of Ctrl-C or SIGTERM, even if the main thread hangs in native code."""
 
 from __future__ import annotations
 
@@ -21,22 +19,23 @@ _GRACE_S = 1.7
 """Seconds that `finally` and `with` get to close what is open."""
 NOTHING_LEFT = "nothing was left half-written"
 _hints: list[Callable[[], str]] = [lambda: NOTHING_LEFT]
-"""The last one says what a stop keeps now."""
+"""A stack of `resume_hint` callbacks; the last one applies."""
 
 
 @contextmanager
-def resume_hint(kept: Callable[[], str]) -> Iterator[None]:
-    """If a run is stopped inside `with`, the last word ends with what `kept` says: how to go on, say.
+def resume_hint(hint: Callable[[], str]) -> Iterator[None]:
+    """If the run is stopped inside this block, append the text of `hint` to the final message.
 
-    Args:
-        kept: may be called from another thread, while the main one hangs.
+    `hint` may be called from another thread, while the main one hangs.
     """
-    _hints.append(kept)
+    _hints.append(hint)
     try:
         yield
     except (KeyboardInterrupt, Cancelled) as stop:
-        word, status = (str(stop), stop.status) if isinstance(stop, Cancelled) else ("stopped", INTERRUPTED)
-        raise Cancelled(f"{word}; {kept()}", status) from stop
+        message, status = (
+            (str(stop), stop.status) if isinstance(stop, Cancelled) else ("stopped", INTERRUPTED)
+        )
+        raise Cancelled(f"{message}; {hint()}", status) from stop
     finally:
         _hints.pop()
 
@@ -45,27 +44,27 @@ def resume_hint(kept: Callable[[], str]) -> Iterator[None]:
 def stop_watchdog() -> Iterator[None]:
     """After the first Ctrl-C, SIGTERM or SIGHUP, give the process just under two seconds to end by itself.
 
-    Python handles signals between two of its own instructions, so a network that takes a minute a frame, or
-    never returns, would delay one; a thread notices it at once. Unfinished outputs are then removed. For a
-    program's main thread, once: the thread lives as long as the process.
+    Python handles signals only between bytecode instructions, so a model that takes a minute per frame, or
+    never returns, would delay them; a watchdog thread notices them at once and removes unfinished outputs.
+    Use this once, in a program's main thread.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
         return
     receiver, sender = socket.socketpair()
     sender.setblocking(False)
-    before = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
-    if hasattr(os, "register_at_fork"):  # a child's signals are its own
+    previous_fd = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
+    if hasattr(os, "register_at_fork"):  # a child's signals must not wake our watchdog
         os.register_at_fork(after_in_child=lambda: signal.set_wakeup_fd(-1))
-    threading.Thread(target=_watch, args=(receiver, sender), name="scenivid-stop", daemon=True).start()
+    threading.Thread(target=_watchdog, args=(receiver, sender), name="scenivid-stop", daemon=True).start()
     try:
         yield
     finally:
-        signal.set_wakeup_fd(before)
+        signal.set_wakeup_fd(previous_fd)
         sender.close()
 
 
-def _watch(receiver: socket.socket, _: socket.socket) -> None:
+def _watchdog(receiver: socket.socket, _: socket.socket) -> None:
     number = 0
     while number not in (signal.SIGINT, signal.SIGTERM, getattr(signal, "SIGHUP", None)):  # none on Windows
         received = receiver.recv(1)
@@ -87,6 +86,6 @@ def exit_now(status: int) -> NoReturn:
         child.kill()
     atomic.discard_all()
     for stream in (sys.stdout, sys.stderr):
-        with suppress(OSError, ValueError):  # nobody may be listening any more
+        with suppress(OSError, ValueError):  # the reader may have closed the pipe
             stream.flush()
     exit_immediately(status)

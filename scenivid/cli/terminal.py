@@ -1,7 +1,7 @@
-"""All output for people: it is escaped here, so that no name or text from a file can act as markup.
+"""All output of the command line. It is escaped here, so that no file name or metadata can act as markup.
 
-Messages are log records of the logger `scenivid`: on stderr as they are (or as JSON lines), in the log file
-with the time before them.
+Messages are records of the logger `scenivid`. They go to stderr as text or JSON lines, and to the log file
+with a timestamp.
 """
 
 from __future__ import annotations
@@ -15,26 +15,24 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
-from typing import Literal
 
 import click
 
 from scenivid.errors import OutputError
 from scenivid.progress import ProgressState
 
-Mode = Literal["auto", "plain", "json"]
 _log = logging.getLogger(__name__)
 _BIDI = frozenset("\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
-"""Characters that change the direction of text, and so what a line seems to say."""
+"""Characters that change the direction of text, and can therefore disguise a line."""
 
 
 def escape_controls(text: str) -> str:
-    """`text` with control characters, and those that a terminal can't print, written as escapes."""
+    """Replace control characters, and those that a terminal can't print, with backslash escapes."""
     return "".join(_escape(char) if _is_control(char) else char for char in text)
 
 
 def say(line: str, event: str = "note", level: int = logging.INFO) -> None:
-    """Print a message of one line."""
+    """Print a one-line message on stderr; `event` is its type in the JSON output."""
     _log.log(level, " ".join(line.split()), extra={"event": event})
 
 
@@ -49,7 +47,7 @@ def out(line: str) -> None:
 
 
 def print_blocks(lines: Sequence[str]) -> None:
-    """Print a picture of our own block characters on stderr, where people and their terminal can see it."""
+    """Print unescaped block graphics, such as a QR code, on stderr, if its encoding and mode allow it."""
     text = "\n".join(lines)
     try:
         text.encode(sys.stderr.encoding or "ascii")
@@ -61,15 +59,15 @@ def print_blocks(lines: Sequence[str]) -> None:
 
 def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequence[str] = (), *,
           err: bool = False) -> None:  # fmt: skip
-    """Print a table of plain words.
+    """Print a table of plain text.
 
     Args:
-        colours: one a row, for its first cell; empty for none.
-        err: on stderr, for people only; left out under --quiet and --progress json.
+        colours: the colour of each row's first cell; empty for none.
+        err: print on stderr, and not at all under --quiet or --progress json.
     """
     if err and not is_human_readable():
         return
-    from rich.console import Console  # half of the time that --help takes
+    from rich.console import Console  # importing it at the top would double the time of --help
     from rich.table import Column, Table
     from rich.text import Text
 
@@ -80,19 +78,19 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequen
     Console(stderr=err).print(grid)
 
 
-def spinner(what: str) -> AbstractContextManager[object]:
-    """Show that work of unknown length goes on: by a spinner on a terminal, by a line elsewhere."""
+def spinner(text: str) -> AbstractContextManager[object]:
+    """Indicate work of unknown length, with a spinner on a terminal and one line elsewhere."""
     if not (is_human_readable() and sys.stderr.isatty()):
-        say(what, "begun")
+        say(text, "begun")
         return nullcontext()
     from rich.console import Console
     from rich.text import Text
 
-    return Console(stderr=True).status(Text(escape_controls(what)))
+    return Console(stderr=True).status(Text(escape_controls(text)))
 
 
 def configure(*, verbose: bool = False, debug: bool = False) -> None:
-    """Begin: messages go to stderr, as lines."""
+    """Set up the standard streams, and send log messages to stderr as text."""
     _open_missing_streams()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):  # Windows' code pages lack most characters
@@ -121,7 +119,7 @@ def add_log_file(path: Path) -> None:
     """Append every message to a file as well.
 
     Raises:
-        OutputError: it can't be written, or what is there is no text (the video itself, say).
+        OutputError: it can't be written, or it is an existing binary file, such as the video itself.
     """
     if path.is_fifo() or (path.is_file() and _is_binary(path)):
         raise OutputError(f"--log-file {path} is not a text file, so nothing was appended to it")
@@ -136,21 +134,21 @@ def add_log_file(path: Path) -> None:
 def _open_missing_streams() -> None:
     """Put the null device where a standard stream is missing, as for daemons, `pythonw` and `2>&-`.
 
-    Otherwise the next file that is opened, a video perhaps, would take the number of the missing one, and get
-    what FFmpeg writes there.
+    Otherwise the next file that is opened, perhaps a video, would get that file descriptor, and FFmpeg's
+    messages would be written into it.
     """
     null = Path(os.devnull)
-    for number, name, mode in ((0, "stdin", "r"), (1, "stdout", "w"), (2, "stderr", "w")):
+    for descriptor, name, mode in ((0, "stdin", "r"), (1, "stdout", "w"), (2, "stderr", "w")):
         try:
-            os.fstat(number)
+            os.fstat(descriptor)
         except OSError:
-            os.set_inheritable(os.open(null, os.O_RDWR), True)  # it takes the lowest number that is free
+            os.set_inheritable(os.open(null, os.O_RDWR), True)  # it gets the lowest free descriptor
         if getattr(sys, name) is None:
             setattr(sys, name, null.open(mode, encoding="utf-8"))
 
 
 def close() -> None:
-    """End: forget the handlers, close the log file."""
+    """Remove the log handlers and close the log file."""
     logger = logging.getLogger("scenivid")
     for handler in list(logger.handlers):
         logger.removeHandler(handler)
@@ -158,33 +156,32 @@ def close() -> None:
 
 
 def progress_line(state: ProgressState, on_stderr: bool) -> None:
-    """A line for the log file, and for stderr unless a bar is shown there."""
-    line = " ".join(state.line().splitlines())  # a name may have several
+    """Write a progress line to the log file and, if `on_stderr`, to stderr."""
+    line = " ".join(state.line().splitlines())  # a file name may contain line breaks
     _log.info(line, extra={"event": "progress", "values": state.as_json(), "hidden": not on_stderr})
 
 
 def formatter() -> logging.Formatter | None:
-    """How messages on stderr are written; None where nothing but errors is."""
-    loud = [handler.formatter for handler in _stderr_handlers() if handler.level < logging.ERROR]
-    return loud[0] if loud else None
+    """Return the formatter of stderr, or None under --quiet."""
+    formatters = [handler.formatter for handler in _stderr_handlers() if handler.level < logging.ERROR]
+    return formatters[0] if formatters else None
 
 
 def is_human_readable() -> bool:
-    """Whether stderr gets lines: not under --quiet or --progress json."""
+    """Whether stderr gets text messages, which it doesn't under --quiet or --progress json."""
     return isinstance(formatter(), _TextFormatter)
 
 
 def format_stop_message(text: str) -> str:
-    """A line for stderr on a stop, as other lines are there; takes no lock."""
-    return (
-        json.dumps({"event": "stopped", "text": text}) if isinstance(formatter(), _JsonFormatter) else text
-    ) + "\n"
+    """Format the final message of a stopped run like the other lines on stderr, without taking a lock."""
+    is_json = isinstance(formatter(), _JsonFormatter)
+    return (json.dumps({"event": "stopped", "text": text}) if is_json else text) + "\n"
 
 
 class _StderrHandler(logging.Handler):
-    """Writes to whatever stderr is now: a progress bar may have put itself in front of it.
+    """Writes to the current `sys.stderr`, which a progress bar may have replaced with its own proxy.
 
-    Not by `click.echo`, which looks for the stream behind and so writes across the bar.
+    `click.echo` would bypass that proxy and write across the bar.
     """
 
     def emit(self, record: logging.LogRecord) -> None:
@@ -193,9 +190,9 @@ class _StderrHandler(logging.Handler):
         try:
             sys.stderr.write(self.format(record) + "\n")
             sys.stderr.flush()
-        except BrokenPipeError:  # whoever read it wants no more
+        except BrokenPipeError:  # the reader wants the program to stop
             raise
-        except OSError:  # its disk is full, or its terminal gone: that costs no film
+        except OSError:  # a full disk or a closed terminal must not abort the video
             pass
 
 
@@ -219,18 +216,16 @@ class _FileFormatter(logging.Formatter):
 
 
 def _stderr_handlers() -> list[logging.Handler]:
-    return [
-        handler for handler in logging.getLogger("scenivid").handlers if isinstance(handler, _StderrHandler)
-    ]
+    handlers = logging.getLogger("scenivid").handlers
+    return [handler for handler in handlers if isinstance(handler, _StderrHandler)]
 
 
 def _is_binary(path: Path) -> bool:
-    """Whether a file holds something else than text."""
     try:
         with path.open("rb") as file:
             head = file.read(4096)
     except OSError:
-        return False  # opening it to write says why
+        return False  # opening it for writing reports the reason
     return any(byte < 9 for byte in head)
 
 
@@ -240,6 +235,6 @@ def _is_control(char: str) -> bool:
 
 def _escape(char: str) -> str:
     code = ord(char)
-    if 0xDC80 <= code <= 0xDCFF:  # a byte of a name that is no UTF-8
+    if 0xDC80 <= code <= 0xDCFF:  # a byte of a file name that is not valid UTF-8
         return f"\\x{code - 0xDC00:02x}"
     return f"\\x{code:02x}" if code < 256 else f"\\u{code:04x}"

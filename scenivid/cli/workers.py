@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def worker_options(function: Callable[..., Any]) -> Callable[..., Any]:
-    """--workers and --ray, for `open_pool`."""
+    """Add --workers and --ray, whose values `open_pool` takes."""
     for option in reversed(_OPTIONS):
         function = option(function)
     return function
@@ -35,14 +35,12 @@ _OPTIONS = [
 def open_pool(
     workers: int | str, ray: str | None, device: str, sources: Sequence[Path], folder: Path
 ) -> Iterator[WorkerPool | None]:
-    """The pool that is asked for; None for this process alone.
+    """Open the requested worker pool, or yield None if the work stays in this process.
 
     Args:
         workers: a number or 'auto'.
         ray: address of a cluster, or 'local'.
-        device: as in the settings.
-        sources: what will be read.
-        folder: where results go.
+        sources: the inputs, which every Ray node must be able to access, like the output `folder`.
     """
     if ray is None and workers == 1:
         yield None
@@ -54,14 +52,14 @@ def open_pool(
         from scenivid.cluster.ray_workers import RayProvider
 
         context = click.get_current_context()
-        asked = context.get_parameter_source("workers") is not click.core.ParameterSource.DEFAULT
-        size: Any = workers if asked else "auto"
+        explicit = context.get_parameter_source("workers") is not click.core.ParameterSource.DEFAULT
+        size: Any = workers if explicit else "auto"
         with WorkerPool(RayProvider(ray, size, device, sources, folder)) as pool:
             yield pool
         return
-    number = auto_worker_count(device) if isinstance(workers, str) else workers
-    if number == 1:
+    count = auto_worker_count(device) if isinstance(workers, str) else workers
+    if count == 1:
         yield None
         return
-    with WorkerPool(ProcessProvider(number, device)) as pool:
+    with WorkerPool(ProcessProvider(count, device)) as pool:
         yield pool

@@ -33,12 +33,12 @@ def _offline(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def _run(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, str, str]:
     with pytest.raises(SystemExit) as stopped:
         main(words)
-    said = capsys.readouterr()
+    message = capsys.readouterr()
     assert isinstance(stopped.value.code, int)
-    return stopped.value.code, said.out, said.err
+    return stopped.value.code, message.out, message.err
 
 
-def test_every_file_has_a_licence_an_address_and_a_place(
+def test_every_file_has_a_licence_a_url_and_a_path(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     status, out, _ = _run(capsys, "weights", "list", "--json")
@@ -57,7 +57,7 @@ def test_every_file_has_a_licence_an_address_and_a_place(
     assert text.count("SHA-256   not published") == sum(not entry.sha256 for entry in CATALOGUE) > 0
 
 
-def test_whether_business_may_use_it_is_said(capsys: pytest.CaptureFixture[str]) -> None:
+def test_commercial_use_is_stated(capsys: pytest.CaptureFixture[str]) -> None:
     _, out, _ = _run(capsys, "weights", "list", "--json")
     allowed = {entry["name"]: entry["commercial"] for entry in json.loads(out)}
     assert [name for name, may in allowed.items() if may is False] == [
@@ -82,7 +82,7 @@ def test_a_file_put_there_by_hand_is_here_and_fetched_at_once(
     assert _run(capsys, "weights", "fetch", "dino")[:2] == (0, f"dino: {place}\n")
 
 
-def test_what_cant_be_fetched_is_told_for_each_with_its_place(capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_failed_download_is_reported_with_its_path(capsys: pytest.CaptureFixture[str]) -> None:
     status, out, err = _run(capsys, "weights", "fetch", "raft-large", "scenimefy-shinkai")
     lines = err.strip().splitlines()
     assert status == 1 and out == ""
@@ -90,7 +90,7 @@ def test_what_cant_be_fetched_is_told_for_each_with_its_place(capsys: pytest.Cap
     assert any("Shinkai_net_G.pth" in line and "put it at" in line for line in lines)
 
 
-def test_one_name_may_stand_for_several(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_group_name_fetches_several_files(capsys: pytest.CaptureFixture[str]) -> None:
     _, text, _ = _run(capsys, "weights", "list")
     assert "lpips: vgg16, alexnet" in text and "stylegan2: stylegan2-lhq, stylegan2-shinkai" in text
     status, _, err = _run(capsys, "weights", "fetch", "lpips", "vgg16", "stylegan2")
@@ -133,7 +133,7 @@ def test_a_folder_is_here_when_each_of_its_files_is(capsys: pytest.CaptureFixtur
     assert _run(capsys, "weights", "fetch", "mask2former")[:2] == (0, f"mask2former: {folder}\n")
 
 
-def test_checking_tells_a_damaged_file(capsys: pytest.CaptureFixture[str]) -> None:
+def test_checking_reports_a_damaged_file(capsys: pytest.CaptureFixture[str]) -> None:
     entry = next(e for e in CATALOGUE if e.name == "yunet")
     entry.path.parent.mkdir(parents=True, exist_ok=True)
     entry.path.write_bytes(b"not YuNet")

@@ -18,7 +18,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine import paths
 from scenivid.styles.install import models_dir
 
-Told = dict[str, Any]
+Options = dict[str, Any]
 
 
 @pytest.fixture
@@ -30,11 +30,11 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def told(home: Path, monkeypatch: pytest.MonkeyPatch) -> Told:
-    """What `stylize` and `batch` are told, in place of doing it."""
+def parsed(home: Path, monkeypatch: pytest.MonkeyPatch) -> Options:
+    """The parameters that `stylize` and `batch` receive; the commands themselves do not run."""
     from scenivid.cli.commands import batch, stylize
 
-    values: Told = {}
+    values: Options = {}
     for module in (stylize, batch):
         monkeypatch.setattr(module.command, "callback", lambda **options: values.update(options))
     return values
@@ -49,35 +49,40 @@ def _run(*words: str) -> int:
 
 
 def test_the_command_line_is_above_the_environment_above_the_file(
-    home: Path, told: Told, monkeypatch: pytest.MonkeyPatch
+    home: Path, parsed: Options, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (home / "config.toml").write_text('style = "file"\nstrength = 0.5\ncrf = 20\npaint = "full"\n')
     monkeypatch.setenv("SCENIVID_STYLE", "environment")
     monkeypatch.setenv("SCENIVID_STRENGTH", "0.25")
     assert _run("stylize", "a.mp4", "b.mp4", "--style", "flag") == 0
-    assert (told["style"], told["strength"], told["crf"], told["paint"]) == ("flag", 0.25, 20.0, "full")
-    assert told["consistency"] == 0.7  # the default
+    assert (parsed["style"], parsed["strength"], parsed["crf"], parsed["paint"]) == (
+        "flag",
+        0.25,
+        20.0,
+        "full",
+    )
+    assert parsed["consistency"] == 0.7  # the default
 
 
-def test_a_table_is_for_its_command_and_above_what_stands_at_the_top(home: Path, told: Told) -> None:
+def test_a_table_applies_to_its_command_and_overrides_top_level_keys(home: Path, parsed: Options) -> None:
     (home / "config.toml").write_text(
         'style = "all"\n[batch]\nstyle = "batch"\nas = "pictures"\noverwrite = true\non-error = "skip"\n'
     )
     _run("stylize", "a.mp4", "b.mp4")
-    assert told["style"] == "all" and told["overwrite"] is False
+    assert parsed["style"] == "all" and parsed["overwrite"] is False
     _run("batch", "a", "b")
-    assert (told["style"], told["overwrite"], told["kind"]) == ("batch", True, "pictures")
-    assert told["on_error"] == "skip"
+    assert (parsed["style"], parsed["overwrite"], parsed["kind"]) == ("batch", True, "pictures")
+    assert parsed["on_error"] == "skip"
 
 
-def test_a_variable_may_name_its_command(told: Told, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_variable_may_name_its_command(parsed: Options, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SCENIVID_BATCH_STYLE", "one")
     monkeypatch.setenv("SCENIVID_STYLE", "two")
     monkeypatch.setenv("SCENIVID_BATCH_JSON", "1")
     _run("batch", "a", "b")
-    assert (told["style"], told["as_json"]) == ("one", True)
+    assert (parsed["style"], parsed["as_json"]) == ("one", True)
     _run("stylize", "a", "b")
-    assert (told["style"], told["as_json"]) == ("two", False)
+    assert (parsed["style"], parsed["as_json"]) == ("two", False)
 
 
 def test_options_of_a_command_in_a_group(home: Path) -> None:
@@ -87,10 +92,12 @@ def test_options_of_a_command_in_a_group(home: Path) -> None:
     assert defaults["eval"]["flicker"] == {"as_json": True}
 
 
-def test_every_shared_option_can_stand_at_the_top(home: Path) -> None:
+def test_every_shared_option_can_be_a_top_level_key(home: Path) -> None:
     from scenivid.cli.options import SHARED
 
-    assert {"style", "strength", "device", "paint", "engine", "progress", "quiet"} <= set(SHARED)
+    assert {"style", "strength", "device", "inference-size", "paint", "engine", "progress", "quiet"} <= set(
+        SHARED
+    )
     (home / "config.toml").write_text(
         'style = "cel"\nstrength = 1\nbatch = 2\ntile = "none"\nfps = 23.976\nquiet = true\nlog-file = "x"\n'
         'flow_weights = "raft.pth"\n'
@@ -139,14 +146,14 @@ def test_a_file_that_can_not_be_read_is_one_line(home: Path) -> None:
 
 
 def test_a_bad_variable_is_named(
-    told: Told, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    parsed: Options, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("SCENIVID_STRENGTH", "7")
     assert _run("stylize", "a", "b") == 2
     assert "SCENIVID_STRENGTH" in capsys.readouterr().err
 
 
-def test_scenivid_home_is_above_xdg_which_is_above_the_usual_places(
+def test_scenivid_home_overrides_xdg_which_overrides_the_defaults(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("SCENIVID_HOME", raising=False)
@@ -166,7 +173,7 @@ def test_scenivid_home_is_above_xdg_which_is_above_the_usual_places(
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_shells_are_told_how_to_complete(shell: str, home: Path) -> None:
+def test_shells_get_a_completion_script(shell: str, home: Path) -> None:
     (home / "config.toml").write_text("nonsense")  # is nobody's business here
     code = "from scenivid.cli import main; main()"
     environment = {**os.environ, "_SCENIVID_COMPLETE": f"{shell}_source"}
@@ -188,13 +195,13 @@ def test_every_option_of_every_command_has_a_variable_of_its_own() -> None:
                     assert option.envvar, f"{name} {each.name} {option.name}"
 
 
-def test_a_file_is_found_whatever_the_form_of_its_accents(home: Path, told: Told) -> None:
+def test_a_file_is_found_whatever_the_form_of_its_accents(home: Path, parsed: Options) -> None:
     stored, typed = (home / unicodedata.normalize(form, "é.cube") for form in ("NFD", "NFC"))
     stored.touch()
     (home / "config.toml").write_text(f"lut = {str(typed)!r}\n", encoding="utf-8")
-    assert _run("stylize", "a.mp4", "b.mp4") == 0 and told["lut"].samefile(stored)
+    assert _run("stylize", "a.mp4", "b.mp4") == 0 and parsed["lut"].samefile(stored)
     (home / "config.toml").unlink()
-    assert _run("stylize", "a.mp4", "b.mp4", "--lut", str(typed)) == 0 and told["lut"].samefile(stored)
+    assert _run("stylize", "a.mp4", "b.mp4", "--lut", str(typed)) == 0 and parsed["lut"].samefile(stored)
 
 
 @pytest.mark.parametrize("nowhere", [os.devnull, "/proc/1/nobody"])
@@ -236,16 +243,16 @@ def test_a_typing_mistake_is_answered_with_what_to_write(home, capsys, typed, ad
     assert advice in " ".join(capsys.readouterr().err.split())
 
 
-def test_a_tilde_stands_for_the_home_folder(home, told, monkeypatch):
+def test_a_tilde_stands_for_the_home_folder(home, parsed, monkeypatch):
     monkeypatch.setenv("HOME", str(home))
     monkeypatch.setenv("USERPROFILE", str(home))
     (home / "config.toml").write_text('lut = "~/warm.cube"\nstyle = "~/mine.onnx"')
     assert _run("stylize", "in.mp4", "out.mp4", "--like=~/like.png") == 0
-    assert (told["lut"], told["like"]) == (home / "warm.cube", home / "like.png")
-    assert told["style"] == str(home / "mine.onnx")
+    assert (parsed["lut"], parsed["like"]) == (home / "warm.cube", home / "like.png")
+    assert parsed["style"] == str(home / "mine.onnx")
 
 
-def test_a_file_that_notepad_has_misnamed_is_pointed_out(home, told, capsys):
+def test_a_file_that_notepad_has_misnamed_is_pointed_out(home, parsed, capsys):
     from scenivid.doctor import _defaults
 
     (home / "config.toml.txt").write_text('style = "cel"')

@@ -21,7 +21,7 @@ def _examine(monkeypatch: pytest.MonkeyPatch, requirements: list[str]) -> dict[s
     return {finding.subject: finding for finding in run_checks()}
 
 
-def test_a_sound_installation_has_nothing_to_fix(
+def test_a_healthy_installation_has_nothing_to_fix(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
@@ -41,8 +41,8 @@ def test_extras_are_looked_for_and_only_imported_when_asked(
     monkeypatch.setitem(sys.modules, "onnx", None)  # its import fails
     monkeypatch.setattr("scenivid.doctor.find_spec", lambda name: object())
     monkeypatch.setattr(metadata, "version", _here)
-    wanted = ["onnx; extra == 'onnx'", "nothing-at-all; extra == 'more'"]
-    quick = _examine(monkeypatch, wanted)
+    expected = ["onnx; extra == 'onnx'", "nothing-at-all; extra == 'more'"]
+    quick = _examine(monkeypatch, expected)
     assert quick["extra onnx"] == Finding("extra onnx", True, "installed")
     assert quick["extra more"].ok and quick["extra more"].missing
     thorough = {finding.subject: finding for finding in run_checks(thorough=True)}

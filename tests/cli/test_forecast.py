@@ -25,15 +25,19 @@ def _run(
     source: Path, seconds_each: float, total: int | None, first: int = 1, advice: str | None = None
 ) -> list[tuple[int, int | None]]:
     now = [100.0]
-    told: list[tuple[int, int | None]] = []
-    tell = with_forecast(
-        lambda done, expected: told.append((done, expected)), source, ReadSettings(), lambda: now[0], advice
+    reported: list[tuple[int, int | None]] = []
+    progress = with_forecast(
+        lambda done, expected: reported.append((done, expected)),
+        source,
+        ReadSettings(),
+        lambda: now[0],
+        advice,
     )
     now[0] += 1000  # loading
     for done in range(first, first + 20):
-        tell(done, total)
+        progress(done, total)
         now[0] += seconds_each
-    return told
+    return reported
 
 
 def test_a_long_run_says_so_once(
@@ -42,9 +46,11 @@ def test_a_long_run_says_so_once(
     _watch(monkeypatch)
     clip = make_clip(tmp_path / "in.mp4")
     assert len(_run(clip, 0.5, 3600)) == 20
-    said = capsys.readouterr().err.splitlines()
-    assert len(said) == 1
-    assert said[0].startswith("a minute of ") and said[0].endswith("in.mp4 will be done in about 30 minutes")
+    message = capsys.readouterr().err.splitlines()
+    assert len(message) == 1
+    assert message[0].startswith("a minute of ") and message[0].endswith(
+        "in.mp4 will be done in about 30 minutes"
+    )
     _run(clip, 0.5, 3600, first=3000)  # the rest of a run that was stopped
     assert capsys.readouterr().err.endswith("about 5 minutes\n")
     _run(tmp_path / "gone.mp4", 0.5, 3600)
@@ -63,7 +69,7 @@ def test_short_runs_and_those_of_unknown_length_say_nothing(
 
 
 @pytest.mark.parametrize("silence", [terminal.quiet, terminal.use_json])
-def test_programs_and_the_quiet_are_told_nothing(
+def test_no_forecast_is_printed_for_json_or_quiet(
     silence: Callable[[], None],
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
@@ -75,8 +81,8 @@ def test_programs_and_the_quiet_are_told_nothing(
     assert capsys.readouterr().err == ""
 
 
-def test_spans_are_told_as_people_say_them() -> None:
-    said = [describe_duration(seconds) for seconds in (0.2, 7.4, 41, 94, 100, 246, 9100)]
-    assert said == [
+def test_durations_are_described_in_words() -> None:
+    message = [describe_duration(seconds) for seconds in (0.2, 7.4, 41, 94, 100, 246, 9100)]
+    assert message == [
         "1 second", "7 seconds", "40 seconds", "90 seconds", "2 minutes", "4 minutes", "2.5 hours",
     ]  # fmt: skip

@@ -1,4 +1,4 @@
-"""The help: options of long commands stand below headings, each once."""
+"""The help: options of long commands appear below headings, each once."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ def _commands(command: click.Command) -> Iterator[Command]:
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_options_of_long_commands_stand_below_headings_each_once(name: str) -> None:
+def test_options_of_long_commands_appear_once_below_a_heading(name: str) -> None:
     for command in _commands(import_module(f"scenivid.cli.commands.{name}").command):
         context = click.Context(command, info_name=name)
         shown = [option for option in command.get_params(context) if isinstance(option, click.Option)]
-        told = [option.get_help_record(context) for option in shown if not option.hidden]
+        reported = [option.get_help_record(context) for option in shown if not option.hidden]
         sections = command.sections(context)
-        assert sorted(row for _, rows in sections for row in rows) == sorted(row for row in told if row)
-        assert len(told) <= _MANY or "Options" not in dict(sections)
+        assert sorted(row for _, rows in sections for row in rows) == sorted(row for row in reported if row)
+        assert len(reported) <= _MANY or "Options" not in dict(sections)
 
 
 def _printed(capsys, *words):
@@ -42,7 +42,7 @@ def _printed(capsys, *words):
     return capsys.readouterr().out
 
 
-@pytest.mark.parametrize("name", ["stylize", "batch", "steady", "live"])
+@pytest.mark.parametrize("name", ["stylize", "batch", "deflicker", "live"])
 def test_help_is_short_and_help_all_explains_the_rest(name, capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
     short, full = _printed(capsys, name, "--help"), _printed(capsys, name, "--help-all")

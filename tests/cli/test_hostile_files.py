@@ -36,8 +36,8 @@ def _video(path: Path, size: tuple[int, int] = (32, 32), count: int = 3) -> Path
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = *size, "bgr0" if form == "matroska" else "yuv420p"
         for index in range(count):
-            picture = np.full((size[1], size[0], 3), 20 * index, np.uint8)
-            container.mux(stream.encode(av.VideoFrame.from_ndarray(picture, "rgb24")))
+            image = np.full((size[1], size[0], 3), 20 * index, np.uint8)
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
         container.mux(stream.encode())
     return path
 
@@ -79,9 +79,9 @@ class Listener:
 
 @pytest.fixture
 def listener() -> Iterator[Listener]:
-    made = Listener()
-    yield made
-    made.close()
+    created = Listener()
+    yield created
+    created.close()
 
 
 SCHEMES = [
@@ -150,8 +150,12 @@ def test_hostile_names_and_playlists_ask_nothing_of_the_network(
     for name in names[:5]:  # as an output it is a file of that name, in a folder that isn't there, or refused
         assert _status("stylize", _video(tmp_path / "sound.mp4"), name, "--style", "none") == 1
     assert listener.visits == 0
-    said = capfd.readouterr()
-    assert "Traceback" not in said.err and "a fault of" not in said.err and "secret secret" not in said.err
+    message = capfd.readouterr()
+    assert (
+        "Traceback" not in message.err
+        and "a fault of" not in message.err
+        and "secret secret" not in message.err
+    )
 
 
 BAD: dict[str, Callable[[Path], object]] = {
@@ -181,13 +185,13 @@ def test_forty_files_of_which_ten_are_bad_give_thirty_results_and_ten_lines(
     for name, make in BAD.items():
         make(source / name)
     assert _status("batch", source, out, "--style", "none", "--as", "frames", "--json") == 1
-    said = capfd.readouterr()
-    found = json.loads(said.out.splitlines()[-1])
-    assert (found["done"], found["skipped"], found["failed"]) == (30, 0, 10), said.err
+    message = capfd.readouterr()
+    found = json.loads(message.out.splitlines()[-1])
+    assert (found["done"], found["skipped"], found["failed"]) == (30, 0, 10), message.err
     assert len(found["jobs"]) == 40
-    assert sum(line.startswith("error: ") for line in said.err.splitlines()) == 10
+    assert sum(line.startswith("error: ") for line in message.err.splitlines()) == 10
     assert {Path(job["source"]).name for job in found["jobs"] if job["status"] == "failed"} == set(BAD)
-    assert "Traceback" not in said.err and "a fault of" not in said.err
+    assert "Traceback" not in message.err and "a fault of" not in message.err
     assert len(list(out.glob("*.mp4"))) + len(list(out.glob("*.mkv"))) == 27
     assert not [path for path in out.rglob("*") if path.name.endswith((".part", ".lock"))]
 
@@ -204,12 +208,12 @@ def test_the_smallest_videos_are_stylized_or_refused_in_one_line(
     source = _video(tmp_path / "in.mkv", size)
     for number, more in enumerate((("--style", "none"), ("--style", "x"), ("--style", "x", "--tile", "64"))):
         status = _status("stylize", source, tmp_path / f"{number}.mkv", "--codec", "ffv1", *more)
-        said = capfd.readouterr().err
-        assert "Traceback" not in said and "a fault of" not in said, said
-        assert status == 0 or said.startswith("error: ")
+        message = capfd.readouterr().err
+        assert "Traceback" not in message and "a fault of" not in message, message
+        assert status == 0 or message.startswith("error: ")
 
 
-def test_a_second_picture_of_unknown_codec_is_left_out_with_a_note(
+def test_a_second_video_stream_of_unknown_codec_is_left_out_with_a_note(
     tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "in.flv"
@@ -237,15 +241,15 @@ def test_an_animated_gif_under_a_false_name_keeps_its_frames(
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = 32, 32, "rgb8"
         for index in range(5):
-            picture = np.full((32, 32, 3), 40 * index, np.uint8)
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(picture, "rgb24")))
+            image = np.full((32, 32, 3), 40 * index, np.uint8)
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
         file.mux(stream.encode())
     source = (tmp_path / "a.gif").rename(tmp_path / f"a{suffix}")
     assert _status("stylize", source, tmp_path / "out.mp4", "--style", "none", "--json") == 0
     assert json.loads(capfd.readouterr().out.splitlines()[-1])["frames"] == 5
 
 
-def test_an_index_that_lists_fewer_frames_than_the_track_lasts_is_said(
+def test_an_index_that_is_shorter_than_its_track_is_reported(
     tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     path = _video(tmp_path / "in.mp4", count=6)
@@ -255,6 +259,6 @@ def test_an_index_that_lists_fewer_frames_than_the_track_lasts_is_said(
     struct.pack_into(">I", data, place + 4, 2)
     path.write_bytes(data)
     assert _status("stylize", path, tmp_path / "out.mp4", "--style", "none", "--json") == 0
-    said = json.loads(capfd.readouterr().out.splitlines()[-1])
-    assert said["frames"] == 2 and said["frames_lost"] == 4
-    assert any("2 of the 6 frames announced" in note for note in said["notes"])
+    message = json.loads(capfd.readouterr().out.splitlines()[-1])
+    assert message["frames"] == 2 and message["frames_lost"] == 4
+    assert any("2 of the 6 frames announced" in note for note in message["notes"])

@@ -55,8 +55,8 @@ def test_a_run_dies_of_a_signal_after_a_short_grace_and_leaves_nothing(
                           text=True) as run:  # fmt: skip
         assert run.stdout is not None and run.stdout.readline() == "begun\n"
         run.send_signal(number)
-        _, said = run.communicate(timeout=30)
-    assert run.returncode == -number and "stopped" in said and len(said.splitlines()) == 1
+        _, message = run.communicate(timeout=30)
+    assert run.returncode == -number and "stopped" in message and len(message.splitlines()) == 1
     assert stopping._GRACE_S < 2 and list(tmp_path.iterdir()) == []
 
 
@@ -69,15 +69,15 @@ def test_ctrl_c_ends_a_shells_loop(tmp_path: Path) -> None:
                           start_new_session=True) as shell:  # fmt: skip
         assert shell.stdout is not None and shell.stdout.readline() == "begun\n"
         os.killpg(shell.pid, signal.SIGINT)  # as a terminal does
-        said, _ = shell.communicate(timeout=30)
-    assert shell.returncode == -signal.SIGINT and said == ""
+        message, _ = shell.communicate(timeout=30)
+    assert shell.returncode == -signal.SIGINT and message == ""
 
 
 STOPS_ITSELF = """
 import os, signal, sys
-from scenivid.cli import film, main
+from scenivid.cli import main, render
 
-shown = film.shown
+shown = render.show_progress
 class Stopping:
     def __init__(self, *rest): self.shows = shown(*rest)
     def __enter__(self):
@@ -85,7 +85,7 @@ class Stopping:
         stop = lambda: os.kill(os.getpid(), signal.SIGINT)
         return lambda done, expected: (tell(done, expected), done == 9 and stop())
     def __exit__(self, *rest): return self.shows.__exit__(*rest)
-film.shown = Stopping
+render.show_progress = Stopping
 main()
 """
 
@@ -96,9 +96,9 @@ def test_a_stopped_run_says_what_it_has_kept(tmp_path: Path, words: list[str], k
     clip, output = make_clip(tmp_path / "in.mkv"), tmp_path / "out.mkv"
     program = SHORT_PIECES.format(frames=4, slow=False) + STOPS_ITSELF
     command = [sys.executable, "-c", program, "stylize", str(clip), str(output), "--style", "none", *words]
-    said = subprocess.run(command, capture_output=True, text=True, check=False).stderr.splitlines()[-1]
+    message = subprocess.run(command, capture_output=True, text=True, check=False).stderr.splitlines()[-1]
     assert count_finished_frames(output) == kept
     if kept:
-        assert said == "stopped; 8 frames are kept; run the same command to resume"
+        assert message == "stopped; 8 frames are kept; run the same command to resume"
     else:
-        assert said.startswith("stopped; nothing was left half-written") and "--resume" in said
+        assert message.startswith("stopped; nothing was left half-written") and "--resume" in message

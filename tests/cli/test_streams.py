@@ -1,4 +1,4 @@
-"""Without standard streams, or with a full disk behind them, a film is made all the same."""
+"""Without standard streams, or with a full disk behind them, a video is rendered all the same."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.skipif(os.name == "nt", reason="a shell closes the stre
 
 
 @pytest.mark.parametrize("closed", ["2>&-", "<&- >&- 2>&-", "2>/dev/full"])
-def test_a_film_is_made_without_standard_streams(tmp_path: Path, closed: str) -> None:
+def test_a_video_is_rendered_without_standard_streams(tmp_path: Path, closed: str) -> None:
     make_clip(tmp_path / "in.mkv")
     if "full" in closed and not Path("/dev/full").exists():
         pytest.skip("no /dev/full here")
@@ -23,7 +23,7 @@ def test_a_film_is_made_without_standard_streams(tmp_path: Path, closed: str) ->
     assert (tmp_path / "out.mkv").stat().st_size and "11 frames" in (tmp_path / "log.txt").read_text()
 
 
-def test_a_film_for_a_standard_output_that_is_missing_is_an_error(tmp_path: Path) -> None:
+def test_writing_to_a_missing_stdout_is_an_error(tmp_path: Path) -> None:
     make_clip(tmp_path / "in.mkv")
     line = f"'{sys.executable}' -m scenivid stylize in.mkv - --style none >&-"
     done = subprocess.run(["bash", "-c", line], cwd=tmp_path, capture_output=True, text=True, check=False)

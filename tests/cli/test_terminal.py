@@ -15,7 +15,8 @@ import numpy as np
 import pytest
 
 from scenivid.cli import main, terminal
-from scenivid.cli.progress import progress_meter
+from scenivid.cli.progress import progress_display
+from scenivid.progress import Meter
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
@@ -53,9 +54,9 @@ def test_foreign_words_come_out_as_they_are_and_move_no_cursor(
     terminal.table(("a", "b"), [("done", word)], err=True)
     terminal.say(word)
     terminal.out(word)
-    said = "".join(capsys.readouterr())
-    assert said.count(terminal.escape_controls(word)) == 4
-    assert not re.search("[\x00-\x08\x0b-\x1f\u202e]", said)
+    message = "".join(capsys.readouterr())
+    assert message.count(terminal.escape_controls(word)) == 4
+    assert not re.search("[\x00-\x08\x0b-\x1f\u202e]", message)
 
 
 def test_a_name_that_is_no_utf_8_can_be_printed() -> None:
@@ -65,7 +66,7 @@ def test_a_name_that_is_no_utf_8_can_be_printed() -> None:
 
 
 @pytest.mark.parametrize("word", HOSTILE)
-def test_a_batch_with_hostile_names_tells_its_results_and_its_json(
+def test_a_batch_with_hostile_names_prints_its_results_and_its_json(
     word: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     name = word.replace("/", "∕")
@@ -74,10 +75,10 @@ def test_a_batch_with_hostile_names_tells_its_results_and_its_json(
     folder = tmp_path / "in" / "[" / "a].d"  # the slash of "[/a]" from the tree itself
     _frames(folder)
     assert _status("batch", tmp_path / "in", tmp_path / "out", "--style", "none", "--json") == 1
-    said = capsys.readouterr()
-    found = json.loads(said.out.splitlines()[-1])
+    message = capsys.readouterr()
+    found = json.loads(message.out.splitlines()[-1])
     assert (found["done"], found["failed"]) == (2, 1)
-    assert "3 sources: 2 done, 0 skipped, 1 failed" in said.err
+    assert "3 sources: 2 done, 0 skipped, 1 failed" in message.err
 
 
 def test_a_large_batch_ends_with_a_table_that_can_be_read(
@@ -103,16 +104,16 @@ def test_a_track_with_a_hostile_language_is_probed(
         video = file.add_stream("mpeg4", rate=25)
         context = video.codec_context
         context.width, context.height, context.pix_fmt = 32, 32, "yuv420p"
-        sound = file.add_stream("pcm_s16le", rate=8000)
-        sound.metadata["language"] = "[/a]"
+        audio = file.add_stream("pcm_s16le", rate=8000)
+        audio.metadata["language"] = "[/a]"
         file.mux(video.encode(av.VideoFrame.from_ndarray(np.zeros((32, 32, 3), np.uint8), "rgb24")))
         file.mux(video.encode())
         frame = av.AudioFrame.from_ndarray(np.zeros((1, 400), np.int16), "s16", "mono")
         frame.sample_rate = 8000
-        file.mux(sound.encode(frame))
+        file.mux(audio.encode(frame))
     assert _status("probe", path) == 0
-    said = capsys.readouterr().out
-    assert "pcm_s16le, 2 channels, 8000 Hz, [/a]" in said and "{" not in said
+    message = capsys.readouterr().out
+    assert "pcm_s16le, 2 channels, 8000 Hz, [/a]" in message and "{" not in message
 
 
 def test_a_card_with_markup_is_listed_and_shown(
@@ -122,8 +123,8 @@ def test_a_card_with_markup_is_listed_and_shown(
     card = ModelCard("evil", "lite", {}, description="[/bold] \x1b[2J", licence="[red]mine")
     save_checkpoint(tmp_path / "models" / "evil.safetensors", Lite(LiteParams()), card)
     assert _status("styles", "list") == 0 and _status("styles", "info", "evil") == 0
-    said = capsys.readouterr().out
-    assert "[/bold]" in said and "[red]mine" in said and "\x1b[2J" not in said
+    message = capsys.readouterr().out
+    assert "[/bold]" in message and "[red]mine" in message and "\x1b[2J" not in message
 
 
 def test_plain_progress_is_lines_also_where_stderr_is_no_terminal(
@@ -153,15 +154,15 @@ def test_json_progress_is_json_on_every_line_of_stderr(
     (tmp_path / "in" / "bad.mp4").write_text("no video")
     words = ("batch", tmp_path / "in", tmp_path / "out", "--style", "none", "--progress", "json", "--json")
     assert _status(*words) == 1
-    said = capsys.readouterr()
-    events = [json.loads(line) for line in said.err.splitlines()]
+    message = capsys.readouterr()
+    events = [json.loads(line) for line in message.err.splitlines()]
     assert {event["event"] for event in events} == {"begun", "progress", "error", "done"}
     last = [event for event in events if event["event"] == "progress"][-1]
     assert (last["name"], last["done"], last["total"], last["file"], last["files"]) == ("good", 3, 3, 2, 2)
-    assert last["finished"] and json.loads(said.out)["done"] == 1
+    assert last["finished"] and json.loads(message.out)["done"] == 1
 
 
-def test_quiet_tells_errors_only_and_the_log_file_everything(
+def test_quiet_prints_only_errors_and_the_log_file_gets_everything(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     source, log = _frames(tmp_path / "in"), tmp_path / "log.txt"
@@ -203,7 +204,8 @@ def test_a_message_has_a_line_of_its_own_above_the_bar(monkeypatch: pytest.Monke
     monkeypatch.setattr(sys, "stderr", screen)
     monkeypatch.setenv("TERM", "xterm")
     terminal.configure()
-    with progress_meter("steps") as meter:
+    with progress_display() as show:
+        meter = Meter(show, "steps")
         meter.begin("lite")(1, 3)
         terminal.say("step 1: pixel 0.5")
         meter.end()
@@ -214,10 +216,11 @@ def test_a_message_has_a_line_of_its_own_above_the_bar(monkeypatch: pytest.Monke
 
 def test_the_lines_of_progress_keep_their_distance(capsys: pytest.CaptureFixture[str]) -> None:
     terminal.configure()
-    with progress_meter() as meter:
-        tell = meter.begin("a.mp4")
+    with progress_display() as show:
+        meter = Meter(show)
+        progress = meter.begin("a.mp4")
         for done in range(500):
-            tell(done, 500)
+            progress(done, 500)
         meter.end()
     assert len(capsys.readouterr().err.splitlines()) == 2
 
@@ -231,8 +234,8 @@ def test_any_error_is_one_line_and_status_1(
 
     monkeypatch.setattr("scenivid.video.open.probe", broken)
     assert _status("probe", "a.mp4") == 1
-    said = capsys.readouterr().err
-    assert said.startswith("error: ") and said.count("\n") == 1 and "Traceback" not in said
+    message = capsys.readouterr().err
+    assert message.startswith("error: ") and message.count("\n") == 1 and "Traceback" not in message
 
 
 @pytest.mark.parametrize("value", ["nan", "inf", "-inf"])
@@ -243,7 +246,7 @@ def test_numbers_that_are_none_are_wrong_usage(value: str) -> None:
     assert _status("train", "flow", "--minutes", value) == 2
 
 
-def test_the_last_word_is_json_where_other_lines_are() -> None:
+def test_the_stop_message_is_json_in_json_mode() -> None:
     terminal.configure()
     assert terminal.format_stop_message("stopped") == "stopped\n"
     terminal.use_json()

@@ -1,1 +1,1 @@
-"""One file per command, loaded when its command is asked for."""
+"""One module per command, imported when the command is used."""

@@ -9,14 +9,13 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import LOGGING_HEADINGS
-from scenivid.cli.options import setting_option
+from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
 from scenivid.cli.parameters import NonEmptyPath
 from scenivid.machine import atomic
 
 _HEADINGS = {
     "Measurement": "quick repeats clip",
-    "Settings": "style device precision engine paint",
+    "Settings": "style device precision engine inference-size",
     "Output": "plot",
     **LOGGING_HEADINGS,
 }
@@ -39,12 +38,12 @@ _HEADINGS = {
 @click.option("--clip", type=NonEmptyPath(), metavar="FILE", help="Also measure the beginning of this video.")
 @click.option(
     "--plot",
-    "plotted",
+    "plot_path",
     type=click.Path(dir_okay=False, path_type=Path),
     metavar="FILE.svg",
     help="Plot processing time against frame size.",
 )
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 def command(
     style: str,
     device: str,
@@ -54,7 +53,7 @@ def command(
     quick: bool,
     repeats: int,
     clip: Path | None,
-    plotted: Path | None,
+    plot_path: Path | None,
     as_json: bool,
 ) -> None:
     """Benchmark each stage and whole runs from 640x360 to 3840x2160, and the machine's peak FLOP/s."""
@@ -68,45 +67,45 @@ def command(
     settings = StylizeSettings(
         style, device=device, precision=precision, engine=engine, paint=cast(Any, paint)
     )
-    found = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
-    if plotted is not None:
-        with atomic.atomic_write(plotted) as part:
-            part.write_text(plot(found))
+    result = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
+    if plot_path is not None:
+        with atomic.atomic_write(plot_path) as part:
+            part.write_text(plot(result))
     if as_json:
-        click.echo(json.dumps(found.as_json()))
+        click.echo(json.dumps(result.as_json()))
         return
     terminal.table(
-        ("reference measurement", "", ""), [(s.name, f"{s.value:.1f}", s.unit) for s in found.yardsticks]
+        ("reference measurement", "", ""), [(s.name, f"{s.value:.1f}", s.unit) for s in result.yardsticks]
     )
-    sizes = list(dict.fromkeys(timing.size for timing in found.timings))
+    sizes = list(dict.fromkeys(timing.size for timing in result.timings))
     rows = []
-    for stage in dict.fromkeys(timing.name for timing in found.timings):
+    for stage in dict.fromkeys(timing.name for timing in result.timings):
         cells = {
-            t.size: f"{t.ms_per_frame:.1f} ({found.plane_copies(t):.0f})"
-            for t in found.timings
+            t.size: f"{t.ms_per_frame:.1f} ({result.plane_copies(t):.0f})"
+            for t in result.timings
             if t.name == stage
         }
         rows.append((stage, *(cells.get(size, "") for size in sizes)))
     terminal.table(("stage, CPU ms per frame (in copies of one float plane)", *sizes), rows)
-    runs = [(one.size, one) for one in found.runs]
-    runs += [(f"{one.size} fp32", one) for one in found.runs_fp32]
+    runs = [(run.size, run) for run in result.runs]
+    runs += [(f"{run.size} fp32", run) for run in result.runs_fp32]
     terminal.table(
         ("whole run", "CPU ms", "ms/MP", "x FFmpeg", "frames/s", "cores", "startup s", "peak MB"),
-        [(name, f"{one.ms_per_frame:.0f}", f"{one.ms_per_frame / one.pixels * 1e6:.0f}",
-          f"{one.ratio_to_ffmpeg:.1f}",
-          f"{one.frames_per_s:.1f}", f"{one.cores_busy:.2f}", f"{one.start_s:.1f}", f"{one.peak_mb:.0f}")
-         for name, one in runs],
+        [(name, f"{run.ms_per_frame:.0f}", f"{run.ms_per_frame / run.pixels * 1e6:.0f}",
+          f"{run.ratio_to_ffmpeg:.1f}",
+          f"{run.frames_per_s:.1f}", f"{run.cores_busy:.2f}", f"{run.start_s:.1f}", f"{run.peak_mb:.0f}")
+         for name, run in runs],
     )  # fmt: skip
-    if found.peak_share is not None:
+    if result.peak_share is not None:
         terminal.out(
-            f"the network reaches {100 * found.peak_share:.0f} % of this machine's peak matrix "
+            f"the network reaches {100 * result.peak_share:.0f} % of this machine's peak matrix "
             "multiplication speed"
         )
-    about = dict(found.machine)
-    terminal.out(str(Processor(about.pop("processor"), about.pop("instructions"))))
-    terminal.out(", ".join(f"{key} {value}" for key, value in about.items()))
-    usual = found.reference_run()
+    machine = dict(result.machine)
+    terminal.out(str(Processor(machine.pop("processor"), machine.pop("instructions"))))
+    terminal.out(", ".join(f"{key} {value}" for key, value in machine.items()))
+    reference = result.reference_run()
+    minute = describe_duration(reference.minute_s)
     terminal.out(
-        f"a minute of {usual.size.partition('x')[2]}p footage takes about {describe_duration(usual.minute_s)} on this "
-        "machine"
+        f"a minute of {reference.size.partition('x')[2]}p footage takes about {minute} on this machine"
     )

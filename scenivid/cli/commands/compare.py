@@ -1,4 +1,4 @@
-"""scenivid compare: two videos in one."""
+"""scenivid compare: write a before/after video."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.command import Command
+from scenivid.cli.command import Command, spellings
 from scenivid.cli.options import setting_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 
@@ -27,7 +27,8 @@ from scenivid.cli.parameters import NonEmptyPath, Seconds
 @click.option("--stacked", is_flag=True, help="Place A above B.")
 @click.option("--wipe", is_flag=True, help="Show one image with a wipe that moves between A and B.")
 @click.option(
-    "--upright",
+    *spellings("upright"),
+    "upright",
     is_flag=True,
     help="Crop to 4:5 for phones. Without --wipe, A is above B, or beside it if A is a portrait video.",
 )
@@ -63,5 +64,5 @@ def command(
     )
     for note in notes:
         terminal.say(note)
-    if str(output) != "-":  # where the video itself is
+    if str(output) != "-":  # otherwise stdout carries the video
         terminal.out(str(output))

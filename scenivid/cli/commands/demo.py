@@ -1,4 +1,4 @@
-"""scenivid demo: a clip to try things with."""
+"""scenivid demo: write the sample clip."""
 
 from __future__ import annotations
 

@@ -10,8 +10,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import LOGGING_HEADINGS
-from scenivid.cli.options import setting_option
+from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
 from scenivid.cli.parameters import Seconds
 from scenivid.cli.progress import show_progress
 
@@ -62,7 +61,7 @@ _HEADINGS = {
 @click.option(
     "--report", type=click.Path(path_type=Path), help="Write an HTML report with plots into this folder."
 )
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 def flicker(
     source: Path,
     styled: Path,
@@ -89,19 +88,17 @@ def flicker(
         long_side=long_side,
         device=device,
     )
-    with show_progress("measuring") as tell:
-        measured = evaluate_flicker(source, styled, per_frame, settings, tell)
-    terminal.say(describe_flicker(measured), "verdict")
-    shown_rows = replace(measured, rows=tuple(row for row in measured.rows if row.measured))
-    terminal.table(("metric", "source", "per-frame", "output", "better"), shown_rows.table(), err=True)
-    for line in measured.omissions():
+    with show_progress("measuring") as progress:
+        result = evaluate_flicker(source, styled, per_frame, settings, progress)
+    terminal.say(describe_flicker(result), "verdict")
+    available = replace(result, rows=tuple(row for row in result.rows if row.measured))
+    terminal.table(("metric", "source", "per-frame", "output", "better"), available.table(), err=True)
+    for line in (*result.omissions(), *result.warnings):
         terminal.say(line)
-    for warning in measured.warnings:
-        terminal.say(warning)
     if report is not None:
-        terminal.say(str(write_report(measured, report)), "done")
+        terminal.say(str(write_report(result, report)), "done")
     if as_json:
-        click.echo(measured.to_json())
+        click.echo(result.to_json())
 
 
 @command.command(
@@ -122,15 +119,15 @@ def flicker(
     help="Folder of the originals, with the same names.",
 )
 @setting_option("device")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 def images(generated: Path, style: Path, content: Path, device: str, as_json: bool) -> None:
     """Measure how close stylized images are to a reference style, and how much content they preserve."""
     from scenivid.evaluation.images import ImagesSettings, evaluate_images
 
-    with show_progress("measuring", "images") as tell:
-        measured = evaluate_images(generated, style, content, ImagesSettings(device=device), tell)
-    terminal.table(("metric", "generated", "content", "better"), measured.table(), err=True)
-    for warning in measured.warnings:
+    with show_progress("measuring", "images") as progress:
+        result = evaluate_images(generated, style, content, ImagesSettings(device=device), progress)
+    terminal.table(("metric", "generated", "content", "better"), result.table(), err=True)
+    for warning in result.warnings:
         terminal.say(warning)
     if as_json:
-        click.echo(measured.to_json())
+        click.echo(result.to_json())

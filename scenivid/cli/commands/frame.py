@@ -1,4 +1,4 @@
-"""scenivid frame: frames to paint over."""
+"""scenivid frame: export frames to paint over."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from pathlib import Path
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.command import Command
-from scenivid.cli.options import progress_options, setting_option
+from scenivid.cli.command import Command, spellings
+from scenivid.cli.options import json_option, progress_options, setting_option
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.errors import count_noun
@@ -32,7 +32,8 @@ EXAMPLES = (
     help="Export the N frames that best cover the video into a folder.",
 )
 @click.option(
-    "--paint",
+    *spellings("paint"),
+    "paint",
     type=CountOrWord("auto", "full"),
     default="auto",
     show_default=True,
@@ -40,7 +41,7 @@ EXAMPLES = (
 )
 @click.option("--lut", type=NonEmptyPath(), metavar="FILE.cube", help="Apply this LUT first, as in stylize.")
 @setting_option("overwrite")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 @progress_options
 def command(
     source: Path,
@@ -58,25 +59,28 @@ def command(
     """
     from scenivid.engine import StylizeSettings
     from scenivid.keyframes.frame import save_frame
-    from scenivid.keyframes.suggest import suggest as suggested
+    from scenivid.keyframes.suggest import suggest as suggest_frames
 
     if (at is None) == (suggest is None):
         raise click.UsageError("choose a frame with --at TIME, or use --suggest N")
-    look = StylizeSettings(paint=paint, lut=lut, overwrite=overwrite)  # type: ignore[arg-type]
+    settings = StylizeSettings(paint=paint, lut=lut, overwrite=overwrite)  # type: ignore[arg-type]
     if suggest is None:
-        path, seen = save_frame(source, at or Fraction(0), output, look)
-        rows = [(path, seen.time)]
+        path, frame = save_frame(source, at or Fraction(0), output, settings)
+        exported = [(path, frame.time)]
     else:
-        with show_progress(source.name) as tell:
-            found = suggested(source, suggest, output or Path(f"{source.stem}-frames"), look, tell)
-        rows = list(zip(found.files, found.times, strict=True))
-        used, shots = len(set(found.shots)), found.shot_count
+        with show_progress(source.name) as progress:
+            suggestion = suggest_frames(
+                source, suggest, output or Path(f"{source.stem}-frames"), settings, progress
+            )
+        exported = list(zip(suggestion.files, suggestion.times, strict=True))
+        used, shots = len(set(suggestion.shots)), suggestion.shot_count
         origin = f" from {used} of {shots} shots" if shots > 1 else ""
-        terminal.say(
-            f"{count_noun(len(rows), 'frame')}{origin}, covering {100 * found.shown:.0f} % of the content"
-        )
+        coverage = f"covering {100 * suggestion.shown:.0f} % of the content"
+        terminal.say(f"{count_noun(len(exported), 'frame')}{origin}, {coverage}")
     if as_json:
-        click.echo(json.dumps({"frames": [{"file": str(path), "time": float(time)} for path, time in rows]}))
+        click.echo(
+            json.dumps({"frames": [{"file": str(path), "time": float(time)} for path, time in exported]})
+        )
         return
-    for path, _ in rows:
+    for path, _ in exported:
         terminal.out(str(path))

@@ -1,10 +1,8 @@
-"""scenivid live: a camera, a file or an address, stylised while it is watched."""
+"""scenivid live: stylize a camera, a file or a network stream in real time."""
 
 from __future__ import annotations
 
 import json
-import os
-import sys
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -12,11 +10,10 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.browser import open_browser
+from scenivid.cli.browser import has_desktop, open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
-from scenivid.cli.headings import VIDEO_HEADINGS
-from scenivid.cli.options import setting_option, shared_options
+from scenivid.cli.options import VIDEO_HEADINGS, json_option, setting_option, shared_options
 from scenivid.cli.parameters import FiniteRange, Seconds
 from scenivid.errors import count_noun
 from scenivid.machine.filenames import resolve_unicode_form
@@ -32,7 +29,7 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 @click.argument("source", metavar="CAMERA|FILE|URL")
 @shared_options(
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
-    " engine paint key-frames max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
+    " engine inference-size interpolate max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
     " sky glow faces face-strength only mask"
 )
 @setting_option("quality", "draft")
@@ -60,8 +57,8 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 @click.option(
     "--port", type=click.IntRange(0, 65535), default=0, help="Port to listen on. [default: any free port]"
 )
-@click.option("--open/--no-open", "opens", default=True, help="Open the viewer in a browser.")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@click.option("--open/--no-open", "browse", default=True, help="Open the viewer in a browser.")
+@json_option
 def command(
     source: str,
     rate: float,
@@ -70,7 +67,7 @@ def command(
     duration: Fraction | None,
     host: str,
     port: int,
-    opens: bool,
+    browse: bool,
     as_json: bool,
     **options: Any,
 ) -> None:
@@ -88,17 +85,17 @@ def command(
         source = str(file)
     live = LiveSettings(rate, size, loop, None if duration is None else float(duration))
 
-    def changed(status: Status) -> None:
+    def on_resize(status: Status) -> None:
         terminal.say(
             f"{status.size}: {status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency", "size"
         )
 
-    dials = LiveControls(settings)
-    with LiveServer(display_name(source), settings.style, host, port, dials) as server:
+    controls = LiveControls(settings)
+    with LiveServer(display_name(source), settings.style, host, port, controls) as server:
         terminal.say(f"streaming at {server.address}", "address")
-        if opens and has_desktop():
+        if browse and has_desktop():
             open_browser(server.address)
-        status = run_live(source, settings, live, server, changed, dials=dials)
+        status = run_live(source, settings, live, server, on_resize, controls=controls)
     terminal.say(
         f"{count_noun(status.shown, 'frame')} shown, {status.dropped} dropped, last {status.size} at "
         f"{status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency",
@@ -106,8 +103,3 @@ def command(
     )
     if as_json:
         terminal.out(json.dumps(vars(status)))
-
-
-def has_desktop() -> bool:
-    """Whether a browser would open in a window, not in this terminal."""
-    return sys.platform in ("darwin", "win32") or bool({"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys())

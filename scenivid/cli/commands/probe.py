@@ -1,4 +1,4 @@
-"""scenivid probe: what a file says about itself."""
+"""scenivid probe: print the properties of a video file."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.options import setting_option
+from scenivid.cli.options import json_option, setting_option
 from scenivid.cli.parameters import NonEmptyPath
 from scenivid.errors import count_noun
 from scenivid.video.reading.settings import ReadSettings
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 @click.command("probe", cls=Command, examples=("scenivid probe examples/clip.mp4",))
 @click.argument("file", type=NonEmptyPath())
 @setting_option("max_pixels")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 def command(file: Path, max_pixels: int, as_json: bool) -> None:
     """Show the size, timing, colour properties and tracks of a video, an image or an image sequence."""
     from scenivid.video.open import probe
@@ -41,11 +41,11 @@ def command(file: Path, max_pixels: int, as_json: bool) -> None:
 
 
 _INTERNAL_FIELDS = {"names", "profiles"}
-"""Fields that only runs need: they aren't printed."""
+"""Fields of `VideoInfo` that are not printed."""
 
 
 def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
-    """The properties that the file has, for people."""
+    """Yield the (name, value) rows of the properties that the file has."""
     from scenivid.video.side_data import SideData
 
     colour, aspect, sampling = info.color, info.sample_aspect, info.chroma
@@ -72,8 +72,11 @@ def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
     yield "transfer function", f"{colour.transfer}{' (HDR)' if colour.hdr else ''}"
     yield from (("colour note", remark) for remark in colour.remarks)
     if levels := info.side_data.levels:
-        (darkest, brightest), (most, mean) = levels.luminance, levels.content
-        yield "HDR10", f"mastered for {darkest:g} to {brightest:g} cd/m2, MaxCLL {most}, MaxFALL {mean}"
+        (darkest, brightest), (max_cll, max_fall) = levels.luminance, levels.content
+        yield (
+            "HDR10",
+            f"mastered for {darkest:g} to {brightest:g} cd/m2, MaxCLL {max_cll}, MaxFALL {max_fall}",
+        )
     if metadata := info.side_data.without(SideData(levels)):
         yield "other metadata", ", ".join(metadata)
     for track in info.audio:
@@ -90,7 +93,7 @@ def _to_json(value: Any) -> Any:
     if isinstance(value, Fraction):
         return value.numerator if value.denominator == 1 else round(float(value), 6)
     if isinstance(value, Path):
-        return os.fsencode(value).decode(errors="backslashreplace")  # a name may be no UTF-8
+        return os.fsencode(value).decode(errors="backslashreplace")  # a name need not be valid UTF-8
     if isinstance(value, dict):
         return {key: _to_json(item) for key, item in value.items()}
     if isinstance(value, tuple | list):

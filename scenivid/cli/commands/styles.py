@@ -14,8 +14,13 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import LOGGING_HEADINGS
-from scenivid.cli.options import progress_options, setting_option, without_style_defaults
+from scenivid.cli.options import (
+    LOGGING_HEADINGS,
+    json_option,
+    progress_options,
+    setting_option,
+    without_style_defaults,
+)
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 
@@ -35,31 +40,28 @@ def command() -> None:
 
 
 @command.command("list", cls=Command, examples=("scenivid styles list",))
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 def list_(as_json: bool) -> None:
     """List the available styles."""
     from scenivid.styles.paths import earlier_versions
     from scenivid.styles.zoo import entries
 
-    found = entries()
+    styles = entries()
     if as_json:
-        click.echo(
-            json.dumps(
-                [{**_as_json(entry.card), "name": entry.name, "place": entry.place} for entry in found]
-            )
-        )
+        cards = [{**_as_json(entry.card), "name": entry.name, "place": entry.place} for entry in styles]
+        click.echo(json.dumps(cards))
         return
-    terminal.table(("name", "about"), [(entry.name, _description(entry)) for entry in found])
+    terminal.table(("name", "about"), [(entry.name, _description(entry)) for entry in styles])
     versions: dict[str, list[str]] = {}
     for name in earlier_versions():
         versions.setdefault(name.rpartition("-")[0], []).append(name)
     terminal.out(
-        "earlier model versions: " + ", ".join(f"{one[0]}..{one[-1][-1]}" for one in versions.values())
+        "earlier model versions: " + ", ".join(f"{names[0]}..{names[-1][-1]}" for names in versions.values())
     )
 
 
 def _description(entry: StyleEntry) -> str:
-    """A style's description, with its place and licence unless it is built in."""
+    """Return a style's description, with its location and licence unless it is built in."""
     if entry.place in ("embedded", "preset"):
         return entry.card.description
     return f"{entry.card.description} ({entry.place}; {_short_licence(entry.card)})".strip()
@@ -94,12 +96,12 @@ _CARD_FIELDS = (
     "name", "description", "licence", "commercial_use", "limits", "notes", "ink", "paint", "data", "recipe",
     "figures", "architecture",
 )  # fmt: skip
-"""Fields of a card in the order in which people ask for them; only --json has the network's `params`."""
+"""The model card's fields in the order of printing; only --json includes the network's `params`."""
 _LABELS = {"commercial_use": "commercial use", "paint": "inference size"}
 
 
 def _as_json(card: ModelCard) -> dict[str, Any]:
-    """A card, with null for the keys that scripts know from earlier versions of the built-in models."""
+    """Serialize a model card, with null for the keys of earlier built-in models, which scripts read."""
     values = asdict(card)
     if card.architecture == "pyramid":
         figures = ("held_out", "e_warp_over_source", "noise_response", "ms_per_frame")
@@ -110,7 +112,6 @@ def _as_json(card: ModelCard) -> dict[str, Any]:
 
 
 def _short_licence(card: ModelCard) -> str:
-    """A licence in a few words."""
     name = re.split(r" \(|[,;:]", card.licence)[0]
     return name if card.commercial_use else f"{name}, non-commercial"
 
@@ -120,7 +121,7 @@ def _as_text(value: object) -> str:
 
 
 def _format_field(value: object) -> str:
-    """A field of a card as lines."""
+    """Format a model card's field as text, with one line for each item."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, dict):
@@ -146,8 +147,10 @@ def import_(file: Path, name: str | None) -> None:
     from scenivid.styles.paths import resolve_style_file
 
     card = import_checkpoint(file, name)
-    if (hiding := resolve_style_file(card.name)).base != card.name:
-        terminal.say(f"{hiding.path} has the same name and takes precedence: delete it to use these weights")
+    if (shadowing := resolve_style_file(card.name)).base != card.name:
+        terminal.say(
+            f"{shadowing.path} has the same name and takes precedence: delete it to use these weights"
+        )
     terminal.out(f"{card.name}: {card.licence}; use it with --style {card.name}")
 
 
@@ -223,7 +226,7 @@ _HEADINGS = {
 
 
 @command.command("learn", cls=Command, examples=_LEARN_EXAMPLES, headings=_HEADINGS)
-@click.argument("pictures", metavar="IMAGES...", nargs=-1, type=NonEmptyPath())
+@click.argument("images", metavar="IMAGES...", nargs=-1, type=NonEmptyPath())
 @click.option("--name", required=True, help="Name of the new style, for --style.")
 @click.option(
     "--pairs",
@@ -265,10 +268,10 @@ _HEADINGS = {
 @click.option("--licence", default="", metavar="TEXT", help="Licence of the images, for the model card.")
 @click.option("--out", type=NonEmptyPath(), help="Output folder. [default: runs/NAME]")
 @click.option("--seed", type=click.IntRange(0), default=0, show_default=True, help="Random seed.")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 @progress_options
 def learn(
-    pictures: tuple[Path, ...],
+    images: tuple[Path, ...],
     pairs: tuple[Path, Path] | None,
     minutes: float | None,
     as_json: bool,
@@ -278,8 +281,8 @@ def learn(
 
     OUT/sheet.png shows the progress. Ctrl-C keeps the latest model, and repeating the command resumes.
     """
-    began = time.monotonic()
-    if bool(pictures) == (pairs is not None):
+    start_time = time.monotonic()
+    if bool(images) == (pairs is not None):
         raise click.UsageError("give example IMAGES, or --pairs BEFORE AFTER")
     if pairs is not None and options["photos"] is not None:
         raise click.UsageError("--photos can't be combined with --pairs, which provides its own originals")
@@ -287,22 +290,22 @@ def learn(
     from scenivid.training.learn.run import LearnSettings, learn_style
 
     settings = LearnSettings(**options, minutes=minutes or LearnSettings.minutes)
-    with show_progress(settings.name, unit="s", resumed=True) as tell:
+    with show_progress(settings.name, unit="s", resumed=True) as report:
 
         def progress(done: float, total: float) -> None:
-            tell(int(done), int(total))
+            report(int(done), int(total))
 
         if pairs is None:
-            learnt = learn_style(pictures, settings, progress, began)
+            result = learn_style(images, settings, progress, start_time)
         else:
-            learnt = learn_style_from_pairs(*pairs, settings, began, progress)
-    for key, value in learnt.figures.items():
+            result = learn_style_from_pairs(*pairs, settings, start_time, progress)
+    for key, value in result.figures.items():
         terminal.say(f"{key.replace('_', ' ')}: {value}")
     terminal.say(
-        f"{learnt.path}; contact sheet: {learnt.sheet}; model card: scenivid styles info {settings.name}",
+        f"{result.path}; contact sheet: {result.sheet}; model card: scenivid styles info {settings.name}",
         "done",
     )
     if as_json:
-        click.echo(json.dumps({"style": str(learnt.path), "sheet": str(learnt.sheet), **learnt.figures}))
+        click.echo(json.dumps({"style": str(result.path), "sheet": str(result.sheet), **result.figures}))
     else:
-        terminal.out(learnt.usage)
+        terminal.out(result.usage)

@@ -1,4 +1,4 @@
-"""scenivid stylize: one video or frame folder."""
+"""scenivid stylize: stylize one video, image or image sequence."""
 
 from __future__ import annotations
 
@@ -10,8 +10,13 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli.command import Command
-from scenivid.cli.headings import VIDEO_HEADINGS
-from scenivid.cli.options import progress_options, setting_option, stylize_options, without_style_defaults
+from scenivid.cli.options import (
+    VIDEO_HEADINGS,
+    progress_options,
+    setting_option,
+    stylize_options,
+    without_style_defaults,
+)
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import show_progress
 from scenivid.cli.render import default_output, render_video
@@ -73,23 +78,23 @@ def command(
 
 
 def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
-    """The settings with which a video is rendered from its painted keyframes."""
+    """Propagate the painted keyframes, and return the settings that render the video from them."""
     from scenivid.keyframes.prepare import keyframe_settings
     from scenivid.training.learn.pairs import list_images, read_keyframe
     from scenivid.video.patterns import check_output
 
-    given = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE
-    if given and all(read_keyframe(path).shape[2] == 3 for path in list_images(painted)):
+    has_style = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE
+    if has_style and all(read_keyframe(path).shape[2] == 3 for path in list_images(painted)):
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
-        check_output(output, source, settings.overwrite)  # before minutes are spent on it
+        check_output(output, source, settings.overwrite)  # before propagation, which can take minutes
     return keyframe_settings(
-        source, painted, settings, minutes, show_progress, over=settings.style if given else None
+        source, painted, settings, minutes, show_progress, over=settings.style if has_style else None
     )
 
 
-def settings_from(options: dict[str, Any], **more: Any) -> Any:
-    """The engine's settings from the shared options."""
+def settings_from(options: dict[str, Any], **overrides: Any) -> Any:
+    """Build the engine's settings from the values of the shared options."""
     from scenivid.engine import StylizeSettings
     from scenivid.styles.onnx.options import OnnxOptions
 
@@ -100,4 +105,4 @@ def settings_from(options: dict[str, Any], **more: Any) -> Any:
         channels=values.pop("onnx_channels"),
         tensorrt=values.pop("onnx_tensorrt"),
     )
-    return StylizeSettings(**values, onnx=onnx, **more)
+    return StylizeSettings(**values, onnx=onnx, **overrides)

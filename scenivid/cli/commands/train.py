@@ -1,4 +1,4 @@
-"""scenivid train: one program a stage."""
+"""scenivid train: run one of the training programs."""
 
 from __future__ import annotations
 
@@ -11,23 +11,22 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
-from scenivid.cli.headings import LOGGING_HEADINGS
-from scenivid.cli.options import progress_options
+from scenivid.cli.options import LOGGING_HEADINGS, progress_options
 from scenivid.cli.parameters import FiniteRange
 from scenivid.cli.progress import show_progress
 
-PROGRAMS = {
-    "data": "Make a data set of films and photographs.",
-    "chain": "The five below, from stylegan to style, as one run that ends with a page.",
-    "stylegan": "Train a StyleGAN2 on photographs.",
-    "finetune": "Move it to the anime domain under semantic constraints.",
-    "pairs": "Sample pseudo pairs from both and select the good ones.",
-    "translator": "Train the translator on pairs and unpaired images.",
-    "style": "Train a fast style from any teacher.",
-    "lite": "Train the first generation of fast styles.",
-    "flow": "Train raft-small on synthetic motion.",
-    "segmenter": "Train the people parser or the sky segmenter on labelled images.",
-}
+PROGRAMS = (
+    "data",
+    "chain",
+    "stylegan",
+    "finetune",
+    "pairs",
+    "translator",
+    "style",
+    "lite",
+    "flow",
+    "segmenter",
+)
 _SHORTHANDS = {
     "inputs": {"data": "inputs"},
     "frames": {"data": "frames"},
@@ -35,9 +34,9 @@ _SHORTHANDS = {
     "anime": {"chain": "anime"},
     "source": {"pairs": "pairs"},
 }
-"""Options that are short for `--set`: for which programs, and their key."""
+"""Options that abbreviate `--set`: for each, the programs that accept it and the recipe key that it sets."""
 EXAMPLES = (
-    "scenivid train data films/ photos/ --out data/mine --dry-run",
+    "scenivid train data videos/ photos/ --out data/mine --dry-run",
     "scenivid train chain --photos photos/ --anime paintings/ --out runs/chain --preset tiny --dry-run",
     "scenivid train style --photos photos/ --set teacher=cel --out runs/mine --dry-run",
     "scenivid train flow --set photos=photos/ --set run.steps=500 --out runs/flow --dry-run",
@@ -130,30 +129,30 @@ def command(
         recipe = recipe or module.preset(preset or "tiny")
     elif preset:
         raise click.UsageError(f"--preset applies only to chain; for {program}, use --recipe FILE")
-    given = {"inputs": inputs, "frames": frames, "photos": photos, "anime": anime, "source": source}
-    settings: Any = load_recipe(module.Recipe, recipe, (*overrides, *_as_overrides(program, given)))
-    with show_progress(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as tell:
+    shorthands = {"inputs": inputs, "frames": frames, "photos": photos, "anime": anime, "source": source}
+    settings: Any = load_recipe(module.Recipe, recipe, (*overrides, *_as_overrides(program, shorthands)))
+    with show_progress(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as report:
         path = module.run(
             settings,
             folder,
             minutes=minutes,
             dry_run=dry_run,
-            progress=lambda now: tell(now.step, now.steps),
+            progress=lambda state: report(state.step, state.steps),
         )
     terminal.out("dry run: nothing was trained" if dry_run else str(path))
 
 
-def _as_overrides(program: str, given: Mapping[str, Any]) -> list[str]:
-    """Options and inputs in the words of `--set`."""
-    said = []
-    for name, value in given.items():
+def _as_overrides(program: str, shorthands: Mapping[str, Any]) -> list[str]:
+    """Convert shorthand options and inputs to the KEY=VALUE form of `--set`."""
+    overrides = []
+    for name, value in shorthands.items():
         if not value:
             continue
         if program not in _SHORTHANDS[name]:
+            programs = " and ".join(_SHORTHANDS[name])
             raise click.UsageError(
-                f"{name} applies only to {' and '.join(_SHORTHANDS[name])}; for {program}, use --set KEY=VALUE "
-                "or a recipe"
+                f"{name} applies only to {programs}; for {program}, use --set KEY=VALUE or a recipe"
             )
         plain = [str(item) for item in value] if isinstance(value, tuple) else str(value)
-        said.append(f"{_SHORTHANDS[name][program]}={json.dumps(plain)}")
-    return said
+        overrides.append(f"{_SHORTHANDS[name][program]}={json.dumps(plain)}")
+    return overrides

@@ -1,4 +1,4 @@
-"""scenivid ui: the window."""
+"""scenivid ui: start the web UI."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from urllib.parse import urlsplit
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.browser import open_browser
+from scenivid.cli.browser import has_desktop, open_browser
 from scenivid.cli.command import Command
-from scenivid.cli.commands.live import has_desktop
 from scenivid.cli.options import setting_option
 
 _HEADINGS = {
@@ -70,20 +69,20 @@ def command(
     host = "0.0.0.0" if phone and host == "127.0.0.1" else host
     settings = ServerSettings(host, port, folders, home, at_once, device, multi_user, names)
 
-    def ready(address: str) -> None:
+    def on_ready(address: str) -> None:
         terminal.say(
             f"scenivid is running at {address} (press Ctrl-C to stop; jobs resume at the next start)", "ready"
         )
         parts = urlsplit(address)
-        elsewhere = lan_url(host, parts.port or 0, parts.path.removeprefix("/"))
-        if elsewhere is not None:
-            terminal.say(f"on phones and other devices in this network: {elsewhere}", "elsewhere")
+        remote_url = lan_url(host, parts.port or 0, parts.path.removeprefix("/"))
+        if remote_url is not None:
+            terminal.say(f"on phones and other devices in this network: {remote_url}", "elsewhere")
             terminal.say("anyone who has this address can use it")
         elif phone:
             terminal.say("phones can't reach this machine: it is not connected to a network")
-        if phone and elsewhere is not None and sys.stderr.isatty():
-            terminal.print_blocks(qr_lines(elsewhere))
+        if phone and remote_url is not None and sys.stderr.isatty():
+            terminal.print_blocks(qr_lines(remote_url))
         if browse or (browse is None and sys.stderr.isatty() and has_desktop()):
             open_browser(address)
 
-    serve(settings, ready)
+    serve(settings, on_ready)

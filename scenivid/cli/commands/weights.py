@@ -1,13 +1,15 @@
-"""scenivid weights: what can be downloaded."""
+"""scenivid weights: list and download third-party model weights."""
 
 from __future__ import annotations
 
 import json
+from functools import partial
 
 import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
+from scenivid.cli.options import json_option
 
 _COMMERCIAL = {
     True: "commercial use is allowed",
@@ -28,7 +30,7 @@ def command() -> None:
 
 @command.command("list", cls=Command, examples=("scenivid weights list",))
 @click.option("--check", is_flag=True, help="Verify the checksums of downloaded files.")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON on stdout.")
+@json_option
 def list_(check: bool, as_json: bool) -> None:
     """Show the purpose, licence, URL and local path of each downloadable file."""
     from scenivid.styles.names import download_path, is_downloaded
@@ -37,20 +39,15 @@ def list_(check: bool, as_json: bool) -> None:
     from scenivid.weights.wheel import WHEELS, is_intact
 
     if as_json:
-        terminal.out(
-            json.dumps(
-                [
-                    *(
-                        {**vars(entry), "path": str(download_path(entry)), "here": is_downloaded(entry)}
-                        for entry in CATALOGUE
-                    ),
-                    *(
-                        {**vars(wheel), "url": wheel.url, "path": str(wheel.folder), "here": wheel.is_cached}
-                        for wheel in WHEELS
-                    ),
-                ]
-            )
-        )
+        files = [
+            {**vars(entry), "path": str(download_path(entry)), "here": is_downloaded(entry)}
+            for entry in CATALOGUE
+        ]
+        wheels = [
+            {**vars(wheel), "url": wheel.url, "path": str(wheel.folder), "here": wheel.is_cached}
+            for wheel in WHEELS
+        ]
+        terminal.out(json.dumps([*files, *wheels]))
         return
     for entry in CATALOGUE:
         state = "downloaded" if is_downloaded(entry) else "not downloaded"
@@ -80,8 +77,8 @@ def list_(check: bool, as_json: bool) -> None:
         terminal.out(f"  files     {wheel.filename}")
         terminal.out(f"  SHA-256   {wheel.sha256}")
         terminal.out(f"  to        {wheel.folder}")
-    for name, some in GROUPS.items():
-        terminal.out(f"{name}: {', '.join(entry.name for entry in some)}")
+    for name, members in GROUPS.items():
+        terminal.out(f"{name}: {', '.join(entry.name for entry in members)}")
 
 
 @command.command("fetch", cls=Command, examples=("scenivid weights fetch clip",))
@@ -97,18 +94,18 @@ def fetch(context: click.Context, names: tuple[str, ...], everything: bool) -> N
 
     if bool(names) == everything:
         raise click.UsageError("give either names or --all")
-    others = [name for name in names if all(name != wheel.name for wheel in WHEELS)]
-    wanted = CATALOGUE if everything else dict.fromkeys(one for name in others for one in entries(name))
+    file_names = [name for name in names if all(name != wheel.name for wheel in WHEELS)]
+    selected = (
+        CATALOGUE if everything else dict.fromkeys(entry for name in file_names for entry in entries(name))
+    )
+    downloads = [(entry.name, partial(obtain, entry)) for entry in selected]
+    downloads += [
+        (wheel.name, partial(fetch_wheel, wheel)) for wheel in WHEELS if everything or wheel.name in names
+    ]
     failed = False
-    for one in wanted:
+    for name, download in downloads:
         try:
-            terminal.out(f"{one.name}: {obtain(one)}")
-        except CheckpointError as error:
-            failed = True
-            terminal.fail(str(error))
-    for wheel in (wheel for wheel in WHEELS if everything or wheel.name in names):
-        try:
-            terminal.out(f"{wheel.name}: {fetch_wheel(wheel)}")
+            terminal.out(f"{name}: {download()}")
         except CheckpointError as error:
             failed = True
             terminal.fail(str(error))

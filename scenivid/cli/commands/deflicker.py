@@ -1,4 +1,4 @@
-"""scenivid steady: a film whose frames were painted elsewhere."""
+"""scenivid deflicker: deflicker a video that another program has stylized."""
 
 from __future__ import annotations
 
@@ -9,33 +9,30 @@ from typing import Any
 import click
 
 from scenivid.cli.command import Command
-from scenivid.cli.headings import VIDEO_HEADINGS
-from scenivid.cli.options import progress_options, setting_option, shared_options
+from scenivid.cli.options import VIDEO_HEADINGS, progress_options, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath
 from scenivid.cli.render import render_video
 from scenivid.cli.workers import worker_options
 
-EXAMPLES = ("scenivid steady examples/clip.mp4 examples/clip.mp4 out.mp4",)
-
-
+EXAMPLES = ("scenivid deflicker examples/clip.mp4 examples/clip.mp4 out.mp4",)
 _COMMON = "consistency painted-fps finish unchecked start duration codec crf resume overwrite"
 _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 
 
-@click.command("steady", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
+@click.command("deflicker", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
 @click.argument("source", metavar="SOURCE", type=NonEmptyPath())
-@click.argument("painted", metavar="PAINTED", type=NonEmptyPath())
+@click.argument("stylized", metavar="STYLIZED", type=NonEmptyPath())
 @click.argument("output", metavar="OUTPUT", type=NonEmptyPath())
 @click.option(
     "--finish/--no-finish",
     default=True,
     show_default=True,
-    help="If PAINTED is smaller than SOURCE, upscale it along the edges of SOURCE, or only resize it.",
+    help="If STYLIZED is smaller than SOURCE, upscale it along the edges of SOURCE, or only resize it.",
 )
 @click.option(
     "--painted-fps",
     type=FrameRate(),
-    help="Override the frame rate of PAINTED. [default: inferred from its length]",
+    help="Override the frame rate of STYLIZED. [default: inferred from its length]",
 )
 @click.option("--unchecked", is_flag=True, help="Skip the check that both videos show the same scene.")
 @shared_options(
@@ -49,7 +46,7 @@ _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 @setting_option("stream")
 def command(
     source: Path,
-    painted: Path,
+    stylized: Path,
     output: Path,
     finish: bool,
     painted_fps: Fraction | None,
@@ -59,18 +56,14 @@ def command(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Deflicker PAINTED, a version of SOURCE that another program has stylized frame by frame.
+    """Deflicker STYLIZED, a version of SOURCE that another program has stylized frame by frame.
 
-    PAINTED is a video or an image sequence of any size and frame rate. SOURCE provides the optical flow, and
+    STYLIZED is a video or an image sequence of any size and frame rate. SOURCE provides the optical flow, and
     the audio and timestamps of OUTPUT.
     """
     from scenivid.engine import StylizeSettings
     from scenivid.engine.prestylized.deflicker import deflicker_settings
 
-    settings = StylizeSettings(
-        **options,
-        paint="auto" if finish else "full",
-        painted_fps=painted_fps,
-    )
-    settings = deflicker_settings(source, painted, settings, checked=not unchecked)
+    settings = StylizeSettings(**options, paint="auto" if finish else "full", painted_fps=painted_fps)
+    settings = deflicker_settings(source, stylized, settings, checked=not unchecked)
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
