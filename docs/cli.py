@@ -19,30 +19,30 @@ This page lists what `scenivid COMMAND --help-all` prints; `--help` adds example
 a [configuration file or the environment](configuration.md). Every command accepts `-h, --help`, `--help-all`,
 `-v, --verbose` (print more details) and `--debug` (show the traceback of an error)."""
 _EVERYWHERE = {"-h, --help", "--help", "--help-all", "-v, --verbose", "--debug"}
-_MODEL = "stylize"
+_REFERENCE = "stylize"
 """The command whose options others share."""
-_MANY = 3
-"""Shared options that are named instead of explained again."""
+_MIN_SHARED = 3
+"""From this many shared options on, they are only named instead of explained again."""
 
 Row = tuple[str, str]
 
 
 def page() -> str:
-    """The whole page."""
+    """Return the Markdown of the page."""
     commands = {
         name: command
         for first in COMMANDS
         for name, command in _leaves(first, import_module(f"scenivid.cli.commands.{first}").command)
     }
-    model = {row for _, rows in _options(_MODEL, commands[_MODEL]) for row in rows}
+    model = {row for _, rows in _options(_REFERENCE, commands[_REFERENCE]) for row in rows}
     lines = [_HEAD]
     for name, command in commands.items():
-        lines += _section(name, command, set() if name == _MODEL else model)
+        lines += _section(name, command, set() if name == _REFERENCE else model)
     return "\n".join(lines) + "\n"
 
 
 def _leaves(name: str, command: click.Command) -> Iterator[tuple[str, Command]]:
-    """The command itself, or those of a group, by what one types."""
+    """Yield the command, or the subcommands of a group, each with its full name."""
     if isinstance(command, click.Group):
         for word, inner in command.commands.items():
             yield from _leaves(f"{name} {word}", inner)
@@ -60,18 +60,18 @@ def _section(name: str, command: Command, model: set[Row]) -> Iterator[str]:
     yield f"\n## {name}\n`scenivid {name} {usage}`\n\n{inspect.cleandoc(command.help or '')}"
     sections = _options(name, command)
     same = [row for _, rows in sections for row in rows if row in model]
-    same = same if len(same) >= _MANY else []
+    same = same if len(same) >= _MIN_SHARED else []
     if any(rows for _, rows in sections):
         yield ""
     for title, rows in sections:
-        if rows and name == _MODEL:
+        if rows and name == _REFERENCE:
             yield f"- **{title}**"
-        indent = "    " if name == _MODEL else ""
+        indent = "    " if name == _REFERENCE else ""
         for term, text in (row for row in rows if row not in same):  # "[default: 1] [x>0]" would be a link
             yield f"{indent}- `{term}`: {' '.join(text.split()).replace('] [', '; ')}"
     if same:
         names = ", ".join(f"`{term.split()[0].strip(',')}`" for term, _ in same)
-        yield f"- As for [{_MODEL}](#{_MODEL}): {names}"
+        yield f"- As for [{_REFERENCE}](#{_REFERENCE}): {names}"
 
 
 if __name__ == "__main__":

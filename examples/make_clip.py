@@ -1,9 +1,9 @@
-"""Make examples/clip.mp4 and its packaged copies: a camera pans across a photograph, with sound.
+"""Make examples/clip.mp4 and its packaged copies: a camera pans across a photograph, with audio.
 
     python examples/make_clip.py "PATH/TO/images/land/city14-sfiera@2x.jpg"
 
 The photograph is by Chris Pickel (sfiera.net), CC-BY-SA-4.0, from the Debian package endless-sky-high-dpi.
-The clip is an adaptation of it under the same licence. The sound, a breeze and a few notes, is computed here.
+The clip is an adaptation of it under the same licence. The audio, a breeze and a few notes, is computed here.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import cv2
 import numpy as np
 
 ROOT = Path(__file__).resolve().parents[1]
-WIDTH, HEIGHT, RATE, SECONDS, SOUND_HZ = 1280, 720, 24, 3, 44100
+WIDTH, HEIGHT, RATE, SECONDS, AUDIO_HZ = 1280, 720, 24, 3, 44100
 FOCAL_PX = 1500
 """The photograph's assumed focal length: a horizontal field of view of 51°."""
 CREDIT = (
@@ -28,7 +28,7 @@ CREDIT = (
 )
 
 
-def graded(photo: np.ndarray) -> np.ndarray:
+def grade(photo: np.ndarray) -> np.ndarray:
     """The photograph without its green cast, and with its shadows lifted. Both are uint8 RGB."""
     sky = photo[: len(photo) // 3].mean((0, 1))
     balanced = (photo / 255 * sky.mean() / sky).clip(0, 1)
@@ -47,19 +47,21 @@ def frames(photo: np.ndarray) -> Iterator[np.ndarray]:
         tilt, pan, zoom = np.radians(0.1 + 0.9 * ease), np.radians(-3.6 + 7 * ease), 1.11 + 0.05 * ease
         camera = np.array([[FOCAL_PX * zoom, 0, WIDTH / 2], [0, FOCAL_PX * zoom, HEIGHT / 2], [0, 0, 1]])
         homography = to_photo @ cv2.Rodrigues(np.array([tilt, pan, 0]))[0] @ np.linalg.inv(camera)
-        seen = cv2.perspectiveTransform(corners, homography)
-        assert (seen >= 0).all() and (seen < (columns, rows)).all(), "the view leaves the photograph"
+        footprint = cv2.perspectiveTransform(corners, homography)
+        assert (footprint >= 0).all() and (footprint < (columns, rows)).all(), (
+            "the view leaves the photograph"
+        )
         flags = cv2.INTER_LANCZOS4 | cv2.WARP_INVERSE_MAP
         yield cv2.warpPerspective(photo, homography, (WIDTH, HEIGHT), None, flags, cv2.BORDER_REPLICATE)
 
 
-def sound() -> np.ndarray:
+def synthesize_audio() -> np.ndarray:
     """Float stereo in [-1, 1], [2, samples]."""
     rng = np.random.default_rng(1)
-    samples = SOUND_HZ * SECONDS
-    t = np.arange(samples) / SOUND_HZ
+    samples = AUDIO_HZ * SECONDS
+    t = np.arange(samples) / AUDIO_HZ
     noise = np.fft.rfft(rng.standard_normal((2, samples)))
-    hertz = np.fft.rfftfreq(samples, 1 / SOUND_HZ)
+    hertz = np.fft.rfftfreq(samples, 1 / AUDIO_HZ)
     breeze = np.fft.irfft(noise / (1 + (hertz / 350) ** 2), samples)
     mix = 0.08 * breeze / breeze.std() * (0.6 + 0.4 * np.sin(2 * np.pi * t / SECONDS - 1))
     for start, pitch in ((0.1, 523.25), (0.7, 659.25), (1.3, 783.99), (1.9, 1046.5)):
@@ -70,14 +72,14 @@ def sound() -> np.ndarray:
 
 
 def main(photo: Path, output: Path) -> None:
-    """Encode both into `output`."""
-    image = graded(cv2.cvtColor(cv2.imread(str(photo)), cv2.COLOR_BGR2RGB))
+    """Encode the video and the audio into `output`."""
+    image = grade(cv2.cvtColor(cv2.imread(str(photo)), cv2.COLOR_BGR2RGB))
     with av.open(str(output), "w", options={"movflags": "+faststart"}) as file:
         video = file.add_stream("libx264", rate=RATE, options={"crf": "23", "preset": "slow"})
         context = video.codec_context
         context.width, context.height, context.pix_fmt = WIDTH, HEIGHT, "yuv420p"
         context.colorspace = context.color_primaries = context.color_trc = 1  # BT.709
-        audio = file.add_stream("aac", rate=SOUND_HZ, layout="stereo")
+        audio = file.add_stream("aac", rate=AUDIO_HZ, layout="stereo")
         file.metadata["title"] = "scenivid example clip"
         file.metadata["comment"] = CREDIT
         for index, pixels in enumerate(frames(image)):
@@ -86,8 +88,8 @@ def main(photo: Path, output: Path) -> None:
             frame.pts, frame.time_base = index, Fraction(1, RATE)
             file.mux(video.encode(frame))
         file.mux(video.encode())
-        wave = av.AudioFrame.from_ndarray(sound(), "fltp", "stereo")
-        wave.sample_rate, wave.pts, wave.time_base = SOUND_HZ, 0, Fraction(1, SOUND_HZ)
+        wave = av.AudioFrame.from_ndarray(synthesize_audio(), "fltp", "stereo")
+        wave.sample_rate, wave.pts, wave.time_base = AUDIO_HZ, 0, Fraction(1, AUDIO_HZ)
         fifo = av.AudioFifo()
         fifo.write(wave)
         while (part := fifo.read(1024, partial=True)) is not None:

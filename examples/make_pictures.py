@@ -1,4 +1,4 @@
-"""Make the manual's pictures of the styles and their options. Run it again when the weights have changed.
+"""Make the manual's images of the styles and their options. Run it again when the weights have changed.
 
     python examples/make_pictures.py examples/clip.mp4 docs [IMAGE …]
 
@@ -17,7 +17,7 @@ from typing import Any
 
 import numpy as np
 from PIL import Image, ImageDraw
-from steady_any_network import Restless
+from steady_any_network import FlickeringModel
 
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet
@@ -29,37 +29,37 @@ TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
-MOST_BYTES = 1_500_000
+MAX_BYTES = 1_500_000
 
 
 def main() -> None:
-    """Make them all."""
+    """Write all images."""
     clip, docs, *more = map(Path, sys.argv[1:])
     pictures = docs / "pictures"
     pictures.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory() as scratch:
-        place = Path(scratch)
-        stills(clip, more, place, pictures)
-        skies(clip, place, pictures)
-        keyframe(clip, place, pictures)
-        before_after(clip, place, pictures)
-        flicker(clip, place, pictures)
+        work_dir = Path(scratch)
+        stills(clip, more, work_dir, pictures)
+        skies(clip, work_dir, pictures)
+        keyframe(clip, work_dir, pictures)
+        before_after(clip, work_dir, pictures)
+        flicker(clip, work_dir, pictures)
 
 
-def stills(clip: Path, more: list[Path], place: Path, pictures: Path) -> None:
-    """The strip of all styles, and what strength, ink and paint do to one image."""
-    frame = place / "frame.png"
+def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:
+    """The strip of all styles, and the effect of strength, ink and inference size on one image."""
+    frame = work_dir / "frame.png"
     stylize(clip, frame, StylizeSettings(style="none", start=AT, duration=Fraction(1, 100)))
     images = [frame, *more]
 
     def detail(image: Path, zoom: int = 1, **options: Any) -> Image.Image:
-        stylize(image, place / "result.png", StylizeSettings(overwrite=True, **options))
-        whole = Image.open(place / "result.png").convert("RGB")
-        left = (whole.width - DETAIL[0]) // 2
-        top = round((whole.height - DETAIL[1]) * (0.8 if whole.width > whole.height else 0.05))
+        stylize(image, work_dir / "result.png", StylizeSettings(overwrite=True, **options))
+        result = Image.open(work_dir / "result.png").convert("RGB")
+        left = (result.width - DETAIL[0]) // 2
+        top = round((result.height - DETAIL[1]) * (0.8 if result.width > result.height else 0.05))
         width, height = (side // zoom for side in DETAIL)
         left, top = left + (DETAIL[0] - width) // 2, top + DETAIL[1] - height
-        return whole.crop((left, top, left + width, top + height))
+        return result.crop((left, top, left + width, top + height))
 
     styles = {"source": "none"} | {name: name for name in SHOWN}
     shown = [(label, detail(image, 2, style=style)) for image in images for label, style in styles.items()]
@@ -71,12 +71,13 @@ def stills(clip: Path, more: list[Path], place: Path, pictures: Path) -> None:
         ("ink", images[-1], "cel", (0, 0.5, 1)),
         ("paint", frame, "aozora", (360, 540, 720)),
     ):
+        flag = "inference-size" if option == "paint" else option
         zoom = 2 if option == "ink" else 1  # lines are only one or two pixels wide
-        shown = [(f"--{option} {one}", detail(image, zoom, style=style, **{option: one})) for one in values]
+        shown = [(f"--{flag} {one}", detail(image, zoom, style=style, **{option: one})) for one in values]
         save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{option}.jpg")
 
 
-def skies(clip: Path, place: Path, pictures: Path) -> None:
+def skies(clip: Path, work_dir: Path, pictures: Path) -> None:
     """The clip's first frame under each painted sky."""
     first = StylizeSettings(duration=Fraction(1, 100))
     variants = {
@@ -86,15 +87,15 @@ def skies(clip: Path, place: Path, pictures: Path) -> None:
         "--style night": replace(first, style="night"),
     }
     shown = [
-        (label, frames(clip, place / f"sky-{number}", settings)[0])
+        (label, frames(clip, work_dir / f"sky-{number}", settings)[0])
         for number, (label, settings) in enumerate(variants.items())
     ]
     save(contact_sheet(shown, 800, 2), pictures / "skies.jpg")
 
 
-def keyframe(clip: Path, place: Path, pictures: Path) -> None:
+def keyframe(clip: Path, work_dir: Path, pictures: Path) -> None:
     """A keyframe and a later frame. A watercolour with added balloons stands in for a painter's work."""
-    short, key = place / "short.mkv", place / "00000.png"
+    short, key = work_dir / "short.mkv", work_dir / "00000.png"
     stylize(clip, short, replace(MOVING, style="none", size="540p", codec="ffv1"))
     stylize(short, key, StylizeSettings(style="watercolor", sky="dusk", duration=Fraction(1, 100)))
     painting = Image.open(key).convert("RGB")
@@ -103,8 +104,8 @@ def keyframe(clip: Path, place: Path, pictures: Path) -> None:
         pen.line([(x, y), (x + 6, y + 75)], "#3a2a30", 2)
         pen.ellipse((x - 20, y - 26, x + 20, y + 26), colour, "#3a2a30", 2)
     painting.save(key)
-    source = frames(short, place / "unpainted", StylizeSettings(style="none"))
-    result = frames(short, place / "propagated", keyframe_settings(short, key, StylizeSettings()))
+    source = frames(short, work_dir / "unpainted", StylizeSettings(style="none"))
+    result = frames(short, work_dir / "propagated", keyframe_settings(short, key, StylizeSettings()))
     shown = [
         ("first frame", source[0]),
         ("painted keyframe", painting),
@@ -114,37 +115,39 @@ def keyframe(clip: Path, place: Path, pictures: Path) -> None:
     save(contact_sheet(shown, 640, 2), pictures / "painted.jpg")
 
 
-def before_after(clip: Path, place: Path, pictures: Path) -> None:
-    """A loop in which a wipe reveals the stylized clip, at the best quality that fits MOST_BYTES."""
-    before = frames(clip, place / "before", replace(MOVING, style="none"))[::2]
-    after = frames(clip, place / "after", replace(MOVING, sky="auto", glow=0.5))[::2]
-    made = []
+def before_after(clip: Path, work_dir: Path, pictures: Path) -> None:
+    """A loop in which a wipe reveals the stylized clip, at the best quality that fits MAX_BYTES."""
+    before = frames(clip, work_dir / "before", replace(MOVING, style="none"))[::2]
+    after = frames(clip, work_dir / "after", replace(MOVING, sky="auto", glow=0.5))[::2]
+    animation = []
     for index, (source, result) in enumerate(zip(before, after, strict=True)):
         x = round(source.width * 0.5 * (1 - math.sin(math.pi / 2 * index / (len(before) - 1))))
         result.paste(source.crop((0, 0, x, source.height)), (0, 0))
         ImageDraw.Draw(result).line([(x, 0), (x, result.height)], "white", 3)
-        made.append(result.resize((880, 880 * result.height // result.width), Image.Resampling.LANCZOS))
-    made += made[-2:0:-1]
-    times = [900 if index in (0, len(before) - 1) else 83 for index in range(len(made))]
+        animation.append(result.resize((880, 880 * result.height // result.width), Image.Resampling.LANCZOS))
+    animation += animation[-2:0:-1]
+    times = [900 if index in (0, len(before) - 1) else 83 for index in range(len(animation))]
     output = pictures / "before-after.webp"
     for quality in range(80, 0, -10):
-        made[0].save(output, save_all=True, append_images=made[1:], duration=times, loop=0, quality=quality)
-        if output.stat().st_size <= MOST_BYTES:
+        animation[0].save(
+            output, save_all=True, append_images=animation[1:], duration=times, loop=0, quality=quality
+        )
+        if output.stat().st_size <= MAX_BYTES:
             return
 
 
-def flicker(clip: Path, place: Path, pictures: Path) -> None:
+def flicker(clip: Path, work_dir: Path, pictures: Path) -> None:
     """One row of pixels over time, for a model that flickers on purpose."""
-    slices = [("source", time_slice(frames(clip, place / "source", replace(MOVING, style="none"))))]
+    slices = [("source", time_slice(frames(clip, work_dir / "source", replace(MOVING, style="none"))))]
     for value in (0.0, 0.7, 1.0):
-        folder = place / f"restless-{100 * value:.0f}"
-        after = frames(clip, folder, replace(MOVING, consistency=value), Restless())
+        folder = work_dir / f"restless-{100 * value:.0f}"
+        after = frames(clip, folder, replace(MOVING, consistency=value), FlickeringModel())
         slices.append((f"--consistency {value:g}", time_slice(after)))
     save(contact_sheet(slices, 640, 2), pictures / "coherence.jpg")
 
 
 def frames(
-    clip: Path, folder: Path, settings: StylizeSettings, stylizer: Restless | None = None
+    clip: Path, folder: Path, settings: StylizeSettings, stylizer: FlickeringModel | None = None
 ) -> list[Image.Image]:
     """Frames of the clip under `settings`."""
     stylize(clip, folder, settings, stylizer=stylizer)
@@ -158,7 +161,7 @@ def time_slice(pictures: list[Image.Image], row: float = 0.75, stretch: int = 10
 
 
 def save(picture: Image.Image, output: Path) -> None:
-    """As JPEG, of a moderate size."""
+    """Write a JPEG of moderate size."""
     picture.save(output, quality=85, optimize=True)
 
 

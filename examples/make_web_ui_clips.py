@@ -1,7 +1,7 @@
-"""What moves on the window's first page: python examples/make_web_ui_clips.py
+"""Make the videos of the web UI's start page: python examples/make_web_ui_clips.py
 
-Writes scenivid/ui/static/looks.mp4, a picture of four (examples/clip.mp4, then each look of it, as
-web/src/http/main.ts lists them), and sky-*.webp, the pictures of the skies. Run it again when a style has
+Writes scenivid/ui/static/looks.mp4, a 2×2 grid (examples/clip.mp4, then each style, as
+web/src/http/main.ts lists them), and sky-*.webp, the thumbnails of the skies. Run it again when a style has
 changed. It takes half a minute.
 """
 
@@ -19,15 +19,15 @@ from scenivid import StylizeSettings, frames
 
 ROOT = Path(__file__).resolve().parents[1]
 CLIP, STATIC = ROOT / "examples" / "clip.mp4", ROOT / "scenivid" / "ui" / "static"
-LOOKS = ("none", "anime", "dusk", "night")
+STYLES = ("none", "anime", "dusk", "night")
 TILE = 960, 540
-"""Width and height of each of the four: together they are 1080p, which every browser decodes."""
+"""Width and height of each tile: together they are 1080p, which every browser decodes."""
 SKY_CROP, SKY_TILE = np.s_[20:470, 560:1235], (180, 120)
-"""The part of the example that shows a sky, and the width and height of its picture."""
+"""The part of the example that shows a sky, and the width and height of its thumbnail."""
 
 
 def write_skies() -> None:
-    """Write a picture of each sky; that of `auto` has a slanted band of each."""
+    """Write a thumbnail of each sky; that of `auto` has a slanted band of each."""
     tiles = {}
     for sky in "day", "dusk", "night":
         with closing(frames(CLIP, StylizeSettings(sky=sky))) as styled:
@@ -40,22 +40,22 @@ def write_skies() -> None:
 
 
 def main() -> None:
-    """Paint the clip in each look, and write the four together: one film is always in step with itself."""
-    ways = [
+    """Write the clip in each style as tiles of one video, which keeps them in sync."""
+    variants = [
         [
             cv2.resize(frame.pixels, TILE, interpolation=cv2.INTER_AREA)
-            for frame in frames(CLIP, StylizeSettings(style=look, faces="keep"))
+            for frame in frames(CLIP, StylizeSettings(style=style, faces="keep"))
         ]
-        for look in LOOKS
+        for style in STYLES
     ]
-    height, width = ways[0][0].shape[:2]
+    height, width = variants[0][0].shape[:2]
     with av.open(str(STATIC / "looks.mp4"), "w", options={"movflags": "+faststart"}) as file:
         stream = file.add_stream("libx264", rate=24, options={"crf": "27", "preset": "veryslow"})
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = 2 * width, 2 * height, "yuv420p"
-        for four in zip(*ways, strict=True):
-            whole = np.concatenate([np.concatenate(four[:2], axis=1), np.concatenate(four[2:], axis=1)])
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(whole), "rgb24")))
+        for four in zip(*variants, strict=True):
+            grid = np.concatenate([np.concatenate(four[:2], axis=1), np.concatenate(four[2:], axis=1)])
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(grid), "rgb24")))
         file.mux(stream.encode())
 
 

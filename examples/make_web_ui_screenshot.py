@@ -1,6 +1,6 @@
 """The screenshot of the web UI: python examples/make_web_ui_screenshot.py CLIP docs/pictures
 
-Needs the extras ui and dev, and a Chromium. CLIP: a second or two is enough. It takes a minute or some.
+Needs the extras ui and dev, and a Chromium. CLIP: a second or two is enough. It takes a minute or more.
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ from pages import launched
 from servers import serving
 
 LAPTOP = 1366, 820
-PATIENCE_MS = 600_000
+TIMEOUT_MS = 600_000
 
 
-def shot(page: Page) -> Image.Image:
-    """What is on the screen."""
+def screenshot(page: Page) -> Image.Image:
+    """Capture the page once it has settled."""
     page.wait_for_timeout(1000)
     return Image.open(io.BytesIO(page.screenshot())).convert("RGB")
 
 
 def main(clip: Path, out: Path) -> None:
     """Write window.webp."""
-    expect.set_options(timeout=PATIENCE_MS)
+    expect.set_options(timeout=TIMEOUT_MS)
     with tempfile.TemporaryDirectory() as home, serving(Path(home)) as server, launched() as browser:
         page = browser.new_page(viewport={"width": LAPTOP[0], "height": LAPTOP[1]})
-        page.set_default_timeout(PATIENCE_MS)
+        page.set_default_timeout(TIMEOUT_MS)
         page.goto(server.address)
         page.locator("#file").set_input_files(clip)
         page.locator(".wipe").wait_for()
@@ -41,7 +41,7 @@ def main(clip: Path, out: Path) -> None:
         expect(page.locator("canvas.thumbnail:not([data-ready])")).to_have_count(0)
         expect(page.locator(".estimate")).not_to_be_empty()
         expect(page.locator(".stage .status")).to_have_count(0)
-        shot(page).save(out / "window.webp", quality=85, method=6)
+        screenshot(page).save(out / "window.webp", quality=85, method=6)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Draw screen-printed posters of dusk: a look of five inks, to try `scenivid styles learn` with.
+"""Draw screen-printed posters of dusk: a style of five inks, to try `scenivid styles learn` with.
 
 python examples/posters.py posters
 scenivid styles learn posters --name dusk
@@ -14,27 +14,27 @@ from numpy.typing import NDArray
 from PIL import Image, ImageDraw
 
 INK, TEAL, PINK, PEACH, CREAM = "#1d1638", "#14616b", "#e8476f", "#ff9f80", "#ffe6c4"
-COUNT, WIDTH, HEIGHT, OVER = 10, 960, 640, 2
-"""Posters, their size in pixels, and by how much they are drawn larger."""
+COUNT, WIDTH, HEIGHT, SUPERSAMPLE = 10, 960, 640, 2
+"""Posters, their size in pixels, and the supersampling factor."""
 Random = np.random.Generator
 
 
 def poster(number: int) -> Image.Image:
-    """One poster; the same for the same number."""
+    """Draw one poster, with `number` as the seed."""
     random = np.random.default_rng(number)
-    page = Image.new("RGB", (OVER * WIDTH, OVER * HEIGHT), CREAM)
+    page = Image.new("RGB", (SUPERSAMPLE * WIDTH, SUPERSAMPLE * HEIGHT), CREAM)
     pen = ImageDraw.Draw(page)
     horizon = int(page.height * random.uniform(0.5, 0.68))
     _sky(pen, random, page.width, horizon)
-    for share, ink in zip((0.34, 0.2), (PEACH, PINK) if number % 2 else (PINK, TEAL), strict=True):
-        _ridge(pen, random, page, horizon, share, ink)
+    for fraction, ink in zip((0.34, 0.2), (PEACH, PINK) if number % 2 else (PINK, TEAL), strict=True):
+        _ridge(pen, random, page, horizon, fraction, ink)
     if number % 3 == 0:
         _water(pen, random, page, horizon)
     else:
         _ridge(pen, random, page, horizon + page.height // 9, 0.12, TEAL)
         _ridge(pen, random, page, horizon + page.height // 4, 0.1, INK)
     (_town, _wood)[number % 2](pen, random, page, horizon)
-    return _printed(page.resize((WIDTH, HEIGHT), Image.Resampling.BOX), random)
+    return _add_grain(page.resize((WIDTH, HEIGHT), Image.Resampling.BOX), random)
 
 
 def _sky(pen: ImageDraw.ImageDraw, random: Random, width: int, horizon: int) -> None:
@@ -57,13 +57,13 @@ def _sky(pen: ImageDraw.ImageDraw, random: Random, width: int, horizon: int) -> 
 
 
 def _ridge(
-    pen: ImageDraw.ImageDraw, random: Random, page: Image.Image, level: int, share: float, ink: str
+    pen: ImageDraw.ImageDraw, random: Random, page: Image.Image, level: int, fraction: float, ink: str
 ) -> None:
     """Mountains or hills: a broken line, filled below; one side of each peak in another ink."""
     count = int(random.integers(5, 10))
     x = np.linspace(-0.1, 1.1, 2 * count + 1) * page.width
     x[1:-1] += random.uniform(-0.02, 0.02, len(x) - 2) * page.width
-    height = random.uniform(0.35, 1, len(x)) * share * page.height
+    height = random.uniform(0.35, 1, len(x)) * fraction * page.height
     height[::2] *= 0.35
     line = [(float(a), float(level - b)) for a, b in zip(x, height, strict=True)]
     pen.polygon([(line[0][0], page.height), *line, (line[-1][0], page.height)], ink)
@@ -117,7 +117,7 @@ def _wood(pen: ImageDraw.ImageDraw, random: Random, page: Image.Image, horizon: 
             pen.polygon([(x, top), (x - wide, top + 0.26 * tall), (x + wide, top + 0.26 * tall)], ink)
 
 
-def _printed(page: Image.Image, random: Random) -> Image.Image:
+def _add_grain(page: Image.Image, random: Random) -> Image.Image:
     """A little grain of paper and ink."""
     pixels: NDArray[np.float64] = np.asarray(page, np.float64)
     coarse = random.normal(0, 1, (HEIGHT // 2, WIDTH // 2)).repeat(2, 0).repeat(2, 1)

@@ -1,10 +1,10 @@
 #!/bin/bash
-# A folder of films on a Slurm cluster: four jobs share it through the file system alone.
+# Stylize a folder of videos on a Slurm cluster; four jobs coordinate through the file system alone.
 #
 #     sbatch examples/slurm.sh /shared/shots /shared/stylized
 #
-# A job that is killed or runs out of time loses at most ten seconds of video: the others take up what it was at,
-# and so does the same command given again.
+# A job that is killed or runs out of time loses at most ten seconds of video: the others resume its work,
+# as does repeating the command.
 #SBATCH --job-name=scenivid
 #SBATCH --array=1-4
 #SBATCH --ntasks=1

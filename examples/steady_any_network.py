@@ -1,6 +1,6 @@
-"""Steady a network that flickers: here six levels a channel, with light that pumps from frame to frame.
+"""Deflicker your own model: this one posterizes, with brightness that varies from frame to frame.
 
-    python examples/steady_any_network.py examples/clip.mp4 flickering.mp4 steady.mp4
+    python examples/steady_any_network.py examples/clip.mp4 flickering.mp4 deflickered.mp4
 
 A model is a `Stylizer` with a card and one method; the engine does the rest.
 This example needs the `torch` extra.
@@ -19,33 +19,33 @@ from torch import Tensor
 from scenivid import ModelCard, Stylizer, StylizeSettings, stylize
 
 
-class Restless(Stylizer):
-    """Paints the same scene differently each time, as networks do; the same at each run."""
+class FlickeringModel(Stylizer):
+    """Stylizes the same scene differently in every frame, as networks do, but reproducibly."""
 
-    card = ModelCard("restless", "own", description="Six levels a channel, unsteady")
+    card = ModelCard("restless", "own", description="Six levels per channel, flickering")
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: int | None, tile: int | None
     ) -> tuple[Tensor, int]:
-        """Frames [N, 3, H, W] in [0, 1] to the same; `state` counts them."""
+        """Stylize frames [N, 3, H, W] in [0, 1]; `state` counts the frames so far."""
         number = state or 0
-        painted = []
-        for picture in image:
+        stylized = []
+        for frame in image:
             random = torch.Generator().manual_seed(number)
             spots = torch.randn(1, 3, 6, 10, generator=random).to(image)
-            pumping = F.interpolate(spots, picture.shape[1:], mode="bicubic")[0]
-            painted.append(((picture + 0.06 * pumping) * 5).round() / 5)
+            pumping = F.interpolate(spots, frame.shape[1:], mode="bicubic")[0]
+            stylized.append(((frame + 0.06 * pumping) * 5).round() / 5)
             number += 1
-        return torch.stack(painted).clamp(0, 1), number
+        return torch.stack(stylized).clamp(0, 1), number
 
 
 def main() -> None:
-    """Without coherence, then with it."""
-    source, flickering, steady = map(Path, sys.argv[1:])
-    for output, consistency in ((flickering, 0.0), (steady, 0.9)):
+    """Render without deflickering, then with it."""
+    source, flickering, deflickered = map(Path, sys.argv[1:])
+    for output, consistency in ((flickering, 0.0), (deflickered, 0.9)):
         settings = StylizeSettings(consistency=consistency, overwrite=True)
-        report = stylize(source, output, settings, stylizer=Restless())
-        print(f"{output}: {report.frames} frames at {report.fps:.1f} a second")
+        report = stylize(source, output, settings, stylizer=FlickeringModel())
+        print(f"{output}: {report.frames} frames at {report.fps:.1f} fps")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""How long people wait in the window: python examples/time_the_window.py [CLIP]
+"""Measure how long users wait in the web UI: python examples/time_the_window.py [CLIP]
 
 Needs the extras ui and dev, and a Chromium. CLIP: two seconds or more; without it, the clip that the page
 offers. Prints the clicks and seconds from the empty page to what is seen or saved, for the screens of a
@@ -19,7 +19,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "ui"))
 from pages import launched
 from servers import serving
 
-PATIENCE_MS = 600_000
+TIMEOUT_MS = 600_000
 SCREENS = {"laptop": (1366, 768), "phone": (390, 844)}
 
 
@@ -35,17 +35,17 @@ class Watch:
         self._clicks += 1
 
     def say(self, what: str) -> None:
-        """One line: what came, and after how much."""
+        """Print what appeared, with the clicks and seconds so far."""
         seconds = time.monotonic() - self._began
         print(f"{self._screen}: {what} after {self._clicks} clicks, {seconds:.1f} s", flush=True)
 
 
 def walk(browser: Browser, address: str, screen: str, clip: Path | None) -> None:
-    """From the empty page to a short film for friends."""
+    """From the empty page to a downloaded before/after video."""
     width, height = SCREENS[screen]
     with browser.new_context(viewport={"width": width, "height": height}, accept_downloads=True) as context:
         page = context.new_page()
-        page.set_default_timeout(PATIENCE_MS)
+        page.set_default_timeout(TIMEOUT_MS)
         page.goto(address)
         page.locator(".welcome").wait_for()
         watch = Watch(screen)
@@ -56,12 +56,12 @@ def walk(browser: Browser, address: str, screen: str, clip: Path | None) -> None
                 watch.click(page.locator("#file"))
             asked.value.set_files(clip)
         page.locator(".wipe").wait_for()
-        watch.say("first picture")
+        watch.say("first preview")
 
-        with page.expect_request("**/with/23"):  # the 24th painted frame
+        with page.expect_request("**/with/23"):  # the 24th stylized frame
             watch.click(page.locator(".play"))
             page.locator(".wipe[data-view=motion]").wait_for()
-            watch.say("first painted frame that moves")
+            watch.say("first frame of the video preview")
         watch.say("first second of motion")
 
         watch.click(page.locator("#start"))
@@ -74,9 +74,9 @@ def walk(browser: Browser, address: str, screen: str, clip: Path | None) -> None
 
 
 def main(clip: Path | None) -> None:
-    """Walk through the page with a watch, on each screen."""
+    """Walk through the page with a stopwatch, on each screen."""
     print(f"load {os.getloadavg()[0]:.1f}, {os.cpu_count()} cores")
-    expect.set_options(timeout=PATIENCE_MS)
+    expect.set_options(timeout=TIMEOUT_MS)
     for screen in SCREENS:
         with tempfile.TemporaryDirectory() as home, serving(Path(home)) as server, launched() as browser:
             walk(browser, server.address, screen, clip)

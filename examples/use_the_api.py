@@ -1,4 +1,4 @@
-"""Stylize a clip through the HTTP API of `scenivid ui`, with nothing but Python's own library.
+"""Stylize a clip through the HTTP API of `scenivid ui`, using only the standard library.
 
 scenivid ui &
 python examples/use_the_api.py examples/clip.mp4 out.mp4 --style cel
@@ -22,39 +22,43 @@ class Client:
     """Talks to one server."""
 
     def __init__(self, address: str = "http://127.0.0.1:7860", secret: str | None = None) -> None:
-        """`secret`: who you are, for a server with --multi-user."""
+        """`secret` identifies the user to a server with --multi-user."""
         self._address = address.rstrip("/")
         self._headers = {"Authorization": f"Bearer {secret}"} if secret else {}
 
     def upload(self, path: Path) -> str:
-        """Bring a file; what it is called from now on."""
+        """Upload a file, and return its name in the API."""
         size = {"Content-Length": str(path.stat().st_size)}
-        with path.open("rb") as file:  # sent a piece at a time
-            return str(self._ask("PUT", f"/api/uploads/{quote(path.name)}", file, size)["name"])
+        with path.open("rb") as file:  # streamed in chunks
+            return str(self._request("PUT", f"/api/uploads/{quote(path.name)}", file, size)["name"])
 
-    def submit(self, source: str, **dials: Any) -> str:
-        """Queue a job; its id."""
-        return str(self._ask("POST", "/api/jobs", json.dumps({"source": source, **dials}).encode())["id"])
+    def submit(self, source: str, **options: Any) -> str:
+        """Queue a job, and return its ID."""
+        return str(
+            self._request("POST", "/api/jobs", json.dumps({"source": source, **options}).encode())["id"]
+        )
 
     def status(self, job: str) -> dict[str, Any]:
-        """How a job stands."""
-        return self._ask("GET", f"/api/jobs/{job}")
+        """Return a job's state and progress."""
+        return self._request("GET", f"/api/jobs/{job}")
 
     def cancel(self, job: str) -> None:
-        """Stop a job; what is finished stays."""
-        self._ask("POST", f"/api/jobs/{job}/cancel")
+        """Stop a job; it can be resumed later."""
+        self._request("POST", f"/api/jobs/{job}/cancel")
 
     def fetch(self, job: str, output: Path) -> None:
-        """Get the result."""
+        """Download the result."""
         request = Request(f"{self._address}/api/jobs/{job}/result", headers=self._headers)
-        with urlopen(request) as answer, output.open("wb") as file:
-            shutil.copyfileobj(answer, file)
+        with urlopen(request) as response, output.open("wb") as file:
+            shutil.copyfileobj(response, file)
 
-    def _ask(self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
+    def _request(
+        self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None
+    ) -> Any:
         request = Request(self._address + path, body, self._headers | (headers or {}), method=method)
         try:
-            with urlopen(request) as answer:
-                return json.load(answer)
+            with urlopen(request) as response:
+                return json.load(response)
         except HTTPError as error:
             sys.exit(json.load(error)["error"])
         except URLError as error:
@@ -62,23 +66,23 @@ class Client:
 
 
 def main() -> None:
-    """Bring, submit, wait, fetch."""
+    """Upload, submit, wait and download."""
     parser = argparse.ArgumentParser()
     parser.add_argument("source", type=Path)
     parser.add_argument("output", type=Path)
     parser.add_argument("--style", default="aozora")
     parser.add_argument("--address", default="http://127.0.0.1:7860")
     parser.add_argument("--secret")
-    wanted = parser.parse_args()
-    client = Client(wanted.address, wanted.secret)
-    job = client.submit(client.upload(wanted.source), style=wanted.style)
+    arguments = parser.parse_args()
+    client = Client(arguments.address, arguments.secret)
+    job = client.submit(client.upload(arguments.source), style=arguments.style)
     while (status := client.status(job))["state"] in ("queued", "running"):
         progress = status["progress"] or {}
         print(f"{status['state']}: {progress.get('done', 0)} of {progress.get('total', '?')} frames")
         time.sleep(1)
     if status["state"] != "done":
         sys.exit(f"{status['state']}: {status['error']}")
-    client.fetch(job, wanted.output)
+    client.fetch(job, arguments.output)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Use scenivid's streaming, timing and sound with a look of your own: any function of a frame.
+"""Use scenivid's streaming, timing and audio with your own style: any function of a frame.
 
 python examples/your_own_look.py examples/clip.mp4 out.mp4
 """
@@ -14,7 +14,7 @@ from scenivid import Clip, WriterSettings, open_video, open_writer
 
 
 def poster(image: np.ndarray) -> np.ndarray:
-    """Six levels a channel. [N, 3, H, W] in [0, 1]."""
+    """Posterize to six levels per channel; [N, 3, H, W] in [0, 1]."""
     return (image * 5).round() / 5
 
 

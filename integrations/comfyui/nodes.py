@@ -1,4 +1,4 @@
-"""Nodes that stylize a batch of images: as the frames of one video, steadied, or each for itself."""
+"""Nodes that stylize a batch of images, either as the deflickered frames of one video or independently."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ from scenivid.effects.settings import SKIES
 from .host import CONSISTENCY, DEVICE, arrays, batch_of
 from .painted import ScenividChooseFrames, ScenividPaintLike, ScenividSteadyPainted
 
-_OWN = -1.0
-"""Of the dial for ink: the style's own."""
-_DIALS = {
+_UNSET = -1.0
+"""A negative slider value selects the style's default."""
+_OPTIONS = {
     "strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
-    "ink": ("FLOAT", {"default": _OWN, "min": _OWN, "max": 1.0, "step": 0.05,
+    "ink": ("FLOAT", {"default": _UNSET, "min": _UNSET, "max": 1.0, "step": 0.05,
                       "tooltip": "Darkness of lines; below 0 the style's own"}),
     "paint": ("INT", {"default": 0, "min": 0, "max": 4096, "step": 8,
-                      "tooltip": "Shorter side at which frames are painted; 0: what the style learnt"}),
+                      "tooltip": "Inference size, as the shorter side; 0 is the style's default"}),
     "device": DEVICE,
 }  # fmt: skip
 _DEFAULT = "style default"
 _EFFECTS = {
     "sky": ([_DEFAULT, *SKIES], {"tooltip": "Replace the sky; auto follows the time of day"}),
-    "glow": ("FLOAT", {"default": _OWN, "min": _OWN, "max": 1.0, "step": 0.05,
+    "glow": ("FLOAT", {"default": _UNSET, "min": _UNSET, "max": 1.0, "step": 0.05,
                        "tooltip": "Bloom and diffusion; below 0 the style's own"}),
     "faces": ([_DEFAULT, "keep", "anime"], {"tooltip": "Draw people as characters; downloads face models"}),
     "face_strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
@@ -44,7 +44,7 @@ def _styles() -> list[str]:
 
 
 class ScenividStylizeFrames:
-    """Consecutive frames of one video in, the same frames stylised and steadied out."""
+    """Stylizes and deflickers the consecutive frames of one video."""
 
     CATEGORY = "scenivid"
     FUNCTION = "stylize"
@@ -54,9 +54,8 @@ class ScenividStylizeFrames:
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
-        """What ComfyUI shows."""
         return {
-            "required": {"images": ("IMAGE",), "style": (_styles(),), "consistency": CONSISTENCY, **_DIALS},
+            "required": {"images": ("IMAGE",), "style": (_styles(),), "consistency": CONSISTENCY, **_OPTIONS},
             "optional": _EFFECTS,
         }
 
@@ -66,13 +65,13 @@ class ScenividStylizeFrames:
         style: str,
         consistency: float,
         strength: float = 1.0,
-        ink: float = _OWN,
+        ink: float = _UNSET,
         paint: int = 0,
         device: str = "auto",
         mask: Tensor | None = None,
         **effects: Any,
     ) -> tuple[Tensor]:
-        """Stylize.
+        """Stylize the frames.
 
         Args:
             images: [T, H, W, 3 or 4], float in [0, 1].
@@ -83,29 +82,28 @@ class ScenividStylizeFrames:
             The same shape, float32 in [0, 1], on the same device.
         """
         settings = _settings(style, consistency, strength, ink, paint, device, effects)
-        return (_stylized(images, [arrays(images)], settings, mask),)
+        return (_stylize(images, [arrays(images)], settings, mask),)
 
 
 class ScenividStylizePictures:
-    """Pictures that have nothing to do with each other in, the same pictures stylised out."""
+    """Stylizes unrelated images independently."""
 
     CATEGORY = "scenivid"
     FUNCTION = "stylize"
     RETURN_TYPES = ("IMAGE",)
     RETURN_NAMES = ("images",)
-    DESCRIPTION = "Stylizes each picture of a batch for itself."
+    DESCRIPTION = "Stylizes each image of a batch independently."
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
-        """What ComfyUI shows."""
-        return {"required": {"images": ("IMAGE",), "style": (_styles(),), **_DIALS}, "optional": _EFFECTS}
+        return {"required": {"images": ("IMAGE",), "style": (_styles(),), **_OPTIONS}, "optional": _EFFECTS}
 
     def stylize(
         self,
         images: Tensor,
         style: str,
         strength: float = 1.0,
-        ink: float = _OWN,
+        ink: float = _UNSET,
         paint: int = 0,
         device: str = "auto",
         mask: Tensor | None = None,
@@ -113,7 +111,7 @@ class ScenividStylizePictures:
     ) -> tuple[Tensor]:
         """Stylize; see `ScenividStylizeFrames`."""
         settings = _settings(style, 0.0, strength, ink, paint, device, effects)
-        return (_stylized(images, [[each] for each in arrays(images)], settings, mask),)
+        return (_stylize(images, [[each] for each in arrays(images)], settings, mask),)
 
 
 NODE_CLASS_MAPPINGS = {
@@ -125,8 +123,8 @@ NODE_CLASS_MAPPINGS = {
 }
 NODE_DISPLAY_NAME_MAPPINGS = {
     "ScenividStylizeFrames": "Stylize frames of a video (scenivid)",
-    "ScenividStylizePictures": "Stylize pictures (scenivid)",
-    "ScenividSteadyPainted": "Steady painted frames (scenivid)",
+    "ScenividStylizePictures": "Stylize images (scenivid)",
+    "ScenividSteadyPainted": "Deflicker stylized frames (scenivid)",
     "ScenividChooseFrames": "Choose frames to paint (scenivid)",
     "ScenividPaintLike": "Paint a video like painted frames (scenivid)",
 }
@@ -142,16 +140,16 @@ def _settings(
     effects: dict[str, Any],
 ) -> scenivid.StylizeSettings:
     # A widget always has a value; one that is still at its default is left to the style file.
-    dials = {"consistency": consistency, "strength": strength, "paint": paint or "auto", **effects}
-    usual = scenivid.StylizeSettings
+    options = {"consistency": consistency, "strength": strength, "paint": paint or "auto", **effects}
+    defaults = scenivid.StylizeSettings
     return scenivid.StylizeSettings(
         style=style,
         ink=None if ink < 0 else ink,
         device=device,
         **{
             name: value
-            for name, value in dials.items()
-            if not _is_unset(value) and value != getattr(usual, name)
+            for name, value in options.items()
+            if not _is_unset(value) and value != getattr(defaults, name)
         },
     )
 
@@ -160,10 +158,10 @@ def _is_unset(value: str | float) -> bool:
     return value in (_DEFAULT, "everything") if isinstance(value, str) else value < 0
 
 
-def _stylized(
+def _stylize(
     images: Tensor, videos: Iterable[Any], settings: scenivid.StylizeSettings, mask: Tensor | None
 ) -> Tensor:
-    """The result of every video in `videos`, all of one size, as one batch like `images`."""
+    """Stylize each of `videos`, which have one size, and return all frames as one batch like `images`."""
     if mask is not None:
         mask = mask.reshape(-1, 1, *mask.shape[-2:]).to(images.device, torch.float32)
         if len(mask) not in (1, len(images)):
@@ -173,5 +171,5 @@ def _stylized(
     result = batch_of((pixels for video in videos for pixels, _ in scenivid.frames(video, settings)), images)
     if mask is None:
         return result
-    share = torch.nn.functional.interpolate(mask, images.shape[1:3], mode="bilinear").clamp(0, 1)
-    return torch.lerp(images.float(), result, share[:, 0, :, :, None])
+    weight = torch.nn.functional.interpolate(mask, images.shape[1:3], mode="bilinear").clamp(0, 1)
+    return torch.lerp(images.float(), result, weight[:, 0, :, :, None])

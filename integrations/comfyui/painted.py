@@ -1,4 +1,4 @@
-"""Nodes for frames that something else painted: all of them, steadied, or a few, and the rest like them."""
+"""Nodes for frames from another model or an artist: deflicker them, or propagate a few as keyframes."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ import scenivid
 
 from .host import CONSISTENCY, DEVICE, Host, arrays, batch_of
 
-_FARTHEST = 16
-"""Frames from one painted frame to the next, at most."""
-_MISSING = 8
-"""At the end; the last painted frame stands for them."""
+_MAX_INTERVAL = 16
+"""Largest value of `painted_every`."""
+_MAX_MISSING = 8
+"""Frames that may be missing at the end; the last stylized frame is repeated for them."""
 
 
 class ScenividSteadyPainted:
@@ -30,15 +30,12 @@ class ScenividSteadyPainted:
     FUNCTION = "steady"
     RETURN_TYPES = ("IMAGE",)
     RETURN_NAMES = ("images",)
-    DESCRIPTION = (
-        "Takes the flicker out of frames that were painted one by one, by the motion of their source."
-    )
+    DESCRIPTION = "Deflickers frames that were stylized one by one, using the optical flow of their source."
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
-        """What ComfyUI shows."""
-        told = "One frame of so many is painted; the others are drawn from these"
-        every = ("INT", {"default": 1, "min": 1, "max": _FARTHEST, "tooltip": told})
+        tooltip = "Only every Nth frame is stylized; the others are interpolated"
+        every = ("INT", {"default": 1, "min": 1, "max": _MAX_INTERVAL, "tooltip": tooltip})
         return {
             "required": {
                 "images": ("IMAGE",),
@@ -57,46 +54,43 @@ class ScenividSteadyPainted:
         painted_every: int = 1,
         device: str = "auto",
     ) -> tuple[Tensor]:
-        """Steady.
+        """Deflicker the stylized frames.
 
         Args:
-            images: [T, H, W, 3 or 4], float in [0, 1]: the frames before they were painted.
-            painted: [T / painted_every, h, w, 3 or 4]: the same, painted, of any size.
+            images: [T, H, W, 3 or 4], float in [0, 1]: the source frames.
+            painted: [T / painted_every, h, w, 3 or 4]: the stylized frames, of any size.
 
         Returns:
             [T, H, W, 3], float32 in [0, 1].
         """
         from scenivid.engine.prestylized.deflicker import deflicker_settings
 
-        if len(painted) * painted_every < len(images) - _MISSING:
+        if len(painted) * painted_every < len(images) - _MAX_MISSING:
             raise ValueError(
                 f"{len(painted)} painted frames for {len(images)}: paint them all, or set painted_every to "
                 f"{round(len(images) / len(painted))} if they are spread evenly"
             )
-        with _folders(images[..., :3], painted[..., :3], painted_every) as (source, film):
-            wanted = scenivid.StylizeSettings(consistency=consistency, device=device)
-            settings = deflicker_settings(source, film, wanted, checked=True)
-            return (_made(source, settings, images[..., :3]),)
+        with _folders(images[..., :3], painted[..., :3], painted_every) as (source, stylized):
+            options = scenivid.StylizeSettings(consistency=consistency, device=device)
+            settings = deflicker_settings(source, stylized, options, checked=True)
+            return (_render(source, settings, images[..., :3]),)
 
 
 class ScenividChooseFrames:
-    """The frames of a video in, those that together show most of it out, to be painted."""
+    """Selects the frames that best cover a video, to be painted as keyframes."""
 
     CATEGORY = "scenivid"
     FUNCTION = "choose"
     RETURN_TYPES = ("IMAGE",)
     RETURN_NAMES = ("to_paint",)
-    DESCRIPTION = (
-        "Chooses the frames that show most of a video, to paint them and have the rest painted like them."
-    )
+    DESCRIPTION = "Selects the frames that best cover a video, to be painted as keyframes."
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
-        """What ComfyUI shows."""
         return {"required": {"images": ("IMAGE",), "count": ("INT", {"default": 1, "min": 1, "max": 100})}}
 
     def choose(self, images: Tensor, count: int) -> tuple[Tensor]:
-        """Choose.
+        """Select up to `count` frames.
 
         Args:
             images: [T, H, W, 3 or 4], float in [0, 1].
@@ -107,26 +101,25 @@ class ScenividChooseFrames:
         from scenivid.keyframes.suggest import suggest
 
         with TemporaryDirectory(prefix="scenivid-") as folder:
-            source = _saved(images[..., :3], Path(folder) / "frames")
-            look = scenivid.StylizeSettings(paint="full")
-            files = suggest(source, count, Path(folder) / "chosen", look).files
+            source = _save(images[..., :3], Path(folder) / "frames")
+            settings = scenivid.StylizeSettings(paint="full")
+            files = suggest(source, count, Path(folder) / "chosen", settings).files
             return (torch.stack([_read(path) for path in files]).to(images.device),)
 
 
 class ScenividPaintLike:
-    """The frames of a video and one or a few of them painted in; all of them painted like these out."""
+    """Propagates one or a few painted keyframes through a video."""
 
     CATEGORY = "scenivid"
     FUNCTION = "paint"
     RETURN_TYPES = ("IMAGE",)
     RETURN_NAMES = ("images",)
-    DESCRIPTION = "Carries the strokes of one or a few painted frames of a video through all of it."
+    DESCRIPTION = "Propagates one or a few painted keyframes through a video."
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
-        """What ComfyUI shows."""
         minutes = ("FLOAT", {"default": 3.0, "min": 0.1, "max": 30.0, "step": 0.1,
-                             "tooltip": "Has no effect any more: nothing is learnt"})  # fmt: skip
+                             "tooltip": "Has no effect"})  # fmt: skip
         return {
             "required": {
                 "images": ("IMAGE",),
@@ -145,7 +138,7 @@ class ScenividPaintLike:
         minutes: float = 3.0,
         device: str = "auto",
     ) -> tuple[Tensor]:
-        """Paint.
+        """Propagate the keyframes.
 
         Args:
             images: [T, H, W, 3 or 4], float in [0, 1].
@@ -156,32 +149,32 @@ class ScenividPaintLike:
         """
         from scenivid.keyframes.prepare import keyframe_settings
 
-        with _folders(images[..., :3], painted[..., :3]) as (source, pictures):
-            for file in sorted(pictures.iterdir()):  # digits in a name would be read as a frame number
+        with _folders(images[..., :3], painted[..., :3]) as (source, keyframes):
+            for file in sorted(keyframes.iterdir()):  # digits in a name would be read as a frame number
                 file.rename(file.with_stem(file.stem.translate(str.maketrans("0123456789", "abcdefghij"))))
-            wanted = scenivid.StylizeSettings(consistency=consistency, device=device)
-            settings = keyframe_settings(source, pictures, wanted, minutes, _shown)
-            return (_made(source, settings, images[..., :3]),)
+            options = scenivid.StylizeSettings(consistency=consistency, device=device)
+            settings = keyframe_settings(source, keyframes, options, minutes, _show_progress)
+            return (_render(source, settings, images[..., :3]),)
 
 
 @contextmanager
-def _shown(title: str, unit: str) -> Iterator[Any]:
-    """Show how far scenivid is with what comes before the first frame."""
+def _show_progress(title: str, unit: str) -> Iterator[Any]:
+    """Show the progress of the preparation that precedes the first frame."""
     yield Host(1).at
 
 
 @contextmanager
 def _folders(images: Tensor, painted: Tensor, every: int = 1) -> Iterator[tuple[Path, Path]]:
-    """Both as folders of pictures, for as long as they are needed."""
+    """Write both batches as temporary image sequences."""
     with TemporaryDirectory(prefix="scenivid-") as folder:
-        yield _saved(images, Path(folder) / "frames"), _saved(painted, Path(folder) / "painted", every)
+        yield _save(images, Path(folder) / "frames"), _save(painted, Path(folder) / "painted", every)
 
 
-def _saved(images: Tensor, folder: Path, every: int = 1) -> Path:
+def _save(images: Tensor, folder: Path, every: int = 1) -> Path:
     folder.mkdir()
     for number, pixels in enumerate(arrays(images)):
-        done, data = cv2.imencode(".bmp", np.ascontiguousarray(pixels[..., ::-1]))
-        assert done, "any size that fits into memory"
+        ok, data = cv2.imencode(".bmp", np.ascontiguousarray(pixels[..., ::-1]))
+        assert ok, "any size that fits into memory"
         (folder / f"{number * every:06d}.bmp").write_bytes(data)
     return folder
 
@@ -191,5 +184,5 @@ def _read(path: Path) -> Tensor:
     return torch.from_numpy(pixels[..., ::-1].astype(np.float32) / 255)
 
 
-def _made(source: Path, settings: scenivid.StylizeSettings, like: Tensor) -> Tensor:
+def _render(source: Path, settings: scenivid.StylizeSettings, like: Tensor) -> Tensor:
     return batch_of((pixels for pixels, _ in scenivid.frames(source, settings)), like)

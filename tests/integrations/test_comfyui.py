@@ -55,22 +55,22 @@ def test_every_node_says_what_it_takes_and_gives(package: ModuleType) -> None:
 def test_frames_are_the_engines_own_to_within_a_level(clip: Path, style: str, package: ModuleType) -> None:
     node = package.NODE_CLASS_MAPPINGS["ScenividStylizeFrames"]()
     images = _images(clip)
-    (made,) = node.stylize(images, style, consistency=0.7, device="cpu")
+    (created,) = node.stylize(images, style, consistency=0.7, device="cpu")
     settings = StylizeSettings(style=style, device="cpu")
     expected = torch.stack(
         [torch.from_numpy(pixels).float() / 255 for pixels, _ in scenivid.frames(clip, settings)]
     )
-    assert made.shape == images.shape and made.dtype == torch.float32
-    assert float((made - expected).abs().max()) <= 1 / 255
-    assert float((made - images).abs().max()) > 1 / 255
+    assert created.shape == images.shape and created.dtype == torch.float32
+    assert float((created - expected).abs().max()) <= 1 / 255
+    assert float((created - images).abs().max()) > 1 / 255
 
 
-def test_pictures_know_nothing_of_each_other(clip: Path, style: str, package: ModuleType) -> None:
+def test_images_are_stylized_independently(clip: Path, style: str, package: ModuleType) -> None:
     node = package.NODE_CLASS_MAPPINGS["ScenividStylizePictures"]()
     images = _images(clip)[:3]
-    (made,) = node.stylize(images, style, device="cpu")
+    (created,) = node.stylize(images, style, device="cpu")
     (turned,) = node.stylize(images.flip(0), style, device="cpu")
-    assert torch.equal(turned.flip(0), made)
+    assert torch.equal(turned.flip(0), created)
 
 
 def _painted(images: torch.Tensor, strengths: Sequence[float]) -> torch.Tensor:
@@ -85,22 +85,20 @@ def _flicker(images: torch.Tensor) -> float:
 
 
 @pytest.mark.parametrize(("every", "side"), [(1, 192), (1, 96), (2, 192)])
-def test_painted_frames_lose_their_flicker(
-    tmp_path: Path, package: ModuleType, every: int, side: int
-) -> None:
+def test_stylized_frames_are_deflickered(tmp_path: Path, package: ModuleType, every: int, side: int) -> None:
     node = package.NODE_CLASS_MAPPINGS["ScenividSteadyPainted"]()
     images = _images(panned(tmp_path / "film", 1, frames=10))
     painted = _painted(images, [1.0, 0.8] * 5)
     painted[2::4] *= 0.8  # so that every second one flickers, too
     sent = torch.nn.functional.interpolate(painted.movedim(3, 1), scale_factor=side / 192).movedim(1, 3)
-    (made,) = node.steady(images, sent[::every], 1.0, painted_every=every, device="cpu")
-    assert made.shape == images.shape and _flicker(made) < 0.5 * _flicker(painted)
-    assert float((made - painted).abs().mean()) < 0.5 * float((images - painted).abs().mean())
+    (created,) = node.steady(images, sent[::every], 1.0, painted_every=every, device="cpu")
+    assert created.shape == images.shape and _flicker(created) < 0.5 * _flicker(painted)
+    assert float((created - painted).abs().mean()) < 0.5 * float((images - painted).abs().mean())
     with pytest.raises(ValueError, match="painted_every to 10"):
         node.steady(images, painted[:1], 1.0, device="cpu")
 
 
-def test_a_video_is_painted_like_the_frames_chosen_from_it(
+def test_chosen_keyframes_are_propagated_through_the_video(
     tmp_path: Path, package: ModuleType, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
@@ -108,10 +106,10 @@ def test_a_video_is_painted_like_the_frames_chosen_from_it(
     (chosen,) = package.NODE_CLASS_MAPPINGS["ScenividChooseFrames"]().choose(images, 2)
     assert all(any(torch.equal(one, image) for image in images) for one in chosen) and len(chosen) == 2
     node = package.NODE_CLASS_MAPPINGS["ScenividPaintLike"]()
-    (made,) = node.paint(images, _painted(chosen, [1.0, 1.0]), 0.7, minutes=0.1, device="cpu")
+    (created,) = node.paint(images, _painted(chosen, [1.0, 1.0]), 0.7, minutes=0.1, device="cpu")
     wanted = _painted(images, [1.0] * len(images))
-    assert made.shape == images.shape
-    assert float((made - wanted).abs().mean()) < 0.5 * float((images - wanted).abs().mean())
+    assert created.shape == images.shape
+    assert float((created - wanted).abs().mean()) < 0.5 * float((images - wanted).abs().mean())
 
 
 def test_the_hosts_button_stops_the_node(

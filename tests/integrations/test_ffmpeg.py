@@ -41,13 +41,13 @@ def test_filters_before_and_after_hold(plugin: ModuleType, clip: Path, tmp_path:
     )
     words = ["-v", "error", "-i", str(clip), "-vf", "crop=64:48:0:0,format=yuv420p,scale=32:24"]
     subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), *words, "-c:v", "ffv1", str(plain)], check=True)
-    made, _ = read(out)
+    created, _ = read(out)
     expected, _ = read(plain)
-    assert len(made) == FRAMES and np.shape(made) == np.shape(expected)
-    assert (np.asarray(made) == np.asarray(expected)).all()
+    assert len(created) == FRAMES and np.shape(created) == np.shape(expected)
+    assert (np.asarray(created) == np.asarray(expected)).all()
 
 
-def test_who_has_failed_is_named(
+def test_the_failed_process_is_named(
     plugin: ModuleType, clip: Path, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(RuntimeError, match="scenivid"):
@@ -59,6 +59,6 @@ def test_who_has_failed_is_named(
     assert "unknown style 'nowhere'" in capfd.readouterr().err
 
 
-def test_dials_become_options(plugin: ModuleType) -> None:
+def test_keywords_become_options(plugin: ModuleType) -> None:
     words = plugin._options({"style_image": Path("a.jpg"), "strength": 0.5, "overwrite": True})
     assert words == ["--style-image", "a.jpg", "--strength", "0.5", "--overwrite"]

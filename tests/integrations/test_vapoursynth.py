@@ -129,12 +129,12 @@ def settings(style: str) -> StylizeSettings:
 
 def _node(clip: Path, form: int = RGB24, times: int = 1, **props: Any) -> Node:
     pixels, _ = read(clip)
-    pictures = pixels.permute(0, 2, 3, 1).numpy()
+    images = pixels.permute(0, 2, 3, 1).numpy()
     if form == RGB48:
-        pictures = pictures.astype(np.uint16) * 257
+        images = images.astype(np.uint16) * 257
     return Node(
-        lambda n: Frame(pictures[n % FRAMES], {"_DurationNum": n, **props}),
-        FRAMES * times, pictures.shape[1:], form,
+        lambda n: Frame(images[n % FRAMES], {"_DurationNum": n, **props}),
+        FRAMES * times, images.shape[1:], form,
     )  # fmt: skip
 
 
@@ -149,9 +149,9 @@ def _expected(clip: Path, settings: StylizeSettings) -> list[np.ndarray[Any, Any
 def test_frames_in_order_are_the_engines_own(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:
-    made = plugin.stylize(_node(clip), settings)
+    created = plugin.stylize(_node(clip), settings)
     for n, expected in enumerate(_expected(clip, settings)):
-        frame = made.get_frame(n)
+        frame = created.get_frame(n)
         assert np.abs(_picture(frame).astype(int) - expected).max() <= 1
         assert frame.props["_DurationNum"] == n and frame.props["ScenividRestart"] == (n == 0)
     assert not host.log and host.core.num_threads == 2
@@ -160,25 +160,25 @@ def test_frames_in_order_are_the_engines_own(
 def test_a_host_with_many_threads_gets_the_same_frames(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:
-    made = plugin.stylize(_node(clip), settings)
+    created = plugin.stylize(_node(clip), settings)
     order = [1, 0, 3, 2, 5, 4, 7, 6, 10, 9, 8]
     with ThreadPoolExecutor(4) as pool:
-        frames = dict(zip(order, pool.map(made.get_frame, order), strict=True))
+        frames = dict(zip(order, pool.map(created.get_frame, order), strict=True))
     for n, expected in enumerate(_expected(clip, settings)):
         assert np.abs(_picture(frames[n]).astype(int) - expected).max() <= 1
     assert not host.log
 
 
-def test_a_jump_says_so_and_begins_anew(
+def test_a_seek_logs_a_warning_and_restarts_deflickering(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:
-    made = plugin.stylize(_node(clip, times=30), settings)
-    made.get_frame(0)
-    frame = made.get_frame(FRAMES * 20)
-    assert "coherence begins anew" in host.log[0] and frame.props["ScenividRestart"] == 1
+    created = plugin.stylize(_node(clip, times=30), settings)
+    created.get_frame(0)
+    frame = created.get_frame(FRAMES * 20)
+    assert "deflickering restarts" in host.log[0] and frame.props["ScenividRestart"] == 1
     assert np.abs(_picture(frame).astype(int) - _expected(clip, settings)[0]).max() <= 1
-    assert made.get_frame(FRAMES * 20 + 1).props["ScenividRestart"] == 0
-    assert made.get_frame(3).props["ScenividRestart"] == 1 and len(host.log) == 2
+    assert created.get_frame(FRAMES * 20 + 1).props["ScenividRestart"] == 0
+    assert created.get_frame(3).props["ScenividRestart"] == 1 and len(host.log) == 2
 
 
 def test_sixteen_bits_and_other_formats_keep_their_format(
@@ -187,8 +187,8 @@ def test_sixteen_bits_and_other_formats_keep_their_format(
     deep = plugin.stylize(_node(clip, RGB48), settings, strength=0.0)
     assert (_picture(deep.get_frame(2)) == _picture(_node(clip, RGB48).get_frame(2))).all()
     assert not host.resized
-    made = plugin.stylize(_node(clip, YUV420P8), settings)
-    assert made.format.id == YUV420P8
+    created = plugin.stylize(_node(clip, YUV420P8), settings)
+    assert created.format.id == YUV420P8
     assert host.resized == [
         {"format": RGB24, "matrix_in_s": "170m"}, {"format": YUV420P8, "matrix_s": "170m"},
     ]  # fmt: skip
@@ -210,15 +210,15 @@ def test_grey_comes_back_as_grey(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType, matrix: dict[str, int]
 ) -> None:
     """The resizer refuses grey without a matrix on the way back, and with that of RGB on the way there."""
-    made = plugin.stylize(_node(clip, GRAY8, **matrix), settings)
-    assert made.format.id == GRAY8 and host.removed == "_Matrix"
+    created = plugin.stylize(_node(clip, GRAY8, **matrix), settings)
+    assert created.format.id == GRAY8 and host.removed == "_Matrix"
     assert host.resized == [{"format": RGB24}, {"format": GRAY8, "matrix_s": "170m"}]
 
 
 def test_errors_are_the_hosts_own_in_one_line(clip: Path, host: Host, plugin: ModuleType) -> None:
-    for dials, says in (({"style": "nonsense"}, "unknown style"), ({"strenght": 1}, "strenght")):
+    for options, says in (({"style": "nonsense"}, "unknown style"), ({"strenght": 1}, "strenght")):
         with pytest.raises(host.Error, match=says):
-            plugin.stylize(_node(clip), **dials)
+            plugin.stylize(_node(clip), **options)
 
     def broken(n: int) -> Frame:
         raise host.Error("the source is damaged")
@@ -231,9 +231,9 @@ def test_errors_are_the_hosts_own_in_one_line(clip: Path, host: Host, plugin: Mo
 def test_the_thread_ends_with_the_host(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:
-    made = plugin.stylize(_node(clip), settings)
-    made.get_frame(0)
+    created = plugin.stylize(_node(clip), settings)
+    created.get_frame(0)
     host.at_end.pop()()
     assert not [thread for thread in threading.enumerate() if thread.name == "scenivid-vs"]
     with pytest.raises(host.Error, match="closed"):
-        made.get_frame(10)
+        created.get_frame(10)

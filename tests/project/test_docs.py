@@ -52,7 +52,7 @@ def texts_of(tree: ast.AST) -> Iterator[str]:
 
 
 @lru_cache
-def said() -> list[str]:
+def messages() -> list[str]:
     """What the program can say, read once."""
     return [
         text for path in (ROOT / "scenivid").rglob("*.py") for text in texts_of(ast.parse(path.read_text()))
@@ -67,34 +67,34 @@ def quoted() -> list[str]:
 @pytest.fixture(scope="module")
 def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """What the quick start's commands find: small, of its names."""
-    place = tmp_path_factory.mktemp("files")
+    folder = tmp_path_factory.mktemp("files")
     run = [imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", "-y", "-v", "error"]
     scene = ("-f", "lavfi", "-i", "testsrc2=s=96x64:r=25:d=0.4")
     tone = ("-f", "lavfi", "-i", "sine=440:d=0.4")
     for name in ("in.mp4", "shots/a.mp4", "shots/b.mkv", "damaged.avi"):
-        (place / name).parent.mkdir(exist_ok=True)
-        subprocess.run([*run, *scene, *tone, str(place / name)], check=True)
-    broken = bytearray((place / "damaged.avi").read_bytes())
+        (folder / name).parent.mkdir(exist_ok=True)
+        subprocess.run([*run, *scene, *tone, str(folder / name)], check=True)
+    broken = bytearray((folder / "damaged.avi").read_bytes())
     broken[-4000:-3000] = bytes(1000)
-    (place / "damaged.avi").write_bytes(broken)
-    (place / "frames").mkdir()
-    subprocess.run([*run, *scene, "-frames:v", "3", str(place / "frames" / "%04d.png")], check=True)
-    subprocess.run([*run, *scene, str(place / "moving.gif")], check=True)
-    (place / "log-to-709.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
-    (place / "photos").mkdir()
+    (folder / "damaged.avi").write_bytes(broken)
+    (folder / "frames").mkdir()
+    subprocess.run([*run, *scene, "-frames:v", "3", str(folder / "frames" / "%04d.png")], check=True)
+    subprocess.run([*run, *scene, str(folder / "moving.gif")], check=True)
+    (folder / "log-to-709.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
+    (folder / "photos").mkdir()
     for name, size in (("photo.jpg", (80, 60)), ("photos/one.jpg", (64, 48)), ("photos/two.png", (48, 64))):
         pixels = np.random.default_rng(0).integers(0, 255, (6, 8, 3), dtype=np.uint8)
-        cv2.imwrite(str(place / name), cv2.resize(pixels, size))
-    return place
+        cv2.imwrite(str(folder / name), cv2.resize(pixels, size))
+    return folder
 
 
-def piped(line: str, place: Path) -> None:
+def piped(line: str, folder: Path) -> None:
     """A pipeline of the quick start, without a shell; its programs run at once."""
     own, other = [sys.executable, "-m", "scenivid"], [imageio_ffmpeg.get_ffmpeg_exe()]
     source, started = subprocess.DEVNULL, []
     for first, *rest in (shlex.split(part, comments=True) for part in line.split("|")):
         command = [*(own if first == "scenivid" else other), *rest]
-        started.append(subprocess.Popen(command, cwd=place, stdin=source, stdout=subprocess.PIPE))
+        started.append(subprocess.Popen(command, cwd=folder, stdin=source, stdout=subprocess.PIPE))
         source = started[-1].stdout
     assert started[-1].communicate()[0] == b""
     for program in started[:-1]:
@@ -140,19 +140,19 @@ def test_the_quick_start_works(
         with pytest.raises(SystemExit) as stopped:
             main(shlex.split(line, comments=True)[1:])
         assert not stopped.value.code, line
-    made = {path for path in set(tmp_path.rglob("*")) - before if path.is_file()}
-    assert made or "probe" in commands[0]
-    assert not [path for path in made if path.name.endswith(".part")]
+    created = {path for path in set(tmp_path.rglob("*")) - before if path.is_file()}
+    assert created or "probe" in commands[0]
+    assert not [path for path in created if path.name.endswith(".part")]
 
 
 @pytest.mark.parametrize("message", quoted())
-def test_a_quoted_message_is_one_that_is_said(message: str) -> None:
-    pieces = [piece.strip(" ()'") for piece in message.split("…")]
-    pieces = [piece for piece in pieces if len(piece) > 3]
+def test_a_quoted_message_exists_in_the_code(message: str) -> None:
+    pieces = [chunk.strip(" ()'") for chunk in message.split("…")]
+    pieces = [chunk for chunk in pieces if len(chunk) > 3]
     assert pieces
-    texts = said()
-    for piece in pieces:
-        assert any(piece in text for text in texts), piece
+    texts = messages()
+    for chunk in pieces:
+        assert any(chunk in text for text in texts), chunk
 
 
 def test_no_shell_takes_a_part_of_a_command_for_a_pattern() -> None:
@@ -170,14 +170,14 @@ def test_the_page_of_commands_is_what_their_help_says() -> None:
     assert (DOCS / "cli.md").read_text(encoding="utf-8") == written, "run `python docs/cli.py`"
 
 
-def test_pages_name_only_pictures_that_are_there() -> None:
+def test_pages_name_only_images_that_exist() -> None:
     for page in DOCS.rglob("*.md"):
         for name in re.findall(r"!\[[^\]]*\]\(([^)]+)\)", page.read_text()):
-            picture = page.parent / name
-            assert picture.is_file(), f"{page.name}: {name}"
-            with Image.open(picture) as opened:
+            image = page.parent / name
+            assert image.is_file(), f"{page.name}: {name}"
+            with Image.open(image) as opened:
                 assert min(opened.size) > 50
-            assert picture.stat().st_size < 1_500_001
+            assert image.stat().st_size < 1_500_001
 
 
 @pytest.mark.slow

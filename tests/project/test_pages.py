@@ -84,7 +84,7 @@ def test_links_lead_somewhere(page: Path) -> None:
         assert not anchor or anchor in anchors(target), address
 
 
-def film(path: Path) -> None:
+def video(path: Path) -> None:
     """Nine seconds, a small frame each, in which something moves."""
     path.parent.mkdir(exist_ok=True)
     with av.open(str(path), "w") as file:
@@ -103,7 +103,7 @@ def test_what_newcomers_type_works(name: str, tmp_path: Path, monkeypatch: pytes
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: None)  # would serve forever
-    film(Path("in.mp4"))
+    video(Path("in.mp4"))
     shutil.copy("in.mp4", "flickering.mp4")
     for words in commands(ROOT / name):
         words += ["--faces", "keep"] if "anime" in words else []  # the face models are a download
