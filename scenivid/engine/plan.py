@@ -44,7 +44,9 @@ def plan_reuse(
     if settings.quality not in _REUSE or context is None or not has_history or whole_frames or skips_frames:
         return None
     grid, (tolerance, effort) = TileGrid(small, context), _REUSE[settings.quality]
-    return Reuse(grid, tolerance * (_NOT_SHARPENED if small == size else 1), effort) if grid.pays else None
+    return (
+        Reuse(grid, tolerance * (_NOT_SHARPENED if small == size else 1), effort) if grid.saves_time else None
+    )
 
 
 def with_interpolation(settings: StylizeSettings) -> StylizeSettings:

@@ -71,7 +71,7 @@ def batches(clips: Iterable[Clip], first: int, size: int, shots: ShotTracker) ->
             if seen.begins and row.cuts:
                 yield row.taken()
             row.add(clip, index, seen, shots.segment(0, seen))
-            if seen.full or len(row.cuts) == size:
+            if seen.is_full or len(row.cuts) == size:
                 yield row.taken()
     if row.cuts:
         yield row.taken()

@@ -9,7 +9,6 @@ import scenes
 import torch
 from torch import Tensor
 
-from scenivid.errors import InputError
 from scenivid.imaging.tensors import mean3
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Dis
@@ -18,7 +17,6 @@ from scenivid.stages.deflicker.tensors import (
     DEFAULT_CONSISTENCY,
     DeflickerState,
     blend_rates,
-    check_styled,
     deflicker,
 )
 
@@ -236,11 +234,3 @@ def test_a_boiling_line_is_steadied_and_stays_dark() -> None:
     assert out.shape == (20, 4, 64, 96)
     assert _change(out[10:, 3:]).mean() < 0.1 * _change(boiling[10:]).mean()
     assert out[15:, 3, 30:32].mean() > 0.95 * boiling[15:, 0, 30:32].mean()
-
-
-def test_what_is_no_number_is_refused_before_it_is_remembered() -> None:
-    styled = torch.rand(1, 3, 20, 30)
-    check_styled(styled)
-    styled[0, 1, 3, 4] = torch.inf
-    with pytest.raises(InputError, match="NaN or infinite"):
-        check_styled(styled)

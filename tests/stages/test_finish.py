@@ -16,8 +16,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.ink import compose
 from scenivid.imaging.tensors import enlarge
 from scenivid.pixels import luma
-from scenivid.stages.finish import planes
-from scenivid.stages.finish import tensors as room
+from scenivid.stages.finish import planes, tensors
 from scenivid.stages.finish.planes import Bands, GuideStats, finish_plane, size_for_inference
 from scenivid.stages.finish.tensors import downscale, finish
 
@@ -101,10 +100,10 @@ def test_the_fast_way_is_the_formula(monkeypatch: pytest.MonkeyPatch) -> None:
     full = _scene(90, 162)
     small = downscale((full * 255).to(torch.uint8), (45, 81))
     painted = _painted(small)
-    gain, base = room._fit(painted, luma(small))
+    gain, base = tensors._fit(painted, luma(small))
     size = (90, 162)
-    large = room.enlarge(gain, size) * luma(full) + room.enlarge(base, size)
-    wanted = room._crispened(large, planes.reach(2)).clamp(0, 1)
+    large = tensors.enlarge(gain, size) * luma(full) + tensors.enlarge(base, size)
+    wanted = tensors._sharpen(large, planes.sharpening_radius(2)).clamp(0, 1)
     assert (finish(painted, luma(small), luma(full)) - wanted).abs().max() < 0.5 / 255
 
 
@@ -124,7 +123,7 @@ def test_how_many_rows_are_fitted_at_once_makes_no_difference(monkeypatch: pytes
     full = luma(_scene(180, 256))[0, 0].numpy()
     guide = np.ascontiguousarray(full.reshape(90, 2, 128, 2).mean((1, 3)))
     gain, base = planes._fit_plane(1 - guide * guide, GuideStats(guide))
-    monkeypatch.setattr(planes, "_BAND", 128 * 11)
+    monkeypatch.setattr(planes, "_BAND_PIXELS", 128 * 11)
     for whole, part in zip(
         (gain, base), planes._fit_plane(1 - guide * guide, GuideStats(guide)), strict=True
     ):
@@ -155,7 +154,7 @@ def test_shrinking_is_the_mean_of_areas() -> None:
 def test_bands_are_parts_of_the_whole_enlargement(
     size: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(planes, "_BAND", 12_000)
+    monkeypatch.setattr(planes, "_BAND_PIXELS", 12_000)
     small = np.random.default_rng(0).random((270, 480), np.float32)
     whole = cv2.resize(small, size[::-1], interpolation=cv2.INTER_LINEAR)
     bands = Bands(small.shape, size)
@@ -164,16 +163,16 @@ def test_bands_are_parts_of_the_whole_enlargement(
     assert all(one.stop == other.start for one, other in pairwise(rows))
     assert len(rows) > 5 or size == (541, 963)
     for part in rows:
-        assert np.abs(bands.enlarged(small, part) - whole[part]).max() < 1e-5
+        assert np.abs(bands.upscale(small, part) - whole[part]).max() < 1e-5
 
 
 @pytest.mark.parametrize("size", [(90, 160), (180, 320), (101, 181)])
 def test_lines_of_planes_are_the_lines_of_tensors(size: tuple[int, int]) -> None:
     painted, line = texture(45, 80, grain=4), (texture(45, 80, grain=4)[:, :1] * 3 - 1.5).clamp(0, 1)
     guide, full = luma(painted), enlarge(luma(painted), size)
-    gain, base = room._fit(painted, guide)
+    gain, base = tensors._fit(painted, guide)
     large = compose(enlarge(gain, size) * full + enlarge(base, size), enlarge(line, size), 0.8)
-    wanted = room._crispened(large, planes.reach(size[0] / 45)).clamp(0, 1)
+    wanted = tensors._sharpen(large, planes.sharpening_radius(size[0] / 45)).clamp(0, 1)
     assert (finish(painted, guide, full, line, 0.8) - wanted).abs().max() < 1 / 255
 
 
@@ -181,6 +180,6 @@ def test_lines_of_planes_are_the_lines_of_tensors(size: tuple[int, int]) -> None
 def test_bands_begin_with_whole_rows_of_half_size_chroma(
     size: tuple[int, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(planes, "_BAND", 1000)
+    monkeypatch.setattr(planes, "_BAND_PIXELS", 1000)
     for small in ((45, 80), (30, 50)):
         assert all(rows.start % 2 == 0 for rows in Bands(small, size))

@@ -78,10 +78,12 @@ def test_regions_cover_the_chosen_tiles_and_equal_the_whole_frame(seed):
 
     regions = grid.regions(chosen, draw.random(grid.shape, np.float32))
     covered = np.zeros(size, bool)
-    for region, patch in zip(regions, grid.stylized(grid.strip(image, regions), regions, model), strict=True):
-        region.of(covered)[:] = True
+    for region, patch in zip(
+        regions, grid.stylize_strip(grid.strip(image, regions), regions, model), strict=True
+    ):
+        region.crop(covered)[:] = True
         for whole, part in zip(model(image).arrays, patch.arrays, strict=True):
-            wanted = region.of(whole)
+            wanted = region.crop(whole)
             assert np.array_equal(part[..., : wanted.shape[-2], : wanted.shape[-1]], wanted)
     assert covered[:: grid.row_height, ::TILE_WIDTH][chosen].all()
 
@@ -98,7 +100,7 @@ def test_bands_overlap_little_and_equal_the_whole_frame(size, margin):
         luma, *chroma = (cv2.dilate(plane, np.ones((2 * margin - 15, 1))) for plane in rgb)
         return Planes(luma, np.stack(chroma)[:, ::2, ::2], rgb[0])
 
-    joined = grid.stylized_whole(image, model)
+    joined = grid.stylize_frame(image, model)
     assert set(seen) == {grid.band} and len(seen) * grid.band[0] < 1.2 * size[0]
     assert all(map(np.array_equal, joined.arrays, model(image).arrays))
 
@@ -184,7 +186,7 @@ def test_a_draft_reuses_tiles_or_else_interpolates(tmp_path, size, stage):
 def test_results_of_earlier_releases_are_no_drafts(tmp_path):
     (source := tmp_path / "in.mp4").write_bytes(b"video")
     now = {
-        name: Fingerprint.of(source, replace(BEST, quality=name), None)
+        name: Fingerprint.crop(source, replace(BEST, quality=name), None)
         for name in ("best", "standard", "draft")
     }
     earlier = replace(now["best"], settings={k: v for k, v in now["best"].settings.items() if k != "quality"})

@@ -1,8 +1,8 @@
-"""Shot changes found in the stream: decided at each frame from it and the frames before, never later ones.
+"""Scene cut detection without look-ahead.
 
-The content score of PySceneDetect says how much a frame differs from the one before; alone it also fires on
-flashes, fast pans and quick fades. A cut must moreover stand out from the scores just before it, and the
-picture must be a new one: unlike the last frames even after shifting it and undoing a change of light.
+PySceneDetect's content score measures how much a frame differs from the previous one. On its own, it also
+fires on flashes, fast pans and quick fades. A cut must therefore stand out from the preceding scores too, and
+its image must be unlike the last few frames even after shifting it and removing changes of lighting.
 """
 
 from __future__ import annotations
@@ -16,55 +16,52 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.planes import Plane
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip, Pixels, convert_depth
 
 BgrThumbnail = NDArray[np.uint8]
-Thumb = NDArray[np.float32]
 
 THUMBNAIL_SIDE = 256
-"""Longer side, in pixels, of the pictures that are compared."""
-_THUMB = (54, 96)
-"""Height and width, in pixels, of the thumbnails that tell whether two frames show the same scene."""
-_LEAST_SCORE = 10.0
+"""Longer side, in pixels, of the images from which the content score is computed."""
+_CORRELATION_SIZE = (54, 96)
+"""Height and width, in pixels, at which two frames are correlated."""
+_MIN_SCORE = 10.0
 """Content score below which two frames are never different shots (PySceneDetect's default cut is 27)."""
-_STANDOUT = 2.5
-"""A cut's score exceeds this many times the recent ones: motion that starts is slower than that."""
-_SMOOTH = 3.0
-"""Standard deviation, in thumbnail pixels, of the blur that is subtracted, so that changes of light don't
-count."""
-_ALIKE = 0.4
-"""Correlation of thumbnails above which two frames show the same scene."""
-_REMEMBERED = 4
-"""Frames that are compared with the current one: after a shorter flash the old picture is recognised."""
-_FLAT = 0.012
+_MIN_SCORE_RATIO = 2.5
+"""Factor by which a cut's score exceeds the median of the recent ones. Motion builds up more slowly."""
+_HIGH_PASS_SIGMA = 3.0
+"""Standard deviation, in pixels, of the blur that is subtracted to ignore changes of lighting."""
+_SAME_SCENE = 0.4
+"""Correlation above which two frames show the same scene."""
+_HISTORY = 4
+"""Past frames to compare with. After a flash that is shorter, the old scene is recognised."""
+_BLANK_CONTRAST = 0.012
 """Contrast below which a frame is blank."""
-_EMERGED = 0.1
-"""Contrast from which a picture after a blank frame begins a shot; one that fades in starts fainter."""
+_CONTRAST_AFTER_BLANK = 0.1
+"""Contrast from which a frame after a blank one begins a shot. A fade-in starts with less."""
 
 
 @dataclass(frozen=True, eq=False)
 class _FrameStats:
-    """What is remembered of one frame."""
-
-    thumb: Thumb
-    """Fine luma (without its smooth part, which all landscapes share), [54, 96]."""
+    thumb: Plane
+    """High-pass filtered luma, [54, 96]. The low frequencies are alike in all landscapes."""
     score: float
-    """PySceneDetect's content score against the frame before."""
+    """PySceneDetect's content score against the previous frame."""
     contrast: float
     """Standard deviation of luma in [0, 1]."""
 
     @property
     def blank(self) -> bool:
         """True for black, for white and for the end of a fade."""
-        return self.contrast < _FLAT
+        return self.contrast < _BLANK_CONTRAST
 
 
 class CutDetector:
     """Finds the first frame of each shot, without look-ahead and in constant memory."""
 
     def __init__(self) -> None:
-        self._past: deque[_FrameStats] = deque(maxlen=_REMEMBERED)
+        self._past: deque[_FrameStats] = deque(maxlen=_HISTORY)
         self._count = 0
         self._last: BgrThumbnail | None = None
 
@@ -73,15 +70,14 @@ class CutDetector:
         return [self.is_cut(thumbnail(frame)) for frame in clip.array]
 
     def is_cut(self, image: BgrThumbnail) -> bool:
-        """Whether a frame, already shrunk, begins a shot.
+        """Whether the next frame begins a shot.
 
         Args:
-            image: blue, green and red, [h, w, 3], its longer side about `THUMBNAIL_SIDE` pixels, or less where the
-                frame has less; kept, so don't change it afterwards.
+            image: as from `thumbnail`. It is kept, so don't modify it afterwards.
         """
-        seen = self._look(image)
-        begins = self._count == 0 or _begins_shot(seen, list(self._past))
-        self._past.append(seen)
+        stats = self._measure(image)
+        begins = self._count == 0 or _begins_shot(stats, list(self._past))
+        self._past.append(stats)
         self._count += 1
         self._last = image
         return begins
@@ -93,9 +89,9 @@ class CutDetector:
         return {
             "count": np.array(self._count),
             "image": self._last,
-            "thumbs": np.stack([seen.thumb for seen in self._past]),
-            "scores": np.array([seen.score for seen in self._past]),
-            "contrasts": np.array([seen.contrast for seen in self._past]),
+            "thumbs": np.stack([stats.thumb for stats in self._past]),
+            "scores": np.array([stats.score for stats in self._past]),
+            "contrasts": np.array([stats.contrast for stats in self._past]),
         }
 
     def restore(self, state: Mapping[str, NDArray[Any]]) -> None:
@@ -110,50 +106,50 @@ class CutDetector:
             _FrameStats(thumb, float(score), float(contrast)) for thumb, score, contrast in rows
         )
 
-    def _look(self, image: BgrThumbnail) -> _FrameStats:
+    def _measure(self, image: BgrThumbnail) -> _FrameStats:
         score = 0.0
         if self._last is not None and self._last.shape == image.shape:
             score = _content_score(self._last, image)
         grey = cv2.cvtColor(image, cv2.COLOR_BGR2GRAY)
-        thumb = cv2.resize(grey, _THUMB[::-1], interpolation=cv2.INTER_AREA) / np.float32(255)
-        fine = (thumb - cv2.GaussianBlur(thumb, (0, 0), _SMOOTH)).astype(np.float32)
+        thumb = cv2.resize(grey, _CORRELATION_SIZE[::-1], interpolation=cv2.INTER_AREA) / np.float32(255)
+        fine = (thumb - cv2.GaussianBlur(thumb, (0, 0), _HIGH_PASS_SIGMA)).astype(np.float32)
         return _FrameStats(fine, score, float(thumb.std()))
 
 
-def thumbnail(picture: Pixels) -> BgrThumbnail:
-    """RGB, [3, H, W], as the detector wants it."""
-    height, width = working_size(picture.shape[1], picture.shape[2], THUMBNAIL_SIDE)
-    small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in picture[::-1]]
+def thumbnail(image: Pixels) -> BgrThumbnail:
+    """Convert RGB, [3, H, W], to 8-bit BGR, [h, w, 3], with a longer side of at most `THUMBNAIL_SIDE`."""
+    height, width = working_size(image.shape[1], image.shape[2], THUMBNAIL_SIDE)
+    small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in image[::-1]]
     return np.asarray(cv2.merge([convert_depth(plane, np.uint8) for plane in small]), np.uint8)
 
 
-def _content_score(one: BgrThumbnail, other: BgrThumbnail) -> float:
+def _content_score(first: BgrThumbnail, second: BgrThumbnail) -> float:
     """Mean difference of hue, saturation and value in OpenCV's 8-bit ranges: PySceneDetect's score."""
-    hsv = [cv2.cvtColor(image, cv2.COLOR_BGR2HSV) for image in (one, other)]
+    hsv = [cv2.cvtColor(image, cv2.COLOR_BGR2HSV) for image in (first, second)]
     return float(cv2.absdiff(hsv[0], hsv[1]).mean())
 
 
-def _begins_shot(now: _FrameStats, past: list[_FrameStats]) -> bool:
-    recent = [seen.score for seen in past[1:]] or [0.0]
-    if now.score < _LEAST_SCORE or now.score < _STANDOUT * float(np.median(recent)):
+def _begins_shot(current: _FrameStats, past: list[_FrameStats]) -> bool:
+    recent = [stats.score for stats in past[1:]] or [0.0]
+    if current.score < _MIN_SCORE or current.score < _MIN_SCORE_RATIO * float(np.median(recent)):
         return False
-    if now.contrast < (_EMERGED if past[-1].blank else _FLAT):
+    if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else _BLANK_CONTRAST):
         return False  # a flash, the end of a fade or the start of one
-    return all(seen.blank or _likeness(now.thumb, seen.thumb) < _ALIKE for seen in past)
+    return all(stats.blank or _similarity(current.thumb, stats.thumb) < _SAME_SCENE for stats in past)
 
 
-def _likeness(one: Thumb, other: Thumb) -> float:
+def _similarity(first: Plane, second: Plane) -> float:
     """Largest correlation of two thumbnails over shifts of up to a quarter of their size."""
-    height, width = one.shape
-    tall, wide = height // 4, width // 4
-    core = one[tall : height - tall, wide : width - wide]
-    back = other[tall : height - tall, wide : width - wide]
-    return max(_correlate(other, core), _correlate(one, back))
+    height, width = first.shape
+    dy, dx = height // 4, width // 4
+    first_centre = first[dy : height - dy, dx : width - dx]
+    second_centre = second[dy : height - dy, dx : width - dx]
+    return max(_correlate(second, first_centre), _correlate(first, second_centre))
 
 
-def _correlate(whole: Thumb, part: Thumb) -> float:
-    if part.std() < _FLAT / 4:
+def _correlate(image: Plane, template: Plane) -> float:
+    if template.std() < _BLANK_CONTRAST / 4:
         return 0.0
     return float(
-        np.nan_to_num(cv2.matchTemplate(whole, part, cv2.TM_CCOEFF_NORMED), posinf=0.0, neginf=0.0).max()
+        np.nan_to_num(cv2.matchTemplate(image, template, cv2.TM_CCOEFF_NORMED), posinf=0.0, neginf=0.0).max()
     )

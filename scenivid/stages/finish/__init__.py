@@ -1,1 +1,1 @@
-"""Full size: edges of the source, lines, strength."""
+"""Finishing: guided upscaling to the output size, outlines, and `--strength`."""

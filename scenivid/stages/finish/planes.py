@@ -1,6 +1,7 @@
-"""Finishing plane by plane on the CPU: the formulas of `finish`, band by band of rows.
+"""The formulas of `tensors.finish` for single planes on a CPU, computed in bands of rows.
 
 A band and its intermediate results fit the processor's cache; whole planes at full size don't.
+The browser app reads the public constants by their names; see web/export_styles.py.
 """
 
 from __future__ import annotations
@@ -13,38 +14,37 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.colour import FLOATS, Levels, Plane
+from scenivid.imaging.filters import box_blur
 from scenivid.imaging.resampling import halve
 from scenivid.styles.card import RESIZE_THRESHOLD
 
 WINDOW = 3
-"""Side of the windows in which painting and source are compared, in pairs of small pixels: there is one
-window for each 2×2 pixels, since contrast changes slowly."""
+"""Side of the regression windows, in cells of 2×2 inference pixels. One gain for each cell is enough, since
+contrast changes slowly."""
 NOISE = 1e-4
 """Variance, in [0, 1]², below which contrast counts as noise."""
 FOLLOWS = (0.1, 0.4)
-"""Squared correlation of painting and source from which the source's edges begin to count, and from which
-they count in full."""
+"""Squared correlation with the source at which its edges begin to count, and at which they count fully."""
 MOST = 3.0
-"""Contrast that an edge may have at most, relative to the source's."""
+"""Largest contrast of an edge, relative to the source's."""
 BOOST = 1.06
-"""Makes up for windows that reach beyond an edge; fitted to paintings made at full size."""
+"""Compensates for windows that reach beyond an edge; fitted to frames stylized at full size."""
 STEEPEN = 0.8
-"""Share of the difference from the 3×3 mean that is added to the painting's own edges."""
+"""Amount of the 3×3 unsharp mask on the stylized image's own edges."""
 CRISP = 0.8
-"""Strength of the final sharpening: share of a pixel's distance from the middle of its neighbourhood that is
+"""Amount of the final sharpening: the fraction of a pixel's distance from the local midrange that is
 added."""
 AROUND = 0.75, 3
-"""Radius of that neighbourhood: the first times the enlargement, but at most the second, in pixels."""
-_BAND = 96 * 1024
-"""Pixels in a band, about: as many as fit the processor's cache."""
+"""Radius of that neighbourhood in pixels: a multiple of the upscaling factor, and its maximum."""
+_BAND_PIXELS = 96 * 1024
+"""Approximate number of pixels in a band: as many as fit the processor's cache."""
 
 
 def size_for_inference(height: int, width: int, short_side: int | None) -> tuple[int, int]:
-    """Height and width at which a frame is painted: even, and never larger than the frame.
+    """Return the height and width at which a frame is stylized. A reduced size is even; none is enlarged.
 
     Args:
-        height, width: of the frame, in pixels.
-        short_side: of the painting, in pixels; None paints at full size.
+        short_side: the requested shorter side, in pixels; None for the full size.
     """
     short = min(height, width)
     if short_side is None or short <= RESIZE_THRESHOLD * short_side:
@@ -54,17 +54,15 @@ def size_for_inference(height: int, width: int, short_side: int | None) -> tuple
 
 
 class Bands:
-    """Splits an enlarged plane into bands of rows that are computed one by one, with the same result."""
+    """Splits an upscaled plane into bands of rows, which give the same result as upscaling it at once."""
 
     def __init__(self, small: tuple[int, int], size: tuple[int, int]) -> None:
-        """Args:
-        small, size: height and width before and after.
-        """
+        """`small` and `size` are the height and width before and after upscaling."""
         self.size, self._small = size, small
-        whole = math.gcd(small[0], size[0])
-        self._unit, self._small_unit = size[0] // whole, small[0] // whole
-        """Rows after and before that fall together."""
-        self._units = max(1, _BAND // (size[1] * self._unit))
+        divisor = math.gcd(small[0], size[0])
+        self._unit, self._small_unit = size[0] // divisor, small[0] // divisor
+        """The shortest run of rows that aligns in both planes, after and before upscaling."""
+        self._units = max(1, _BAND_PIXELS // (size[1] * self._unit))
         if self._unit % 2 and self._units * self._unit < size[0]:
             self._units = max(2, self._units // 2 * 2)  # whole rows of half-size chroma
 
@@ -74,18 +72,18 @@ class Bands:
         for top in range(0, self.size[0], rows):
             yield slice(top, min(top + rows, self.size[0]))
 
-    def _around(self, rows: slice) -> tuple[int, int]:
-        """First and last row (exclusive) of the small plane that these come from, and a few more."""
+    def _source_rows(self, rows: slice) -> tuple[int, int]:
+        """The range of rows of the small plane from which these rows are computed, with a margin."""
         first, last = rows.start // self._unit, rows.stop // self._unit
         return max(0, (first - 1) * self._small_unit), min(self._small[0], (last + 1) * self._small_unit)
 
     def rows_of(self, small: Plane, rows: slice) -> Plane:
-        """What there is for each small row, of all that these rows come from."""
-        return small[slice(*self._around(rows))]
+        """Select, from an array indexed by small rows, the entries on which these rows depend."""
+        return small[slice(*self._source_rows(rows))]
 
-    def enlarged(self, plane: Plane, rows: slice) -> Plane:
-        """These rows of the linear enlargement of a small plane."""
-        begin, end = self._around(rows)
+    def upscale(self, plane: Plane, rows: slice) -> Plane:
+        """Upscale a small plane linearly, and return these rows."""
+        begin, end = self._source_rows(rows)
         above = rows.start - begin // self._small_unit * self._unit
         size = (self.size[1], (end - begin) // self._small_unit * self._unit)
         large: Plane = cv2.resize(plane[begin:end], size, interpolation=cv2.INTER_LINEAR)
@@ -93,7 +91,7 @@ class Bands:
 
 
 class GuideStats:
-    """Local mean and variance of a small source plane, which all planes painted from it share."""
+    """Local mean and variance of the downscaled source luma, which all stylized planes share."""
 
     def __init__(self, guide: Plane) -> None:
         """`guide`: float32 in [0, 1], [h, w]."""
@@ -104,14 +102,14 @@ class GuideStats:
 
 
 class Ink(Protocol):
-    """Lines drawn on a plane while it is made."""
+    """Draws outlines on a plane, band by band."""
 
     def __call__(self, values: Plane, rows: slice) -> Plane | None:
-        """What is added to the values of these rows, an array of its own; None: nothing."""
+        """Return what to add to the values of these rows, in a new array; None for nothing."""
 
 
 def finish_plane(
-    painted: Plane,
+    stylized: Plane,
     stats: GuideStats,
     full: Plane,
     out: Plane,
@@ -119,96 +117,90 @@ def finish_plane(
     out_levels: Levels = FLOATS,
     ink: Ink | None = None,
 ) -> None:
-    """Finish one plane: `finish` for [h, w] arrays.
+    """Upscale one stylized plane, [h, w] float32, into `out`; see `tensors.finish`.
 
     Args:
-        painted: float32 with values like the guide's, [h, w].
-        stats: of the small source.
-        full: luma of the full source, [H, W], float32 or uint8.
-        out: written to; [H, W], float32, or uint8, which is rounded and clamped.
-        full_levels: how `full` holds its values.
-        out_levels: how `out` shall hold its values.
-        ink: draws lines; gets values times the scale of `out_levels`.
+        full: luma of the full-size source, [H, W], float32 or uint8.
+        out: [H, W], float32 or uint8; the latter is rounded and clamped.
+        full_levels, out_levels: the scale and offset of the values in `full` and `out`.
+        ink: draws outlines; it gets the values multiplied by the scale of `out_levels`.
     """
-    gain, base = _fit_plane(painted, stats)
+    gain, base = _fit_plane(stylized, stats)
     # scale · (gain · (full − its offset) / its scale + base), as one product and one sum
     gain *= np.float32(out_levels.scale / full_levels.scale)
     cv2.addWeighted(base, out_levels.scale, gain, -full_levels.offset, 0, dst=base)
-    bands = Bands(painted.shape, full.shape)
+    bands = Bands(stylized.shape, full.shape)
     for rows in bands:
-        light = bands.enlarged(gain, rows)
-        cv2.multiply(light, full[rows], dst=light, dtype=cv2.CV_32F)
-        cv2.add(light, bands.enlarged(base, rows), dst=light)
-        _put(light, rows, out, out_levels, ink)
-    _crispen(out, reach(full.shape[0] / painted.shape[0]))
+        values = bands.upscale(gain, rows)
+        cv2.multiply(values, full[rows], dst=values, dtype=cv2.CV_32F)
+        cv2.add(values, bands.upscale(base, rows), dst=values)
+        _write_band(values, rows, out, out_levels, ink)
+    _sharpen(out, sharpening_radius(full.shape[0] / stylized.shape[0]))
 
 
-def write_plane(painted: Plane, out: Plane, levels: Levels, ink: Ink | None = None) -> None:
-    """Write a plane that was painted at full size, with its lines."""
-    for rows in Bands(painted.shape, painted.shape):
-        _put(painted[rows] * np.float32(levels.scale), rows, out, levels, ink)
+def write_plane(stylized: Plane, out: Plane, levels: Levels, ink: Ink | None = None) -> None:
+    """Write a plane that was stylized at full size into `out`, with its outlines."""
+    for rows in Bands(stylized.shape, stylized.shape):
+        _write_band(stylized[rows] * np.float32(levels.scale), rows, out, levels, ink)
 
 
-def _put(values: Plane, rows: slice, out: Plane, levels: Levels, ink: Ink | None) -> None:
-    """Write a band of values, its lines drawn."""
+def _write_band(values: Plane, rows: slice, out: Plane, levels: Levels, ink: Ink | None) -> None:
     added = None if ink is None else ink(values, rows)
-    share, added = (0, values) if added is None else (1, added)
-    kind = cv2.CV_8U if out.dtype == np.uint8 else cv2.CV_32F
-    cv2.addWeighted(values, 1, added, share, levels.offset, dst=out[rows], dtype=kind)
+    weight, added = (0, values) if added is None else (1, added)
+    dtype = cv2.CV_8U if out.dtype == np.uint8 else cv2.CV_32F
+    cv2.addWeighted(values, 1, added, weight, levels.offset, dst=out[rows], dtype=dtype)
 
 
-def reach(times: float) -> int:
-    """Radius, in pixels, within which `finish` looks for both sides of an edge after an enlargement by
-    `times`."""
-    share, most = AROUND
-    return min(most, max(1, round(share * times)))
+def sharpening_radius(factor: float) -> int:
+    """Radius, in pixels, of the final sharpening after upscaling by `factor`."""
+    return min(AROUND[1], max(1, round(AROUND[0] * factor)))
 
 
-def _fit_plane(painted: Plane, stats: GuideStats) -> tuple[Plane, Plane]:
-    """`_fit` for one plane."""
-    height, width = painted.shape
-    gain: Plane = cv2.resize(_gain(painted, stats), (width, height), interpolation=cv2.INTER_LINEAR)
-    base = np.empty_like(painted)
-    most = max(2, _BAND // width)
-    for top in range(0, height, most):
-        rows = slice(top, min(top + most, height))
-        wide = slice(max(0, top - 1), min(rows.stop + 1, height))
-        steep = _steep_plane(painted[wide], STEEPEN)[top - wide.start :][: rows.stop - top]
+def _fit_plane(stylized: Plane, stats: GuideStats) -> tuple[Plane, Plane]:
+    """As `tensors._fit`, for one plane."""
+    height, width = stylized.shape
+    gain: Plane = cv2.resize(_gain(stylized, stats), (width, height), interpolation=cv2.INTER_LINEAR)
+    base = np.empty_like(stylized)
+    step = max(2, _BAND_PIXELS // width)
+    for top in range(0, height, step):
+        rows = slice(top, min(top + step, height))
+        padded = slice(max(0, top - 1), min(rows.stop + 1, height))
+        steep = _steepen(stylized[padded])[top - padded.start :][: rows.stop - top]
         cv2.subtract(steep, cv2.multiply(gain[rows], stats.guide[rows]), dst=base[rows])
     return gain, base
 
 
-def _gain(painted: Plane, stats: GuideStats) -> Plane:
-    """The painting's contrast over the source's, where it follows; for each 2×2 pixels."""
-    half, square, product = _halves(painted, painted, stats.guide)
-    level = _mean(half)
-    spread = _variance(square, level)
+def _gain(stylized: Plane, stats: GuideStats) -> Plane:
+    """The gain g of the guided filter, for each cell of 2×2 pixels."""
+    half, square, product = _halves(stylized, stylized, stats.guide)
+    mean = _mean(half)
+    variance = _variance(square, mean)
     slope = _mean(product)
-    work = cv2.multiply(level, stats.mean)
-    together = cv2.subtract(slope, work, dst=level)
-    np.add(stats.variance, np.float32(NOISE), out=work)
-    cv2.divide(together, work, dst=slope)
-    trust: Plane = cv2.multiply(together, slope, dst=together)
-    spread += np.float32(NOISE)
-    cv2.divide(trust, spread, dst=trust)
+    scratch = cv2.multiply(mean, stats.mean)
+    covariance = cv2.subtract(slope, scratch, dst=mean)
+    np.add(stats.variance, np.float32(NOISE), out=scratch)
+    cv2.divide(covariance, scratch, dst=slope)
+    trust: Plane = cv2.multiply(covariance, slope, dst=covariance)
+    variance += np.float32(NOISE)
+    cv2.divide(trust, variance, dst=trust)
     low, high = FOLLOWS
     cv2.addWeighted(trust, 1 / (high - low), trust, 0, -low / (high - low), dst=trust)
     np.clip(trust, 0, 1, out=trust)
     np.clip(slope, -MOST, MOST, out=slope)
-    cv2.addWeighted(trust, -2 * BOOST, trust, 0, 3 * BOOST, dst=work)
-    slope *= work
+    cv2.addWeighted(trust, -2 * BOOST, trust, 0, 3 * BOOST, dst=scratch)
+    slope *= scratch
     trust *= trust
     slope *= trust
     return slope
 
 
 def _halves(plane: Plane, *factors: Plane) -> list[Plane]:
-    """Means of 2×2 pixels of a plane, and of its product with each of others; sides round up."""
+    """Means of 2×2 pixels of a plane, and of its product with each factor. Odd sides are rounded up."""
     height, width = plane.shape
     halves = [np.empty((-(-height // 2), -(-width // 2)), np.float32) for _ in range(1 + len(factors))]
-    most = max(2, _BAND // width // 2 * 2)
-    for top in range(0, height, most):
-        rows = slice(top, min(top + most, height))
+    step = max(2, _BAND_PIXELS // width // 2 * 2)
+    for top in range(0, height, step):
+        rows = slice(top, min(top + step, height))
         parts = [plane[rows], *(cv2.multiply(plane[rows], other[rows]) for other in factors)]
         for part, half in zip(parts, halves, strict=True):
             half[top // 2 : -(-rows.stop // 2)] = halve(part)
@@ -216,34 +208,33 @@ def _halves(plane: Plane, *factors: Plane) -> list[Plane]:
 
 
 def _variance(square: Plane, mean: Plane) -> Plane:
-    """From the means of squares of 2×2 pixels, and those of windows."""
+    """Variance in each window, from the cells' mean squares and the windows' means."""
     variance = _mean(square)
     variance -= mean * mean
     return np.maximum(variance, 0, out=variance)
 
 
-def _crispen(plane: Plane, within: int) -> None:
-    """Away from the middle of the neighbourhood, never beyond it: edges become narrow, without halos."""
-    square, edge = np.ones((2 * within + 1,) * 2, np.uint8), cv2.BORDER_REPLICATE
-    least, most = cv2.erode(plane, square, borderType=edge), cv2.dilate(plane, square, borderType=edge)
-    middle = cv2.addWeighted(least, 0.5, most, 0.5, 0)
+def _sharpen(plane: Plane, radius: int) -> None:
+    """Push pixels away from the local midrange, but not out of the local range, which avoids halos."""
+    low, high = _range(plane, radius)
+    middle = cv2.addWeighted(low, 0.5, high, 0.5, 0)
     cv2.addWeighted(plane, 1 + CRISP, middle, -CRISP, 0, dst=plane)
-    cv2.max(plane, least, dst=plane)
-    cv2.min(plane, most, dst=plane)
+    cv2.max(plane, low, dst=plane)
+    cv2.min(plane, high, dst=plane)
 
 
-def _steep_plane(image: Plane, share: float) -> Plane:
+def _steepen(image: Plane) -> Plane:
     steep = _mean(image, 3)
-    cv2.addWeighted(image, 1 + share, steep, -share, 0, dst=steep)
-    least, most = _range(image)
-    return cv2.min(cv2.max(steep, least, dst=steep), most, dst=steep)
+    cv2.addWeighted(image, 1 + STEEPEN, steep, -STEEPEN, 0, dst=steep)
+    low, high = _range(image)
+    return cv2.min(cv2.max(steep, low, dst=steep), high, dst=steep)
 
 
-def _range(image: Plane) -> tuple[Plane, Plane]:
-    """Smallest and largest value of each 3×3 neighbourhood, the border repeated."""
-    square, edge = np.ones((3, 3), np.uint8), cv2.BORDER_REPLICATE
+def _range(image: Plane, radius: int = 1) -> tuple[Plane, Plane]:
+    """Minimum and maximum of each square neighbourhood, with the border repeated."""
+    square, edge = np.ones((2 * radius + 1,) * 2, np.uint8), cv2.BORDER_REPLICATE
     return cv2.erode(image, square, borderType=edge), cv2.dilate(image, square, borderType=edge)
 
 
 def _mean(plane: Plane, side: int = WINDOW) -> Plane:
-    return cv2.blur(plane, (side, side), borderType=cv2.BORDER_REPLICATE)
+    return box_blur(plane, (side, side))

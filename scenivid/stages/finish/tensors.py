@@ -1,23 +1,22 @@
-"""Brings a small painting to full size: strokes are enlarged, edges come from the full-size source.
+"""Guided upscaling: a stylized image is enlarged, and its edges come from the full-size source.
 
-A plane p (luma, or a colour) was painted from a small source whose luma is s; S is the luma of the full one.
+A plane p (luma or a colour) was stylized from a downscaled source with the luma s. S is the full-size luma.
 
-    out = U(g)·S + U(p' − g·s),    U: linear enlargement
+    out = U(g)·S + U(p' − g·s),    U: linear upscaling
 
-Where the painting follows the source, g is the ratio of their contrasts (local linear model, guided filter,
-He et al. 2013; fast form He & Sun 2015), slightly raised since U blurs. There the full-size source's own edge
-appears, and if S holds nothing new, out = U(p'). Where the brush flattened something or set an edge of its
-own, g falls to 0, and p' is p with its edges steepened but kept within its neighbours' range: no halos.
-Lines are enlarged linearly and drawn on that (`ink.compose`).
-At last every edge, also those of lines, is made as narrow as in a painting at full size: with the least and
-the largest value within r pixels, three quarters of the enlargement,
+Where p correlates with the source, g is the ratio of their contrasts (the local linear model of the guided
+filter, He et al. 2013; fast form by He & Sun 2015), raised slightly since U blurs. The source's own edge
+then appears, and if S has no further detail, out = U(p'). Where the model has flattened something or drawn an
+edge of its own, g falls to 0. p' is p with its edges steepened within the local range, which avoids halos.
+g is computed for each 2×2 pixels of p. Outlines are upscaled linearly and drawn on top (`ink.compose`).
 
-    out ← clamp(out + 0.8·(out − (least + most) / 2), least, most)
+Finally, all edges are made as narrow as if they had been stylized at full size. With the minimum and maximum
+within r pixels, three quarters of the upscaling factor:
 
-g is found for each 2×2 pixels of p.
+    out ← clamp(out + 0.8·(out − (min + max) / 2), min, max)
 
-Cost on the CPU: some ten passes over the small plane, twenty over half of it each way, and ten at full size,
-six of them on bytes, all linear in pixels: about as much as decoding.
+On a CPU this costs about as much as decoding: ten passes over p, twenty over a quarter of it, and ten at full
+size, six of which are on bytes.
 """
 
 from __future__ import annotations
@@ -42,101 +41,90 @@ from scenivid.stages.finish.planes import (
     WINDOW,
     GuideStats,
     finish_plane,
-    reach,
+    sharpening_radius,
 )
 
 
 def downscale(pixels: Tensor, size: tuple[int, int]) -> Tensor:
-    """Frames as a network wants them: means of areas, in float.
+    """Downscale frames with antialiasing, and convert them to float32 in [0, 1].
 
     Args:
-        pixels: [N, C, H, W], uint8 or uint16 on the CPU, any device otherwise.
-        size: height and width wanted, not above those of `pixels`.
-
-    Returns:
-        [N, C, *size], float32 in [0, 1].
+        pixels: [N, C, H, W], uint8 or uint16, on any device.
+        size: the new height and width, at most H and W.
     """
     if tuple(pixels.shape[-2:]) == size:
         return to_float(pixels)
     if pixels.device.type != "cpu":
-        return _means_of_areas(to_float(pixels), size)
-    return to_float(_means_of_areas(pixels, size))
-
-
-def _means_of_areas(images: Tensor, size: tuple[int, int]) -> Tensor:
-    """[N, C, H, W] shrunk to a height and width; float anywhere, on the CPU also integers."""
-    if images.device.type != "cpu":
-        return F.interpolate(images, size, mode="bilinear", antialias=True, align_corners=False)
-    planes = [
-        cv2.resize(plane, size[::-1], interpolation=cv2.INTER_AREA) for plane in images.flatten(0, 1).numpy()
-    ]
-    return torch.from_numpy(np.stack(planes)).view(*images.shape[:2], *size)
+        return F.interpolate(to_float(pixels), size, mode="bilinear", antialias=True, align_corners=False)
+    planes = pixels.flatten(0, 1).numpy()
+    small = np.stack([cv2.resize(plane, size[::-1], interpolation=cv2.INTER_AREA) for plane in planes])
+    return to_float(torch.from_numpy(small).view(*pixels.shape[:2], *size))
 
 
 def finish(
-    painted: Tensor, guide: Tensor, full: Tensor, line: Tensor | None = None, ink: float = DEFAULT_INK
+    stylized: Tensor, guide: Tensor, full: Tensor, line: Tensor | None = None, ink: float = DEFAULT_INK
 ) -> Tensor:
-    """Bring a painting to the size of the full source, and draw its lines.
+    """Upscale a stylized image to the size of the source, and draw its outlines.
 
     Args:
-        painted: [N, C, h, w], float in [0, 1]; RGB if there are lines.
-        guide: luma of what it was painted from, [N, 1, h, w], float in [0, 1].
-        full: luma of the source at the size wanted, [N, 1, H, W], float in [0, 1].
-        line: 0 where there is none, 1 in the middle of a full line, [N, 1, h, w]; None draws none.
-        ink: darkness of lines, 0 to 1.
+        stylized: [N, C, h, w], float in [0, 1]; RGB if there are outlines.
+        guide: luma of the model's input, [N, 1, h, w], float in [0, 1].
+        full: luma of the source at the output size, [N, 1, H, W], float in [0, 1].
+        line: the line field, 1 in the middle of a full line, [N, 1, h, w]; None draws no outlines.
+        ink: darkness of the outlines, 0 to 1.
 
     Returns:
-        [N, C, H, W], float32 in [0, 1]. One formula on every device; on the CPU by faster means.
+        [N, C, H, W], float32 in [0, 1]. On the CPU, the faster `planes.finish_plane` computes it.
     """
     size = (full.shape[-2], full.shape[-1])
-    if painted.device.type != "cpu":
-        gain, base = _fit(painted.float(), guide.float())
+    if stylized.device.type != "cpu":
+        gain, base = _fit(stylized.float(), guide.float())
         large = enlarge(gain, size) * full + enlarge(base, size)
         if line is not None:
             large = compose(large, enlarge(line.float(), size), ink)
-        return _crispened(large, reach(size[0] / guide.shape[-2])).clamp(0, 1)
-    out = np.empty((*painted.shape[:2], *size), np.float32)
-    for n, channels in enumerate(painted.float().numpy()):
+        return _sharpen(large, sharpening_radius(size[0] / guide.shape[-2])).clamp(0, 1)
+    out = np.empty((*stylized.shape[:2], *size), np.float32)
+    for n, channels in enumerate(stylized.float().numpy()):
         stats = GuideStats(guide[n, 0].float().contiguous().numpy())
-        light = full[n, 0].float().contiguous().numpy()
+        luma = full[n, 0].float().contiguous().numpy()
         field = None if line is None else line[n, 0].float().contiguous().numpy()
         for c, plane in enumerate(channels):
             pen = None if field is None else LumaInk(field, size, ink, TINT[c])
-            finish_plane(np.ascontiguousarray(plane), stats, light, out[n, c], ink=pen)
+            finish_plane(np.ascontiguousarray(plane), stats, luma, out[n, c], ink=pen)
     return torch.from_numpy(out).clamp_(0, 1)
 
 
-def _fit(painted: Tensor, guide: Tensor) -> tuple[Tensor, Tensor]:
-    """Gain and base of each painted plane, [N, C, h, w] each: the formula, for every device."""
-    mean, level = _mean(guide), _mean(painted)
+def _fit(stylized: Tensor, guide: Tensor) -> tuple[Tensor, Tensor]:
+    """Return g and p' − g·s of each plane, both [N, C, h, w]."""
+    mean, stylized_mean = _mean(guide), _mean(stylized)
     variance = (_mean(guide * guide) - mean * mean).clamp(min=0)
-    spread = (_mean(painted * painted) - level * level).clamp(min=0)
-    together = _mean(painted * guide) - level * mean
-    slope = together / (variance + NOISE)
-    likeness = slope * together / (spread + NOISE)
+    stylized_variance = (_mean(stylized * stylized) - stylized_mean * stylized_mean).clamp(min=0)
+    covariance = _mean(stylized * guide) - stylized_mean * mean
+    slope = covariance / (variance + NOISE)
+    r_squared = slope * covariance / (stylized_variance + NOISE)
     low, high = FOLLOWS
-    trust = ((likeness - low) / (high - low)).clamp(0, 1)
-    share = slope.clamp(-MOST, MOST) * trust * trust * (3 - 2 * trust)
-    gain = enlarge(share, (guide.shape[-2], guide.shape[-1])) * BOOST
-    return gain, _steepened(painted, STEEPEN) - gain * guide
+    trust = ((r_squared - low) / (high - low)).clamp(0, 1)
+    cell_gain = slope.clamp(-MOST, MOST) * trust * trust * (3 - 2 * trust)
+    gain = enlarge(cell_gain, (guide.shape[-2], guide.shape[-1])) * BOOST
+    return gain, _steepen(stylized) - gain * guide
 
 
-def _steepened(image: Tensor, share: float) -> Tensor:
-    """Steeper edges within the range of each pixel's neighbours, [N, C, h, w]."""
-    least, most = range3(image)
-    return torch.minimum(torch.maximum(image + share * (image - mean3(image)), least), most)
+def _steepen(image: Tensor) -> Tensor:
+    """Apply an unsharp mask, clamped to the range of each 3×3 neighbourhood."""
+    low, high = range3(image)
+    return torch.minimum(torch.maximum(image + STEEPEN * (image - mean3(image)), low), high)
 
 
-def _crispened(image: Tensor, within: int) -> Tensor:
-    """Narrow edges within the range of each pixel's neighbours, [N, C, H, W]."""
-    least, most = image, image
-    for _ in range(within):
-        least, most = range3(least)[0], range3(most)[1]
-    return torch.minimum(torch.maximum(image + CRISP * (image - 0.5 * (least + most)), least), most)
+def _sharpen(image: Tensor, radius: int) -> Tensor:
+    """The final sharpening; see the formula above."""
+    low, high = image, image
+    for _ in range(radius):
+        low, high = range3(low)[0], range3(high)[1]
+    return torch.minimum(torch.maximum(image + CRISP * (image - 0.5 * (low + high)), low), high)
 
 
 def _mean(image: Tensor) -> Tensor:
-    """Of windows around each 2×2 pixels, [N, C, ⌈h/2⌉, ⌈w/2⌉]."""
+    """Mean of the window around each cell of 2×2 pixels, [N, C, ⌈h/2⌉, ⌈w/2⌉]."""
     height, width = image.shape[-2:]
     half = F.avg_pool2d(F.pad(image, (0, width % 2, 0, height % 2), mode="replicate"), 2)
     return F.avg_pool2d(F.pad(half, (WINDOW // 2,) * 4, mode="replicate"), WINDOW, 1)

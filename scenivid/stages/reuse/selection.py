@@ -31,44 +31,44 @@ from scenivid.imaging.planes import (
     planes_to_state,
 )
 from scenivid.imaging.resampling import resize
-from scenivid.stages.deflicker.tensors import AREA, MOVING_PX
-from scenivid.stages.deflicker.warper import Warper
-from scenivid.stages.deflicker.weights import HistoryWeights, Mix
+from scenivid.stages.deflicker.tensors import BLOCK, MOVING_PX
+from scenivid.stages.deflicker.weights import HistoryWeights, Mix, Warper
 from scenivid.stages.reuse.tiles import TILE_WIDTH, TileGrid, TileRegion
 
-_TILE, _PEAK = 2.5, 8.0
-"""Tolerances for a tile and for one area of 8×8 pixels, divided by that for the frame."""
-_WEAR = 2.7e-4
-"""Squared error for each resampling of a slope of 1 per pixel of c; fitted to the errors on five clips."""
-_SKIN = 2.6
-"""Both are divided by this on and next to skin, where differences are noticed first."""
-_OLDEST = 40
-"""Resamplings that use up the tolerance by themselves: ripples would otherwise grow on even surfaces."""
-_LEAST_GAIN = 0.003
-"""Root mean square change of light below which the lag follows it, which saves a pass over the history."""
+_TILE_TOLERANCE, _BLOCK_TOLERANCE = 2.5, 8.0
+"""Tolerances for a tile and for one block of 8×8 pixels, as multiples of that for the frame."""
+_RESAMPLING_ERROR = 2.7e-4
+"""Squared error that one resampling causes at a gradient of 1 per pixel of c; fitted on five clips."""
+_SKIN_FACTOR = 2.6
+"""The tolerances for tiles and blocks are divided by this near skin, where errors are noticed first."""
+_MAX_RESAMPLINGS = 40
+"""Number of resamplings that uses up the tolerance by itself; ripples would otherwise grow on flat
+surfaces."""
+_MIN_GAIN = 0.003
+"""Root mean square change of lighting below which the lag absorbs it, which saves a pass over the history."""
 _CATCH_UP = 0.6
-"""Share of the missed weight that a tile gets. One frame is noisier than the mean of those it stands for."""
-_AT_ONCE = 0.5
-"""Share of that weight that shows in the same frame; the rest shows in the next, which halves the step."""
+"""Fraction of its missed weight that a tile gets. One frame is noisier than the mean of the missed ones."""
+_IMMEDIATE = 0.5
+"""Fraction of that weight that shows in the same frame. The rest shows in the next, which halves the step."""
 
 
 @dataclass(frozen=True, eq=False)
 class TileUpdate:
-    """What turns the history into the output for a frame. Its planes have half the frame's size."""
+    """How the history is turned into a frame's output. The planes have half the frame's size."""
 
     mix: Mix
     regions: tuple[TileRegion, ...] | None
     """Where the model runs; None for the whole frame."""
-    weight: Plane
-    """Of the model's output in the history, within the regions."""
-    shown: Plane
-    """Of the model's output in this frame's output."""
+    history_weight: Plane
+    """Weight of the model's output in the history, within the regions."""
+    output_weight: Plane
+    """Weight of the model's output in this frame's output."""
     correction: Planes
     """The lag that remains in the output, to be added to it."""
 
 
 class TileSelector:
-    """Computes the `TileUpdate` of one frame after another. One thread at a time."""
+    """Computes the `TileUpdate` of consecutive frames. Not thread-safe."""
 
     def __init__(self, grid: TileGrid, consistency: float, tolerance: float) -> None:
         """`tolerance`: root mean square of the lag that may remain in a frame, in [0, 1]."""
@@ -77,101 +77,114 @@ class TileSelector:
         self._weights = HistoryWeights(*grid.size, consistency, self._warper)
         self._copy: Planes | None = None
         self._lag: Planes | None = None
-        self._kept = np.ones(self._half, np.float32)
+        self._decay = np.ones(self._half, np.float32)
         """Product of k since each pixel's last inference."""
-        self._wear = np.zeros(tuple(-(-side // AREA) for side in grid.size), np.float32)
-        """Mean number of times that the history of each area has been resampled."""
+        self._resamplings = np.zeros(tuple(-(-side // BLOCK) for side in grid.size), np.float32)
+        """Mean number of times that the history of each block has been resampled."""
 
     def begin(self, source: Planes) -> None:
         """Start a history with a frame that is stylized as a whole."""
         self._weights.begin(source)
-        self._copy, self._kept = self._halved(source), np.ones_like(self._kept)
-        self._wear = np.zeros_like(self._wear)
+        self._copy, self._decay = self._halve(source), np.ones_like(self._decay)
+        self._resamplings = np.zeros_like(self._resamplings)
         self._lag = Planes(*map(np.zeros_like, self._copy.arrays))
 
     def step(self, source: Planes, motion: PlaneMotion) -> TileUpdate | None:
-        """The update for the next frame; None if it equals the previous one."""
+        """Return the update for the next frame; None if it repeats the previous frame."""
         assert self._copy is not None and self._lag is not None
         if (mix := self._weights.step(source, motion)) is None:
             return None
-        if np.mean(np.square(mix.gain - 1)) < _LEAST_GAIN**2:
+        if np.mean(np.square(mix.gain - 1)) < _MIN_GAIN**2:
             mix = replace(mix, gain=np.ones_like(mix.gain))
-        now = self._halved(source)
-        copy, lag = self._warper.advanced(self._copy, mix.gain), self._warper.advanced(self._lag)
-        change = Planes(now.luma - copy.luma, now.chroma - copy.chroma)
+        current = self._halve(source)
+        copy, lag = self._warper.advance(self._copy, mix.gain), self._warper.advance(self._lag)
+        change = Planes(current.luma - copy.luma, current.chroma - copy.chroma)
         for new, old in zip((change.luma, *change.chroma), (lag.luma, *lag.chroma), strict=True):
             blend(new, old, resize(mix.keep, old.shape), old)
-        kept, usual = self._warper.linear(self._kept) * mix.keep, 1 - mix.keep
-        weight = cv.max(usual, cv.addWeighted(kept, -_CATCH_UP, kept, 0, _CATCH_UP))
-        shown = cv.max(usual, weight * np.float32(_AT_ONCE))
-        wear, speed = self._warper.linear(self._wear), self._warper.speed(self._wear.shape)
-        wear = wear.copy() if speed is None else wear + np.minimum(speed * np.float32(AREA / MOVING_PX), 1)
-        regions = self._grid.regions(*self._worst(lag, wear, now))
+        decay, rate = self._warper.linear(self._decay) * mix.keep, 1 - mix.keep
+        history_weight = cv.max(rate, cv.addWeighted(decay, -_CATCH_UP, decay, 0, _CATCH_UP))
+        output_weight = cv.max(rate, history_weight * np.float32(_IMMEDIATE))
+        resamplings, speed = (
+            self._warper.linear(self._resamplings),
+            self._warper.speed(self._resamplings.shape),
+        )
+        resamplings = (
+            resamplings.copy()
+            if speed is None
+            else resamplings + np.minimum(speed * np.float32(BLOCK / MOVING_PX), 1)
+        )
+        regions = self._grid.regions(*self._choose_tiles(lag, resamplings, current))
         correction = Planes(lag.luma.copy(), lag.chroma.copy())
-        for region in self._grid.or_whole(regions):
-            region.of(kept, 2)[:] = 1
-            worn = region.of(wear, AREA)
-            worn *= 1 - resize(region.of(weight, 2), worn.shape)
+        for region in self._grid.or_all(regions):
+            region.crop(decay, 2)[:] = 1
+            tile_resamplings = region.crop(resamplings, BLOCK)
+            tile_resamplings *= 1 - resize(region.crop(history_weight, 2), tile_resamplings.shape)
             for step, *planes in zip(
                 (2, 4), change.arrays, copy.arrays, lag.arrays, correction.arrays, strict=True
             ):
-                added, history, rest, output = (region.of(plane, step) for plane in planes)
-                output -= added * resize(region.of(shown, 2), added.shape[-2:])
-                added *= resize(region.of(weight, 2), added.shape[-2:])
+                added, history, remaining, output = (region.crop(plane, step) for plane in planes)
+                output -= added * resize(region.crop(output_weight, 2), added.shape[-2:])
+                added *= resize(region.crop(history_weight, 2), added.shape[-2:])
                 history += added
-                rest -= added
-        self._copy, self._lag, self._kept, self._wear = copy, lag, kept, wear
-        return TileUpdate(mix, regions, weight, shown, correction)
+                remaining -= added
+        self._copy, self._lag, self._decay, self._resamplings = copy, lag, decay, resamplings
+        return TileUpdate(mix, regions, history_weight, output_weight, correction)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""
         if self._copy is None or self._lag is None:
             return {}
-        own = (
+        arrays = (
             planes_to_state(self._copy)
             | planes_to_state(self._lag, "lag ")
-            | {"kept": self._kept, "wear": self._wear}
+            | {"kept": self._decay, "wear": self._resamplings}
         )
-        return {**self._weights.state(), **own}
+        return {**self._weights.state(), **arrays}
 
     def restore(self, state: State) -> None:
         """Continue from what `state` returned."""
         self._weights.restore(state)
         self._copy, self._lag = planes_from_state(state), planes_from_state(state, "lag ")
-        self._kept = np.array(state.get("kept", self._kept), np.float32)
-        self._wear = np.array(state.get("wear", self._wear), np.float32)
+        self._decay = np.array(state.get("kept", self._decay), np.float32)
+        self._resamplings = np.array(state.get("wear", self._resamplings), np.float32)
 
-    def _halved(self, source: Planes) -> Planes:
+    def _halve(self, source: Planes) -> Planes:
         chroma = np.stack([resize(plane, half_size(*self._half)) for plane in source.chroma])
         return Planes(resize(source.luma, self._half), chroma)
 
-    def _worst(self, lag: Planes, wear: Plane, now: Planes) -> tuple[NDArray[np.bool_], Plane]:
-        """For each tile, whether the model must run on it, and its estimated error."""
-        size = wear.shape
+    def _choose_tiles(
+        self, lag: Planes, resamplings: Plane, current: Planes
+    ) -> tuple[NDArray[np.bool_], Plane]:
+        """Return, for each tile, whether the model must run on it, and its estimated squared error."""
+        size = resamplings.shape
         squares = resize(lag.luma * lag.luma, size) + resize(np.square(lag.chroma).sum(0), size)
-        if wear.any():  # the range of 3×3 pixels is about 2.5 times the slope
-            ranges = cv.morphologyEx(now.luma, cv2.MORPH_GRADIENT, None)
-            squares += wear * np.sqrt(resize(ranges * ranges, size)) * np.float32(_WEAR / 2.5)
-        squares = squares / self._tolerance**2 + np.square(wear / _OLDEST)
-        skin = _near_skin(*(resize(plane, size) for plane in now.chroma))
-        weighted = self._tiled(np.where(skin, squares * _SKIN**2, squares))
-        chosen: NDArray[np.bool_] = (weighted.mean((1, 3)) > _TILE**2) | (weighted.max((1, 3)) > _PEAK**2)
-        means = self._tiled(squares).mean((1, 3))
+        if resamplings.any():  # the range of 3×3 pixels is about 2.5 times the slope
+            ranges = cv.morphologyEx(current.luma, cv2.MORPH_GRADIENT, None)
+            squares += (
+                resamplings * np.sqrt(resize(ranges * ranges, size)) * np.float32(_RESAMPLING_ERROR / 2.5)
+            )
+        squares = squares / self._tolerance**2 + np.square(resamplings / _MAX_RESAMPLINGS)
+        skin = _near_skin(*(resize(plane, size) for plane in current.chroma))
+        weighted = self._by_tile(np.where(skin, squares * _SKIN_FACTOR**2, squares))
+        chosen: NDArray[np.bool_] = (weighted.mean((1, 3)) > _TILE_TOLERANCE**2) | (
+            weighted.max((1, 3)) > _BLOCK_TOLERANCE**2
+        )
+        means = self._by_tile(squares).mean((1, 3))
         # The worst of the other tiles are added until the whole frame is within the tolerance.
         others = np.where(chosen, 0, means).ravel()
         order = np.argsort(others, kind="stable")
         chosen.flat[order[np.cumsum(others[order]) > means.size]] = True
         return chosen, means
 
-    def _tiled(self, areas: Plane) -> Plane:
-        """Values of areas as [rows, areas down a tile, columns, areas across a tile]."""
-        (rows, columns), down, across = self._grid.shape, self._grid.row_height // AREA, TILE_WIDTH // AREA
-        below, beside = rows * down - areas.shape[0], columns * across - areas.shape[1]
-        padded: Plane = cv.copyMakeBorder(areas, 0, below, 0, beside, cv2.BORDER_REFLECT)
+    def _by_tile(self, blocks: Plane) -> Plane:
+        """Reshape values of blocks to [tile rows, blocks down a tile, tile columns, blocks across a tile]."""
+        (rows, columns), down, across = self._grid.shape, self._grid.row_height // BLOCK, TILE_WIDTH // BLOCK
+        below, right = rows * down - blocks.shape[0], columns * across - blocks.shape[1]
+        padded: Plane = cv.copyMakeBorder(blocks, 0, below, 0, right, cv2.BORDER_REFLECT)
         return padded.reshape(rows, down, columns, across)
 
 
 def _near_skin(blue: Plane, red: Plane) -> NDArray[np.bool_]:
-    """Areas within two of one whose Cb and Cr have a hue of skin, of any tone. Wood and sand count, too."""
+    """Blocks within two of one whose chroma has the hue of skin, of any tone. Wood and sand count, too."""
     hue = (red > 0.012) & (blue < 0.25 * red) & (blue > -1.6 * red)
     return np.asarray(cv.dilate(hue.astype(np.uint8), np.ones((5, 5), np.uint8)), bool)

@@ -12,7 +12,7 @@ from scenivid.imaging.planes import Plane, Planes, State, cv, is_finite, planes_
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.pixels import PlanarImage, StoredClip
 from scenivid.stages.analyse.stage import chroma_at
-from scenivid.stages.deflicker.warper import Warper
+from scenivid.stages.deflicker.weights import Warper
 from scenivid.stages.frame import Frame, matrix_of, rgb_to_planes, with_state
 from scenivid.stages.plan import Plan, Reuse, failed
 from scenivid.stages.reuse.selection import TileSelector, TileUpdate
@@ -61,10 +61,10 @@ class StylizeTiles:
         regions = None if frame.cut else () if frame.update is None else frame.update.regions
         patches: list[Planes] = []
         if regions is None:
-            patches = [self._grid.stylized_whole(self._rgb(frame, None), partial(self._run, self._band))]
+            patches = [self._grid.stylize_frame(self._rgb(frame, None), partial(self._run, self._band))]
         elif regions:
             strip = self._rgb(frame, regions)
-            patches = self._grid.stylized(strip, regions, partial(self._run, self._window))
+            patches = self._grid.stylize_strip(strip, regions, partial(self._run, self._window))
         if not all(is_finite(plane) for patch in patches for plane in patch.arrays):
             self._notes.append(failed(frame.source, 0, frame.number, self._band.card.name, self._plan))
             return replace(frame, kept=True, rgb=None)
@@ -114,8 +114,8 @@ class DeflickerTiles:
         elif frame.cut or self._history is None:
             self._history = self._output = frame.patches[0]
         elif frame.update is not None:
-            self._warper.point(frame.update.mix.flow)
-            self._history = self._warper.advanced(self._history, frame.update.mix.gain)
+            self._warper.set_flow(frame.update.mix.flow)
+            self._history = self._warper.advance(self._history, frame.update.mix.gain)
             self._output = self._updated(self._history, frame.update, frame.patches)
         return with_state(replace(frame, planes=None, update=None, patches=(), steadied=self._output), self)
 
@@ -137,11 +137,11 @@ class DeflickerTiles:
         for old, lag, out in zip(history.chroma, update.correction.chroma, chroma, strict=True):
             cv.scaleAdd(resize_linear(lag, out.shape), _CHROMA_FOLLOWS, old, out)
         output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
-        for region, patch in zip(self._grid.or_whole(update.regions), patches, strict=True):
-            weights = region.of(update.weight, 2), region.of(update.shown, 2)
+        for region, patch in zip(self._grid.or_all(update.regions), patches, strict=True):
+            weights = region.crop(update.history_weight, 2), region.crop(update.output_weight, 2)
             sized: dict[tuple[int, ...], list[Plane]] = {}
             for new, *targets in zip(_each(patch), _each(history), _each(output), strict=True):
-                views = [region.of(target, 1 if target.shape == luma.shape else 2) for target in targets]
+                views = [region.crop(target, 1 if target.shape == luma.shape else 2) for target in targets]
                 size = views[0].shape
                 if size not in sized:
                     sized[size] = [resize(weight, size) for weight in weights]

@@ -24,13 +24,13 @@ _STRIDE = 16
 _WINDOW_WIDTH = 384
 """Pixels that one call of the model yields along the strip. Narrower windows take longer per pixel, and wider
 ones are more often half empty."""
-_SPARE = _WINDOW_WIDTH // TILE_WIDTH
-"""Tiles that are tried for the room that is left in the last window."""
-_WHOLE_FROM = 0.85
-"""Area of the windows, as a share of the frame, from which the whole frame is faster."""
+_SPARE_TILES = _WINDOW_WIDTH // TILE_WIDTH
+"""Number of further tiles that are tried for the space that is left in the last window."""
+_MAX_COVERAGE = 0.85
+"""Area of the windows, as a fraction of the frame, from which stylizing the whole frame is faster."""
 _BAND_PIXELS, _OVERLAP = 1280 * 240, 0.1
-"""Size of a band, and the share of the frame that bands may cover twice. At 720p, three bands are as fast as
-one call and need 70 MB less."""
+"""Size of a band, and the fraction of the frame that bands may cover twice. At 720p, three bands are as fast
+as one call and need 70 MB less."""
 _FADE = 16
 """Rows over which one band fades into the next. A hard seam would show, as it stays in place during a pan."""
 
@@ -44,8 +44,8 @@ class TileRegion:
     left: int
     right: int
 
-    def of(self, plane: Plane, step: int = 1) -> Plane:
-        """The view of the region in a plane, [..., h, w], whose samples are `step` pixels apart."""
+    def crop(self, plane: Plane, step: int = 1) -> Plane:
+        """Return a view of the region in a plane, [..., h, w], whose samples are `step` pixels apart."""
         return plane[..., self.top // step : self.bottom // step, self.left // step : self.right // step]
 
 
@@ -77,82 +77,81 @@ class TileGrid:
     @property
     def band(self) -> tuple[int, int]:
         """Height and width of the model's input when it runs on the whole frame."""
-        (height, width), shared = self.size, self._shared
-        count = min(-(-height * width // _BAND_PIXELS), 1 + int(_OVERLAP * height / shared))
-        return height if count == 1 else _aligned(-(-(_aligned(height) - shared) // count) + shared), width
+        (height, width), overlap = self.size, self._min_overlap
+        count = min(-(-height * width // _BAND_PIXELS), 1 + int(_OVERLAP * height / overlap))
+        return height if count == 1 else _aligned(-(-(_aligned(height) - overlap) // count) + overlap), width
 
     @property
-    def pays(self) -> bool:
+    def saves_time(self) -> bool:
         """Whether the frame is large enough for inference on parts of it to save time."""
-        return self.size[0] >= self.window[0] and self._share(2) < _WHOLE_FROM
+        return self.size[0] >= self.window[0] and self._coverage(2) < _MAX_COVERAGE
 
     def regions(self, chosen: NDArray[np.bool_], errors: Plane) -> tuple[TileRegion, ...] | None:
-        """Regions that cover the chosen tiles; None if the whole frame would be faster.
+        """Return regions that cover the chosen tiles; None if the whole frame would be faster.
 
-        Args:
-            chosen, errors: of each tile, `shape`. The tiles with the largest errors fill the last window.
+        `chosen` and `errors` have an entry for each tile. The worst other tiles fill up the last window.
         """
-        found = self._covering(chosen)
-        windows = self._windows(found)
-        if self._share(windows) >= _WHOLE_FROM:
+        regions = self._cover(chosen)
+        windows = self._windows(regions)
+        if self._coverage(windows) >= _MAX_COVERAGE:
             return None
-        for tile in np.argsort(np.where(chosen, 0, -errors), None, kind="stable")[: _SPARE if found else 0]:
+        worst_first = np.argsort(np.where(chosen, 0, -errors), None, kind="stable")
+        for tile in worst_first[: _SPARE_TILES if regions else 0]:
             more = chosen.copy()
             more.flat[tile] = True
-            if self._windows(wider := self._covering(more)) <= windows:
-                chosen, found = more, wider
-        return found
+            if self._windows(wider := self._cover(more)) <= windows:
+                chosen, regions = more, wider
+        return regions
 
-    def or_whole(self, regions: tuple[TileRegion, ...] | None) -> tuple[TileRegion, ...]:
-        """A result of `regions`, with the region of all tiles in place of None."""
-        whole = TileRegion(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
-        return (whole,) if regions is None else regions
+    def or_all(self, regions: tuple[TileRegion, ...] | None) -> tuple[TileRegion, ...]:
+        """Return a result of `regions`, with the region of all tiles in place of None."""
+        everything = TileRegion(0, self.shape[0] * self.row_height, 0, self.shape[1] * TILE_WIDTH)
+        return (everything,) if regions is None else regions
 
     def strip(self, planes: Plane, regions: Sequence[TileRegion], step: int = 1) -> Plane:
-        """The regions of [..., h, w] side by side with their margins; the frame's edges are repeated.
+        """Lay the regions of [..., h, w] side by side with their margins, repeating the frame's edges.
 
-        Args:
-            step: pixels between the samples of `planes`.
+        The samples of `planes` are `step` pixels apart.
         """
         height, length = self.window[0], self._windows(regions) * _WINDOW_WIDTH + 2 * self.margin
         strip = np.zeros((*planes.shape[:-2], height // step, length // step), np.float32)
-        at = 0
+        x = 0
         for region in regions:
             top = self._first_row(region)
             box = TileRegion(top, top + height, region.left - self.margin, region.right + self.margin)
-            _copy_padded(planes, box, step, strip[..., at // step : (at + box.right - box.left) // step])
-            at += box.right - box.left
+            _copy_padded(planes, box, step, strip[..., x // step : (x + box.right - box.left) // step])
+            x += box.right - box.left
         return strip
 
-    def stylized(
+    def stylize_strip(
         self, strip: Plane, regions: Sequence[TileRegion], model: Callable[[Plane], Planes]
     ) -> list[Planes]:
         """Run a model on the `strip` of an RGB frame; returns views of the regions' planes."""
         margin, width = self.margin, self.window[1]
         starts = range(0, strip.shape[-1] - 2 * margin, _WINDOW_WIDTH)
-        windows = [model(np.ascontiguousarray(strip[..., at : at + width])).arrays for at in starts]
+        windows = [model(np.ascontiguousarray(strip[..., x : x + width])).arrays for x in starts]
         steps = [width // plane.shape[-1] for plane in windows[0]]
         inner = TileRegion(0, self.window[0], margin, width - margin)
         joined = [
-            np.concatenate([inner.of(plane, step) for plane in planes], -1)
+            np.concatenate([inner.crop(plane, step) for plane in planes], -1)
             for planes, step in zip(zip(*windows, strict=True), steps, strict=True)
         ]
-        patches, at = [], 0
+        patches, x = [], 0
         for region in regions:
             top, length = region.top - self._first_row(region), region.right - region.left
-            place = TileRegion(top, top + self.row_height, at, at + length)
+            box = TileRegion(top, top + self.row_height, x, x + length)
             patches.append(
-                Planes(*(place.of(plane, step) for plane, step in zip(joined, steps, strict=True)))
+                Planes(*(box.crop(plane, step) for plane, step in zip(joined, steps, strict=True)))
             )
-            at += length + 2 * margin
+            x += length + 2 * margin
         return patches
 
-    def stylized_whole(self, rgb: Plane, model: Callable[[Plane], Planes]) -> Planes:
+    def stylize_frame(self, rgb: Plane, model: Callable[[Plane], Planes]) -> Planes:
         """Run a model on the bands of an RGB frame, and cross-fade them in the middle of their overlaps."""
         height, rows = self.band[0], _aligned(self.size[0])
         if height == self.size[0]:
             return model(rgb)
-        count = -(-(rows - self._shared) // (height - self._shared))
+        count = -(-(rows - self._min_overlap) // (height - self._min_overlap))
         tops = [_aligned((rows - height) * index // (count - 1)) for index in range(count)]
         joined: list[Plane] = []
         for index, top in enumerate(tops):
@@ -169,22 +168,23 @@ class TileGrid:
         return Planes(*joined)
 
     @property
-    def _shared(self) -> int:
-        """Rows that neighbouring bands have in common, at least."""
+    def _min_overlap(self) -> int:
+        """Minimum number of rows that neighbouring bands have in common."""
         return max(2 * self.margin, _FADE)
 
-    def _covering(self, chosen: NDArray[np.bool_]) -> tuple[TileRegion, ...]:
-        found: list[TileRegion] = []
+    def _cover(self, chosen: NDArray[np.bool_]) -> tuple[TileRegion, ...]:
+        regions: list[TileRegion] = []
         height = self.row_height
         for row, column in np.argwhere(chosen).tolist():
             top, left, right = row * height, column * TILE_WIDTH, (column + 1) * TILE_WIDTH
-            if found and found[-1].top == top and left - found[-1].right <= 2 * self.margin:
-                left = found.pop().left  # the gap is no wider than the two margins that it replaces
-            found.append(TileRegion(top, top + height, left, right))
-        return tuple(found)
+            if regions and regions[-1].top == top and left - regions[-1].right <= 2 * self.margin:
+                left = regions.pop().left  # the gap is no wider than the two margins that it replaces
+            regions.append(TileRegion(top, top + height, left, right))
+        return tuple(regions)
 
     def _first_row(self, region: TileRegion) -> int:
-        """Of the window around a region. It stays inside the frame where it can, as the model saw frames."""
+        """The top of a region's window. It stays inside the frame if possible, as the model saw no
+        padding."""
         lowest = _aligned(self.size[0]) - self.window[0]
         return max(0, min(region.top - self.margin, lowest), region.bottom - self.window[0])
 
@@ -192,7 +192,7 @@ class TileGrid:
         length = sum(region.right - region.left + 2 * self.margin for region in regions) - 2 * self.margin
         return max(0, -(-length // _WINDOW_WIDTH))
 
-    def _share(self, windows: int) -> float:
+    def _coverage(self, windows: int) -> float:
         return windows * self.window[0] * self.window[1] / (self.size[0] * self.size[1])
 
 
@@ -210,7 +210,7 @@ def _aligned(pixels: int) -> int:
 
 def _copy_padded(planes: Plane, box: TileRegion, step: int, out: Plane) -> None:
     """Copy a box that may overhang the left, right and bottom edges, repeating them."""
-    inside = TileRegion(box.top, box.bottom, max(box.left, 0), box.right).of(planes, step)
+    inside = TileRegion(box.top, box.bottom, max(box.left, 0), box.right).crop(planes, step)
     left, (height, width) = max(-box.left, 0) // step, inside.shape[-2:]
     out[..., :height, left : left + width] = inside
     out[..., :height, :left] = inside[..., :1]

@@ -1,8 +1,8 @@
-"""Instant looks: the palette and tone of a picture on top of any style, without training.
+"""`--like`: applies the palette and tone of a reference image on top of any style, without training.
 
-Each shot gets one smooth map of colours, chosen at its first frame, so nothing can flicker. Only if the
-picture changes within a shot (a fade, a dissolve) is a new map chosen, and the old one moves there slowly.
-The map adds hardly any contrast to the painting, since flicker would grow with it.
+Each shot gets one smooth colour map, fitted to its first frame, so nothing can flicker. Only if the colours
+change within a shot, as in a fade or a dissolve, is a new map fitted, which the old one approaches slowly.
+The map adds hardly any contrast, since flicker would grow with it.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 from scenivid.pixels import PlanarImage
 from scenivid.stages.stylize.palette import (
-    MOST_GAIN,
+    MAX_GAIN,
     Array,
     PaletteStats,
     ToneMap,
     identity_map,
+    limit_size,
     map_between,
     map_colours,
     measure_palette,
-    reduced,
 )
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
@@ -42,56 +42,56 @@ if TYPE_CHECKING:
 
 EASE = 16
 """Time constant, in frames, of a map that changes within a shot."""
-_TURNED = 0.1
-"""Change of the mean colour, in Oklab, since the shot began, from which a new map is chosen."""
-_TURNING = 0.02
-"""The same while the map still moves."""
+_REFIT_CHANGE = 0.1
+"""Change of the mean colour in Oklab, since the last fit, from which a new map is fitted."""
+_REFIT_CHANGE_MOVING = 0.02
+"""The same while the map is still moving."""
 _BLANK = 0.02
-"""Contrast below which a frame is blank, and no map is chosen from it."""
+"""Contrast below which a frame is blank, so that no map is fitted to it."""
 _CELLS = 25
-"""Samples along each side of the colour cube."""
-_KEPT = 0.94
-"""Gradient energy that the first frame may have after mapping, relative to before: a few hundredths are left
-for the other frames of the shot."""
-_GAIN = (0.5, MOST_GAIN)
-"""Bounds of the bound on the growth of contrast."""
-_LOOK_SIDE = 384
-"""Longer side, in pixels, to which frames are shrunk to choose a map: colours survive it."""
-_NEAR = 2e-4
-"""Difference of two maps that is invisible: the map then stops moving."""
+"""Samples along each side of the 3D LUT."""
+_MAX_ENERGY = 0.94
+"""Largest ratio of a fitted frame's gradient energy after mapping to that before. It leaves a few percent of
+headroom for the other frames of the shot."""
+_GAIN_RANGE = (0.5, MAX_GAIN)
+"""The range in which the `gain` of `map_between` is searched."""
+_FIT_SIDE = 384
+"""Longer side, in pixels, to which frames are downscaled to fit a map, which preserves their colours."""
+_CONVERGED = 2e-4
+"""Difference between two maps that is invisible, at which the map stops moving."""
 _STRIP = 64 * 1024
-"""Pixels looked up at a time, about, so that they stay in the processor's cache."""
+"""Approximate number of pixels looked up at a time, so that they stay in the processor's cache."""
 
 
 @dataclass(frozen=True, eq=False)
 class PaletteState:
-    """What is carried from frame to frame."""
+    """The state of a `PaletteStylizer` between frames."""
 
     inner: StyleState
-    """The style's own."""
+    """The state of the wrapped stylizer."""
     now: ToneMap
     cube: Array
-    """`now` as a cube of colours."""
+    """The current map, `now`, as a 3D LUT."""
     goal: ToneMap
     seen: Array | None
-    """Mean colour of the picture that decided, [3]; None while there was none."""
+    """Mean Oklab colour of the frame to which `goal` was fitted, [3]; None before the first fit."""
 
     def __post_init__(self) -> None:
-        for part in (self, self.now, self.goal):  # what runs of earlier versions left holds tensors
+        for part in (self, self.now, self.goal):  # states saved by earlier versions hold tensors
             for name in (entry.name for entry in fields(part) if entry.name != "inner"):
                 value = getattr(part, name)
                 if value is not None and not isinstance(value, ToneMap | np.ndarray):
                     object.__setattr__(part, name, value.cpu().numpy())
 
     @property
-    def left(self) -> float:
-        """How far the map has to go."""
+    def distance(self) -> float:
+        """The distance from the current map to `goal`."""
         now, goal = self.now, self.goal
         return float(np.abs(now.curve - goal.curve).max() + np.abs(now.shift - goal.shift).max())
 
 
 class PaletteStylizer(StylizerWrapper):
-    """A stylizer whose pictures take the palette and tone of another picture."""
+    """Maps the colours of another stylizer's output to a reference palette."""
 
     def __init__(self, style: Stylizer, palette: PaletteStats) -> None:
         super().__init__(style)
@@ -101,10 +101,10 @@ class PaletteStylizer(StylizerWrapper):
         self, rgb: PlanarImage, cut: bool, state: StyleState | None
     ) -> tuple[PlanarImage, StyleState | None]:
         assert state is None or isinstance(state, PaletteState), "a state of another style"
-        painted, inner = self.stylizer.paint(rgb, cut, None if state is None else state.inner)
-        shot = _looked_at(painted[:3], cut, state or _beginning(), self.palette)
-        coloured = apply_cube(painted[:3], shot.cube)
-        return np.concatenate([coloured, painted[3:]]), replace(shot, inner=inner)
+        stylized, inner = self.stylizer.paint(rgb, cut, None if state is None else state.inner)
+        shot = _update(stylized[:3], cut, state or _initial_state(), self.palette)
+        coloured = apply_cube(stylized[:3], shot.cube)
+        return np.concatenate([coloured, stylized[3:]]), replace(shot, inner=inner)
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
@@ -112,20 +112,20 @@ class PaletteStylizer(StylizerWrapper):
         assert state is None or isinstance(state, PaletteState), "a state of another stylizer"
         with torch.inference_mode():
             inner = None if state is None else state.inner
-            painted, inner = self.stylizer.translate(image, cuts, inner, tile)
-            shot, frames = state or _beginning(), []
-            for frame, cut in zip(torch.split(painted.float(), 1), cuts, strict=True):
-                small = _reduced(frame[:, :3], _LOOK_SIDE)[0].cpu().numpy()
-                shot = _looked_at(small, cut, shot, self.palette)
+            stylized, inner = self.stylizer.translate(image, cuts, inner, tile)
+            shot, frames = state or _initial_state(), []
+            for frame, cut in zip(torch.split(stylized.float(), 1), cuts, strict=True):
+                small = _limit_tensor_size(frame[:, :3], _FIT_SIDE)[0].cpu().numpy()
+                shot = _update(small, cut, shot, self.palette)
                 cube = torch.from_numpy(shot.cube).to(frame.device)
-                place = (frame[:, :3].clamp(0, 1) * 2 - 1).permute(0, 2, 3, 1)[:, None]
-                coloured = F.grid_sample(cube, place, align_corners=True)[:, :, 0]
+                position = (frame[:, :3].clamp(0, 1) * 2 - 1).permute(0, 2, 3, 1)[:, None]
+                coloured = F.grid_sample(cube, position, align_corners=True)[:, :, 0]
                 frames.append(torch.cat([coloured, frame[:, 3:]], 1))
             return torch.cat(frames), replace(shot, inner=inner)
 
 
 class IdentityStylizer(Stylizer):
-    """The style that changes nothing, for runs that only composite, take a palette or read paintings."""
+    """Changes nothing; for runs that only composite, apply a palette, or get stylized frames elsewhere."""
 
     card = ModelCard(name="none", architecture="none")
     radius, bytes_per_pixel = 0, 24.0
@@ -147,19 +147,15 @@ class IdentityStylizer(Stylizer):
         return rgb, None
 
 
-def read_palette(picture: Path) -> PaletteStats:
-    """The palette of a picture in a file, without its bars or margins.
-
-    Raises:
-        InputError: it can't be read.
-    """
-    planes = np.moveaxis(read_image(picture), 2, 0)[:3]
+def read_palette(path: Path) -> PaletteStats:
+    """Measure the palette of an image file, without its bars or margins. Raises InputError if unreadable."""
+    planes = np.moveaxis(read_image(path), 2, 0)[:3]
     rows, columns = detect_bars(rgb_luma_sampler(planes)).content((planes.shape[1], planes.shape[2]))
     return measure_palette([planes[:, rows, columns] / np.float32(np.iinfo(planes.dtype).max)])
 
 
 def colour_cube(tone: ToneMap) -> Array:
-    """A map at evenly spaced colours, float32, [1, 3, B, G, R]."""
+    """Sample a map as a 3D LUT, float32, [1, 3, B, G, R]."""
     side = np.linspace(0, 1, _CELLS, dtype=np.float32)
     blue, green, red = np.meshgrid(side, side, side, indexing="ij")
     mapped = map_colours(np.stack([red, green, blue]).reshape(3, _CELLS, -1), tone)
@@ -167,76 +163,76 @@ def colour_cube(tone: ToneMap) -> Array:
 
 
 def apply_cube(image: PlanarImage, cube: Array) -> PlanarImage:
-    """Colours of [3, H, W] in [0, 1], looked up between the cube's, linearly."""
-    table = np.ascontiguousarray(np.moveaxis(cube[0], 0, 3).reshape(_CELLS * _CELLS, _CELLS, 3))
-    found = np.empty(image.shape, np.float32)
+    """Apply a 3D LUT to [3, H, W] in [0, 1], with trilinear interpolation."""
+    lut = np.ascontiguousarray(np.moveaxis(cube[0], 0, 3).reshape(_CELLS * _CELLS, _CELLS, 3))
+    out = np.empty(image.shape, np.float32)
     _, height, width = image.shape
     rows = max(1, _STRIP // width)
     for top in range(0, height, rows):
         red, green, blue = image[:, top : top + rows].clip(0, 1) * np.float32(_CELLS - 1)
         below = np.minimum(np.floor(blue), _CELLS - 2)
-        place = green + below * _CELLS  # the slices of the cube lie one below the other
-        one = cv2.remap(table, red, place, cv2.INTER_LINEAR)
-        other = cv2.remap(table, red, place + _CELLS, cv2.INTER_LINEAR)
-        mixed = one + (blue - below)[..., None] * (other - one)
-        found[:, top : top + rows] = np.moveaxis(mixed, 2, 0)
-    return found
+        position = green + below * _CELLS  # the cube's slices are stacked vertically
+        lower = cv2.remap(lut, red, position, cv2.INTER_LINEAR)
+        upper = cv2.remap(lut, red, position + _CELLS, cv2.INTER_LINEAR)
+        mixed = lower + (blue - below)[..., None] * (upper - lower)
+        out[:, top : top + rows] = np.moveaxis(mixed, 2, 0)
+    return out
 
 
-def _looked_at(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteStats) -> PaletteState:
-    """The map for a painted frame, [3, H, W]: the shot's, or on its way to another."""
-    lab = rgb_to_oklab(reduced(frame, 64).clip(0, 1))
+def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteStats) -> PaletteState:
+    """Advance the state by one stylized frame, [3, H, W], and fit a new map if the colours have changed."""
+    lab = rgb_to_oklab(limit_size(frame, 64).clip(0, 1))
     mean, blank = lab.mean((1, 2)), float(lab[0].std()) < _BLANK
     if not bool(np.isfinite(mean).all()):
         return shot
-    if cut:  # nothing is remembered across a cut: a run may begin there
-        shot = _beginning()
+    if cut:  # no state may cross a cut, since a worker may start there
+        shot = _initial_state()
     seen = shot.seen
-    turned = _TURNED if shot.left == 0 else _TURNING
-    if blank or (seen is not None and float(np.linalg.norm(mean - seen)) < turned):
-        return _eased(shot)
-    goal = _decided(frame, palette)
+    threshold = _REFIT_CHANGE if shot.distance == 0 else _REFIT_CHANGE_MOVING
+    if blank or (seen is not None and float(np.linalg.norm(mean - seen)) < threshold):
+        return _ease(shot)
+    goal = _fit(frame, palette)
     if cut:
         return PaletteState(None, goal, colour_cube(goal), goal, mean)
-    return _eased(replace(shot, goal=goal, seen=mean))
+    return _ease(replace(shot, goal=goal, seen=mean))
 
 
-def _decided(frame: PlanarImage, palette: PaletteStats) -> ToneMap:
-    """The map from a painted picture's palette: as much contrast as its gradients may keep."""
-    small = reduced(frame.clip(0, 1), _LOOK_SIDE)
-    own, most = measure_palette([small]), _KEPT * _steepness(small)
-    low, high = _GAIN
-    tone = map_between(own, palette, high)
-    if _steepness(map_colours(small, tone)) <= most:
+def _fit(frame: PlanarImage, palette: PaletteStats) -> ToneMap:
+    """Fit a map to a stylized frame, with the largest gain that stays within `_MAX_ENERGY`."""
+    small = limit_size(frame.clip(0, 1), _FIT_SIDE)
+    source, limit = measure_palette([small]), _MAX_ENERGY * _gradient_energy(small)
+    low, high = _GAIN_RANGE
+    tone = map_between(source, palette, high)
+    if _gradient_energy(map_colours(small, tone)) <= limit:
         return tone
     for _ in range(6):
         middle = (low + high) / 2
-        steep = _steepness(map_colours(small, map_between(own, palette, middle)))
-        low, high = (middle, high) if steep <= most else (low, middle)
-    return map_between(own, palette, low)
+        energy = _gradient_energy(map_colours(small, map_between(source, palette, middle)))
+        low, high = (middle, high) if energy <= limit else (low, middle)
+    return map_between(source, palette, low)
 
 
-def _beginning() -> PaletteState:
-    flat = identity_map()
-    return PaletteState(None, flat, colour_cube(flat), flat, None)
+def _initial_state() -> PaletteState:
+    identity = identity_map()
+    return PaletteState(None, identity, colour_cube(identity), identity, None)
 
 
-def _eased(shot: PaletteState) -> PaletteState:
-    """A step on the way to the goal; the last one arrives."""
+def _ease(shot: PaletteState) -> PaletteState:
+    """Move the map one frame towards its goal."""
     now, goal = shot.now, shot.goal
-    if shot.left == 0:
+    if shot.distance == 0:
         return shot
-    now = goal if shot.left < _NEAR else now.toward(goal, 1 / EASE)
+    now = goal if shot.distance < _CONVERGED else now.toward(goal, 1 / EASE)
     return replace(shot, now=now, cube=colour_cube(now))
 
 
-def _reduced(image: Tensor, side: int) -> Tensor:
+def _limit_tensor_size(image: Tensor, side: int) -> Tensor:
     scale = side / max(image.shape[-2:])
     if scale >= 1:
         return image
     return resize_area(image, [max(1, round(length * scale)) for length in image.shape[-2:]])
 
 
-def _steepness(image: PlanarImage) -> float:
-    """Mean squared gradient: errors of warping and noise grow and shrink with it."""
+def _gradient_energy(image: PlanarImage) -> float:
+    """Mean squared gradient, to which warping errors and noise are proportional."""
     return float(np.square(np.diff(image, axis=2)).mean() + np.square(np.diff(image, axis=1)).mean())
