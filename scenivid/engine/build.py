@@ -10,7 +10,7 @@ import numpy as np
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
 from scenivid.engine.model_cache import ModelCache, loaded_style, painter_for
-from scenivid.engine.order import Styled, on_planes, on_tensors
+from scenivid.engine.order import Styled, list_stages
 from scenivid.engine.plan import inference_side, inference_size, plan_reuse, with_interpolation
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
@@ -23,9 +23,12 @@ from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import Analyse
-from scenivid.stages.passthrough import Count, PassOn
+from scenivid.stages.backend import Backend
+from scenivid.stages.formats import FrameFormat
+from scenivid.stages.passthrough import PassThrough
 from scenivid.stages.pipeline import QUEUE_DEPTH, Stage
 from scenivid.stages.plan import Plan
+from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths, ShotTracker
 from scenivid.stages.stylize.palette_transfer import IdentityStylizer
 from scenivid.styles.families import upscaled_size
@@ -97,7 +100,7 @@ def build(request: Request) -> Chain:
     settings, device, size, painting = request.settings, request.device, request.size, request.prestylized
     on_cpu, tensors, pieces = str(device) == "cpu", request.tensors, request.segment_lengths
     if request.stylizer is not None and pieces is not None:  # who knows what it remembers across cuts
-        pieces = replace(pieces, least=0)
+        pieces = replace(pieces, min_frames=0)
     shots = ShotTracker(pieces)
     made: PrestylizedReader | KeyframeRenderer | None = painting
     if painting is None and settings.carried is not None:
@@ -149,7 +152,7 @@ def build(request: Request) -> Chain:
         on_error=settings.on_error,
         depth=request.depth,
         stored=None if tensors else request.stored,
-        workers=threads.painters,
+        workers=1 if tensors else threads.painters,
         guard=settings.guard == "on",
         shots=shots,
         key_frames=1 if twos else _key_frames(request, apart, can),
@@ -171,15 +174,15 @@ def build(request: Request) -> Chain:
         settled["face_models"] = "loaded" if composite.has_face_models else "missing"
     waiting = 1 if size[0] * size[1] > (_LARGE_BATCHED if tensors else _LARGE) else QUEUE_DEPTH
     styled = Styled(painter, sizes.larger, settings.like, made, composite, window)
-    common = (threads, device, settings.serial, settled, waiting)
+    format = FrameFormat(size, plan.small, plan.depth, plan.stored)
+    backend: Backend[Any] = PlaneBackend(format, shots, device, plan.guard, reuse is not None)
     if tensors:
-        from scenivid.stages.batches import Batch
+        from scenivid.stages.tensor_backend import TensorBackend
 
-        row = on_tensors(plan, styled, estimator, device, request.notes)
-        return Chain(row, sizes.batch, *common, Batch, shots)
-    row = on_planes(plan, styled, estimator, device, request.notes)
-    scout = Analyse(replace(plan, consistency=0.0, reuse=None), None)
-    return Chain(row, 1, *common, shots=shots, stored=request.stored is not None, scout=scout)
+        backend = TensorBackend(format, shots, torch.device(device), sizes.batch, sizes.tile)
+    stages = list_stages(plan, backend, styled, estimator, request.notes)
+    scan: list[Stage] = [] if tensors else [Analyse(backend)]
+    return Chain(stages, backend, scan, threads, settled, settings.serial, sizes.batch, waiting)
 
 
 def _style(
@@ -241,11 +244,10 @@ def _unchanged(request: Request, shots: ShotTracker) -> Chain:
     """A chain that changes no picture."""
     _twos(request, False)
     settled = {"device": str(request.device), "flow": "none", "batch": 1, "tile": "none", "paint": "none"}
-    row: list[Stage] = [PassOn(request.depth, request.stored, shots)]
-    return Chain(
-        row, 1, cores.allocate_threads(False), request.device, request.settings.serial, settled,
-        shots=shots, stored=request.stored is not None, scout=Count(shots),
-    )  # fmt: skip
+    format = FrameFormat(request.size, request.size, request.depth, request.stored)
+    backend, threads = PlaneBackend(format, shots), cores.allocate_threads(False)
+    scan: list[Stage] = [PassThrough(shots, name="analyse")]
+    return Chain([PassThrough(shots, format)], backend, scan, threads, settled, request.settings.serial)
 
 
 def needs_planes(settings: StylizeSettings) -> bool:

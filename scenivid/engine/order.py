@@ -1,15 +1,16 @@
-"""The stages of a run, in the order in which frames pass them: as planes on the host, or as tensors."""
+"""The stages of a run, in the order in which frames pass them, for either backend."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from scenivid.keyframes.rendering.renderer import KeyframeRenderer
-from scenivid.machine.lazy import torch
+from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
-from scenivid.stages.analyse.stage import Analyse
+from scenivid.stages.analyse.stage import Analyse, MotionPlan
+from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish
 from scenivid.stages.interpolate.hold import Hold
@@ -20,7 +21,7 @@ from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.palette_transfer import PaletteStylizer, read_palette
-from scenivid.stages.stylize.stage import Stylize
+from scenivid.stages.stylize.stage import FailurePolicy, Stylize
 from scenivid.styles.interface import Stylizer, UpscalingStylizer
 
 if TYPE_CHECKING:
@@ -49,60 +50,34 @@ class Styled:
         return style if self.like is None else PaletteStylizer(style, read_palette(self.like))
 
 
-def on_planes(
-    plan: Plan,
-    styled: Styled,
-    estimator: FlowEstimator | None,
-    device: torch.device | str,
-    notes: list[str],
+def list_stages(
+    plan: Plan, backend: Backend[Any], styled: Styled, estimator: FlowEstimator | None, notes: list[str]
 ) -> list[Stage]:
-    """The stages for planes: only networks run on `device`, the rest on the host."""
-    made = styled.made
-    row: list[Stage] = [Analyse(plan, estimator, device)]
-    if isinstance(made, KeyframeRenderer):
-        row.append(PropagateKeyframes(plan, made))
-    elif made is not None:
-        row.append(Fetch(plan, made))
+    """The stages in the order in which frames pass them."""
+    motion = MotionPlan(plan.key_frames, plan.twos) if plan.consistency > 0 else None
+    effort = plan.reuse.effort if plan.reuse else Effort.BRISK
+    failures = FailurePolicy(plan.on_error, notes)
+    stages: list[Stage] = [Analyse(backend, motion, estimator, effort, plan.own)]
+    if isinstance(styled.made, KeyframeRenderer):
+        stages.append(PropagateKeyframes(styled.made, plan.size, plan.workers))
+    elif styled.made is not None:
+        stages.append(Fetch(backend, styled.made.picture))
     if plan.reuse is not None and styled.window is not None:
-        tiles = StylizeTiles(plan, plan.reuse, styled.painter, styled.window, notes)
-        row += [Select(plan, plan.reuse), tiles, DeflickerTiles(plan.reuse, tiles)]
-    else:
-        row.append(Stylize(plan, styled.stylizer(), notes))
-        if plan.guard:
-            row.append(Guard())
-        if plan.consistency > 0:
-            row.append(Deflicker(plan))
-    if plan.key_frames > 1:
-        row.append(Interpolate(plan))
-    row.append(Finish(plan))
-    if styled.composite is not None:
-        row.append(styled.composite)
-    if plan.twos:
-        row.append(Hold())
-    return row
-
-
-def on_tensors(
-    plan: Plan,
-    styled: Styled,
-    estimator: FlowEstimator | None,
-    device: torch.device | str,
-    notes: list[str],
-) -> list[Stage]:
-    """The stages for whole tensors, all of them on `device`, as CUDA wants them."""
-    from scenivid.stages import tensors
-
-    made = styled.made
-    row: list[Stage] = [tensors.Analyse(plan, estimator, torch.device(device))]
-    if made is not None:
-        assert not isinstance(made, KeyframeRenderer), (
-            "carried strokes are for planes, see `build.needs_planes`"
+        tiles = StylizeTiles(
+            backend.format, plan.reuse.grid, styled.painter, styled.window, failures, plan.workers
         )
-        row.append(tensors.Fetch(plan, made))
-    row.append(tensors.Stylize(plan, styled.stylizer(), notes))
-    if plan.guard:
-        row.append(tensors.Watch())
-    if plan.consistency > 0:
-        row.append(tensors.Deflicker(plan))
-    row.append(tensors.Finish(plan))
-    return row if styled.composite is None else [*row, styled.composite]
+        stages += [Select(plan.reuse, plan.consistency), tiles, DeflickerTiles(tiles)]
+    else:
+        stages.append(Stylize(backend, styled.stylizer(), failures, plan.workers))
+        if plan.guard:
+            stages.append(Guard(backend))
+        if plan.consistency > 0:
+            stages.append(Deflicker(backend, plan.consistency))
+    if plan.key_frames > 1:
+        stages.append(Interpolate(plan.small))
+    stages.append(Finish(backend, plan.blend, plan.ink))
+    if styled.composite is not None:
+        stages.append(styled.composite)
+    if plan.twos:
+        stages.append(Hold())
+    return stages

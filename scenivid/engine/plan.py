@@ -7,7 +7,7 @@ from dataclasses import replace
 from scenivid.engine.settings import StylizeSettings
 from scenivid.motion.dis import Effort
 from scenivid.stages.finish.planes import size_for_inference
-from scenivid.stages.plan import Reuse
+from scenivid.stages.reuse.stages import ReusePlan
 from scenivid.stages.reuse.tiles import TileGrid
 
 _DRAFT_SIDE = 360
@@ -31,7 +31,7 @@ def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int |
 
 def plan_reuse(
     settings: StylizeSettings, context: int | None, size: tuple[int, int], small: tuple[int, int]
-) -> Reuse | None:
+) -> ReusePlan | None:
     """How a run on the CPU reuses results; None if it can't, or if that wouldn't save time.
 
     Args:
@@ -45,7 +45,9 @@ def plan_reuse(
         return None
     grid, (tolerance, effort) = TileGrid(small, context), _REUSE[settings.quality]
     return (
-        Reuse(grid, tolerance * (_NOT_SHARPENED if small == size else 1), effort) if grid.saves_time else None
+        ReusePlan(grid, tolerance * (_NOT_SHARPENED if small == size else 1), effort)
+        if grid.saves_time
+        else None
     )
 
 

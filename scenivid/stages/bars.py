@@ -1,4 +1,4 @@
-"""Bars are no part of the picture: stages see it mirrored into them, and in the end they are as they came."""
+"""Black bars aren't stylized: the image is mirrored into them for the stages, and they are restored later."""
 
 from __future__ import annotations
 
@@ -11,20 +11,19 @@ import numpy as np
 from scenivid.imaging import colour
 from scenivid.imaging.letterbox import Bars, LumaSampler, rgb_luma_sampler
 from scenivid.pixels import Clip, Pixels, StoredClip
-from scenivid.stages.formats import convert_format
+from scenivid.stages.formats import convert_format, convert_layout
 
 
 @dataclass(frozen=True, eq=False)
 class Letterboxed:
-    """A frame that has bars."""
+    """A source frame that has black bars."""
 
     source: Clip | StoredClip
-    """A clip of one frame, as it was read."""
     bars: Bars
 
     @property
-    def picture(self) -> Clip | StoredClip:
-        """The same frame with its picture mirrored into the bars."""
+    def filled(self) -> Clip | StoredClip:
+        """The frame with its image mirrored into the bars."""
         source = self.source
         if isinstance(source, StoredClip):
             luma = mirror_into_bars(source.luma, self.bars, source.luma.shape[1:])
@@ -35,67 +34,57 @@ class Letterboxed:
 
 
 def mirror_into_bars(planes: Pixels, bars: Bars, size: tuple[int, ...]) -> Pixels:
-    """Planes of a frame, [C, h, w], with the picture mirrored into the bars.
-
-    Args:
-        size: height and width that the bars are given for; the planes may have another.
-    """
+    """Fill the bars of [C, h, w] by reflection. `size` is the height and width to which `bars` refer."""
     height, width = planes.shape[1:]
     rows, columns = bars.content((size[0], size[1]), (height, width))
-    around = rows.start, height - rows.stop, columns.start, width - columns.stop
+    borders = rows.start, height - rows.stop, columns.start, width - columns.stop
     out = np.empty(planes.shape, planes.dtype)
-    for plane, place in zip(planes, out, strict=True):
-        cv2.copyMakeBorder(plane[rows, columns], *around, cv2.BORDER_REFLECT, dst=place)
+    for plane, target in zip(planes, out, strict=True):
+        cv2.copyMakeBorder(plane[rows, columns], *borders, cv2.BORDER_REFLECT, dst=target)
     return out
 
 
-def restore_bars(made: Clip | StoredClip, barred: Sequence[Letterboxed | None]) -> Clip | StoredClip:
-    """Finished frames with the bars that their sources have.
+def restore_bars(result: Clip | StoredClip, originals: Sequence[Letterboxed | None]) -> Clip | StoredClip:
+    """Copy the source's bars into finished frames. `originals` has an entry for each frame, or is empty."""
+    if not any(originals):
+        return result
+    if isinstance(result, StoredClip):
+        (original,) = originals
+        assert original is not None and isinstance(original.source, StoredClip)
+        yuv = convert_layout(original.source, result.layout)
+        luma = _paste_inside(result.luma, yuv.luma, original.bars)
+        return replace(result, luma=luma, chroma=_paste_inside(result.chroma, yuv.chroma, original.bars, 2))
+    pixels = result.array.copy()
+    for frame, original in zip(pixels, originals, strict=True):
+        if original is not None:
+            rgb = convert_format(original.source, frame.dtype.type, None)
+            assert isinstance(rgb, Clip)
+            frame[:] = _paste_inside(frame, rgb.array[0], original.bars)
+    return Clip(pixels, result.pts, result.durations, result.opacity)
 
-    Args:
-        barred: of each frame, None where it has none; empty if that is so for all.
+
+def _paste_inside(result: Pixels, source: Pixels, bars: Bars, subsampling: int = 1) -> Pixels:
+    """Return the source with the result pasted between its bars; both are [..., h, w].
+
+    A chroma sample that is half inside a bar comes from the source, or the bar would be tinted.
     """
-    if not any(barred):
-        return made
-    if isinstance(made, StoredClip):
-        (one,) = barred
-        assert one is not None
-        source = convert_format(one.source, None, made.layout)
-        assert isinstance(source, StoredClip)
-        luma = _framed(made.luma, source.luma, one.bars)
-        return replace(made, luma=luma, chroma=_framed(made.chroma, source.chroma, one.bars, 2))
-    pixels = made.array.copy()
-    for frame, one in zip(pixels, barred, strict=True):
-        if one is not None:
-            source = convert_format(one.source, frame.dtype.type, None)
-            assert isinstance(source, Clip)
-            frame[:] = _framed(frame, source.array[0], one.bars)
-    return Clip(pixels, made.pts, made.durations, made.opacity)
-
-
-def _framed(made: Pixels, source: Pixels, bars: Bars, shrunk: int = 1) -> Pixels:
-    """The source, and within its bars what was made; both [..., H, W], of the frame's size over `shrunk`.
-
-    What lies half in a bar is the source's: colours would show in the dark.
-    """
-    height, width = made.shape[-2:]
-    rows = slice(-(-bars.top // shrunk), height - -(-bars.bottom // shrunk))
-    columns = slice(-(-bars.left // shrunk), width - -(-bars.right // shrunk))
-    framed = source.copy()
-    framed[..., rows, columns] = made[..., rows, columns]
-    return framed
+    height, width = result.shape[-2:]
+    rows = slice(-(-bars.top // subsampling), height - -(-bars.bottom // subsampling))
+    columns = slice(-(-bars.left // subsampling), width - -(-bars.right // subsampling))
+    out = source.copy()
+    out[..., rows, columns] = result[..., rows, columns]
+    return out
 
 
 def clip_luma(clip: Clip | StoredClip) -> LumaSampler:
-    """The luma of a clip's only frame."""
+    """Give the bar detector access to the full-range luma of a clip's only frame."""
     if isinstance(clip, Clip):
         return rgb_luma_sampler(clip.array[0])
-    luma, (held, _) = clip.luma[0], colour.levels(clip.layout.full_range)
-    scale = 255 / held.scale
+    luma, (levels, _) = clip.luma[0], colour.levels(clip.layout.full_range)
+    scale = 255 / levels.scale
 
-    def part(rows: slice, columns: slice) -> Pixels:
-        return np.asarray(
-            cv2.convertScaleAbs(luma[rows, columns], alpha=scale, beta=-held.offset * scale), np.uint8
-        )
+    def sample(rows: slice, columns: slice) -> Pixels:
+        values = cv2.convertScaleAbs(luma[rows, columns], alpha=scale, beta=-levels.offset * scale)
+        return np.asarray(values, np.uint8)
 
-    return LumaSampler((luma.shape[0], luma.shape[1]), part)
+    return LumaSampler((luma.shape[0], luma.shape[1]), sample)

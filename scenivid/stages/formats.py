@@ -1,40 +1,67 @@
-"""Source frames in the number format of the result."""
+"""The sizes and the pixel format of a run's frames, and conversions of source frames to that format."""
 
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 import numpy as np
 
 from scenivid.imaging import colour
-from scenivid.pixels import Clip, Depth, Layout, StoredClip, convert_depth
-from scenivid.stages.plan import finished
+from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, convert_depth
+
+
+@dataclass(frozen=True)
+class FrameFormat:
+    """The part of a run's plan that describes its frames. Sizes are height and width."""
+
+    size: tuple[int, int]
+    inference_size: tuple[int, int]
+    depth: Depth | None = np.uint8
+    """Bit depth of an RGB result; None keeps that of the source."""
+    layout: Layout | None = None
+    """Colour matrix and range of the result if frames are passed as YUV 4:2:0; None if they are RGB."""
+
+    @property
+    def upscales(self) -> bool:
+        """Whether the model's output is smaller than the result."""
+        return self.inference_size != self.size
+
+    @property
+    def matrix(self) -> colour.Matrix:
+        """Colour matrix of the planes between the stages, which is that of the result."""
+        return colour.RGB_MATRIX if self.layout is None else colour.MATRICES[self.layout.matrix]
+
+
+def with_pixels(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:
+    """Replace a clip's pixels, and convert its alpha channel to their bit depth."""
+    opacity = None if clip.opacity is None else convert_depth(clip.opacity, depth)
+    return Clip(pixels, clip.pts, clip.durations, opacity)
 
 
 def convert_format(
-    source: Clip | StoredClip, depth: Depth | None, stored: Layout | None
+    source: Clip | StoredClip, depth: Depth | None, layout: Layout | None
 ) -> Clip | StoredClip:
-    """The source itself, in the bit depth and layout of the result."""
+    """Convert RGB to a bit depth, or YUV to a layout. None leaves the clip as it is."""
     if isinstance(source, StoredClip):
-        return source if stored is None else convert_layout(source, stored)
+        return source if layout is None else convert_layout(source, layout)
     if depth is None or source.array.dtype == depth:
         return source
-    return finished(source, convert_depth(source.array, depth), depth)
+    return with_pixels(source, convert_depth(source.array, depth), depth)
 
 
 def convert_layout(clip: StoredClip, layout: Layout) -> StoredClip:
-    """The same picture with another colour matrix or range."""
+    """Convert YUV to another colour matrix or range."""
     if clip.layout == layout:
         return clip
-    (light, tint), (new_light, new_tint) = (
-        colour.levels(clip.layout.full_range),
-        colour.levels(layout.full_range),
-    )
+    old_luma, old_chroma = colour.levels(clip.layout.full_range)
+    new_luma, new_chroma = colour.levels(layout.full_range)
     luma, chroma = np.empty(clip.luma.shape, np.uint8), np.empty(clip.chroma.shape, np.uint8)
     for index in range(len(clip)):
-        values = colour.to_values(clip.luma[index], light)
-        tints = np.stack([colour.to_values(plane, tint) for plane in clip.chroma[index]])
-        rgb = colour.to_rgb(values, tints, colour.MATRICES[clip.layout.matrix]).clip(0, 1)
-        values, tints = colour.to_planes(rgb, colour.MATRICES[layout.matrix])
-        colour.to_bytes(values, new_light, luma[index])
-        for plane, out in zip(tints, chroma[index], strict=True):
-            colour.to_bytes(plane, new_tint, out)
+        y = colour.to_values(clip.luma[index], old_luma)
+        cbcr = np.stack([colour.to_values(plane, old_chroma) for plane in clip.chroma[index]])
+        rgb = colour.to_rgb(y, cbcr, colour.MATRICES[clip.layout.matrix]).clip(0, 1)
+        y, cbcr = colour.to_planes(rgb, colour.MATRICES[layout.matrix])
+        colour.to_bytes(y, new_luma, luma[index])
+        for plane, out in zip(cbcr, chroma[index], strict=True):
+            colour.to_bytes(plane, new_chroma, out)
     return StoredClip(luma, chroma, layout, clip.pts, clip.durations)

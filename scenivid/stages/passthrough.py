@@ -1,42 +1,26 @@
-"""Stages that leave the picture as it is: they find where pieces begin, or change the number format."""
+"""The stages of a run that changes no image."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
-from scenivid.pixels import Depth, Layout
-from scenivid.stages.formats import convert_format
+from scenivid.stages.formats import FrameFormat, convert_format
 from scenivid.stages.frame import Frame
+from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import ShotTracker
 
 
-class Count:
-    """Find where pieces begin, for runs to which shots make no difference."""
+@dataclass(eq=False)
+class PassThrough(Stage):
+    """Mark where segments begin, without looking for scene cuts, and convert frames to the output format."""
 
-    name, workers = "analyse", 1
-
-    def __init__(self, shots: ShotTracker) -> None:
-        self._shots = shots
-
-    def __call__(self, frame: Frame) -> Frame:
-        return replace(frame, segment=self._shots.segment(frame.segment.mark, self._shots.pass_by()))
-
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: object) -> None:
-        """Do nothing: this stage has no state."""
-
-
-class PassOn(Count):
-    """Pass frames on, only converted to the number format of the result."""
-
-    name = "finish"
-
-    def __init__(self, depth: Depth | None, stored: Layout | None, shots: ShotTracker) -> None:
-        super().__init__(shots)
-        self._depth, self._stored = depth, stored
+    shots: ShotTracker
+    format: FrameFormat | None = None
+    """None only marks the segments."""
+    name: str = "finish"
 
     def __call__(self, frame: Frame) -> Frame:
-        found = super().__call__(frame)
-        return replace(found, result=convert_format(found.source, self._depth, self._stored))
+        frame = replace(frame, segment=self.shots.edges(frame.segment.mark, self.shots.skip()))
+        if self.format is None:
+            return frame
+        return replace(frame, result=convert_format(frame.source, self.format.depth, self.format.layout))

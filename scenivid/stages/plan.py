@@ -1,4 +1,4 @@
-"""What all stages share: the plan of a run, and the note on a frame on which a style failed."""
+"""The plan of a run."""
 
 from __future__ import annotations
 
@@ -6,22 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from fractions import Fraction
 
-from scenivid.errors import InputError
-from scenivid.motion.dis import Effort
-from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, convert_depth
-from scenivid.stages.reuse.tiles import TileGrid
+from scenivid.pixels import Depth, Layout
+from scenivid.stages.reuse.stages import ReusePlan
 from scenivid.stages.shots import ShotTracker
-
-
-@dataclass(frozen=True)
-class Reuse:
-    """How results of earlier frames are reused; see `stages.reuse`."""
-
-    grid: TileGrid
-    tolerance: float
-    """Root mean square error of a tile, in [0, 1], at which the model runs on it."""
-    effort: Effort
-    """Of the optical flow."""
 
 
 @dataclass(frozen=True)
@@ -55,31 +42,5 @@ class Plan:
     """Whether the frame shown at a time has a painting of its own; None where any can be painted."""
     twos: bool = False
     """Whether each drawing is held for some frames (`stages.interpolate.hold`)."""
-    reuse: Reuse | None = None
+    reuse: ReusePlan | None = None
     """None runs the model on whole frames."""
-
-
-def finished(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:
-    """The source's clip with finished pixels, its opacity brought to their bit depth."""
-    opacity = None if clip.opacity is None else convert_depth(clip.opacity, depth)
-    return Clip(pixels, clip.pts, clip.durations, opacity)
-
-
-def failed(clip: Clip | StoredClip, index: int, first: int, style: str, plan: Plan) -> str:
-    """A note on a frame that the style failed on.
-
-    Args:
-        clip: holds the frame, at `index`.
-        first: number of the clip's first frame, counted from 0.
-        style: its name.
-
-    Raises:
-        InputError: instead, if the run shall stop there.
-    """
-    where = f"frame {first + index + 1} (at {float(clip.pts[index]):.3f} s)"
-    why = f"{where}: the style {style} produced NaN or infinite values"
-    if plan.on_error == "stop":
-        raise InputError(
-            f"{why}; --precision fp32 may help, or --on-error keep to pass such frames through unchanged"
-        )
-    return f"{why}: the source frame was kept"

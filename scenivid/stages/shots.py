@@ -1,8 +1,8 @@
-"""The shots and pieces of a run, found frame by frame: the same however the film is divided among workers.
+"""Tracks the shots and segments of a run frame by frame, the same way however it is split among workers.
 
-The output is encoded in pieces. One ends after so many frames, or earlier, once it is long enough, where a
-shot ends: nothing is remembered across a cut, and an encoder begins anew there anyway. So what comes after a
-piece that ends at a cut doesn't depend on what came before, but for the few pictures that tell cuts apart.
+The output is encoded in segments. A segment ends after a maximum number of frames or, once it is long enough,
+at a scene cut. No stage keeps state across a cut, and an encoder starts a new group of pictures there anyway.
+What follows such a cut therefore depends on nothing before it except the cut detector's few thumbnails.
 """
 
 from __future__ import annotations
@@ -20,113 +20,108 @@ from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector
 
 State = Mapping[str, NDArray[Any]]
 States = tuple[tuple[str, object], ...]
-"""The state of each stage, by the stage's name."""
+"""Pairs of a stage's name and its state."""
 TRACKER_NAME = "shots"
-"""Name of a run's `ShotTracker` in `States`."""
-_ROWS = 8
-"""Every so many rows of the luma go into the checksum: enough to notice another decoding, at little cost."""
+"""The name under which `States` holds the state of the `ShotTracker`."""
+_CHECKSUM_STEP = 8
+"""A checksum covers every eighth row, which is cheap and enough to notice a different decoding."""
 
 
 @dataclass(frozen=True)
 class SegmentLengths:
-    """How long pieces are, in frames."""
+    """The length of a run's segments."""
 
-    most: int
-    """Frames after which a piece ends in any case."""
-    least: int = 0
-    """Frames from which a piece ends at the next cut; 0 for never."""
+    max_frames: int
+    min_frames: int = 0
+    """Length from which a segment ends at the next cut; 0 never ends one early."""
 
 
 @dataclass(frozen=True, eq=False)
 class ShotStatus:
-    """Whether a shot or a piece begins or ends with a frame."""
+    """Whether a shot or a segment begins or ends with a frame."""
 
     cut: bool
     """The frame begins a shot."""
     begins: bool
-    """The frame begins a piece."""
+    """The frame begins a segment."""
     is_full: bool
-    """The frame's piece has reached `SegmentLengths.most`: the next frame begins another."""
+    """The segment has reached its maximum length with this frame."""
     before: State | None = None
-    """`ShotTracker.state` before this frame, if a piece begins with it and nothing else is remembered there."""
+    """The tracker's state before this frame, if it begins both a segment and a shot."""
     bars: Bars = Bars()
-    """What of the frame is no part of its picture."""
 
 
 @dataclass(frozen=True, eq=False)
 class SegmentEdges:
-    """Where pieces begin and end in a part of the film, and the state to save there."""
+    """Whether a segment begins or ends with a frame or batch, and the states to save there."""
 
     mark: int = 0
-    """Checksum of the part's last source frame; see `frame_checksum`."""
+    """`frame_checksum` of the last source frame."""
     begins: bool = False
-    """A piece begins with its first frame."""
+    """A segment begins with the first frame."""
     before: States = ()
-    """State before the part, if that is the shots' alone; else empty, as at the beginning."""
+    """The tracker's state if the segment begins at a cut, where no other state is needed; otherwise empty."""
     ends: bool = False
-    """A full piece ends with the part's last frame: every stage adds its state to `after`."""
+    """A segment of the maximum length ends with the last frame, so each stage adds its state to `after`."""
     after: States = ()
-    """State of the stages after the part."""
 
     def with_state(self, name: str, state: Callable[[], object]) -> SegmentEdges:
-        """These edges with the state of the stage `name` added, if it is to be saved."""
+        """Add the state of a stage if a segment ends here. `state` is called only then."""
         return replace(self, after=(*self.after, (name, state()))) if self.ends else self
 
 
 class ShotTracker:
-    """Finds the frames with which shots and pieces begin; takes every frame in order."""
+    """Finds scene cuts, black bars and segment boundaries. It must get every frame, in order."""
 
-    def __init__(self, pieces: SegmentLengths | None = None) -> None:
-        """`pieces`: None for one that never ends."""
-        self._pieces, self._count = pieces, 0
+    def __init__(self, lengths: SegmentLengths | None = None) -> None:
+        """Without `lengths`, the whole run is one segment."""
+        self._lengths, self._count = lengths, 0
         self._cuts = CutDetector()
         self._bars: BarDetector | None = BarDetector()
 
-    def look(self, small: BgrThumbnail, light: LumaSampler) -> ShotStatus:
-        """The next frame, small as `CutDetector.is_cut` wants it, and its luma."""
-        long_enough = self._pieces is not None and self._count >= (self._pieces.least or self._pieces.most)
-        before = self.state() if long_enough else None
-        seen = self._advance(self._cuts.is_cut(small), before)
+    def observe(self, thumbnail: BgrThumbnail, luma: LumaSampler) -> ShotStatus:
+        """Analyse the next frame."""
+        lengths = self._lengths
+        may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
+        before = self.state() if may_end else None
+        status = self._advance(self._cuts.is_cut(thumbnail), before)
         if self._bars is None:
-            return seen
-        self._bars = self._bars.after(light, seen.cut)
-        return replace(seen, bars=self._bars.bars)
+            return status
+        self._bars = self._bars.after(luma, status.cut)
+        return replace(status, bars=self._bars.bars)
 
-    def pass_by(self) -> ShotStatus:
-        """The next frame, where shots make no difference."""
+    def skip(self) -> ShotStatus:
+        """Count the next frame without analysing it, in a run that has no state."""
         return self._advance(True, {}, False)
 
     def state(self) -> State:
-        """The state at the beginning of a piece."""
+        """Return the state from which the next segment can start."""
         cuts = self._cuts.state()
         return {**cuts, "bars": self._bars.as_array()} if cuts and self._bars is not None else cuts
 
     def restore(self, state: State) -> None:
-        """Begin a piece with what `state` returned."""
+        """Begin a segment with what `state` returned."""
         self._cuts.restore(state)
-        self._bars = BarDetector()
-        if state:  # runs that earlier versions began paint their bars to the end
+        self._bars, self._count = BarDetector(), 0
+        if state:  # a run that an earlier version began without bar detection stays without it
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
-        self._count = 0
 
-    def segment(self, mark: int, seen: ShotStatus) -> SegmentEdges:
-        """The edges of a part that is one frame, `seen` last."""
-        before = ((TRACKER_NAME, seen.before),) if seen.before is not None else ()
-        return SegmentEdges(
-            mark, seen.begins, before, seen.is_full, ((TRACKER_NAME, self.state()),) if seen.is_full else ()
-        )
+    def edges(self, checksum: int, status: ShotStatus) -> SegmentEdges:
+        """Return the segment edges of the latest frame, whose status is given."""
+        before = () if status.before is None else ((TRACKER_NAME, status.before),)
+        after = ((TRACKER_NAME, self.state()),) if status.is_full else ()
+        return SegmentEdges(checksum, status.begins, before, status.is_full, after)
 
-    def _advance(self, afresh: bool, before: State | None, may_end: bool = True) -> ShotStatus:
-        pieces = self._pieces
-        if pieces is None:
-            return ShotStatus(afresh, False, False)
-        begins = self._count >= pieces.most or (afresh and may_end and 0 < pieces.least <= self._count)
+    def _advance(self, cut: bool, before: State | None, may_end_early: bool = True) -> ShotStatus:
+        if (lengths := self._lengths) is None:
+            return ShotStatus(cut, False, False)
+        ends_early = cut and may_end_early and 0 < lengths.min_frames <= self._count
+        begins = ends_early or self._count >= lengths.max_frames
         self._count = 1 if begins else self._count + 1
-        return ShotStatus(afresh, begins, self._count == pieces.most, before if begins and afresh else None)
+        return ShotStatus(cut, begins, self._count == lengths.max_frames, before if begins and cut else None)
 
 
 def frame_checksum(clip: Clip | StoredClip) -> int:
-    """Checksum of the last frame of `clip`, over some of its rows: shows if it decodes otherwise next
-    time."""
+    """Checksum of the clip's last frame, with which a resumed run verifies that it decodes the same way."""
     plane = clip.luma[-1] if isinstance(clip, StoredClip) else clip.array[-1, 1]
-    return zlib.crc32(plane[::_ROWS].tobytes())
+    return zlib.crc32(plane[::_CHECKSUM_STEP].tobytes())

@@ -25,7 +25,7 @@ from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
 from scenivid.keyframes.rendering.correspondences import identity_map
 from scenivid.keyframes.rendering.renderer import TrackedFrame, save_interval
-from scenivid.stages.frame import Frame
+from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import TensorAdapter
@@ -140,7 +140,7 @@ def test_a_gpu_paints_every_frame_where_that_is_quicker_or_the_flow_is_another(t
     def way(style: Negative | None, **other: object) -> tuple[bool, object, list[str]]:
         settings, notes = replace(random_settings(tmp_path), **other), list[str]()
         chain = build(Request(settings, (96, 128), "cpu:0", stylizer=style, notes=notes))
-        return chain.kind is Frame, chain.settled.get("key_frames"), notes
+        return isinstance(chain.backend, PlaneBackend), chain.resolved.get("key_frames"), notes
 
     assert way(None) == (False, None, [])
     assert way(None, key_frames="auto") == (False, 1, [])
@@ -153,7 +153,7 @@ def test_a_gpu_paints_every_frame_where_that_is_quicker_or_the_flow_is_another(t
 def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> None:
     settings = replace(random_settings(tmp_path), twos=True, flow="dis", batch=1)
     before, now = (
-        build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).settled for tensors in (True, None)
+        build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).resolved for tensors in (True, None)
     )
     with pytest.raises(ConfigError, match="planes was None, is now True"):
         Journal(tmp_path, Fingerprint("a", "b", {}), settled=dict(before)).record_resolved(now)

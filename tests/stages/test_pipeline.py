@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from scenivid.stages.pipeline import Stopwatch, running
+from scenivid.stages.pipeline import Stage, Stopwatch, run_stages
 
 
-class _Step:
+class _Step(Stage):
     """Adds one; may fail, wait, or work on several parts at once."""
 
     def __init__(self, work: Callable[[int], int] = lambda part: part + 1, workers: int = 1) -> None:
@@ -19,18 +19,12 @@ class _Step:
     def __call__(self, part: int) -> int:
         return self._work(part)
 
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: object) -> None:
-        """Nothing is remembered."""
-
 
 @pytest.mark.parametrize("serial", [False, True])
 @pytest.mark.parametrize("workers", [1, 3])
 def test_results_keep_their_order(serial: bool, workers: int) -> None:
     stages = [_Step(workers=workers), _Step(), _Step(workers=workers)]
-    with running(range(50), stages, Stopwatch(), serial=serial) as results:
+    with run_stages(range(50), stages, Stopwatch(), serial=serial) as results:
         assert list(results) == list(range(3, 53))
 
 
@@ -43,7 +37,7 @@ def test_a_fast_source_waits_for_a_slow_consumer() -> None:
             taken += 1
             yield number
 
-    with running(source(), [_Step(), _Step(workers=2)], Stopwatch()) as results:
+    with run_stages(source(), [_Step(), _Step(workers=2)], Stopwatch()) as results:
         next(results)
         threading.Event().wait(0.05)
         assert taken < 20
@@ -62,7 +56,7 @@ def test_no_more_parts_are_worked_on_at_once_than_asked_for() -> None:
         return part
 
     stages = [_Step(work), _Step(work, workers=3), _Step(work)]
-    with running(range(30), stages, Stopwatch(), at_once=2) as results:
+    with run_stages(range(30), stages, Stopwatch(), max_active=2) as results:
         assert list(results) == list(range(30))
     assert most == 2
 
@@ -79,7 +73,9 @@ def test_an_error_comes_after_the_results_before_it_and_joins_all(serial: bool, 
     got = []
     with (
         pytest.raises(ValueError, match="five"),
-        running(range(50), [_Step(), _Step(fail, workers), _Step()], Stopwatch(), serial=serial) as results,
+        run_stages(
+            range(50), [_Step(), _Step(fail, workers), _Step()], Stopwatch(), serial=serial
+        ) as results,
     ):
         for part in results:
             got.append(part)
@@ -98,6 +94,6 @@ def test_leaving_early_stops_everything_and_closes_the_source() -> None:
             closed = True
 
     before = threading.active_count()
-    with running(source(), [_Step(), _Step(workers=2), _Step()], Stopwatch()) as results:
+    with run_stages(source(), [_Step(), _Step(workers=2), _Step()], Stopwatch()) as results:
         next(results)
     assert closed and threading.active_count() == before

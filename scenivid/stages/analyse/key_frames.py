@@ -1,4 +1,7 @@
-"""Which frames of a shot are painted: decided from each frame and the last key frame, without look-ahead."""
+"""Chooses the frames on which the model runs, for frame interpolation and for `--twos`, without look-ahead.
+
+These are called key frames here; they are unrelated to the keyframes that a user paints.
+"""
 
 from __future__ import annotations
 
@@ -9,90 +12,122 @@ from fractions import Fraction
 import numpy as np
 
 from scenivid.imaging.filters import box_blur
-from scenivid.imaging.planes import PlaneMotion, Planes
-from scenivid.motion.camera import Camera
-from scenivid.motion.overlays import Mask
+from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State
+from scenivid.motion.camera import Camera, fit_camera
+from scenivid.motion.overlays import Mask, static_overlays
 from scenivid.motion.planes import FlowMatch, MotionAnalyser, MotionFrame
 
 MAX_INTERVAL = 4
-"""Distance of two key frames, at most: more would save painting, and interpolate over longer motion."""
-_HELD = 16
-"""The same where the paintings are given, so that no more can be made."""
-_UNLIKE = 0.5
-"""Likeness below which a pixel isn't explained by the last key frame."""
-_UNKNOWN = 0.06
-"""Share of unexplained pixels from which a frame is painted."""
-_AREA, _GATHERED = (32, 32), 0.25
-"""Size of an area, in pixels of the motion search, and its share of unexplained pixels from which a frame is
-painted: a turning head is a small part of the picture."""
+"""Largest distance between key frames. More would save inference, but interpolate over longer motion."""
+_MAX_PRESTYLIZED_INTERVAL = 16
+"""The same for a video that was stylized elsewhere, where no further frames can be stylized."""
+_MIN_LIKENESS = 0.5
+"""Likeness below which a pixel has no match in the last key frame."""
+_MAX_UNMATCHED = 0.06
+"""Fraction of unmatched pixels from which a frame becomes a key frame."""
+_WINDOW, _MAX_UNMATCHED_IN_WINDOW = (32, 32), 0.25
+"""The same within any window of that size, in pixels of the flow, since a turning head is small."""
+_SLOW_PX = 0.5
+"""Motion relative to the camera, in pixels of the flow, below which a drawing is held for a third frame."""
+_MAX_RATE_HZ = 31
+"""Frame rate above which drawings are held for a time instead, since two frames would be too short to see."""
 
 
 @dataclass(frozen=True, eq=False)
 class FrameChoice:
-    """A frame compared with the last key frame."""
+    """Whether a frame is a key frame, and how it relates to the last one."""
 
     frame: MotionFrame
     key: bool
-    """Whether the frame is painted, as a key frame."""
     match: FlowMatch | None = None
-    """The frame's pixels, found in the last key frame; None where that is of another shot."""
+    """Where the frame's pixels are in the last key frame; None if that belongs to another shot."""
     motion: PlaneMotion | None = None
-    """Motion since the last key frame, for `SteadyPlanes`; key frames only."""
+    """The flow to the last key frame, for deflickering; key frames only."""
     camera: Camera | None = None
-    """The camera's motion, where drawings are held."""
+    """The camera's motion since the last key frame; with `--twos` only."""
     overlays: Mask | None = None
     """What stays in place on the screen while a drawing is held; see `overlays.static_overlays`."""
 
 
 class IntervalSelector(MotionAnalyser):
-    """Chooses key frames, and finds motion against the last one. One thread at a time."""
+    """Chooses key frames for frame interpolation. Not thread-safe."""
 
     def __init__(
-        self, height: int, width: int, farthest: int, own: Callable[[Fraction], bool] | None = None
+        self, height: int, width: int, interval: int, is_prestylized: Callable[[Fraction], bool] | None = None
     ) -> None:
-        """Args:
-        height, width: of the frames, any.
-        farthest: frames from one key frame to the next, at most.
-        own: whether the frame shown at a time has a painting already; None where any frame can be painted.
-        """
-        super().__init__(height, width)
-        self._farthest, self._own, self._since = farthest, own, 0
-
-    def seek(self, source: Planes, cut: bool, last: bool, at_s: Fraction) -> FrameChoice:
-        """Decide on the next frame.
+        """Choose a key frame at least every `interval` frames.
 
         Args:
-            source: the frame before stylisation; not kept.
-            cut: it begins a shot.
-            last: the piece ends with it, so it must be a key frame.
-            at_s: when it is shown.
+            is_prestylized: whether the frame at a timestamp was stylized elsewhere, which makes it a key
+                frame; None if a model can stylize any frame.
         """
-        own = None if self._own is None else self._own(at_s)
-        now, before = self._matcher.frame(source), self._last
-        self._since += 1
-        if before is None or cut:
-            return self._keep(FrameChoice(now, True))
-        match = self._matcher.match(now, before)
-        near = self._since < self._farthest and _explains(match) if own is None else self._since < _HELD
-        if near and not last and not own:
-            return FrameChoice(now, False, match)
-        return self._keep(FrameChoice(now, True, match, self._matcher.motion(now, before, match)))
+        super().__init__(height, width)
+        self._interval, self._is_prestylized, self._distance = interval, is_prestylized, 0
 
-    def _keep(self, sought: FrameChoice) -> FrameChoice:
-        self._last, self._since = sought.frame, 0
-        return sought
+    def choose(self, source: Planes, cut: bool, ends_segment: bool, time_s: Fraction) -> FrameChoice:
+        """Decide on the next source frame. The last frame of a segment is always a key frame."""
+        prestylized = None if self._is_prestylized is None else self._is_prestylized(time_s)
+        current, previous = self._matcher.frame(source), self._last
+        self._distance += 1
+        choice = FrameChoice(current, True)
+        if previous is not None and not cut:
+            match = self._matcher.match(current, previous)
+            if prestylized is None:
+                skip = self._distance < self._interval and _can_interpolate(match)
+            else:
+                skip = self._distance < _MAX_PRESTYLIZED_INTERVAL and not prestylized
+            if skip and not ends_segment:
+                return FrameChoice(current, False, match)
+            choice = FrameChoice(current, True, match, self._matcher.motion(current, previous, match))
+        self._last, self._distance = current, 0
+        return choice
+
+
+class TwosSelector(MotionAnalyser):
+    """Chooses every second frame as a key frame, or every third if little moves. Not thread-safe."""
+
+    def __init__(self, height: int, width: int) -> None:
+        super().__init__(height, width)
+        self._distance, self._time_s, self._begins_segment = 0, Fraction(0), True
+        self._luma: Plane | None = None
+        """Luma of the last key frame. It isn't saved, since a resumed run starts with a key frame."""
+
+    def choose(self, source: Planes, cut: bool, ends_segment: bool, time_s: Fraction) -> FrameChoice:
+        """Decide on the next source frame. The last frame of a segment and the next one are key frames."""
+        current, previous = self._matcher.frame(source), self._last
+        self._distance += 1
+        choice = FrameChoice(current, True)
+        if previous is not None and not cut:
+            match = self._matcher.match(current, previous)
+            camera = fit_camera(match.found, match.likeness)
+            frames = 3 if camera.others_px < _SLOW_PX else 2
+            hold = self._distance < frames or time_s - self._time_s < Fraction(frames, _MAX_RATE_HZ)
+            if hold and not ends_segment and not self._begins_segment:
+                assert self._luma is not None
+                overlays = static_overlays(source.luma, self._luma, camera.view)
+                return FrameChoice(current, False, camera=camera, overlays=overlays)
+            choice = FrameChoice(current, True, match, self._matcher.motion(current, previous, match), camera)
+        self._last, self._distance, self._time_s, self._begins_segment = current, 0, time_s, ends_segment
+        self._luma = source.luma.copy()
+        return choice
+
+    def restore(self, state: State) -> None:
+        super().restore(state)
+        self._begins_segment = True
 
 
 def unmatched_fraction(match: FlowMatch) -> float:
-    """Share of a frame's pixels that weren't found in the other frame."""
-    return float(np.mean(match.likeness < _UNLIKE))
+    """Fraction of a frame's pixels that have no match in the other frame."""
+    return float(np.mean(match.likeness < _MIN_LIKENESS))
 
 
-def _explains(match: FlowMatch) -> bool:
-    """Whether a frame can be drawn; what has come in at the edges is known from the next key frame."""
+def _can_interpolate(match: FlowMatch) -> bool:
+    """The test by windows ignores what has entered at the edges, since the next key frame shows it."""
     height, width = match.likeness.shape
-    across = match.flow[0] + np.arange(width, dtype=np.float32)
-    down = match.flow[1] + np.arange(height, dtype=np.float32)[:, None]
-    inside = (across > 0) & (across < width - 1) & (down > 0) & (down < height - 1)
-    unlike = ((match.likeness < _UNLIKE) & inside).astype(np.float32)
-    return unmatched_fraction(match) < _UNKNOWN and float(np.max(box_blur(unlike, _AREA))) < _GATHERED
+    x = match.flow[0] + np.arange(width, dtype=np.float32)
+    y = match.flow[1] + np.arange(height, dtype=np.float32)[:, None]
+    inside = (x > 0) & (x < width - 1) & (y > 0) & (y < height - 1)
+    unmatched = ((match.likeness < _MIN_LIKENESS) & inside).astype(np.float32)
+    if unmatched_fraction(match) >= _MAX_UNMATCHED:
+        return False
+    return float(np.max(box_blur(unmatched, _WINDOW))) < _MAX_UNMATCHED_IN_WINDOW

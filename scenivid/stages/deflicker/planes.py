@@ -20,7 +20,7 @@ from scenivid.imaging.planes import (
 )
 from scenivid.imaging.resampling import block_means, block_products, resize_linear
 from scenivid.motion.sampler import FlowSampler
-from scenivid.stages.deflicker.tensors import BLOCK, MAX_SHARPENING, MIN_DETAIL
+from scenivid.stages.deflicker.tensors import BLOCK, MIN_DETAIL, sharpening_gain
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix, Warper
 
 
@@ -71,12 +71,8 @@ class PlaneDeflicker:
         """The state, as named arrays that aren't copied; empty before the first frame."""
         if self._mean is None or self._output is None:
             return {}
-        arrays = (
-            planes_to_state(self._mean)
-            | planes_to_state(self._output, "output ")
-            | {"contrast": self._contrast}
-        )
-        return {**self._weights.state(), **arrays}
+        planes = planes_to_state(self._mean) | planes_to_state(self._output, "output ")
+        return {**self._weights.state(), **planes, "contrast": self._contrast}
 
     def restore(self, state: State) -> None:
         """Continue from a copy of what `state` returned."""
@@ -109,9 +105,7 @@ def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> Plane:
         for other in (target, band)
     ]
     regression = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
-    gain = np.clip(
-        (regression[..., ::2] + MIN_DETAIL) / (regression[..., 1::2] + MIN_DETAIL) - 1, 0, MAX_SHARPENING
-    )
+    gain = sharpening_gain(regression[..., ::2], regression[..., 1::2])
     np.copyto(styled, mean)
     for index, (band, scratch) in enumerate(zip(bands, targets, strict=True)):
         cv.accumulateProduct(

@@ -1,46 +1,41 @@
-"""The stage that makes a frame agree with the ones before, on the host."""
+"""The deflickering stage."""
 
 from __future__ import annotations
 
-from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from scenivid.imaging.planes import State, copy_state
-from scenivid.stages.deflicker.planes import PlaneDeflicker
-from scenivid.stages.frame import Frame, planes_of, with_state
-from scenivid.stages.plan import Plan
+from scenivid.stages.backend import Backend
+from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.pipeline import Stage
 
 if TYPE_CHECKING:
-    pass
+    from scenivid.stages.batches import Batch
 
 
-class Deflicker:
-    """Make a frame agree with the ones before."""
+class Deflicker(Stage):
+    """Blend each stylized frame with its history. A cut or a failed frame starts a new history."""
 
-    name, workers = "deflicker", 1
+    name = "deflicker"
 
-    def __init__(self, plan: Plan) -> None:
-        self._steady = PlaneDeflicker(*plan.small, plan.consistency)
-        self._plan = plan
-        self._afresh = False
+    def __init__(self, backend: Backend[Any], consistency: float) -> None:
+        self._backend, self._consistency = backend, consistency
+        self._history: Any = None
 
-    def __call__(self, frame: Frame) -> Frame:
-        if frame.skipped:
-            return frame
-        if frame.kept:  # nothing of it is remembered, and its successor has no history
-            self._afresh = True
-            return with_state(frame, self)
-        assert frame.planes is not None
-        cut = frame.cut or self._afresh or frame.motion is None
-        self._afresh = False
-        styled = planes_of(frame, self._plan)
-        steadied = self._steady.step(frame.planes, styled, None if cut else frame.motion, cut)
-        done = replace(frame, planes=None, painted=None, styled=None, steadied=steadied)
-        return with_state(done, self)
+    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+        if part.skipped:
+            return part
+        outputs = []
+        for index, cut in enumerate(part.cuts):
+            output, history = None, None if cut or index in part.failed else self._history
+            if index not in part.failed:
+                output, history = self._backend.deflicker(part, index, history, self._consistency)
+            self._history = history
+            outputs.append(output)
+        part = self._backend.with_deflickered(part, outputs)
+        return with_state(part, self)
 
     def state(self) -> object:
-        return self._afresh, copy_state(self._steady.state())
+        return self._backend.save_history(self._history)
 
-    def restore(self, state: tuple[bool, State]) -> None:
-        self._afresh = state[0]
-        self._steady.restore(state[1])
+    def restore(self, state: Any) -> None:
+        self._history = self._backend.load_history(state, self._consistency)

@@ -14,7 +14,7 @@ using the source to make a black-box stylization consistent follows Lai et al. 2
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from scenivid.aliases import add_aliases
 from scenivid.imaging.colour import LUMA_709
@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
 add_aliases(__name__)
 
+Array: TypeAlias = Any
+"""A tensor or a NumPy array. The element-wise formulas that take one serve both backends."""
 DEFAULT_CONSISTENCY = 0.7
 """Makes a strongly flickering network nearly as stable as its source, without losing sharpness."""
 BLOCK = 8
@@ -124,7 +126,7 @@ def deflicker(
     if motion.assumed is not None:
         trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
     trust = torch.minimum(trust, mean3(trust))
-    age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=MAX_AGE)
+    age = next_age(warp(memory.age, flow), trust)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))
 
     mean = torch.lerp(planes, history, enlarge(keep, (now.shape[-2], now.shape[-1])))
@@ -151,6 +153,28 @@ def blend_rates(consistency: float) -> tuple[float, float]:
     return _STILL_FLOOR ** (consistency**_STILL_POWER), _MOVING_FLOOR ** (consistency**_MOVING_POWER)
 
 
+def next_age(age: Array, trust: Array) -> Array:
+    """The age of the history after one more frame. It falls back to 1 as the trust in it falls to 0."""
+    return (age.clip(min=1) * trust + 1).clip(max=MAX_AGE)
+
+
+def light_ratio(now: Array, before: Array) -> Array:
+    """The gain from one colour to another; 1 where the change is less than noise and codecs cause."""
+    change = (now + DARK_OFFSET) / (before + DARK_OFFSET) - 1
+    noise = change.clip(-MIN_LIGHT_CHANGE, MIN_LIGHT_CHANGE)
+    return 1 + (change.clip(-MAX_LIGHT_CHANGE, MAX_LIGHT_CHANGE) - noise)
+
+
+def log_agreement(error: Array, gradient: Array) -> Array:
+    """Logarithm of the trust in a block whose colour differs from its history's by `error`."""
+    return -(((error - gradient * MISALIGNMENT).clip(min=0) / LIGHT_TOLERANCE) ** 2)
+
+
+def sharpening_gain(products: Array, squares: Array) -> Array:
+    """The fraction by which a band of detail is amplified, from the two sums of its regression."""
+    return ((products + MIN_DETAIL) / (squares + MIN_DETAIL) - 1).clip(0, MAX_SHARPENING)
+
+
 def _rate(flow: Tensor, consistency: float) -> Tensor:
     """`blend_rates` for each pixel, [1, 1, h, w]. The flow is [1, 2, h, w], in half-size pixels."""
     still, moving = blend_rates(consistency)
@@ -166,12 +190,8 @@ def _light_gain(light: Tensor, reference: Tensor, confidence: Tensor) -> Tensor:
     """
     weight = confidence + 1e-3
     stack = _blur(torch.cat((light * weight, reference * weight, weight), 1), GAIN_BLURS)
-    now, before = stack[:, :3] / stack[:, 6:], stack[:, 3:6] / stack[:, 6:]
-    change = (now + DARK_OFFSET) / (before + DARK_OFFSET) - 1
-    followed: Tensor = change.clamp(-MAX_LIGHT_CHANGE, MAX_LIGHT_CHANGE) - change.clamp(
-        -MIN_LIGHT_CHANGE, MIN_LIGHT_CHANGE
-    )
-    return 1 + followed
+    gain: Tensor = light_ratio(stack[:, :3] / stack[:, 6:], stack[:, 3:6] / stack[:, 6:])
+    return gain
 
 
 def _relight(history: Tensor, gain: Tensor) -> Tensor:
@@ -193,8 +213,7 @@ def _blur(image: Tensor, times: int) -> Tensor:
 def _light_agreement(light: Tensor, before: Tensor) -> Tensor:
     """1 where a block has the colour that its history has, falling to 0; [1, 3, h, w] to [1, 1, h, w]."""
     error = (light - before).abs().mean(dim=1, keepdim=True)
-    excess = (error - slope(light) * MISALIGNMENT).clamp(min=0)
-    return torch.exp(-(excess / LIGHT_TOLERANCE).square())
+    return torch.exp(log_agreement(error, slope(light)))
 
 
 def _sharpen(mean: Tensor, stylized: Tensor, contrast: Tensor, keep: Tensor) -> tuple[Tensor, Tensor]:
@@ -211,7 +230,7 @@ def _sharpen(mean: Tensor, stylized: Tensor, contrast: Tensor, keep: Tensor) -> 
     soft_target, fine_target = _bands(stylized[:, :1])
     sums = torch.cat((_regression_sums(soft_target, soft), _regression_sums(fine_target, fine)), 1)
     sums = torch.lerp(sums, contrast, keep)
-    gain = ((sums[:, ::2] + MIN_DETAIL) / (sums[:, 1::2] + MIN_DETAIL) - 1).clamp(0, MAX_SHARPENING)
+    gain = sharpening_gain(sums[:, ::2], sums[:, 1::2])
     low, high = enlarge(gain, (mean.shape[-2], mean.shape[-1])).chunk(2, dim=1)
     return torch.cat((mean[:, :1] + low * soft + high * fine, mean[:, 1:]), 1), sums
 

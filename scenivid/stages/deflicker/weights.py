@@ -16,19 +16,8 @@ from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, cv, half_
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.grain_planes import drift_check
 from scenivid.motion.sampler import FlowSampler
-from scenivid.stages.deflicker.tensors import (
-    BLOCK,
-    DARK_OFFSET,
-    GAIN_BLURS,
-    LIGHT_BLURS,
-    LIGHT_TOLERANCE,
-    MAX_AGE,
-    MAX_LIGHT_CHANGE,
-    MIN_LIGHT_CHANGE,
-    MISALIGNMENT,
-    MOVING_PX,
-    blend_rates,
-)
+from scenivid.stages.deflicker import tensors as formulas
+from scenivid.stages.deflicker.tensors import BLOCK, GAIN_BLURS, LIGHT_BLURS, MOVING_PX, blend_rates
 
 _STATE_KEYS = "reference", "light", "age", "grey", "source luma", "source chroma"
 """Keys of the state; `tensors.DeflickerState` describes the arrays."""
@@ -173,7 +162,7 @@ class HistoryWeights:
     def _history_weight(self, trust: Plane, age: Plane, speed_px: Plane | None) -> tuple[Plane, Plane]:
         """Return the weight of the history and its new age, both at half size."""
         trust = np.minimum(trust, mean3(trust))
-        age = np.minimum(np.maximum(age, 1) * trust + 1, MAX_AGE)
+        age = formulas.next_age(age, trust)
         still, moving = self._rates
         rate: Any = np.float32(still)
         if speed_px is not None:
@@ -193,11 +182,7 @@ def _light_gain(light: Plane, reference: Plane, confidence: Plane) -> Plane:
     now, before, total = light * weight[..., None], reference * weight[..., None], weight
     for _ in range(GAIN_BLURS):
         now, before, total = mean3(now), mean3(before), mean3(total)
-    dark = np.float32(DARK_OFFSET)
-    change = (now / total[..., None] + dark) / (before / total[..., None] + dark) - 1
-    followed: Plane = np.clip(change, -MAX_LIGHT_CHANGE, MAX_LIGHT_CHANGE)
-    followed = followed - np.clip(change, -MIN_LIGHT_CHANGE, MIN_LIGHT_CHANGE)
-    return np.asarray(1 + followed, np.float32)
+    return np.asarray(formulas.light_ratio(now / total[..., None], before / total[..., None]), np.float32)
 
 
 def _light_agreement(light: Plane, before: Plane) -> Plane:
@@ -206,9 +191,7 @@ def _light_agreement(light: Plane, before: Plane) -> Plane:
     gradient = np.zeros_like(error)
     gradient[:, :-1] += _channel_sum(np.square(light[:, 1:] - light[:, :-1]))
     gradient[:-1] += _channel_sum(np.square(light[1:] - light[:-1]))
-    slope = mean3(np.sqrt(gradient / 3))
-    excess = np.maximum(error - slope * np.float32(MISALIGNMENT), 0)
-    return np.asarray(np.exp(-np.square(excess / np.float32(LIGHT_TOLERANCE))), np.float32)
+    return np.asarray(np.exp(formulas.log_agreement(error, mean3(np.sqrt(gradient / 3)))), np.float32)
 
 
 def _channel_sum(image: Plane) -> Plane:

@@ -134,12 +134,8 @@ class TileSelector:
         """The state, as named arrays that never change; empty before the first frame."""
         if self._copy is None or self._lag is None:
             return {}
-        arrays = (
-            planes_to_state(self._copy)
-            | planes_to_state(self._lag, "lag ")
-            | {"kept": self._decay, "wear": self._resamplings}
-        )
-        return {**self._weights.state(), **arrays}
+        planes = planes_to_state(self._copy) | planes_to_state(self._lag, "lag ")
+        return {**self._weights.state(), **planes, "kept": self._decay, "wear": self._resamplings}
 
     def restore(self, state: State) -> None:
         """Continue from what `state` returned."""

@@ -1,91 +1,79 @@
-"""The stages for frames painted elsewhere, all of them or a few; `Paint` then leaves them as they are."""
+"""The stages that take the model's place: for a video stylized elsewhere, and for painted keyframes.
+
+`Stylize` still follows them, with a stylizer that changes nothing, and applies `--like`.
+"""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import Protocol
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from scenivid.imaging.letterbox import Bars
 from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.pixels import PlanarImage
+from scenivid.stages.backend import Backend
 from scenivid.stages.bars import mirror_into_bars
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.plan import Plan
+from scenivid.stages.pipeline import Stage
+
+if TYPE_CHECKING:
+    from scenivid.stages.batches import Batch
 
 
-class Paintings(Protocol):
-    """Frames painted elsewhere."""
+@dataclass(eq=False)
+class Fetch(Stage):
+    """Read the stylized version of each frame."""
 
-    def picture(self, number: int, pts: Fraction, size: tuple[int, int], cut: bool = False) -> PlanarImage:
-        """The painting of a frame, [3, *size], the caller's.
+    backend: Backend[Any]
+    read: Callable[[int, Fraction, tuple[int, int], bool], PlanarImage]
+    """Takes a frame's number, its timestamp, a height and width, and whether it is a cut; gives [3, h, w]."""
+    name: str = "fetch"
 
-        Args:
-            number: the frame's, in the part that is made.
-            pts: its time.
-            size: height and width wanted.
-            cut: it begins a shot, which the painting before it doesn't show.
-        """
-
-
-class Fetch:
-    """Give each frame its painting."""
-
-    name, workers = "fetch", 1
-
-    def __init__(self, plan: Plan, paintings: Paintings) -> None:
-        self._plan, self._paintings = plan, paintings
-
-    def __call__(self, frame: Frame) -> Frame:
-        if frame.skipped:
-            return frame
-        painted = self._paintings.picture(frame.number, frame.source.pts[0], self._plan.small, frame.cut)
-        if frame.letterboxed:
-            painted = mirror_into_bars(painted, frame.letterboxed[0].bars, self._plan.size)
-        return with_state(replace(frame, painted=painted), self)
-
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: None) -> None:
-        """Do nothing: this stage has no state, since paintings are found by their time."""
+    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+        if part.skipped:
+            return part
+        images, format = [], self.backend.format
+        for index, (pts, cut) in enumerate(zip(part.source.pts, part.cuts, strict=True)):
+            image = self.read(part.number + index, pts, format.inference_size, cut)
+            if part.letterboxed and (letterboxed := part.letterboxed[index]):
+                image = mirror_into_bars(image, letterboxed.bars, format.size)
+            images.append(image)
+        return with_state(replace(part, stylized=self.backend.upload(images)), self)
 
 
-class PropagateKeyframes:
-    """Paint each frame with the strokes of painted ones."""
+@dataclass(eq=False)
+class PropagateKeyframes(Stage):
+    """Render each frame from the user's painted keyframes; for planes only."""
 
-    name = "carry"
-
-    def __init__(self, plan: Plan, paintings: KeyframeRenderer) -> None:
-        self._plan, self._paintings, self.workers = plan, paintings, plan.workers
+    keyframes: KeyframeRenderer
+    size: tuple[int, int]
+    """Height and width of the source."""
+    workers: int = 1
+    name: str = "carry"
 
     def __call__(self, frame: Frame) -> Frame:
         if frame.skipped:
             return frame
         assert frame.rgb is not None
         bars = frame.letterboxed[0].bars if frame.letterboxed else Bars()
-        painted = render_within_bars(self._paintings, frame.rgb, frame.source.pts[0], bars, self._plan.size)
-        return with_state(replace(frame, painted=painted), self)
-
-    def state(self) -> object:
-        return None
-
-    def restore(self, state: None) -> None:
-        """Do nothing: this stage has no state, since stations are found by their time."""
+        image = render_within_bars(self.keyframes, frame.rgb, frame.source.pts[0], bars, self.size)
+        return with_state(replace(frame, stylized=image), self)
 
 
 def render_within_bars(
-    paintings: KeyframeRenderer, rgb: PlanarImage, time: Fraction, bars: Bars, size: tuple[int, int]
+    keyframes: KeyframeRenderer, rgb: PlanarImage, time_s: Fraction, bars: Bars, size: tuple[int, int]
 ) -> PlanarImage:
-    """`KeyframeRenderer.painted` for a frame that is mirrored into its bars; the keyframes show the bars themselves.
+    """Render a frame whose image is mirrored into its bars. They are blacked out first, as in the keyframes.
 
     Args:
-        size: height and width that the bars are given for.
+        size: the height and width to which `bars` refer.
     """
-    if not bars or not paintings.indexed:
-        return paintings.painted(rgb, time)
-    barred, picture = np.zeros_like(rgb), (slice(None), *bars.content(size, (rgb.shape[1], rgb.shape[2])))
-    barred[picture] = rgb[picture]
-    return mirror_into_bars(paintings.painted(barred, time), bars, size)
+    if not bars or not keyframes.indexed:
+        return keyframes.painted(rgb, time_s)
+    letterboxed, inner = np.zeros_like(rgb), (slice(None), *bars.content(size, (rgb.shape[1], rgb.shape[2])))
+    letterboxed[inner] = rgb[inner]
+    return mirror_into_bars(keyframes.painted(letterboxed, time_s), bars, size)

@@ -1,53 +1,77 @@
-"""The stage that paints, on the host."""
+"""The stage that runs the model."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
 
-from scenivid.imaging.planes import Planes, is_finite
-from scenivid.pixels import PlanarImage
-from scenivid.stages.frame import Frame, matrix_of, with_state
-from scenivid.stages.plan import Plan, failed
+from scenivid.errors import InputError
+from scenivid.stages.backend import Backend
+from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.pipeline import Stage
 from scenivid.styles.interface import StyleState, Stylizer
 
+if TYPE_CHECKING:
+    from scenivid.stages.batches import Batch
 
-class Stylize:
-    """Translate a frame into the style."""
+
+@dataclass(frozen=True)
+class FailurePolicy:
+    """What happens when the model returns NaN or infinity for a frame."""
+
+    on_error: str
+    """As `--on-error`: 'stop' ends the run, and any other value keeps the source frame."""
+    notes: list[str]
+
+    def report(self, part: Frame | Batch, index: int, stylizer: Stylizer) -> None:
+        """Add a note on a failed frame of the part, or raise InputError if the run must stop."""
+        where = f"frame {part.number + index + 1} (at {float(part.source.pts[index]):.3f} s)"
+        problem = f"{where}: the style {stylizer.card.name} produced NaN or infinite values"
+        if self.on_error == "stop":
+            advice = "--precision fp32 may help, or --on-error keep to pass such frames through unchanged"
+            raise InputError(f"{problem}; {advice}")
+        self.notes.append(f"{problem}: the source frame was kept")
+
+
+class Stylize(Stage):
+    """Run the model on the source, or on the images that an earlier stage has put in its place."""
 
     name = "stylize"
 
-    def __init__(self, plan: Plan, painter: Stylizer, notes: list[str]) -> None:
-        self._plan, self._painter, self._notes = plan, painter, notes
+    def __init__(
+        self, backend: Backend[Any], stylizer: Stylizer, failures: FailurePolicy, workers: int = 1
+    ) -> None:
+        self._backend, self._stylizer, self._failures, self.workers = backend, stylizer, failures, workers
         self._state: StyleState | None = None
-        self.workers = plan.workers
 
-    def __call__(self, frame: Frame) -> Frame:
-        if frame.skipped:
-            return frame
-        assert frame.rgb is not None
-        content = frame.rgb if frame.painted is None else frame.painted
-        styled = self._planes(content)
-        if styled is not None and all(is_finite(plane) for plane in styled.arrays):
-            return with_state(replace(frame, styled=styled, rgb=None), self)
-        painted, state = self._painter.paint(content, frame.cut, self._state)
-        if not is_finite(painted):
-            self._notes.append(failed(frame.source, 0, frame.number, self._painter.card.name, self._plan))
-            self._state = None if frame.cut else self._state
-            return with_state(replace(frame, kept=True, rgb=None), self)
+    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+        if part.skipped:
+            return part
+        result = self._backend.stylize(part, slice(None), self._stylizer, self._state)
+        if result is None:
+            outputs, state = self._find_failures(part)
+        else:
+            outputs, state = [result[0]], result[1]
         if self.workers == 1:
             self._state = state
-        rgb = frame.rgb if self._plan.guard else None
-        return with_state(replace(frame, painted=painted, rgb=rgb), self)
-
-    def _planes(self, rgb: PlanarImage) -> Planes | None:
-        """The painting as planes, where nobody wants the picture and the painter can do without."""
-        if self._plan.stored is None or self._plan.guard:
-            return None
-        found = self._painter.paint_planes(rgb, matrix_of(self._plan))
-        return None if found is None else Planes(*found)
+        failed = tuple(index for index, output in enumerate(outputs) if output is None)
+        part = self._backend.with_stylized(replace(part, failed=failed), outputs)
+        return with_state(part, self)
 
     def state(self) -> object:
         return self._state
 
     def restore(self, state: StyleState | None) -> None:
         self._state = state
+
+    def _find_failures(self, part: Frame | Batch) -> tuple[list[Any], StyleState | None]:
+        """Repeat a failed batch frame by frame. A failed frame gives None, and its state is discarded."""
+        outputs, state, result = [], self._state, None
+        for index, cut in enumerate(part.cuts):
+            if len(part.cuts) > 1:
+                result = self._backend.stylize(part, slice(index, index + 1), self._stylizer, state)
+            if result is None:
+                self._failures.report(part, index, self._stylizer)
+            output, state = result or (None, None if cut else state)
+            outputs.append(output)
+        return outputs, state

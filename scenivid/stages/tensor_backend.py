@@ -1,0 +1,150 @@
+"""The backend for GPUs: batches of float RGB tensors on one device. See `Backend` for the operations."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Iterable, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from scenivid.imaging.ink import compose
+from scenivid.imaging.planes import Plane
+from scenivid.imaging.tensors import resize_area
+from scenivid.motion.consistency import Motion, estimate_motion
+from scenivid.motion.dis import Effort
+from scenivid.motion.estimators import FlowEstimator
+from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
+from scenivid.stages import streams
+from scenivid.stages.batches import Batch, group_frames
+from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
+from scenivid.stages.finish.tensors import downscale, finish
+from scenivid.stages.formats import FrameFormat, with_pixels
+from scenivid.stages.shots import ShotTracker
+from scenivid.styles.interface import StyleState, Stylizer
+
+
+@dataclass(eq=False)
+class TensorBackend:
+    """The `Backend` for a `Batch`. It also runs on the CPU, where it serves as the reference."""
+
+    format: FrameFormat
+    shots: ShotTracker
+    device: torch.device
+    batch_size: int
+    tile: int | None = None
+    """Side of the tiles in which the model runs, in pixels; None for whole frames."""
+    max_active: int | None = None
+
+    def split(self, clips: Iterable[Clip | StoredClip], first: int) -> Generator[Batch, None, None]:
+        return group_frames(clips, first, self.batch_size, self.shots)
+
+    def wrap(self, stage: Callable[[Batch], Batch]) -> Callable[[Batch], Batch]:
+        return streams.on_own_stream(stage, self.device) if self.device.type == "cuda" else stage
+
+    def wait(self, part: Batch) -> None:
+        if part.ready is not None:
+            part.ready.synchronize()
+
+    @torch.inference_mode()
+    def prepare(self, part: Batch) -> Batch:
+        pixels = streams.upload(part.source.pixels, self.device)  # `split` has found the cuts and bars
+        return replace(part, pixels=pixels, rgb=downscale(pixels, self.format.inference_size))
+
+    def motion_analyser(self, estimator: FlowEstimator | None, effort: Effort) -> _BatchMotion:
+        return _BatchMotion(estimator)
+
+    @torch.inference_mode()
+    def estimate_motion(self, part: Batch, analyser: _BatchMotion) -> Motion:
+        assert part.rgb is not None
+        return analyser.step(part.rgb)
+
+    def upload(self, images: Sequence[PlanarImage]) -> Tensor:
+        return torch.from_numpy(np.stack(images)).to(self.device)
+
+    @torch.inference_mode()
+    def stylize(
+        self, part: Batch, frames: slice, stylizer: Stylizer, state: StyleState | None
+    ) -> tuple[Tensor, StyleState | None] | None:
+        content = part.rgb if part.stylized is None else part.stylized
+        assert content is not None
+        output, state = stylizer.translate(content[frames], part.cuts[frames], state, self.tile)
+        return (output.float(), state) if bool(torch.isfinite(output.sum())) else None
+
+    @torch.inference_mode()
+    def with_stylized(self, part: Batch, outputs: Sequence[Tensor | None]) -> Batch:
+        assert part.rgb is not None
+        template = next((output for output in outputs if output is not None), part.rgb[:1])
+        frames = [torch.zeros_like(template) if output is None else output for output in outputs]
+        return replace(part, stylized=frames[0] if len(frames) == 1 else torch.cat(frames))
+
+    with_deflickered = with_stylized
+
+    @torch.inference_mode()
+    def thumbnails(self, part: Batch, size: tuple[int, int]) -> list[tuple[PlanarImage, PlanarImage]]:
+        assert part.rgb is not None and part.stylized is not None
+        small = resize_area(torch.cat([part.rgb, part.stylized[:, :3]]), size).cpu().numpy()
+        return list(zip(*np.split(small, 2), strict=True))
+
+    @torch.inference_mode()
+    def blend_source(self, part: Batch, masks: Sequence[Plane | None]) -> Batch:
+        assert part.rgb is not None and part.stylized is not None
+        frames = []
+        for source, frame, mask in zip(part.rgb, part.stylized, masks, strict=True):
+            if mask is not None:
+                weight = torch.from_numpy(mask).to(self.device)
+                frame = torch.cat((torch.lerp(frame[:3], source, weight), frame[3:] * (1 - weight)))
+            frames.append(frame)
+        return replace(part, stylized=torch.stack(frames))
+
+    @torch.inference_mode()
+    def deflicker(
+        self, part: Batch, index: int, history: DeflickerState | None, consistency: float
+    ) -> tuple[Tensor, DeflickerState]:
+        assert part.rgb is not None and part.stylized is not None and part.motion is not None
+        frame = slice(index, index + 1)
+        return deflicker(part.rgb[frame], part.stylized[frame], history, part.motion.at(index), consistency)
+
+    def save_history(self, history: DeflickerState | None) -> object:
+        return history
+
+    def load_history(self, saved: DeflickerState | None, consistency: float) -> DeflickerState | None:
+        return saved
+
+    @torch.inference_mode()
+    def finish(self, part: Batch, blend: float, ink: float) -> Batch:
+        assert part.pixels is not None and part.rgb is not None and part.stylized is not None
+        source, image, line = to_float(part.pixels), part.stylized[:, :3], part.stylized[:, 3:]
+        has_lines = line.shape[1] > 0 and ink > 0
+        if self.format.upscales:
+            image = finish(image, luma(part.rgb), luma(source), line if has_lines else None, ink)
+        elif has_lines:
+            image = compose(image, line, ink)
+        if blend < 1:
+            image = torch.lerp(source, image, blend)
+        for index in part.failed:
+            image[index] = source[index]
+        depth = self.format.depth or np.uint8
+        pixels = streams.download(to_pixels(image, torch.uint8 if depth is np.uint8 else torch.uint16))
+        result = with_pixels(part.source, pixels.numpy(), depth)
+        return replace(part, pixels=None, rgb=None, stylized=None, result=result)
+
+
+class _BatchMotion:
+    """Keeps the last frame of a batch, to which the first frame of the next one is compared."""
+
+    def __init__(self, estimator: FlowEstimator | None) -> None:
+        self._estimator = estimator
+        self._last: Tensor | None = None
+
+    def step(self, frames: Tensor) -> Motion:
+        previous = torch.cat([frames[:1] if self._last is None else self._last, frames[:-1]])
+        self._last = frames[-1:]
+        return estimate_motion(self._estimator, frames, previous)
+
+    def state(self) -> Tensor | None:
+        return self._last
+
+    def restore(self, state: Tensor | None) -> None:
+        self._last = state
