@@ -1,4 +1,4 @@
-"""Runs one video in this process or in parts on a pool. Only the latter imports `cluster`."""
+"""Runs one video in this process, or in parts on a worker pool. Only the latter imports `cluster`."""
 
 from __future__ import annotations
 
@@ -6,13 +6,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.run import Progress, Report, stylize_cached
+from scenivid.engine.run import Report, stylize_cached
 from scenivid.engine.segments.journal import has_unfinished_parts
+from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles.interface import Stylizer
 
 if TYPE_CHECKING:
-    from scenivid.cluster.split import TaskRunner
+    from scenivid.cluster.pool import WorkerPool
 
 
 def stylize_video(
@@ -21,15 +22,11 @@ def stylize_video(
     settings: StylizeSettings,
     progress: Progress | None = None,
     *,
-    pool: TaskRunner | None = None,
+    pool: WorkerPool | None = None,
     cache: ModelCache | None = None,
     stylizer: Stylizer | None = None,
 ) -> Report:
-    """`engine.stylize`, in parts if there is a pool or if one has left parts to resume.
-
-    Args:
-        cache: a cache of styles that several runs share.
-    """
+    """Run `engine.stylize`, split into parts if a pool is given or has left unfinished parts to resume."""
     cache = cache or ModelCache()
     if pool is None and not (settings.resume and has_unfinished_parts(output)):
         return stylize_cached(cache, source, output, settings, progress, stylizer)

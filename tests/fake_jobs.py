@@ -1,4 +1,4 @@
-"""Sources for batches, and an engine that only pretends."""
+"""Small sources for batch tests, and a fake engine."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def frames(folder: Path, *names: str, value: int = 7) -> None:
 
 
 def fake_engine(monkeypatch: pytest.MonkeyPatch, fails: dict[str, BaseException] | None = None) -> list[Path]:
-    """In place of the engine: writes a line, or raises what is set for the source's name."""
+    """Replace the engine with one that writes a line, or raises the error given for the source's name."""
     ran: list[Path] = []
 
     def stylize(_: object, source: Path, output: Path, settings: StylizeSettings, *__: object) -> Report:

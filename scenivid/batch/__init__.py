@@ -1,1 +1,1 @@
-"""Many files: which there are, which are done, one after the other."""
+"""Batch processing of folders: finds the sources, records what is done, and runs the rest."""

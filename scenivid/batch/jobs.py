@@ -1,24 +1,22 @@
-"""Folders of videos, frames and pictures: find the jobs, run them one by one, report each."""
+"""Turns a folder of videos, image sequences and images into jobs, runs them, and reports each result."""
 
 from __future__ import annotations
 
 import gc
 import logging
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, Literal
 
-from scenivid.batch.editions import pin_model_versions
-from scenivid.batch.job import Job as Job  # its public place is here
 from scenivid.batch.records import (
     RECORDS_FOLDER,
     JobRecord,
-    occupied,
+    output_digest,
     read_record,
     record_path,
     write_record,
@@ -26,59 +24,58 @@ from scenivid.batch.records import (
 from scenivid.batch.sources import SkippedPath, find_sources, outputs_for
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
-from scenivid.engine.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.fingerprint import Fingerprint, model_version_of, weights_digest
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.run import Progress
-from scenivid.engine.session import expected_frames
+from scenivid.engine.segments.journal import interrupted_fingerprint
+from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
+from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
 
 if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
 
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
-_NEAR_S = 0.1
-"""Seconds by which the duration of a whole result may differ from its source's: containers round it."""
+_DURATION_TOLERANCE_S = 0.1
+"""Seconds by which the duration of a complete output may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
 
 
-def prepare_output_folder(output: Path) -> None:
-    """Create the folder of results, and check that files can be written there.
+@dataclass(frozen=True)
+class Job:
+    """One video, image sequence or image to stylize. It can be pickled and sent to another machine."""
 
-    Raises:
-        OutputError: they can't.
-    """
-    with atomic.output_errors(output):
-        (output / RECORDS_FOLDER).mkdir(parents=True, exist_ok=True)
-        with TemporaryFile(dir=output / RECORDS_FOLDER), TemporaryFile(dir=output):
-            pass
-
-
-Make = Callable[[Path, Path, StylizeSettings, Progress | None], Report]
-Check = Callable[[], None]
-"""Raises an error if the job is no longer ours."""
-Hold = Callable[[Path], AbstractContextManager[Check | None]]
-"""Locks a job by its record; None if another process holds it."""
-Begun = Callable[[int, Job], Callable[[int, int | None], None] | None]
-"""Called for each job before it runs; may return a progress callback for it."""
+    source: Path
+    output: Path
+    settings: StylizeSettings
+    records: Path | None = None
+    """Folder of the records that say which outputs are done; None for `.scenivid` next to the output."""
 
 
 @dataclass(frozen=True)
 class Result:
-    """How one job ended."""
+    """The outcome of one job."""
 
     source: Path
     output: Path
     status: Literal["done", "skipped", "failed"]
     message: str
-    """Why it failed or was skipped; notes of a job that was done."""
+    """Why the job failed or was skipped; for a job that is done, the notes of its report."""
     frames: int
     seconds: float
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values."""
+        """Return the fields as JSON-serializable values."""
         return {**vars(self), "source": str(self.source), "output": str(self.output)}
+
+
+LockCheck = Callable[[], None]
+"""Raises an error if another process has taken over the locked job."""
+JobLock = Callable[[Path], AbstractContextManager[LockCheck | None]]
+"""Locks a job, given the path of its record. The context yields None if another process holds the lock."""
+StartCallback = Callable[[int, Job], Progress | None]
+"""Called with the index of a job and the job before it runs; may return a progress callback for it."""
 
 
 def find_jobs(
@@ -88,19 +85,20 @@ def find_jobs(
     kind: str = "auto",
     passed_over: list[SkippedPath] | None = None,
 ) -> list[Job]:
-    """Every video, folder of frames and picture below `source`, with mirrored names below `output`.
+    """Create a job for every video, image sequence and image under `source`, mirrored under `output`.
 
-    How kinds are told apart: see `sources.find_sources`. No two outputs are the same. Codec settings apply to
-    videos only; pictures keep their formats.
+    `sources.find_sources` describes how files are classified. No two jobs have the same output. Codec
+    settings apply to videos only; images keep their formats.
 
     Args:
-        kind: whether pictures that lie together are 'frames' or 'pictures'; 'auto' looks.
-        passed_over: gets the files and folders that are skipped, and why.
+        kind: whether the images in a folder are a sequence ('frames') or separate ('pictures'); 'auto'
+            decides for each folder.
+        passed_over: the skipped files and folders are appended to it.
 
     Raises:
-        ConfigError: no such kind.
-        InputError: `source` is no folder, or holds nothing to do.
-        OutputError: `output` is `source`, or no folder.
+        ConfigError: `kind` is unknown.
+        InputError: `source` is not a folder, or contains nothing to stylize.
+        OutputError: `output` is `source`, or is not a folder.
     """
     source, output = Path(source), Path(output)
     if not source.is_dir():
@@ -111,187 +109,214 @@ def find_jobs(
         raise OutputError(f"{output} is the input itself: choose another folder for the results")
     if output.exists() and not output.is_dir():
         raise OutputError(f"{output} is not a folder: batch writes a folder of results")
-    others: list[SkippedPath] = [] if passed_over is None else passed_over
-    found = find_sources(source, output, kind, others)
-    if not found:
-        there = f" ({others[0].path.name}: {others[0].why})" if others else ""
-        raise InputError(f"{source} contains no videos, image sequences or images{there}")
-    targets = outputs_for(found, source, output)
-    settings = replace(settings, agreed=output / RECORDS_FOLDER)
-    plain = replace(settings, codec=None, crf=None, preset=None, pixel_format=None, hdr="sdr", encoder="auto")
+    sources, skipped = find_sources(source, output, kind)
+    if passed_over is not None:
+        passed_over += skipped
+    if not sources:
+        example = f" ({skipped[0].path.name}: {skipped[0].why})" if skipped else ""
+        raise InputError(f"{source} contains no videos, image sequences or images{example}")
+    for_video = replace(settings, agreed=output / RECORDS_FOLDER)
+    for_image = replace(
+        for_video, codec=None, crf=None, preset=None, pixel_format=None, hdr="sdr", encoder="auto"
+    )
     return [
-        Job(one.path, target, plain if one.picture else settings, output / RECORDS_FOLDER)
-        for one, target in zip(found, targets, strict=True)
+        Job(item.path, target, for_image if item.kind == "image" else for_video, output / RECORDS_FOLDER)
+        for item, target in zip(sources, outputs_for(sources, source, output), strict=True)
     ]
 
 
+def prepare_output_folder(output: Path) -> None:
+    """Create the output folder, and raise `OutputError` unless files can be written there."""
+    with atomic.output_errors(output):
+        (output / RECORDS_FOLDER).mkdir(parents=True, exist_ok=True)
+        with TemporaryFile(dir=output / RECORDS_FOLDER), TemporaryFile(dir=output):
+            pass
+
+
 def run_jobs(
-    jobs: list[Job],
-    stylizer: Stylizer | None = None,
-    begun: Begun | None = None,
+    jobs: list[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
 ) -> Iterator[Result]:
     """Run the jobs in order; finished ones are skipped, and a failure doesn't stop the rest.
 
-    Done means made from this source with these settings; anything else that stands at an output is replaced
-    only with `overwrite`. Two runs over the same jobs share them: neither takes a job that the other works
-    on.
+    A job counts as finished if its output was made from the same source with the same settings. Any other
+    existing output is replaced only with `overwrite`. Two processes may run the same jobs at once: neither
+    takes a job that the other has locked.
 
     Args:
         stylizer: used for all jobs in place of their style.
         begun: called for each job before it runs; may return a progress callback for it.
 
     Returns:
-        One result for every job; jobs of another run come last.
+        One result for every job. Jobs that another process had locked come last.
 
     Raises:
-        Cancelled, KeyboardInterrupt: at once; finished jobs stay finished. Whatever else goes wrong is the
-            failure of that job.
+        Cancelled, KeyboardInterrupt: immediately; finished outputs are kept. Any other error only fails the
+            job in which it occurs.
     """
-    networks: dict[str, str | None] = {}
-    make = partial(stylize_video, cache=ModelCache(), stylizer=stylizer)
-    waiting = []
+    runner = JobRunner(partial(stylize_video, cache=ModelCache(), stylizer=stylizer), begun)
+    locked = []
     for index, job in enumerate(pin_model_versions(jobs)):
-        result = try_job(index, job, networks, make, begun)
-        if result is None:
-            waiting.append((index, job))
+        if (result := runner.run(index, job)) is None:
+            locked.append((index, job))
         else:
             yield result
-    yield from retry_locked_jobs(waiting, lambda index, job: try_job(index, job, networks, make, begun))
+    yield from retry_locked_jobs(locked, runner.run)
 
 
 def retry_locked_jobs(
-    waiting: list[tuple[int, Job]],
-    run: Callable[[int, Job], Result | None],
-    pause_s: float | None = None,
+    pending: list[tuple[int, Job]], run: Callable[[int, Job], Result | None], poll_s: float | None = None
 ) -> Iterator[Result]:
-    """Run jobs that other processes held: once, or every `pause_s` seconds until all are done."""
-    while waiting:
-        held = []
-        for index, job in waiting:
+    """Retry jobs that other processes had locked: once, or every `poll_s` seconds until all are done."""
+    while pending:
+        locked = []
+        for index, job in pending:
             result = run(index, job)
-            if result is None and pause_s is not None:
-                held.append((index, job))
-                continue
-            yield result or Result(job.source, job.output, "skipped", "another run is processing it", 0, 0.0)
-        waiting = held
-        if waiting and pause_s is not None:
-            time.sleep(pause_s)
+            if result is None and poll_s is not None:
+                locked.append((index, job))
+            else:
+                yield result or _skipped(job, "another run is processing it")
+        pending = locked
+        if pending and poll_s is not None:
+            time.sleep(poll_s)
+
+
+def pin_model_versions(jobs: Sequence[Job]) -> list[Job]:
+    """Make all jobs of a resumed batch use the model versions that its records or journals name."""
+    versions = {job.settings.style: job.settings.style for job in jobs}
+    for job in jobs:
+        style = job.settings.style
+        if versions[style] != style or not earlier_versions(style):
+            continue
+        # An interrupted job rolls back its record, so the first job of a batch leaves only its journal.
+        previous = interrupted_fingerprint(job.output) if job.settings.resume else None
+        if previous is None and not job.settings.overwrite:
+            record = read_record(_record_file(job))
+            previous = record.done or record.begun
+        if previous is not None and (version := model_version_of(style, previous)) != style:
+            versions[style] = version
+            _log.warning(
+                "this batch started with an earlier model version of %s and continues with it (%s): "
+                "for the current version, pass --overwrite without --resume, or choose another folder",
+                style,
+                version,
+            )
+    return [replace(job, settings=replace(job.settings, style=versions[job.settings.style])) for job in jobs]
 
 
 @contextmanager
-def local_lock(record: Path) -> Iterator[Check | None]:
-    """Lock a job against other processes of this machine; None if one of them holds it."""
-    with locks.hold(record.with_suffix(".lock")) as mine:
-        yield (lambda: None) if mine else None
+def local_lock(record: Path) -> Iterator[LockCheck | None]:
+    """Lock a job against other processes on this machine; yield None if one of them holds the lock."""
+    with locks.hold(record.with_suffix(".lock")) as acquired:
+        yield (lambda: None) if acquired else None
 
 
-def try_job(
-    index: int,
-    job: Job,
-    networks: dict[str, str | None],
-    make: Make,
-    begun: Begun | None,
-    hold: Hold = local_lock,
-    take_up: bool = False,
-) -> Result | None:
-    """Run one job, or say why not; None if another process holds it.
+@dataclass(frozen=True)
+class JobRunner:
+    """Runs one job at a time: locks it, skips it if it is done, stylizes it and updates its record."""
 
-    Args:
-        index: of the job, for `begun`.
-        networks: cache of the styles' digests.
-        make: makes the output.
-        hold: locks the job.
-        take_up: resume the work that a killed run left of this job.
+    stylize: Callable[[Path, Path, StylizeSettings, Progress | None], Report]
+    on_start: StartCallback | None = None
+    lock: JobLock = local_lock
+    resume: bool = False
+    """Whether to resume the work that a killed process has left of a job."""
+    _digests: dict[str, str | None] = field(default_factory=dict)
+    """Cache of `weights_digest`, by style."""
 
-    Raises:
-        Cancelled, KeyboardInterrupt: at once.
-    """
-    began = time.perf_counter()
-    try:
-        record = record_path(job.records or job.output.parent / RECORDS_FOLDER, job.output)
-        with ExitStack() as held:
-            with atomic.output_errors(record.parent.parent):
-                check = held.enter_context(hold(record))
-            if check is None:
-                return None
-            return _run(index, job, record, networks, make, begun, check, take_up)
-    except Cancelled:
-        raise
-    except Exception as error:  # whatever it is, it must not cost the other jobs
-        if not is_user_error(error):
-            _log.debug("%s", job.source, exc_info=True)
-        message = one_line(error)
-    if "memory" in message:
-        gc.collect()  # frames that hang in a cycle
-    return Result(job.source, job.output, "failed", message, 0, time.perf_counter() - began)
+    def run(self, index: int, job: Job) -> Result | None:
+        """Run a job, or return None if another process has locked it. Only a cancellation is raised."""
+        started = time.perf_counter()
+        try:
+            record_file = _record_file(job)
+            with ExitStack() as stack:
+                with atomic.output_errors(record_file.parent.parent):
+                    check_lock = stack.enter_context(self.lock(record_file))
+                return None if check_lock is None else self._run_locked(index, job, record_file, check_lock)
+        except Cancelled:
+            raise
+        except Exception as error:  # no error may stop the other jobs
+            if not is_user_error(error):
+                _log.debug("%s", job.source, exc_info=True)
+            message = one_line(error)
+        if "memory" in message:
+            gc.collect()  # free frames that reference cycles keep alive
+        return Result(job.source, job.output, "failed", message, 0, time.perf_counter() - started)
 
+    def _run_locked(self, index: int, job: Job, record_file: Path, check_lock: LockCheck) -> Result:
+        if job.source.exists() and not (job.source.is_file() or job.source.is_dir()):
+            raise InputError(f"{job.source} is a pipe, a socket or a device: a batch takes files and folders")
+        settings = job.settings
+        record, existing = read_record(record_file), output_digest(job.output)
+        current = self._fingerprint(job, record.done or record.begun)
+        interrupted = record.begun is not None and not record.begun.differences(current)
+        if existing and not settings.overwrite:
+            if not interrupted or existing == record.before:
+                return _skip_existing(job, record_file, record, current)
+            if not job.output.is_dir():  # the process was killed just after renaming the finished output
+                write_record(record_file, JobRecord(done=current, size=job.output.stat().st_size))
+                return _skipped(job, "already exists")
+            settings = replace(settings, overwrite=True)  # these frames are ours, but may be incomplete
+        if self.resume and interrupted:
+            settings = replace(settings, resume=True)
+        write_record(record_file, replace(record, begun=current, before=existing))
+        creates_folder = job.source.is_dir() and not job.output.exists()
+        try:
+            # An image sequence is written to a folder, even if its name looks like a file's.
+            (job.output if job.source.is_dir() else job.output.parent).mkdir(parents=True, exist_ok=True)
+            on_progress = self.on_start(index, job) if self.on_start is not None else None
 
-def _run(
-    index: int,
-    job: Job,
-    path: Path,
-    networks: dict[str, str | None],
-    make: Make,
-    begun: Begun | None,
-    check: Check,
-    take_up: bool,
-) -> Result:
-    if job.source.exists() and not (job.source.is_file() or job.source.is_dir()):
-        raise InputError(f"{job.source} is a pipe, a socket or a device: a batch takes files and folders")
-    style = job.settings.style
-    if style not in networks:
-        networks[style] = weights_digest(style)
-    now = Fingerprint.of(job.source, job.settings, networks[style])
-    record, there = read_record(path), occupied(job.output)
-    settings = job.settings
-    known = record.done or record.begun
-    if known is not None and known.state == now.state:  # untouched: it needn't be read again
-        now = replace(now, content=known.content)
-    else:
-        with suppress(OSError):  # running it says why
-            now = now.with_content(job.source)
-    if there and not settings.overwrite:
-        left = record.begun is not None and not record.begun.differences(now) and there != record.before
-        if left and not job.output.is_dir():  # killed after the rename
-            size = job.output.stat().st_size
-            write_record(path, JobRecord(done=now, size=size))
-            return Result(job.source, job.output, "skipped", "already exists", 0, 0.0)
-        if not left:
-            if record == JobRecord() and _shows_the_whole(job):
-                return Result(job.source, job.output, "skipped", _UNRECORDED, 0, 0.0)
-            _check_done(job.output, record, now)
-            if record.done is not None and record.done.state != now.state:
-                write_record(path, replace(record, done=replace(record.done, state=now.state)))
-            return Result(job.source, job.output, "skipped", "already exists", 0, 0.0)
-        settings = replace(settings, overwrite=True)  # frames of ours, perhaps not all
-    if take_up and record.begun is not None and not record.begun.differences(now):
-        settings = replace(settings, resume=True)
-    write_record(path, replace(record, begun=now, before=there))
-    made_folder = job.source.is_dir() and not job.output.exists()
-    try:
-        # A folder makes a folder, also where its name looks like a file's.
-        (job.output if job.source.is_dir() else job.output.parent).mkdir(parents=True, exist_ok=True)
-        tell = begun(index, job) if begun is not None else None
+            def progress(done: int, expected: int | None) -> None:
+                check_lock()
+                if on_progress is not None:
+                    on_progress(done, expected)
 
-        def progress(done: int, expected: int | None) -> None:
-            check()
-            if tell is not None:
-                tell(done, expected)
+            report = self.stylize(job.source, job.output, settings, progress)
+        except BaseException:
+            write_record(record_file, record)
+            if creates_folder and job.output.is_dir() and not any(job.output.iterdir()):
+                job.output.rmdir()
+            raise
+        size = job.output.stat().st_size if job.output.is_file() else 0
+        write_record(record_file, JobRecord(done=current, frames=report.frames, size=size))
+        return Result(job.source, job.output, "done", " ".join(report.notes), report.frames, report.seconds)
 
-        report = make(job.source, job.output, settings, progress)
-    except BaseException:
-        write_record(path, record)
-        if made_folder and job.output.is_dir() and not any(job.output.iterdir()):
-            job.output.rmdir()
-        raise
-    size = job.output.stat().st_size if job.output.is_file() else 0
-    write_record(path, JobRecord(done=now, frames=report.frames, size=size))
-    return Result(job.source, job.output, "done", " ".join(report.notes), report.frames, report.seconds)
+    def _fingerprint(self, job: Job, recorded: Fingerprint | None) -> Fingerprint:
+        style = job.settings.style
+        if style not in self._digests:
+            self._digests[style] = weights_digest(style)
+        current = Fingerprint.of(job.source, job.settings, self._digests[style])
+        if recorded is not None and recorded.state == current.state:  # unmodified, so it needn't be read
+            return replace(current, content=recorded.content)
+        with suppress(OSError):  # running the job reports the error
+            current = current.with_content(job.source)
+        return current
 
 
-def _shows_the_whole(job: Job) -> bool:
-    """Whether what stands there is as large and as long as the result would be: so is the work of batches
-    from before records were kept."""
+def _record_file(job: Job) -> Path:
+    return record_path(job.records or job.output.parent / RECORDS_FOLDER, job.output)
+
+
+def _skipped(job: Job, reason: str) -> Result:
+    return Result(job.source, job.output, "skipped", reason, 0, 0.0)
+
+
+def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fingerprint) -> Result:
+    """Skip a job whose existing output is up to date, and raise `OutputError` for any other output."""
+    advice = "pass --overwrite to replace it, or choose another folder"
+    if record == JobRecord() and _looks_complete(job):
+        return _skipped(job, _UNRECORDED)
+    if record.done is None:
+        raise OutputError(f"{job.output} already exists and was not made by this batch: {advice}")
+    if changes := record.done.differences(current):
+        raise OutputError(f"{job.output} already exists, but {'; '.join(changes)}: {advice}")
+    if not record.is_intact(job.output):
+        raise OutputError(f"{job.output} has been changed since it was made: {advice}")
+    if record.done.state != current.state:
+        write_record(record_file, replace(record, done=replace(record.done, state=current.state)))
+    return _skipped(job, "already exists")
+
+
+def _looks_complete(job: Job) -> bool:
+    """Whether the output has the expected resolution and length. Early releases wrote no records."""
     try:
         source, output = probe(job.source), probe(job.output)
     except InputError:
@@ -303,17 +328,6 @@ def _shows_the_whole(job: Job) -> bool:
         return frames == output.frames
     if job.settings.start is not None or job.settings.duration is not None:
         return False
-    lengths = source.duration, output.duration  # Matroska doesn't count its frames
-    return lengths[0] is not None and lengths[1] is not None and abs(lengths[0] - lengths[1]) < _NEAR_S
-
-
-def _check_done(output: Path, record: JobRecord, now: Fingerprint) -> None:
-    """Raise OutputError unless what stands at `output` was made from what `now` says."""
-    advice = "pass --overwrite to replace it, or choose another folder"
-    if record.done is None:
-        raise OutputError(f"{output} already exists and was not made by this batch: {advice}")
-    changed = record.done.differences(now)
-    if changed:
-        raise OutputError(f"{output} already exists, but {'; '.join(changed)}: {advice}")
-    if not record.finished(output):
-        raise OutputError(f"{output} has been changed since it was made: {advice}")
+    if source.duration is None or output.duration is None:
+        return False
+    return abs(source.duration - output.duration) < _DURATION_TOLERANCE_S  # Matroska has no frame count

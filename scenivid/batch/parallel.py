@@ -1,61 +1,83 @@
-"""Runs the jobs of a batch on a pool: several files in parallel, and the last ones in parts."""
+"""Runs the jobs of a batch on a worker pool: several files in parallel, and the last ones in parts."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor, as_completed
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from functools import partial
 
-from scenivid.batch.editions import pin_model_versions
-from scenivid.batch.jobs import Begun, Hold, Job, Result, local_lock, retry_locked_jobs, try_job
-from scenivid.cluster.pool import WorkerPool
-from scenivid.cluster.tasks import Task, WorkerContext
+from scenivid.batch.jobs import (
+    Job,
+    JobLock,
+    JobRunner,
+    Result,
+    StartCallback,
+    local_lock,
+    pin_model_versions,
+    retry_locked_jobs,
+)
+from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.dispatch import stylize_video
+from scenivid.engine.session import Progress
 from scenivid.errors import OutputError
-
-Ended = Callable[[int, Job, bool], None]
-"""Called when a job has ended, with whether it failed."""
 
 
 def run_on_pool(
     jobs: Sequence[Job],
     pool: WorkerPool,
-    begun: Begun | None = None,
-    ended: Ended | None = None,
-    hold: Hold = local_lock,
+    on_start: StartCallback | None = None,
+    on_end: Callable[[int, Job, bool], None] | None = None,
+    lock: JobLock = local_lock,
     resume: bool = False,
     poll_s: float | None = None,
 ) -> Iterator[Result]:
-    """`jobs.run_jobs` with several workers; results come as jobs end.
+    """Run jobs as `run_jobs` does, but on several workers, and yield the results as the jobs end.
 
-    While there are as many files left as workers, each is made by one of them; then the rest is made in
-    parts. If a worker dies, another resumes its job.
+    While at least as many files are left as there are workers, each worker takes a whole file. The remaining
+    files are split into parts. If a worker dies, another one resumes its job.
 
     Args:
-        begun: as in `run_jobs`, but from several threads.
-        ended: called for each job that had begun, when it ends.
-        hold: locks a job; must be picklable.
-        resume: see `try_job`.
-        poll_s: seconds between two looks at jobs that others hold, until all are done; None to leave those
-            to them.
+        on_start: called from several threads.
+        on_end: called after each attempt with the job's index, the job, and whether it failed.
+        lock, resume: see `JobRunner`; `lock` must be picklable.
+        poll_s: seconds between retries of jobs that other processes have locked; None skips such jobs.
 
     Raises:
-        Cancelled, KeyboardInterrupt: the pool is then ended.
+        Cancelled, KeyboardInterrupt: after the pool has been closed.
     """
-    one = partial(_one, pool, len(jobs), begun, ended, hold, resume)
+
+    def run(index: int, job: Job) -> Result | None:
+        result: Result | None = None
+        on_progress: Progress | None = None
+
+        def forward(frames: tuple[int, int | None]) -> None:
+            nonlocal on_progress
+            on_progress = on_progress or (on_start(index, job) if on_start else None) or (lambda *_: None)
+            on_progress(*frames)
+
+        try:
+            if len(jobs) - index < pool.size:
+                result = JobRunner(partial(stylize_video, pool=pool), on_start, lock, resume).run(index, job)
+            else:
+                task = Task(_run_in_worker, (index, job, lock, resume), str(job.source))
+                result = pool.submit(task, forward).result()
+        except OutputError as error:  # from the pool: workers have repeatedly died on this job
+            result = Result(job.source, job.output, "failed", str(error), 0, 0.0)
+        finally:
+            if on_end is not None:
+                on_end(index, job, result is None or result.status == "failed")
+        return result
+
     threads = ThreadPoolExecutor(pool.size, "scenivid-batch")
     try:
-        waiting = []
-        futures = {
-            threads.submit(one, index, job): (index, job)
-            for index, job in enumerate(pin_model_versions(jobs))
-        }
+        locked = []
+        futures = {threads.submit(run, *item): item for item in enumerate(pin_model_versions(jobs))}
         for future in as_completed(futures):
             if (result := future.result()) is None:
-                waiting.append(futures[future])
+                locked.append(futures[future])
             else:
                 yield result
-        yield from retry_locked_jobs(waiting, one, poll_s)
+        yield from retry_locked_jobs(locked, run, poll_s)
     except BaseException:
         pool.close()
         raise
@@ -63,50 +85,11 @@ def run_on_pool(
         threads.shutdown(cancel_futures=True)
 
 
-def _one(
-    pool: WorkerPool,
-    count: int,
-    begun: Begun | None,
-    ended: Ended | None,
-    hold: Hold,
-    resume: bool,
-    index: int,
-    job: Job,
+def _run_in_worker(
+    context: WorkerContext, index: int, job: Job, lock: JobLock, resume: bool
 ) -> Result | None:
-    failed = True
-    result: Result | None
-    try:
-        if count - index < pool.size:
-            result = try_job(index, job, {}, partial(stylize_video, pool=pool), begun, hold, resume)
-            failed = result is None or result.status == "failed"
-            return result
-        tell: Callable[[int, int | None], None] | None = None
+    def send_progress(done: int, expected: int | None) -> None:
+        context.send((done, expected))
 
-        def update(state: tuple[int, int | None]) -> None:
-            nonlocal tell
-            tell = tell or (begun(index, job) if begun is not None else None) or (lambda *_: None)
-            tell(*state)
-
-        task = Task(_whole, (index, job, hold, resume), str(job.source))
-        future: Future[Result | None] = pool.submit(task, update)
-        result = future.result()
-        failed = result is None or result.status == "failed"
-        return result
-    except OutputError as error:  # of the pool: it died of this job, again and again
-        return Result(job.source, job.output, "failed", str(error), 0, 0.0)
-    finally:
-        if ended is not None:
-            ended(index, job, failed)
-
-
-def _whole(context: WorkerContext, index: int, job: Job, hold: Hold, resume: bool) -> Result | None:
-    """One job, in a worker."""
-    return try_job(
-        index,
-        job,
-        {},
-        partial(stylize_video, cache=context.loaded),
-        lambda *_: lambda done, expected: context.tell((done, expected)),
-        hold,
-        resume or context.again,
-    )
+    stylize = partial(stylize_video, cache=context.cache)
+    return JobRunner(stylize, lambda *_: send_progress, lock, resume or context.is_retry).run(index, job)

@@ -1,8 +1,8 @@
-"""Records of a batch: for each output, the source and the settings it was made from.
+"""Records of a batch: for each output, the source and the settings that it was made from.
 
-A small JSON file for each job in the hidden folder `.scenivid` of the output folder. It is written before the
-work begins and again when the output stands under its name, so that a crash in between can be told from a
-file that somebody else has put there.
+Each job has a small JSON file in the hidden folder `.scenivid` of the output folder. It is written before the
+job starts and again when the output has its final name. After a crash in between, the output can therefore be
+distinguished from a file that someone else has put there.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest
@@ -18,44 +18,42 @@ from scenivid.errors import OutputError
 
 RECORDS_FOLDER = ".scenivid"
 VERSION = 1
-"""Version of a record; one without it has version 1."""
+"""Version of the record format; a file without one has version 1."""
 
 
 @dataclass(frozen=True)
 class JobRecord:
-    """The record of one output."""
+    """The record of one output. Its fields are the keys of the JSON file."""
 
     done: Fingerprint | None = None
-    """What the finished output was made from."""
+    """Fingerprint of the finished output."""
     frames: int = 0
     size: int = 0
-    """Bytes of the finished output, if it is a file."""
+    """Size of the finished output in bytes, if it is a file."""
     begun: Fingerprint | None = None
-    """What a run that may have been killed was making."""
+    """Fingerprint of a run that has started but not finished; it may have been killed."""
     before: str = ""
-    """Digest of the file that was at the output when that run began; empty for none."""
+    """`output_digest` of the output path at the time when that run started."""
 
-    def finished(self, output: Path) -> bool:
-        """Whether the finished output is still there, as it was made."""
-        if self.done is None:
-            return False
+    def is_intact(self, output: Path) -> bool:
+        """Whether `output` still has the recorded size, or for a folder, the recorded number of frames."""
         if output.is_dir():
             return len(list_images(output)) >= self.frames
         return output.is_file() and output.stat().st_size == self.size
 
 
 def record_path(folder: Path, output: Path) -> Path:
-    """The record of `output` in the folder of records."""
-    # The whole tree may be moved, also to a machine that writes paths otherwise.
-    inside = Path(os.path.relpath(output, folder.parent)).as_posix()
-    return folder / (hashlib.sha256(os.fsencode(inside)).hexdigest()[:20] + ".json")
+    """Return the path of the record of `output` in the records folder."""
+    # The whole tree may be moved, even to a system with another path separator.
+    relative = Path(os.path.relpath(output, folder.parent)).as_posix()
+    return folder / (hashlib.sha256(os.fsencode(relative)).hexdigest()[:20] + ".json")
 
 
 def read_record(path: Path) -> JobRecord:
-    """The record at `path`; an empty one where there is none or it is damaged.
+    """Read a record; a missing or damaged file gives an empty one.
 
     Raises:
-        OutputError: a newer program has written it.
+        OutputError: a newer version of scenivid has written it.
     """
     try:
         values = json.loads(path.read_text(encoding="utf-8"))
@@ -69,25 +67,17 @@ def read_record(path: Path) -> JobRecord:
 
 
 def write_record(path: Path, record: JobRecord) -> None:
-    """Keep `record`, whole or not at all.
-
-    Raises:
-        OSError: it can't be written.
-    """
+    """Write a record atomically, or raise `OSError`."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    held = {
-        name: vars(value) if isinstance(value, Fingerprint) else value for name, value in vars(record).items()
-    }
-    part = path.with_suffix(f".{os.getpid()}.part")
+    temporary = path.with_suffix(f".{os.getpid()}.part")
     try:
-        part.write_text(json.dumps({"version": VERSION, **held}), encoding="utf-8")
-        part.replace(path)
+        temporary.write_text(json.dumps({"version": VERSION, **asdict(record)}), encoding="utf-8")
+        temporary.replace(path)
     finally:
-        part.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
 
 
-def occupied(output: Path) -> str:
-    """A short digest of what is at `output`; empty if there is nothing to lose."""
-    if output.is_dir():
-        return stat_digest(output) if list_images(output) else ""
-    return stat_digest(output) if os.path.lexists(output) else ""
+def output_digest(output: Path) -> str:
+    """Return `stat_digest` of an existing output, or an empty string if there is nothing to overwrite."""
+    exists = list_images(output) if output.is_dir() else os.path.lexists(output)
+    return stat_digest(output) if exists else ""

@@ -1,12 +1,12 @@
-"""One batch shared out among machines that see the same folders, with nothing but files between them.
+"""Divides a batch among machines that share folders and communicate only through files.
 
-Each job is claimed by a file, which its holder touches every few seconds. A claim that hasn't changed for a
-minute expires, and the job is taken up by another from where it stands. Clocks need not agree: each reader
-measures the minute by its own, and what the file's time says doesn't matter as long as it changes.
+A process claims a job by creating a file, which it touches every few seconds. A claim that hasn't changed for
+a minute expires, and another process resumes the job. Clocks need not be synchronized: each reader measures
+the minute on its own clock, and only checks whether the file's modification time changes.
 
-    .scenivid/3f2a….claim.0     the first holder; .1 is whoever took the job up after it had died, …
+    .scenivid/3f2a….claim.0     the first claim; .1 is that of the process that took over from it, and so on
 
-A claim is never taken away, only topped by one with the next number, which one process alone can create.
+A claim is never revoked, only superseded by one with the next number, which only one process can create.
 """
 
 from __future__ import annotations
@@ -23,46 +23,49 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from scenivid.batch.editions import pin_model_versions
-from scenivid.batch.jobs import Begun, Check, Job, Result, local_lock, retry_locked_jobs, try_job
+from scenivid.batch.jobs import (
+    Job,
+    JobRunner,
+    LockCheck,
+    Result,
+    StartCallback,
+    local_lock,
+    pin_model_versions,
+    retry_locked_jobs,
+)
 from scenivid.dispatch import stylize_video
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import ConfigError, OutputError
 
 EXPIRES_S = 60.0
-"""Seconds without a sign of life after which a claim expires: less frees a dead machine's job sooner, more
-forgives a slow network folder."""
-_BEATS = 6
-"""How often a holder touches its claim within that time, so that a few may be late."""
-_seen: dict[Path, tuple[int, float]] = {}
-"""Other holders' claims as this process last saw them: the file's time, and when we first saw that time, by
-our own clock. Not a part of `Claims`, which is sent to workers on machines with other clocks."""
+"""Seconds without a heartbeat after which a claim expires. A lower value frees a dead machine's job sooner; a
+higher one tolerates a slow network folder."""
+_HEARTBEATS = 6
+"""How often a claim is touched within its expiry time, so that a few heartbeats may be late."""
+_observed: dict[Path, tuple[int, float]] = {}
+"""For each claim of another process, its modification time and when this process first saw that time, by its
+own clock. This is not part of `Claims`, which is sent to workers on machines with other clocks."""
 
 
 @dataclass(frozen=True)
 class Shard:
-    """The share of the jobs with which one process begins."""
+    """Selects the jobs with which one of `count` processes starts; `number` counts from 1."""
 
     number: int
-    """Number of the share, from 1."""
     count: int
 
     @classmethod
     def parse(cls, text: str) -> Shard:
-        """Parse `2/5`.
-
-        Raises:
-            ConfigError: it is anything else.
-        """
-        found = re.fullmatch(r"(\d{1,6})/(\d{1,6})", text)
-        if not found or not 1 <= int(found[1]) <= int(found[2]):
+        """Parse text such as `2/5`, or raise `ConfigError`."""
+        match = re.fullmatch(r"(\d{1,6})/(\d{1,6})", text)
+        if not match or not 1 <= int(match[1]) <= int(match[2]):
             raise ConfigError(
                 f"{text!r} is not a valid shard: give, for example, 1/4, 2/4, 3/4 and 4/4 to four processes"
             )
-        return cls(int(found[1]), int(found[2]))
+        return cls(int(match[1]), int(match[2]))
 
     def order(self, jobs: Sequence[Job]) -> list[Job]:
-        """The jobs of this share, then those of the others, the next one's first."""
+        """Return all jobs: first those of this shard, then those of the next shard, and so on."""
         return [
             job
             for step in range(self.count)
@@ -72,113 +75,103 @@ class Shard:
 
 @dataclass(frozen=True)
 class Claims:
-    """`Hold` for processes on several machines."""
+    """A `JobLock` that works across machines, by means of claim files."""
 
     expires_s: float = EXPIRES_S
 
     @property
     def poll_s(self) -> float:
-        """Seconds between two looks at claims held by others."""
-        return min(5.0, self.expires_s / _BEATS)
+        """Seconds between two checks of the claims that other processes hold."""
+        return min(5.0, self.expires_s / _HEARTBEATS)
 
     @contextmanager
-    def __call__(self, record: Path) -> Iterator[Check | None]:
-        """Hold a job; None where another has it."""
-        with local_lock(record) as mine:
-            claim = None if mine is None else self._claim(record)
+    def __call__(self, record: Path) -> Iterator[LockCheck | None]:
+        """Claim a job and keep the claim alive; yield None if another process holds the job."""
+        with local_lock(record) as acquired:
+            claim = None if acquired is None else self._claim(record)
             if claim is None:
                 yield None
                 return
-            over = threading.Event()
-            beats = threading.Thread(target=self._beat, args=(claim, over), name="scenivid-claim")
-            beats.daemon = True
-            beats.start()
+            stop = threading.Event()
+            thread = threading.Thread(target=self._beat, args=(claim, stop), name="scenivid-claim")
+            thread.daemon = True
+            thread.start()
             try:
-                yield lambda: _still(record, claim)
+                yield lambda: _check_not_superseded(record, claim)
             finally:
-                over.set()
-                beats.join()
-                for known in _claims(record):
-                    if _number(known) <= _number(claim):
-                        known.unlink(missing_ok=True)
+                stop.set()
+                thread.join()
+                for path in _list_claims(record):
+                    if _claim_number(path) <= _claim_number(claim):
+                        path.unlink(missing_ok=True)
 
     def _claim(self, record: Path) -> Path | None:
-        known = _claims(record)
-        number = 0
-        if known:
-            if not self._expired(known[-1]):
-                return None
-            number = _number(known[-1]) + 1
-        path = record.with_suffix(f".claim.{number}")
+        claims = _list_claims(record)
+        if claims and not self._has_expired(claims[-1]):
+            return None
+        path = record.with_suffix(f".claim.{_claim_number(claims[-1]) + 1 if claims else 0}")
         try:
-            file = os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666)
+            with path.open("x") as file:
+                file.write(f"{socket.gethostname()} {os.getpid()}\n")
         except FileExistsError:
             return None
-        with os.fdopen(file, "w") as opened:
-            opened.write(f"{socket.gethostname()} {os.getpid()}\n")
         return path
 
-    def _expired(self, claim: Path) -> bool:
-        """Whether it hasn't changed for long enough. The first look never says so."""
+    def _has_expired(self, claim: Path) -> bool:
+        """Whether the claim has been observed unchanged for `expires_s`; never true at the first check."""
         now = time.monotonic()
         try:
             # An SMB client writes its own clock into the time, so only changes count. NFS asks the server for
-            # a file that is opened, and may answer a stat from memory: nfs(5), close-to-open consistency.
+            # a file that is opened, and may answer a stat from its cache: nfs(5), close-to-open consistency.
             with claim.open("rb") as file:
-                changed = os.fstat(file.fileno()).st_mtime_ns
+                mtime = os.fstat(file.fileno()).st_mtime_ns
         except OSError as exc:
             if exc.errno not in (errno.ENOENT, errno.ESTALE):
                 raise
-            _seen.pop(claim, None)  # its holder has just ended: the next look finds the job free, or done
+            _observed.pop(claim, None)  # it was just released: the next check finds the job free or done
             return False
-        known, since = _seen.get(claim, (None, now))
-        if known != changed:
-            since = now
-        _seen[claim] = changed, since
-        return now - since >= self.expires_s
+        if claim not in _observed or _observed[claim][0] != mtime:
+            _observed[claim] = mtime, now
+        return now - _observed[claim][1] >= self.expires_s
 
-    def _beat(self, claim: Path, over: threading.Event) -> None:
-        while not over.wait(self.expires_s / _BEATS):
-            with suppress(OSError):  # storage that is away for a moment
+    def _beat(self, claim: Path, stop: threading.Event) -> None:
+        while not stop.wait(self.expires_s / _HEARTBEATS):
+            with suppress(OSError):  # the storage may be briefly unavailable
                 os.utime(claim)
 
 
 def run_shard(
-    jobs: Sequence[Job], shard: Shard, claims: Claims, begun: Begun | None = None
+    jobs: Sequence[Job], shard: Shard, claims: Claims, on_start: StartCallback | None = None
 ) -> Iterator[Result]:
-    """Run the jobs of one share, then those left of other shares; wait for jobs that others work on.
+    """Run the jobs of one shard, then what is left of the others, and wait for jobs that others have claimed.
 
-    So the last process ends when all jobs are done, even if other processes died.
+    All jobs are therefore done when the last process ends, even if other processes have died.
 
     Returns:
-        One result for every job; "skipped" for what others have done.
+        One result for every job, with the status "skipped" if another process has done it.
     """
-    networks: dict[str, str | None] = {}
-    make = partial(stylize_video, cache=ModelCache())
-    yield from retry_locked_jobs(
-        list(enumerate(shard.order(pin_model_versions(jobs)))),
-        lambda index, job: try_job(index, job, networks, make, begun, claims, take_up=True),
-        claims.poll_s,
-    )
+    runner = JobRunner(partial(stylize_video, cache=ModelCache()), on_start, claims, resume=True)
+    ordered = shard.order(pin_model_versions(jobs))
+    yield from retry_locked_jobs(list(enumerate(ordered)), runner.run, claims.poll_s)
 
 
-def _claims(record: Path) -> list[Path]:
-    """All claims on a job, the newest last."""
-    # glob() would find nothing in a folder that can't be read, from Python 3.13 on.
-    begin = f"{record.stem}.claim."
-    return sorted((path for path in record.parent.iterdir() if path.name.startswith(begin)), key=_number)
+def _list_claims(record: Path) -> list[Path]:
+    """List all claims on a job, the newest last."""
+    # From Python 3.13 on, glob() would return nothing for an unreadable folder instead of raising.
+    claims = (path for path in record.parent.iterdir() if path.name.startswith(f"{record.stem}.claim."))
+    return sorted(claims, key=_claim_number)
 
 
-def _number(claim: Path) -> int:
+def _claim_number(claim: Path) -> int:
     return int(claim.suffix[1:])
 
 
-def _still(record: Path, claim: Path) -> None:
+def _check_not_superseded(record: Path, claim: Path) -> None:
     try:
-        known = _claims(record)
-    except OSError:  # storage that is away for a moment: whoever has the job can't be seen
+        claims = _list_claims(record)
+    except OSError:  # the storage may be briefly unavailable, and then the holder is unknown
         return
-    if not known or known[-1] != claim:
+    if not claims or claims[-1] != claim:
         raise OutputError(
             "another process has taken over this job because this one was unresponsive for too long"
         )

@@ -1,14 +1,16 @@
-"""Finds what a batch can stylize in a tree: videos, folders of frames, and single pictures."""
+"""Finds the videos, image sequences and single images in a folder tree, and names their outputs."""
 
 from __future__ import annotations
 
 import logging
 import os
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import chain, count, pairwise
 from pathlib import Path
+from typing import Literal
 
 from scenivid.errors import ConfigError, join_names
 from scenivid.machine import cloud
@@ -20,152 +22,168 @@ from scenivid.video.sequences import describe_sequences, find_sequences
 
 _log = logging.getLogger(__name__)
 KINDS = ("auto", "frames", "pictures")
-_MOVING = frozenset((".gif", ".apng"))
-"""Moving pictures: among stills they make a collection of pictures of these."""
+_ANIMATED = frozenset((".gif", ".apng"))
 _READ_ONLY = frozenset((".heic", ".heif", ".avif"))
-"""Photographs that are never frames, and become PNG."""
-_KEPT = frozenset((".mp4", ".mov", ".mkv", ".webm", *_MOVING))
-"""Formats that we write as well; a video in any other becomes .mp4, a picture .png."""
-_PROGRAMS = frozenset((".ts", ".mts"))
-"""Videos, or programs in TypeScript."""
-_PREVIEWS = frozenset((".lrv", ".lrf", ".thm"))
-"""Small copies that cameras keep beside their recordings."""
+"""Photo formats that are never treated as frames of a sequence, and are written as PNG."""
+_WRITABLE = frozenset((".mp4", ".mov", ".mkv", ".webm", *_ANIMATED))
+"""Video formats that the output keeps; any other becomes .mp4."""
+_AMBIGUOUS = frozenset((".ts", ".mts"))
+"""Suffixes of both MPEG transport streams and TypeScript sources."""
+_PROXIES = frozenset((".lrv", ".lrf", ".thm"))
+"""Low-resolution copies that cameras store next to their recordings."""
 _RAW = frozenset(
     (".3fr", ".arw", ".cr2", ".cr3", ".dng", ".nef", ".nrw", ".orf", ".pef", ".raf", ".rw2", ".srw")
 )
-"""Raw photographs: we could read only the small preview inside."""
-_OF_THE_SYSTEM = frozenset(("desktop.ini", "thumbs.db", "ehthumbs.db", "icon\r"))
+"""Camera raw formats, of which only the small embedded preview could be read."""
+_SYSTEM_FILES = frozenset(("desktop.ini", "thumbs.db", "ehthumbs.db", "icon\r"))
 _NUMBERED = re.compile(r"(.*?)(\d+)(\D*)", re.DOTALL)
-_LOOKED_AT = 200
-"""Pictures of a folder whose sizes are compared, spread over all of it: enough to notice a mixed folder."""
-_MOST_GAPS = 4
-"""Numbers for each frame, on average, above which the numbers in names don't count frames."""
-_NAMED = 5
-"""Names listed in a message about files that were treated alike."""
+_SIZE_SAMPLES = 200
+"""How many evenly spread images of a folder have their sizes compared: enough to notice a mixed folder."""
+_MAX_MEAN_STEP = 4
+"""Unevenly numbered files count as a sequence if their numbers rise by at most this much on average."""
+_MAX_LISTED = 5
+"""Largest number of names that one log message lists."""
 
 
 @dataclass(frozen=True)
 class BatchSource:
-    """One thing to stylize."""
+    """A file or folder to stylize. An "image" may be still or animated."""
 
     path: Path
-    picture: bool = False
-    """Whether it is a single picture, still or moving, whose result is a picture."""
-    frames: bool = False
-    """Whether it is a folder of frames."""
+    kind: Literal["video", "image", "sequence"] = "video"
 
 
 @dataclass(frozen=True)
 class SkippedPath:
-    """A file or folder that is skipped."""
+    """A file or folder that a batch has skipped, with the reason."""
 
     path: Path
     why: str
 
 
-def find_sources(
-    source: Path, output: Path, kind: str = "auto", passed_over: list[SkippedPath] | None = None
-) -> list[BatchSource]:
-    """Every video, every folder of frames and every picture below `source`, in order.
+def find_sources(source: Path, output: Path, kind: str) -> tuple[list[BatchSource], list[SkippedPath]]:
+    """Find every video, image sequence and image under `source`, in order, and log and return the rest.
 
-    What a file is, its suffix says if that is a usual one, else its content. Pictures that lie together are
-    frames if their names count up, their sizes are the same and no video lies beside them, else each is for
-    itself. Links are followed. Hidden files and folders, and `output` itself, are left alone.
+    A file is classified by its suffix if that is a known one, and by its content otherwise. The images in a
+    folder are a sequence if they are numbered, have the same size, and the folder holds no video or
+    animation. Links are followed. Hidden files and folders, and `output` itself, are ignored.
 
     Args:
-        source: a folder.
-        output: where results go.
-        kind: 'frames' or 'pictures' says what pictures are; 'auto' looks.
-        passed_over: gets what else there is; it is told of in any case.
+        kind: 'frames' treats images as sequences, 'pictures' as separate images; 'auto' decides as above.
 
     Raises:
-        ConfigError: no such kind.
+        ConfigError: `kind` is unknown.
     """
     if kind not in KINDS:
         raise ConfigError(f"as must be one of {', '.join(KINDS)}, got {kind!r}")
-    others: list[SkippedPath] = []
-    apart: list[_Apart] = []
-    found = list(_walk(source, output, kind, others, apart))
-    _tell_apart(apart)
-    _report_skipped(others, source)
-    if passed_over is not None:
-        passed_over += others
-    return found
+    scanner = _Scanner(kind)
+    sources = list(scanner.walk(source, output))
+    scanner.log(source)
+    return sources, scanner.skipped
 
 
-@dataclass(frozen=True)
-class _Apart:
-    """A folder whose pictures are no frames of one video."""
+class _Scanner:
+    """Walks a folder tree, and collects what the user should be told about it."""
 
-    folder: Path
-    pictures: int
-    why: str
+    def __init__(self, kind: str) -> None:
+        self.skipped: list[SkippedPath] = []
+        self._kind = kind
+        self._non_sequences: dict[str, dict[str, int]] = defaultdict(dict)
+        """For each reason why images are not a sequence, the number of images in each such folder."""
 
+    def walk(self, source: Path, output: Path) -> Iterator[BatchSource]:
+        excluded, root = output.resolve(), source.resolve()
+        visited = {root, *root.parents}
+        unreadable: list[str] = []
+        walk = os.walk(source, onerror=lambda error: unreadable.append(error.filename), followlinks=True)
+        for current, subfolders, files in walk:
+            folder = Path(current)
+            visible = sorted(name for name in subfolders if not name.startswith("."))
+            subfolders.clear()
+            for name in sorted(visible, key=lambda name: (folder / name).is_symlink()):  # real folders first
+                target = (folder / name).resolve()
+                if target in visited:
+                    reason = "a link to a folder that is already included"
+                    self.skipped.append(SkippedPath(folder / name, reason))
+                elif target != excluded:
+                    subfolders.append(name)
+                visited.add(target)
+            absent = sorted({cloud.placeholder_target(name) or name for name in files} - set(files))
+            self.skipped += [SkippedPath(folder / name, cloud.NOT_DOWNLOADED) for name in absent]
+            present = [
+                name for name in files if not name.startswith(".") and not cloud.placeholder_target(name)
+            ]
+            yield from self._scan_folder(folder, present)
+        yield from (BatchSource(Path(name)) for name in unreadable)  # running these jobs reports the error
 
-def _walk(
-    source: Path, output: Path, kind: str, others: list[SkippedPath], apart: list[_Apart]
-) -> Iterator[BatchSource]:
-    excluded, root = output.resolve(), source.resolve()
-    seen = {root, *root.parents}
-    unreadable: list[str] = []
-    walk = os.walk(source, onerror=lambda error: unreadable.append(error.filename), followlinks=True)
-    for folder, folders, files in walk:
-        here = Path(folder)
-        shown = sorted(name for name in folders if not name.startswith("."))
-        folders[:] = []
-        for name in sorted(shown, key=lambda name: (here / name).is_symlink()):  # what is linked to, first
-            real = (here / name).resolve()
-            if real in seen:
-                others.append(SkippedPath(here / name, "a link to a folder that is already included"))
-            elif real != excluded:
-                folders.append(name)
-            seen.add(real)
-        absent = sorted({cloud.placeholder_target(name) or name for name in files} - set(files))
-        others += [SkippedPath(here / name, cloud.NOT_DOWNLOADED) for name in absent]
-        there = [name for name in files if not name.startswith(".") and not cloud.placeholder_target(name)]
-        yield from _in_folder(here, there, kind, others, apart)
-    yield from (BatchSource(Path(name)) for name in unreadable)  # running them says why
+    def log(self, source: Path) -> None:
+        """Log one line for each reason why images are processed separately, or files were skipped."""
+        for reason, counts in self._non_sequences.items():
+            _log.info(
+                "%s: %d images are processed separately because %s (--as frames treats them as an image "
+                "sequence)",
+                join_names(list(counts), _MAX_LISTED),
+                sum(counts.values()),
+                reason,
+            )
+        for reason in dict.fromkeys(item.why for item in self.skipped):
+            names = [str(item.path.relative_to(source)) for item in self.skipped if item.why == reason]
+            level = logging.WARNING if reason == cloud.NOT_DOWNLOADED else logging.INFO
+            _log.log(level, "skipped (%s): %s", reason, join_names(names, _MAX_LISTED))
 
-
-def _in_folder(
-    here: Path, files: list[str], kind: str, others: list[SkippedPath], apart: list[_Apart]
-) -> Iterator[BatchSource]:
-    videos: list[str] = []
-    alone: list[str] = []
-    stills: list[str] = []
-    unknown: list[str] = []
-    odd: list[str] = []
-    for name in sorted(files):
-        suffix = os.path.splitext(name)[1].lower()  # noqa: PTH122 (quick)
-        if suffix in VIDEO_SUFFIXES and not (suffix in _PROGRAMS and _is_program(here / name)):
-            videos.append(name)
-        elif suffix in _MOVING or suffix in _READ_ONLY:
-            alone.append(name)
-        elif suffix in IMAGE_SUFFIXES:
-            stills.append(name)
-        elif name.lower() not in _OF_THE_SYSTEM:
-            unknown.append(name)
-    for name in unknown:
-        found = _look(here / name, bool(videos))
-        if found.category == "other":
-            others.append(SkippedPath(here / name, found.why))
+    def _scan_folder(self, folder: Path, files: list[str]) -> Iterator[BatchSource]:
+        videos: list[str] = []
+        standalone: list[str] = []
+        stills: list[str] = []
+        unknown: list[str] = []
+        for name in sorted(files):
+            suffix = os.path.splitext(name)[1].lower()  # noqa: PTH122 (faster)
+            if suffix in VIDEO_SUFFIXES and not (suffix in _AMBIGUOUS and _is_text_file(folder / name)):
+                videos.append(name)
+            elif suffix in _ANIMATED or suffix in _READ_ONLY:
+                standalone.append(name)
+            elif suffix in IMAGE_SUFFIXES:
+                stills.append(name)
+            elif name.lower() not in _SYSTEM_FILES:
+                unknown.append(name)
+        sniffed_images: list[str] = []
+        for name in unknown:
+            kind = _sniff(folder / name, has_videos=bool(videos))
+            if kind.category == "other":
+                self.skipped.append(SkippedPath(folder / name, kind.why))
+            else:
+                (videos if kind.category == "video" else sniffed_images).append(name)
+        yield from (BatchSource(folder / name) for name in sorted(videos))
+        yield from (BatchSource(folder / name, "image") for name in sorted(standalone + sniffed_images))
+        if not stills:
+            return
+        may_be_sequence = self._kind == "auto" and not videos and not standalone
+        if self._kind == "frames" or (may_be_sequence and self._is_sequence(folder, stills)):
+            yield BatchSource(folder, "sequence")
         else:
-            (videos if found.category == "video" else odd).append(name)
-    yield from (BatchSource(here / name) for name in sorted(videos))
-    yield from (BatchSource(here / name, picture=True) for name in sorted(alone + odd))
-    if not stills:
-        return
-    if kind == "pictures" or (kind == "auto" and (videos or alone or _unrelated(here, stills, apart))):
-        yield from (BatchSource(path, picture=True) for path in frame_paths(here))
-    else:
-        yield BatchSource(here, frames=True)
+            yield from (BatchSource(path, "image") for path in frame_paths(folder))
+
+    def _is_sequence(self, folder: Path, names: Sequence[str]) -> bool:
+        """Whether the images are the frames of one video. If several are not, the reason is recorded."""
+        if not is_numbered_sequence(names):
+            reason = "their names are not numbered consecutively"
+            if len(sequences := find_sequences(names)) > 1:
+                reason = f"they are {describe_sequences(sequences)}"
+        elif _sizes_differ([folder / name for name in names]):
+            reason = "their sizes differ"
+        else:
+            return True
+        if len(names) > 1:
+            self._non_sequences[reason][str(folder)] = len(names)
+        return False
 
 
-def _look(path: Path, beside_videos: bool) -> FileKind:
+def _sniff(path: Path, has_videos: bool) -> FileKind:
+    """Classify a file that has no usual video or image suffix; `has_videos` is about its folder."""
     suffix = path.suffix.lower()
     if suffix in _RAW:
         return FileKind("other", "a camera raw file: convert it first")
-    if suffix in _PREVIEWS and beside_videos:
+    if suffix in _PROXIES and has_videos:
         return FileKind("other", "a camera's low-resolution proxy file")
     try:
         return detect_kind(path) if path.is_file() else FileKind("other", "not a regular file")
@@ -173,119 +191,70 @@ def _look(path: Path, beside_videos: bool) -> FileKind:
         return FileKind("other", f"can't be read ({exc.strerror})")
 
 
-def _is_program(path: Path) -> bool:
+def _is_text_file(path: Path) -> bool:
     try:
         with path.open("rb") as file:
             head = file.read(512)
     except OSError:
-        return False  # running it says why
+        return False  # running the job reports the error
     return bool(head) and is_text(head)
 
 
-def _report_skipped(others: Sequence[SkippedPath], source: Path) -> None:
-    """A line for each reason."""
-    reasons: dict[str, list[str]] = {}
-    for one in others:
-        reasons.setdefault(one.why, []).append(str(one.path.relative_to(source)))
-    for why, names in reasons.items():
-        level = logging.WARNING if why == cloud.NOT_DOWNLOADED else logging.INFO
-        _log.log(level, "skipped (%s): %s", why, join_names(names, _NAMED))
-
-
-def _tell_apart(apart: Sequence[_Apart]) -> None:
-    """A line for each reason."""
-    for why in dict.fromkeys(one.why for one in apart):
-        alike = [one for one in apart if one.why == why]
-        folders, count = (
-            join_names([str(one.folder) for one in alike], _NAMED),
-            sum(one.pictures for one in alike),
-        )
-        _log.info(
-            "%s: %d images are processed separately because %s (--as frames treats them as an image "
-            "sequence)",
-            folders,
-            count,
-            why,
-        )
-
-
-def _unrelated(folder: Path, names: Sequence[str], apart: list[_Apart]) -> bool:
-    """Whether pictures are no frames of one video; kept in `apart` where there are several."""
-    why = ""
-    if not is_numbered_sequence(names):
-        several = find_sequences(names)
-        why = (
-            f"they are {describe_sequences(several)}"
-            if several[1:]
-            else "their names are not numbered consecutively"
-        )
-    elif _sizes_differ([folder / name for name in names]):
-        why = "their sizes differ"
-    if why and len(names) > 1:
-        apart.append(_Apart(folder, len(names), why))
-    return bool(why)
-
-
 def is_numbered_sequence(names: Sequence[str]) -> bool:
-    """Whether file names are the same but for a number that counts frames.
-
-    One name does where it is nothing but a number.
-    """
+    """Whether file names differ only in a frame number. A single name must be nothing but a number."""
     stems = [Path(name).stem for name in names]
     if len(stems) == 1:
         return stems[0].isdecimal()
-    parts = [_NUMBERED.fullmatch(stem) for stem in stems]
-    found = [part for part in parts if part is not None]
-    if len(found) < len(parts) or len({(part[1], part[3]) for part in found}) > 1:
+    matches = [match for stem in stems if (match := _NUMBERED.fullmatch(stem))]
+    if len(matches) < len(stems) or len({(match[1], match[3]) for match in matches}) > 1:
         return False
-    numbers = sorted(int(part[2]) for part in found)
+    numbers = sorted(int(match[2]) for match in matches)
     steps = {after - before for before, after in pairwise(numbers)}
-    if 0 in steps:
-        return False
-    return len(steps) == 1 or numbers[-1] - numbers[0] <= _MOST_GAPS * len(numbers)
+    return 0 not in steps and (len(steps) == 1 or numbers[-1] - numbers[0] <= _MAX_MEAN_STEP * len(numbers))
 
 
 def _sizes_differ(paths: Sequence[Path]) -> bool:
-    step = max(1, len(paths) // _LOOKED_AT)
+    step = max(1, len(paths) // _SIZE_SAMPLES)
     sizes = {read_image_size(path) for path in [*paths[::step], paths[-1]]}
     return len(sizes - {None}) > 1
 
 
-def outputs_for(found: Sequence[BatchSource], source: Path, output: Path) -> list[Path]:
-    """Mirrored names. What becomes .mp4 or .png gives way to what has that name already.
+def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> list[Path]:
+    """Return a unique output path for each source, mirroring its path under `source`.
 
-    Frames beside which other things lie get a folder of their own, `frames`.
+    A file whose suffix changes to .mp4 or .png gets a longer name if the short one is taken. An image
+    sequence whose folder holds other sources too is written to a subfolder named `frames`.
     """
-    mirrored = [output / one.path.relative_to(source) for one in found]
-    beside = {target.parent for one, target in zip(found, mirrored, strict=True) if not one.frames}
-    kept = {
+    mirrored = [(item, output / item.path.relative_to(source)) for item in sources]
+    folders_with_files = {target.parent for item, target in mirrored if item.kind != "sequence"}
+    unchanged = {
         target
-        for one, target in zip(found, mirrored, strict=True)
-        if _keeps_name(one) and not (one.frames and target in beside)
+        for item, target in mirrored
+        if (target not in folders_with_files if item.kind == "sequence" else _keeps_name(item))
     }
-    folders = {target.parent for target in mirrored}
-    taken = kept | folders | {parent for folder in folders for parent in folder.parents}
+    folders = {target.parent for _, target in mirrored}
+    taken = unchanged | folders | {parent for folder in folders for parent in folder.parents}
     targets = []
-    for one, target in zip(found, mirrored, strict=True):
-        if target not in kept:
-            if one.frames:
-                target, name, suffix = target / "frames", "frames", ""
+    for item, target in mirrored:
+        if target not in unchanged:
+            if item.kind == "sequence":
+                target = _free_path(target / "frames", "", taken)
             else:
-                name, suffix = one.path.name, ".png" if one.picture else ".mp4"
-            names = [target.with_suffix(suffix), target.with_name(name + suffix)]
-            number = 2
-            while names[0] in taken:
-                names.pop(0)
-                names += [] if names else [target.with_name(f"{name}.{number}{suffix}")]
-                number += 1
-            target = names[0]
+                target = _free_path(target, ".png" if item.kind == "image" else ".mp4", taken)
             taken.add(target)
         targets.append(target)
     return targets
 
 
-def _keeps_name(found: BatchSource) -> bool:
-    suffix = found.path.suffix.lower()
-    if found.picture:
-        return suffix in IMAGE_SUFFIXES or suffix in _MOVING
-    return suffix in _KEPT or found.frames or found.path.is_dir()
+def _free_path(path: Path, suffix: str, taken: set[Path]) -> Path:
+    """For a.avi and the suffix .mp4, return the first of a.mp4, a.avi.mp4, a.avi.3.mp4, … that is free."""
+    numbered = (path.with_name(f"{path.name}.{number}{suffix}") for number in count(3))
+    candidates = chain([path.with_suffix(suffix), path.with_name(path.name + suffix)], numbered)
+    return next(candidate for candidate in candidates if candidate not in taken)
+
+
+def _keeps_name(item: BatchSource) -> bool:
+    suffix = item.path.suffix.lower()
+    if item.kind == "image":
+        return suffix in IMAGE_SUFFIXES or suffix in _ANIMATED
+    return suffix in _WRITABLE or item.path.is_dir()

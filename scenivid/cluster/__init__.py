@@ -1,1 +1,1 @@
-"""Many workers at one film or at many: processes of this machine, or actors of a Ray cluster."""
+"""Worker pools that stylize one video or many: local processes, or the actors of a Ray cluster."""

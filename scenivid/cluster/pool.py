@@ -1,4 +1,7 @@
-"""A pool of workers: tasks go to idle ones, and the task of a worker that dies goes to another."""
+"""A worker pool: tasks go to idle workers, and the task of a worker that dies is retried by another.
+
+Tasks and messages are picklable values, so they can be sent to another process or machine.
+"""
 
 from __future__ import annotations
 
@@ -8,140 +11,194 @@ from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field
-from types import TracebackType
 from typing import Any, Protocol
 
-from scenivid.cluster.tasks import Message, Task, WorkerContext
+from scenivid import errors
 from scenivid.engine.model_cache import ModelCache
-from scenivid.errors import Cancelled, OutputError, ScenividError
+from scenivid.errors import Cancelled, OutputError, ScenividError, one_line
 
-_DEATHS = 3
-"""Workers that may die during a task before it fails: one may have died for another reason."""
+_MAX_DEATHS = 3
+"""A task fails when this many workers have died running it; a single death may have another cause."""
 _log = logging.getLogger(__name__)
 MessageCallback = Callable[[Any], None]
 
 
+@dataclass(frozen=True)
+class Task:
+    """A call of `function(context, *arguments)`. Workers import the function by its name."""
+
+    function: Callable[..., Any]
+    arguments: tuple[Any, ...]
+    name: str
+    """Describes the task in warnings and errors."""
+
+
+@dataclass(frozen=True)
+class WorkerContext:
+    """The first argument of a task's function, which gives it access to the worker that runs it."""
+
+    cache: ModelCache
+    send: MessageCallback
+    """Sends a value to the submitter of the task; values arrive in order."""
+    is_retry: bool = False
+    """Whether another worker has died while running this task."""
+
+
+@dataclass(frozen=True)
+class RemoteError:
+    """An exception as a picklable value. Any class other than scenivid's own becomes `ScenividError`."""
+
+    class_name: str
+    text: str
+    exit_status: int = 0
+
+    @classmethod
+    def of(cls, error: BaseException) -> RemoteError:
+        class_name = type(error).__name__ if isinstance(error, ScenividError) else ""
+        return cls(class_name, one_line(error), error.status if isinstance(error, Cancelled) else 0)
+
+    def to_exception(self) -> ScenividError:
+        if self.class_name == "Cancelled":
+            return Cancelled(self.text, self.exit_status)
+        error_class = getattr(errors, self.class_name, ScenividError)
+        assert issubclass(error_class, ScenividError)
+        return error_class(self.text)
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message from a worker: a value that its task has sent or, with `done`, the task's result or error."""
+
+    value: Any = None
+    done: bool = False
+    error: RemoteError | None = None
+
+
+def run_task(task: Task, context: WorkerContext) -> Message:
+    """Run a task in a worker, and return its final message, which holds the result or the error."""
+    try:
+        return Message(task.function(context, *task.arguments), done=True)
+    except Exception as error:
+        return Message(done=True, error=RemoteError.of(error))
+
+
 class Worker(Protocol):
-    """Does one task at a time. Called from one thread."""
+    """The pool's handle on a worker, which runs one task at a time. No method blocks."""
 
-    def begin(self, task: Task, again: bool) -> None:
-        """Start on a task."""
+    def start(self, task: Task, is_retry: bool) -> None: ...
 
-    def news(self) -> Sequence[Message]:
-        """Its messages since the last call, without waiting."""
+    def poll(self) -> Sequence[Message]:
+        """Return the messages that have arrived since the last call."""
 
     @property
-    def alive(self) -> bool:
-        """Whether it still runs."""
+    def alive(self) -> bool: ...
 
-    def end(self, kill: bool = False) -> None:
-        """Ask it to stop, or kill it, without waiting."""
+    def stop(self, kill: bool = False) -> None:
+        """Ask the worker to stop, or kill it."""
 
 
 class WorkerProvider(Protocol):
-    """Where workers come from."""
+    """Creates the workers of a pool, and waits for them."""
 
     size: int
     """Largest number of workers."""
 
-    def hire(self, number: int) -> Worker | None:
-        """A new worker; None while none is available: ask again. `number` counts from 0 up to `size`.
+    def spawn(self, slot: int) -> Worker | None:
+        """Create a worker for a slot in `range(size)`; None means that none is available yet, so ask again.
 
         Raises:
-            ScenividError: there is none, and waiting won't help; the pool goes on with those that it has.
+            ScenividError: none is available, and waiting won't help. The pool continues with those it has.
         """
 
     def wait(self, workers: Sequence[Worker]) -> None:
-        """Wait until a worker may have news, `wake` is called, or a moment has passed."""
+        """Block until a worker may have messages, `wake` is called, or a short timeout has passed."""
 
     def wake(self) -> None:
-        """End `wait`; may be called from any thread."""
+        """Interrupt `wait`; may be called from any thread."""
 
     def close(self, workers: Sequence[Worker]) -> None:
-        """Wait briefly for workers that were told to end, and release everything."""
+        """Wait briefly for workers that were asked to stop, then kill them and release everything."""
 
 
 @dataclass(eq=False)
-class _Job:
+class _Submission:
     task: Task
-    tell: MessageCallback | None
+    on_message: MessageCallback | None
     future: Future[Any] = field(default_factory=Future)
     deaths: int = 0
 
 
 class WorkerPool:
-    """Runs tasks on workers. Use it in `with`: leaving that ends the workers, busy or not."""
+    """Runs tasks on workers. Leaving its `with` block stops all workers, busy or not."""
 
-    def __init__(self, place: WorkerProvider) -> None:
-        self.size = place.size
-        self._place = place
-        self._waiting: deque[_Job] = deque()
+    def __init__(self, provider: WorkerProvider) -> None:
+        self.size = provider.size
+        self._provider = provider
+        self._queue: deque[_Submission] = deque()
         self._workers: dict[int, Worker] = {}
-        self._busy: dict[int, _Job] = {}
+        self._busy: dict[int, _Submission] = {}
         self._lock = threading.Lock()
         self._closed = False
         self._thread = threading.Thread(target=self._run, name="scenivid-pool", daemon=True)
         self._thread.start()
 
-    def submit(self, task: Task, tell: MessageCallback | None = None) -> Future[Any]:
-        """Have a task done.
+    def submit(self, task: Task, on_message: MessageCallback | None = None) -> Future[Any]:
+        """Queue a task.
 
         Args:
-            tell: called with what the task tells, from a thread of the pool: be quick. An error in it ends
-                the task.
+            on_message: called with each value that the task sends. It runs in the pool's thread, so it must
+                return quickly. If it raises, the task fails with that error.
 
         Returns:
-            Its result; or a ScenividError, also for whatever else goes wrong in a worker.
+            A future of the task's result. Any error in the worker arrives as a `ScenividError`.
         """
-        job = _Job(task, tell)
+        submission = _Submission(task, on_message)
         with self._lock:
             if self._closed:
-                job.future.set_exception(Cancelled())
+                submission.future.set_exception(Cancelled())
             else:
-                self._waiting.append(job)
-        self._place.wake()
-        return job.future
+                self._queue.append(submission)
+        self._provider.wake()
+        return submission.future
 
-    def drop(self, futures: Iterable[Future[Any]]) -> None:
-        """Cancel these tasks and kill the workers that run them. Returns when none runs them any more."""
+    def cancel(self, futures: Iterable[Future[Any]]) -> None:
+        """Cancel these tasks and kill the workers that run them. Returns when none of them runs any more."""
         futures = [future for future in futures if not future.done()]
         with self._lock:
-            for job in [job for job in self._waiting if job.future in futures]:
-                self._waiting.remove(job)
-                if not job.future.cancel():
-                    job.future.set_exception(Cancelled())
-            for number, job in self._busy.items():
-                if job.future in futures:
-                    job.deaths = _DEATHS
-                    self._workers[number].end(kill=True)
-        self._place.wake()
+            for submission in [queued for queued in self._queue if queued.future in futures]:
+                self._queue.remove(submission)
+                if not submission.future.cancel():
+                    submission.future.set_exception(Cancelled())
+            for slot, submission in self._busy.items():
+                if submission.future in futures:
+                    submission.deaths = _MAX_DEATHS
+                    self._workers[slot].stop(kill=True)
+        self._provider.wake()
         for future in futures:
             if not future.cancelled():
                 future.exception()
 
     def close(self) -> None:
-        """End everything; what is unfinished is Cancelled. Safe to call twice."""
+        """Stop all workers; unfinished tasks fail with `Cancelled`. Safe to call twice."""
         with self._lock:
             self._closed = True
-        self._place.wake()
+        self._provider.wake()
         self._thread.join()
 
     def __enter__(self) -> WorkerPool:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     def _run(self) -> None:
         try:
             while not self._closed:
                 self._assign()
-                self._place.wait([self._workers[number] for number in self._busy])
-                for number in list(self._busy):
-                    self._handle_messages(number)
-        except BaseException as error:  # nobody shall wait for ever
+                self._provider.wait([self._workers[slot] for slot in self._busy])
+                for slot in list(self._busy):
+                    self._handle_messages(slot)
+        except BaseException as error:  # otherwise submitters would wait forever
             _log.debug("the pool", exc_info=True)
             self._fail_all(error)
             raise
@@ -150,119 +207,111 @@ class WorkerPool:
                 self._closed = True
                 workers = list(self._workers.values())
                 for worker in workers:
-                    worker.end()
-            self._place.close(workers)
+                    worker.stop()
+            self._provider.close(workers)
             self._fail_all(Cancelled())
 
     def _assign(self) -> None:
-        for number in range(self.size):
-            if number in self._busy:
-                continue
-            if not self._waiting:
+        for slot in range(self.size):
+            if not self._queue:
                 return
-            worker = self._worker(number)
-            if worker is None:
+            if slot in self._busy or (worker := self._live_worker(slot)) is None:
                 continue
             with self._lock:
-                job = self._next()
-                if job is None:
+                if (submission := self._next_submission()) is None:
                     return
-                self._busy[number] = job
-                worker.begin(job.task, job.deaths > 0)
+                self._busy[slot] = submission
+                worker.start(submission.task, submission.deaths > 0)
 
-    def _worker(self, number: int) -> Worker | None:
-        """The one of this number, a new one if it has died, or None while there is none.
+    def _live_worker(self, slot: int) -> Worker | None:
+        """Return the slot's worker, spawning one if it has none or a dead one; None if none is available.
 
-        To hire takes long, on a cluster minutes: without the lock, so that tasks are submitted and dropped.
+        Spawning can take minutes on a cluster. The lock isn't held meanwhile, so `submit` and `cancel` work.
         """
-        worker = self._workers.get(number)
+        worker = self._workers.get(slot)
         if worker is not None and worker.alive:
             return worker
         with self._lock:
-            self._workers.pop(number, None)
+            self._workers.pop(slot, None)
         try:
-            hired = self._place.hire(number)
+            worker = self._provider.spawn(slot)
         except ScenividError as error:
             if not any(other.alive for other in self._workers.values()):
                 raise
             _log.warning("continuing with one worker fewer: %s", error)
             return None
-        if hired is not None:
+        if worker is not None:
             with self._lock:
-                self._workers[number] = hired
-        return hired
+                self._workers[slot] = worker
+        return worker
 
-    def _next(self) -> _Job | None:
-        while self._waiting:
-            job = self._waiting.popleft()
-            if job.deaths or job.future.set_running_or_notify_cancel():
-                return job
+    def _next_submission(self) -> _Submission | None:
+        while self._queue:
+            submission = self._queue.popleft()
+            if submission.deaths or submission.future.set_running_or_notify_cancel():
+                return submission
         return None
 
-    def _handle_messages(self, number: int) -> None:
-        worker, job = self._workers[number], self._busy[number]
-        alive = worker.alive  # asked first: what it said before it died is heard
-        for message in worker.news():
+    def _handle_messages(self, slot: int) -> None:
+        worker, submission = self._workers[slot], self._busy[slot]
+        alive = worker.alive  # checked before polling, so that a dying worker's last messages aren't lost
+        for message in worker.poll():
             if message.done:
                 with self._lock:
-                    del self._busy[number]
-                if message.trouble is None:
-                    job.future.set_result(message.result)
+                    del self._busy[slot]
+                if message.error is None:
+                    submission.future.set_result(message.value)
                 else:
-                    job.future.set_exception(message.trouble.error())
+                    submission.future.set_exception(message.error.to_exception())
                 return
             try:
-                if job.tell is not None:
-                    job.tell(message.told)
-            except BaseException as error:  # of whoever listens: theirs to handle
+                if submission.on_message is not None:
+                    submission.on_message(message.value)
+            except BaseException as error:  # the submitter's own error, which it gets through the future
                 with self._lock:
-                    del self._busy[number], self._workers[number]
-                worker.end(kill=True)
-                job.future.set_exception(error)
+                    del self._busy[slot], self._workers[slot]
+                worker.stop(kill=True)
+                submission.future.set_exception(error)
                 return
         if not alive:
-            self._handle_death(number, job)
+            self._handle_death(slot, submission)
 
-    def _handle_death(self, number: int, job: _Job) -> None:
-        job.deaths += 1
+    def _handle_death(self, slot: int, submission: _Submission) -> None:
+        submission.deaths += 1
         with self._lock:
-            del self._busy[number], self._workers[number]
-        if job.deaths >= _DEATHS:
-            text = f"{job.task.name}: its worker died {_DEATHS} times (out of memory?)"
-            job.future.set_exception(OutputError(text))
+            del self._busy[slot], self._workers[slot]
+        if submission.deaths >= _MAX_DEATHS:
+            text = f"{submission.task.name}: its worker died {_MAX_DEATHS} times (out of memory?)"
+            submission.future.set_exception(OutputError(text))
             return
-        _log.warning("a worker died at %s: another worker takes over", job.task.name)
+        _log.warning("a worker died at %s: another worker takes over", submission.task.name)
         with self._lock:
-            self._waiting.appendleft(job)
+            self._queue.appendleft(submission)
 
     def _fail_all(self, error: BaseException) -> None:
         with self._lock:
-            jobs = [*self._busy.values(), *self._waiting]
+            submissions = [*self._busy.values(), *self._queue]
             self._busy.clear()
-            self._waiting.clear()
-        for job in jobs:
-            if not job.future.done():
-                job.future.set_exception(error)
+            self._queue.clear()
+        for submission in submissions:
+            if not submission.future.done():
+                submission.future.set_exception(error)
 
 
 class InlinePool:
-    """A pool of one, in this very thread."""
+    """A stand-in for `WorkerPool` that runs each task in the calling thread, before `submit` returns."""
 
-    size = 1
+    def __init__(self, cache: ModelCache | None = None) -> None:
+        self._cache = cache or ModelCache()
 
-    def __init__(self, loaded: ModelCache | None = None) -> None:
-        self._loaded = loaded or ModelCache()
-
-    def submit(self, task: Task, tell: MessageCallback | None = None) -> Future[Any]:
-        """Do the task before returning."""
+    def submit(self, task: Task, on_message: MessageCallback | None = None) -> Future[Any]:
         future: Future[Any] = Future()
+        context = WorkerContext(self._cache, on_message or (lambda _: None))
         try:
-            future.set_result(
-                task.work(WorkerContext(self._loaded, tell or (lambda _: None)), *task.arguments)
-            )
+            future.set_result(task.function(context, *task.arguments))
         except Exception as error:
             future.set_exception(error)
         return future
 
-    def drop(self, futures: Iterable[Future[Any]]) -> None:
-        """All are done."""
+    def cancel(self, futures: Iterable[Future[Any]]) -> None:
+        """Do nothing, since all tasks have finished."""

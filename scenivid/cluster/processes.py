@@ -1,4 +1,4 @@
-"""Workers that are processes of this machine: one for each GPU, or a share of the cores for each."""
+"""Workers that are local processes, each with one GPU or with its part of the CPU cores."""
 
 from __future__ import annotations
 
@@ -10,8 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from multiprocessing.connection import Connection, wait
 
-from scenivid.cluster.pool import Worker
-from scenivid.cluster.tasks import Message, Task, WorkerContext, run_task
+from scenivid.cluster.pool import Message, Task, Worker, WorkerContext, run_task
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled
 from scenivid.machine import cores
@@ -19,142 +18,120 @@ from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.machine.signals import cancellable
 
-_PAUSE_S, _GRACE_S = 1.0, 0.8
-"""Seconds after which `wait` returns without news; and seconds that workers get to end before they are
-killed."""
-_CORES_EACH = 4
-"""Cores of one worker, with 'auto': about as many as one run uses well."""
-_spawn = multiprocessing.get_context("spawn")
+_WAIT_TIMEOUT_S = 1.0
+_GRACE_S = 0.8
+"""Seconds that workers get to exit before they are killed."""
+_CORES_PER_WORKER = 4
+"""Cores for each worker with `--workers auto`: about as many as one run uses efficiently."""
+_multiprocessing = multiprocessing.get_context("spawn")
 
 
 class ProcessProvider:
-    """`pool.WorkerProvider` on this machine."""
+    """A `pool.WorkerProvider` of local processes, which divide the GPUs unless `device` names one."""
 
     def __init__(self, size: int, device: str = "auto") -> None:
-        """`device`: as in the settings; workers share out the GPUs unless it names one, or the cores."""
         self.size = size
-        self._gpus = _gpus(device)
+        self._gpus = _gpu_count(device)
         self._cores = max(1, cores.available_cores() // size)
-        self._woken, self._waker = _spawn.Pipe(duplex=False)
+        self._wake_reader, self._wake_writer = _multiprocessing.Pipe(duplex=False)
 
-    def hire(self, number: int) -> Worker:
-        """Start a process."""
-        surroundings = {"OMP_NUM_THREADS": str(self._cores)}
+    def spawn(self, slot: int) -> Worker:
+        environment = {"OMP_NUM_THREADS": str(self._cores)}
         if self._gpus > 1:
-            seen = os.environ.get("CUDA_VISIBLE_DEVICES", "").split(",")
-            named = seen[number % self._gpus] if len(seen) >= self._gpus else str(number % self._gpus)
-            surroundings["CUDA_VISIBLE_DEVICES"] = named
-        return _Process(number, surroundings)
+            visible, gpu = os.environ.get("CUDA_VISIBLE_DEVICES", "").split(","), slot % self._gpus
+            environment["CUDA_VISIBLE_DEVICES"] = visible[gpu] if len(visible) >= self._gpus else str(gpu)
+        return _ProcessWorker(slot, environment)
 
     def wait(self, workers: Sequence[Worker]) -> None:
-        """Wait until a process has sent something or ended."""
-        watched: list[Connection | int] = [self._woken]
+        handles: list[Connection | int] = [self._wake_reader]
         for worker in workers:
-            assert isinstance(worker, _Process)
-            watched += [worker.connection, worker.sentinel]
-        wait(watched, _PAUSE_S)
-        while self._woken.poll():
-            self._woken.recv_bytes()
+            assert isinstance(worker, _ProcessWorker)
+            handles += [worker.connection, worker.process.sentinel]
+        wait(handles, _WAIT_TIMEOUT_S)
+        while self._wake_reader.poll():
+            self._wake_reader.recv_bytes()
 
     def wake(self) -> None:
-        """End `wait`."""
-        with suppress(OSError):  # closed meanwhile
-            self._waker.send_bytes(b".")
+        with suppress(OSError):  # the provider may have been closed
+            self._wake_writer.send_bytes(b".")
 
     def close(self, workers: Sequence[Worker]) -> None:
-        """Give processes a moment to end, then kill them."""
-        until = time.monotonic() + _GRACE_S
+        deadline = time.monotonic() + _GRACE_S
         for worker in workers:
-            assert isinstance(worker, _Process)
-            worker.wait_or_kill(max(0.0, until - time.monotonic()))
-        self._waker.close()
-        self._woken.close()
+            assert isinstance(worker, _ProcessWorker)
+            worker.process.join(max(0.0, deadline - time.monotonic()))
+            if worker.alive:
+                worker.process.kill()
+                worker.process.join()
+            worker.connection.close()
+        self._wake_writer.close()
+        self._wake_reader.close()
 
 
-class _Process:
-    """One process; see `pool.Worker`."""
-
-    def __init__(self, number: int, surroundings: Mapping[str, str]) -> None:
-        self.connection, other = _spawn.Pipe()
-        self._process = _spawn.Process(
-            target=_work, args=(other,), name=f"scenivid-worker-{number + 1}", daemon=True
+class _ProcessWorker:
+    def __init__(self, slot: int, environment: Mapping[str, str]) -> None:
+        self.connection, child_end = _multiprocessing.Pipe()
+        self.process = _multiprocessing.Process(
+            target=_serve, args=(child_end,), name=f"scenivid-worker-{slot + 1}", daemon=True
         )
-        with _environment(surroundings):
-            self._process.start()
-        other.close()
-        self.sentinel = self._process.sentinel
-
-    @property
-    def pid(self) -> int | None:
-        """Of the process."""
-        return self._process.pid
+        with _temporary_environment(environment):
+            self.process.start()
+        child_end.close()
 
     @property
     def alive(self) -> bool:
-        return self._process.is_alive()
+        return self.process.is_alive()
 
-    def begin(self, task: Task, again: bool) -> None:
-        with suppress(OSError):  # it has died: that is noticed later
-            self.connection.send((task, again))
+    def start(self, task: Task, is_retry: bool) -> None:
+        with suppress(OSError):  # the process has died, which the pool notices later
+            self.connection.send((task, is_retry))
 
-    def news(self) -> Sequence[Message]:
-        found: list[Message] = []
+    def poll(self) -> Sequence[Message]:
+        messages: list[Message] = []
         with suppress(OSError, EOFError):
             while self.connection.poll():
-                found.append(self.connection.recv())
-        return found
+                messages.append(self.connection.recv())
+        return messages
 
-    def end(self, kill: bool = False) -> None:
-        (self._process.kill if kill else self._process.terminate)()
-
-    def wait_or_kill(self, seconds: float) -> None:
-        """Wait so long for the end, then kill."""
-        self._process.join(seconds)
-        if self._process.is_alive():
-            self._process.kill()
-            self._process.join()
-        self.connection.close()
+    def stop(self, kill: bool = False) -> None:
+        (self.process.kill if kill else self.process.terminate)()
 
 
 def auto_worker_count(device: str = "auto") -> int:
-    """How many workers 'auto' is: one for each GPU; without one, one for some cores."""
-    return _gpus(device) or max(1, cores.available_cores() // _CORES_EACH)
+    """Return the number of workers for `--workers auto`: one per GPU, or without any, one per four cores."""
+    return _gpu_count(device) or max(1, cores.available_cores() // _CORES_PER_WORKER)
 
 
-def _gpus(device: str) -> int:
-    """How many there are to share out."""
+def _gpu_count(device: str) -> int:
+    """Return the number of CUDA GPUs to divide among workers; 0 if `device` is a specific one or the CPU."""
     if device not in ("auto", "cuda") or is_cpu(device) or resolve_device(device).type == "cpu":
         return 0
     return torch.cuda.device_count()
 
 
 @contextmanager
-def _environment(values: Mapping[str, str]) -> Iterator[None]:
-    """What a process that is started inside finds in its environment."""
-    before = {name: os.environ.get(name) for name in values}
+def _temporary_environment(values: Mapping[str, str]) -> Iterator[None]:
+    previous = {name: os.environ.get(name) for name in values}
     os.environ.update(values)
     try:
         yield
     finally:
-        for name, value in before.items():
+        for name, value in previous.items():
             if value is None:
                 del os.environ[name]
             else:
                 os.environ[name] = value
 
 
-def _work(connection: Connection) -> None:
-    """The life of a process: one task after the other, until nobody is there any more."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # it reaches all; who has started this one says what to do
-    loaded = ModelCache()
+def _serve(connection: Connection) -> None:
+    """The main function of a worker process: run tasks until the connection closes or one is cancelled."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches every process, but the parent decides
+    cache = ModelCache()
     with suppress(EOFError, OSError, Cancelled), cancellable():
         while True:
-            task, again = connection.recv()
-
-            def tell(content: object) -> None:
-                connection.send(Message(content))
-
-            message = run_task(task, WorkerContext(loaded, tell, again))
+            task, is_retry = connection.recv()
+            context = WorkerContext(cache, lambda value: connection.send(Message(value)), is_retry)
+            message = run_task(task, context)
             connection.send(message)
-            if message.trouble is not None and message.trouble.kind == Cancelled.__name__:
+            if message.error is not None and message.error.class_name == Cancelled.__name__:
                 return

@@ -1,8 +1,7 @@
-"""One worker of a Ray cluster: the actor on its node, and what stands for it here."""
+"""One worker of a Ray cluster: the actor that runs on a node, and the driver's handles on it."""
 
 from __future__ import annotations
 
-import os
 import secrets
 import socket
 import threading
@@ -12,76 +11,75 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from scenivid.cluster.tasks import Message, RemoteError, Task, WorkerContext, run_task
+from scenivid.cluster.pool import Message, RemoteError, Task, WorkerContext, run_task
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, ConfigError, OutputError
 
-_SHARED = "source and output must be on storage that all nodes share, under the same path"
-_METHODS_AT_ONCE = 4
-"""Calls that an actor serves at once: `live`, `run_task`, a repeated `run_task`, and a short one."""
+_SHARED_STORAGE = "source and output must be on storage that all nodes share, under the same path"
+_MAX_CONCURRENCY = 4
+"""Calls that an actor serves at once: `keep_alive`, `run`, a repeated `run`, and one short call."""
 
 
 class RayWorker:
-    """One actor, as seen from here; see `pool.Worker`.
+    """A `pool.Worker` that is backed by a `WorkerActor`.
 
-    One that can't be reached for a moment isn't dead, and goes on with its part: nobody else may write it. So
-    only Ray's word counts, and what had no answer is asked again. The actor may then be asked twice: "The
-    task may or may not have been executed", says `ray.exceptions.ActorUnavailableError`.
+    An actor that is briefly unreachable is not dead: it continues with its part, which no other worker may
+    write. So it counts as dead only when Ray says so, and unanswered calls are repeated. The actor may thus
+    get a call twice: "The task may or may not have been executed" (`ray.exceptions.ActorUnavailableError`).
     """
 
     def __init__(self, ray: Any, options: Mapping[str, Any]) -> None:
-        held = {"max_restarts": 0, "max_concurrency": _METHODS_AT_ONCE}
-        self.actor = ray.remote(WorkerActor).options(**options, **held).remote()
-        self.running: Any = None
+        actor_class = ray.remote(WorkerActor)
+        self.actor = actor_class.options(**options, max_restarts=0, max_concurrency=_MAX_CONCURRENCY).remote()
+        self.run_call: Any = None
         self._ray = ray
-        self._life = self.actor.live.remote()
-        self._task: tuple[int, Task, bool] | None = None
-        self._tasks = self._heard = 0
-        self._asked: Any = None
+        self._keep_alive_call = self.actor.keep_alive.remote()
+        self._poll_call: Any = None
+        self._run_arguments: tuple[int, Task, bool] | None = None
+        self._task_count = self._received = 0
 
     @property
     def alive(self) -> bool:
-        """Whether Ray hasn't said that it died."""
-        if not self._ray.wait([self._life], timeout=0)[0]:
+        if not self._ray.wait([self._keep_alive_call], timeout=0)[0]:
             return True
         try:
-            self._ray.get(self._life)
+            self._ray.get(self._keep_alive_call)
         except self._ray.exceptions.ActorUnavailableError:
-            self._life = self.actor.live.remote()
+            self._keep_alive_call = self.actor.keep_alive.remote()
             return True
         except self._ray.exceptions.RayError:
             pass
         return False
 
-    def begin(self, task: Task, again: bool) -> None:
-        self._tasks += 1
-        self._task = self._tasks, task, again
-        self.running = self.actor.perform.remote(*self._task)
+    def start(self, task: Task, is_retry: bool) -> None:
+        self._task_count += 1
+        self._run_arguments = self._task_count, task, is_retry
+        self.run_call = self.actor.run.remote(*self._run_arguments)
 
-    def news(self) -> Sequence[Message]:
+    def poll(self) -> Sequence[Message]:
         ray = self._ray
-        found: list[Message] = []
-        self._asked = self._asked or self.actor.news.remote(self._heard)
-        if ray.wait([self._asked], timeout=0)[0]:
-            asked, self._asked = self._asked, None
+        messages: list[Message] = []
+        self._poll_call = self._poll_call or self.actor.poll.remote(self._received)
+        if ray.wait([self._poll_call], timeout=0)[0]:
+            call, self._poll_call = self._poll_call, None
             with suppress(ray.exceptions.RayActorError):
-                found += ray.get(asked)
-        if self.running is not None and not found and ray.wait([self.running], timeout=0)[0]:
+                messages += ray.get(call)
+        if self.run_call is not None and not messages and ray.wait([self.run_call], timeout=0)[0]:
             try:
-                ray.get(self.running)  # only errors matter: what it has to say comes as news
+                ray.get(self.run_call)  # only errors matter, since the result arrives as a message
             except ray.exceptions.ActorUnavailableError:
-                assert self._task is not None
-                self.running = self.actor.perform.remote(*self._task)
+                assert self._run_arguments is not None
+                self.run_call = self.actor.run.remote(*self._run_arguments)
             except ray.exceptions.RayActorError:
-                pass  # `alive` says so
-            except Exception as exc:  # it could not even take the task
-                return [Message(done=True, trouble=RemoteError.of(exc))]
-        self._heard += len(found)
-        if any(message.done for message in found):
-            self.running = None
-        return found
+                pass  # `alive` reports it
+            except Exception as exc:  # the actor could not even receive the task
+                return [Message(done=True, error=RemoteError.of(exc))]
+        self._received += len(messages)
+        if any(message.done for message in messages):
+            self.run_call = None
+        return messages
 
-    def end(self, kill: bool = False) -> None:
+    def stop(self, kill: bool = False) -> None:
         with suppress(Exception):  # it may be dead
             if kill:
                 self._ray.kill(self.actor)
@@ -90,7 +88,7 @@ class RayWorker:
 
 
 class PendingWorker:
-    """An actor that was asked for: a worker, once it runs and has shown that it sees the same storage."""
+    """A requested actor. It becomes a worker once it has started and shown that it sees the same storage."""
 
     def __init__(
         self,
@@ -98,130 +96,124 @@ class PendingWorker:
         options: Mapping[str, Any],
         sources: Sequence[tuple[Path, int | None]],
         folder: Path | None,
-        patience_s: float,
+        timeout_s: float,
     ) -> None:
-        """`sources` with their sizes; `patience_s` is how long the cluster may take to start it.
+        """Request an actor, which must start within `timeout_s`. `sources` are paths with their `size_of`.
 
         Raises:
-            OutputError: the folder can't be written.
+            OutputError: the output folder can't be written.
         """
         self._ray, self._folder = ray, folder
-        self._patience_s, self._until = patience_s, time.monotonic() + patience_s
+        self._timeout_s, self._deadline = timeout_s, time.monotonic() + timeout_s
         token = secrets.token_hex(8)
-        self._mark = None if folder is None else folder / f".scenivid-{token}"
+        self._probe = None if folder is None else folder / f".scenivid-{token}"
         self._reply = None if folder is None else folder / f".scenivid-{token}-seen"
         try:
-            if self._mark is not None:
-                self._mark.write_text(token)
+            if self._probe is not None:
+                self._probe.write_text(token)
         except OSError as exc:
             raise OutputError(f"{folder} can't be written: {exc.strerror or exc}") from exc
         self._worker = RayWorker(ray, options)
-        self._question = list(sources), self._mark, self._reply, token
-        self._seen = self._worker.actor.sees.remote(*self._question)
+        self._check_arguments = list(sources), self._probe, self._reply, token
+        self._check_call = self._worker.actor.check_storage.remote(*self._check_arguments)
 
-    def worker(self, wait: bool = False) -> RayWorker | None:
-        """The worker; None while the cluster still looks for room.
+    def get(self, wait: bool = False) -> RayWorker | None:
+        """Return the worker, or None while the cluster has not scheduled it yet.
 
         Raises:
-            ConfigError: it can't be started, or not in time.
-            OutputError: it sees other storage.
+            ConfigError: it can't be started, or has not started in time.
+            OutputError: its node doesn't see the same storage.
         """
+        timeout = max(0.0, self._deadline - time.monotonic()) if wait else 0
         try:
-            wrong = self._ray.get(self._seen, timeout=max(0.0, self._until - time.monotonic()) if wait else 0)
+            problem = self._ray.get(self._check_call, timeout=timeout)
         except self._ray.exceptions.ActorUnavailableError:
-            self._seen = self._worker.actor.sees.remote(*self._question)
-            return self.worker(wait)
+            self._check_call = self._worker.actor.check_storage.remote(*self._check_arguments)
+            return self.get(wait)
         except self._ray.exceptions.GetTimeoutError as exc:
-            if time.monotonic() < self._until:
+            if time.monotonic() < self._deadline:
                 return None
-            self.drop()
+            self.cancel()
             raise ConfigError(
-                f"the cluster has not started a worker in {self._patience_s:g} s: "
+                f"the cluster has not started a worker in {self._timeout_s:g} s: "
                 "is it busy with other work, or are scenivid and Ray missing on a node?"
             ) from exc
         except self._ray.exceptions.RayError as exc:
-            self.drop()
+            self.cancel()
             raise ConfigError(f"a worker can't start: {str(exc).strip().splitlines()[-1]}") from exc
-        if not wrong and self._reply is not None and not self._reply.exists():
-            wrong = f"what a node wrote into {self._folder} is not visible on this machine: {_SHARED}"
-        if wrong:
-            self.drop()
-            raise OutputError(wrong)
-        self._tidy()
+        if not problem and self._reply is not None and not self._reply.exists():
+            problem = f"what a node wrote into {self._folder} is not visible on this machine"
+        if problem:
+            self.cancel()
+            raise OutputError(f"{problem}: {_SHARED_STORAGE}")
+        self._remove_probe_files()
         return self._worker
 
-    def drop(self) -> None:
-        """Release the actor."""
-        self._worker.end(kill=True)
-        self._tidy()
+    def cancel(self) -> None:
+        self._worker.stop(kill=True)
+        self._remove_probe_files()
 
-    def _tidy(self) -> None:
-        for path in (self._mark, self._reply):
-            if path is not None:
-                with suppress(OSError):
-                    path.unlink(missing_ok=True)
+    def _remove_probe_files(self) -> None:
+        for path in filter(None, (self._probe, self._reply)):
+            with suppress(OSError):
+                path.unlink()
 
 
 class WorkerActor:
-    """The actor itself, on its node. Each method may be called again with the same arguments; see `RayWorker`."""
+    """The Ray actor that runs tasks on a node. Its methods are idempotent, since calls may be repeated."""
 
     def __init__(self) -> None:
-        self._loaded = ModelCache()
-        self._said: list[Message] = []
-        self._forgotten = self._begun = 0
-        self._working = threading.Lock()
+        self._cache = ModelCache()
+        self._outbox: list[Message] = []
+        self._acknowledged = self._last_task = 0
+        self._lock = threading.Lock()
         self._stopped = False
 
-    def live(self) -> None:
-        """Return never: the call ends with the actor."""
+    def keep_alive(self) -> None:
+        """Block forever, so that the failure of this call signals the death of the actor."""
         threading.Event().wait()
 
-    def perform(self, number: int, task: Task, again: bool) -> None:
-        """Do a task, the `number`th from 1; what there is to say goes to `news`."""
+    def run(self, number: int, task: Task, is_retry: bool) -> None:
+        """Run a task unless its `number`, from 1, has already been run. `poll` returns its messages."""
 
-        def tell(content: object) -> None:
+        def send(value: object) -> None:
             if self._stopped:
                 raise Cancelled
-            self._said.append(Message(content))
+            self._outbox.append(Message(value))
 
-        with self._working:
-            if number > self._begun:
-                self._begun = number
-                self._said.append(run_task(task, WorkerContext(self._loaded, tell, again)))
+        with self._lock:
+            if number > self._last_task:
+                self._last_task = number
+                self._outbox.append(run_task(task, WorkerContext(self._cache, send, is_retry)))
 
-    def news(self, heard: int) -> list[Message]:
-        """Messages after the first `heard`, which are dropped."""
-        del self._said[: max(0, heard - self._forgotten)]
-        self._forgotten = max(heard, self._forgotten)
-        return self._said[:]
+    def poll(self, received: int) -> list[Message]:
+        """Discard the first `received` messages, which the driver already has, and return the rest."""
+        del self._outbox[: max(0, received - self._acknowledged)]
+        self._acknowledged = max(received, self._acknowledged)
+        return self._outbox[:]
 
     def stop(self) -> None:
-        """End the task the next time it sends a message."""
+        """Cancel the task the next time that it sends a message."""
         self._stopped = True
 
-    def sees(
-        self, sources: list[tuple[Path, int | None]], mark: Path | None, reply: Path | None, token: str
+    def check_storage(
+        self, sources: list[tuple[Path, int | None]], probe: Path | None, reply: Path | None, token: str
     ) -> str:
-        """What is wrong with the storage as this node sees it; empty if nothing is."""
+        """Check the sources' sizes, read `token` from `probe` and write `reply`; return the problem or ""."""
         node = socket.gethostname()
         for path, size in sources:
             if not path.exists() or size_of(path) != size:
-                return f"the node {node} doesn't see the same {path} as this machine: {_SHARED}"
-        try:
-            if mark is not None and reply is not None:
-                if mark.read_text() != token:
-                    return f"the node {node} sees a different {mark.parent}: {_SHARED}"
+                return f"the node {node} doesn't see the same {path} as this machine"
+        if probe is not None and reply is not None:
+            try:
+                if probe.read_text() != token:
+                    return f"the node {node} sees a different {probe.parent}"
                 reply.write_text(token)
-        except OSError as exc:
-            assert mark is not None
-            return f"the node {node} can't use {mark.parent} ({exc.strerror}): {_SHARED}"
+            except OSError as exc:
+                return f"the node {node} can't use {probe.parent} ({exc.strerror})"
         return ""
-
-    def pid(self) -> int:
-        """ID of the actor's process."""
-        return os.getpid()
 
 
 def size_of(path: Path) -> int | None:
-    """Bytes of a file; None for a folder."""
+    """Return the size of a file in bytes, or None for a folder."""
     return path.stat().st_size if path.is_file() else None

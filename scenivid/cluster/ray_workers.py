@@ -1,8 +1,8 @@
-"""Workers that are actors of a Ray cluster, each with its GPU and its loaded style.
+"""Workers that are actors of a Ray cluster, each with its own GPU and model cache.
 
-Only tasks and messages travel; frames never do: source and output lie on storage that all nodes see under the
-same path, which is checked before any work. When a node is lost, the others go on, and its workers are
-replaced as soon as the cluster has room.
+Only tasks and messages are sent, never frames: the source and the output must be on storage that all nodes
+see under the same path, which is checked before any work starts. When a node is lost, the others continue,
+and its workers are replaced as soon as the cluster has capacity.
 """
 
 from __future__ import annotations
@@ -22,19 +22,18 @@ from scenivid.cluster.ray_actor import PendingWorker, RayWorker, size_of
 from scenivid.errors import Cancelled, ConfigError, DependencyError, ScenividError, count_noun
 from scenivid.machine import cores
 
-_PAUSE_S = 0.3
-"""Seconds until `wait` returns without news."""
+_WAIT_TIMEOUT_S = 0.3
 _GRACE_S = 1.2
-"""Seconds that workers get to end before they are killed."""
-_START_S = 180.0
-"""Seconds that an actor may take to start: nodes that Ray hasn't used yet import everything first."""
-_AGAIN_S = 30.0
-"""After a node has turned out to be of no use, until another actor is asked for."""
+"""Seconds that tasks get to clean up before their workers are killed."""
+_START_TIMEOUT_S = 180.0
+"""Seconds that an actor may take to start: a node that Ray hasn't used yet must import everything first."""
+_RETRY_DELAY_S = 30.0
+"""Seconds after an actor has failed to start before another one is requested."""
 _log = logging.getLogger(__name__)
 
 
 class RayProvider:
-    """`pool.WorkerProvider` on a cluster."""
+    """A `pool.WorkerProvider` of Ray actors."""
 
     def __init__(
         self,
@@ -44,116 +43,110 @@ class RayProvider:
         sources: Sequence[Path] = (),
         folder: Path | None = None,
     ) -> None:
-        """Connect, start the workers, and make sure that they see what we see.
+        """Connect to the cluster, start the workers, and check that they see the same files as this machine.
 
         Args:
-            address: of the cluster's head ('auto' finds one on this machine), or 'local' to start one.
-            size: how many workers; 'auto' is one for each GPU, or without any one for each node.
-            device: as in the settings.
-            sources: what will be read.
-            folder: where results go.
+            address: that of the head node; 'auto' finds a cluster on this machine, and 'local' starts one.
+            size: number of workers; 'auto' is one per GPU, or without any, one per node.
+            device: the value of `--device`.
+            sources, folder: the inputs and the output folder, which every node must see.
 
         Raises:
             DependencyError: Ray isn't installed.
-            ConfigError: the cluster can't be reached, or has no room for so many workers.
+            ConfigError: the cluster can't be reached, or is too small for that many workers.
             OutputError: a node doesn't see a source, or can't write into the folder.
-            Cancelled: stopped meanwhile.
+            Cancelled: a signal arrived meanwhile.
         """
         self._ray: Any = _import_ray()
-        self._woken = threading.Event()
+        self._wake_event = threading.Event()
         self._sources = [(path.absolute(), size_of(path)) for path in sources]
         self._folder = None if folder is None else folder.absolute()
-        self._coming: PendingWorker | None = None
-        self._not_before = 0.0
-        own = {"include_dashboard": False, "num_cpus": max(2, cores.available_cores())}
+        self._pending: PendingWorker | None = None
+        self._retry_at = 0.0
+        local_options = {"include_dashboard": False, "num_cpus": max(2, cores.available_cores())}
         try:
-            with _own_signals():
+            with _preserve_signal_handlers():
                 self._ray.init(
                     address=address,  # None would take any cluster that RAY_ADDRESS or a file of Ray's names
                     log_to_driver=False,
                     configure_logging=False,
-                    **(own if address == "local" else {}),
+                    **(local_options if address == "local" else {}),
                 )
         except Cancelled:
             raise
-        except Exception as exc:  # that is what Ray raises when a node takes too long to start
-            failed = "be started here" if address == "local" else f"be reached at {address}"
-            raise ConfigError(f"no Ray cluster can {failed}: {exc}") from exc
-        # Ray tells of a lost node on the standard output, which is the command's, and has no public switch.
+        except Exception as exc:  # Ray raises a plain Exception when a node takes too long to start
+            action = "be started here" if address == "local" else f"be reached at {address}"
+            raise ConfigError(f"no Ray cluster can {action}: {exc}") from exc
+        # Ray reports a lost node on stdout, which belongs to the command, and has no public switch for that.
         self._ray._private.worker._worker_logs_enabled = False
-        candidates: list[PendingWorker] = []
+        requested: list[PendingWorker] = []
         try:
-            self._measure(address, size, device)
+            self._allocate_resources(address, size, device)
             for _ in range(self.size):
-                candidates.append(self._candidate())
-            self._ready = self._started(candidates)
+                requested.append(self._request_worker())
+            self._ready = self._wait_for_start(requested)
         except BaseException:
-            for one in candidates:
-                one.drop()
-            self._leave()
+            for pending in requested:
+                pending.cancel()
+            self._disconnect()
             raise
 
-    def hire(self, number: int) -> Worker | None:
-        """One of those that were started; in place of one that died a new one, once there is room."""
+    def spawn(self, slot: int) -> Worker | None:
+        """Hand out the workers that were started at first, then replacements as the cluster has capacity."""
         while self._ready:
             if (ready := self._ready.pop()).alive:
                 return ready
-        if self._coming is None and time.monotonic() < self._not_before:
+        if self._pending is None and time.monotonic() < self._retry_at:
             return None
         try:
-            self._coming = self._coming or self._candidate()
-            worker = self._coming.worker()
+            self._pending = self._pending or self._request_worker()
+            worker = self._pending.get()
         except ScenividError:
-            self._coming, self._not_before = None, time.monotonic() + _AGAIN_S
+            self._pending, self._retry_at = None, time.monotonic() + _RETRY_DELAY_S
             raise
         if worker is not None:
-            self._coming = None
+            self._pending = None
         return worker
 
     def wait(self, workers: Sequence[Worker]) -> None:
-        """A moment: actors are asked for news."""
-        running = _running(workers)
-        if running and not self._woken.is_set():
-            self._ray.wait(running, timeout=_PAUSE_S)
+        if (calls := _run_calls(workers)) and not self._wake_event.is_set():
+            self._ray.wait(calls, timeout=_WAIT_TIMEOUT_S)
         else:
-            self._woken.wait(_PAUSE_S)
-        self._woken.clear()
+            self._wake_event.wait(_WAIT_TIMEOUT_S)
+        self._wake_event.clear()
 
     def wake(self) -> None:
-        """End `wait`."""
-        self._woken.set()
+        self._wake_event.set()
 
     def close(self, workers: Sequence[Worker]) -> None:
-        """Give tasks a moment to tidy up, then end all actors."""
-        running = _running(workers)
-        if running:
-            self._ray.wait(running, num_returns=len(running), timeout=_GRACE_S)
+        if calls := _run_calls(workers):
+            self._ray.wait(calls, num_returns=len(calls), timeout=_GRACE_S)
         for worker in [*workers, *self._ready]:
-            worker.end(kill=True)
-        if self._coming is not None:
-            self._coming.drop()
-        self._leave()
+            worker.stop(kill=True)
+        if self._pending is not None:
+            self._pending.cancel()
+        self._disconnect()
 
-    def _leave(self) -> None:
+    def _disconnect(self) -> None:
         self._ray.shutdown()
         self._ray._private.worker._worker_logs_enabled = True
 
-    def _measure(self, address: str, size: int | Literal["auto"], device: str) -> None:
-        """How many workers, and what each gets."""
+    def _allocate_resources(self, address: str, size: int | Literal["auto"], device: str) -> None:
+        """Set the number of workers, and the GPUs and threads that each of them gets."""
         alive = [node["Resources"] for node in self._ray.nodes() if node["Alive"]]
-        nodes = [node for node in alive if node.get("CPU", 0) >= 1]  # heads are often given none
+        nodes = [node for node in alive if node.get("CPU", 0) >= 1]  # head nodes often have none
         gpus = int(sum(node.get("GPU", 0) for node in nodes)) if device in ("auto", "cuda") else 0
-        room = int(sum(node["CPU"] for node in nodes))
+        cpus = int(sum(node["CPU"] for node in nodes))
         if size == "auto":
             size = gpus or (auto_worker_count("cpu") if address == "local" else len(nodes) or 1)
-        if size > room or (gpus and size > gpus):
+        if size > cpus or (gpus and size > gpus):
             raise ConfigError(
-                f"the cluster has {count_noun(room, 'core')} and {count_noun(gpus, 'GPU')}, which is not "
+                f"the cluster has {count_noun(cpus, 'core')} and {count_noun(gpus, 'GPU')}, which is not "
                 f"enough for {count_noun(size, 'worker')}"
             )
         self.size = size
-        each_node = -(-size // len(nodes))
-        threads = max(1, int(min(node["CPU"] for node in nodes)) // each_node)
+        workers_per_node = -(-size // len(nodes))
+        threads = max(1, int(min(node["CPU"] for node in nodes)) // workers_per_node)
         self._options = {
             "num_cpus": 1,
             "num_gpus": 1 if gpus else 0,
@@ -161,48 +154,48 @@ class RayProvider:
             "runtime_env": {"env_vars": {"OMP_NUM_THREADS": str(threads)}},
         }
 
-    def _started(self, candidates: Sequence[PendingWorker]) -> list[RayWorker]:
-        """Those that start: where a node is lost meanwhile, the run begins with fewer."""
+    def _wait_for_start(self, requested: Sequence[PendingWorker]) -> list[RayWorker]:
+        """Return the workers that start. If a node is lost meanwhile, the run begins with fewer."""
         ready: list[RayWorker] = []
-        refused: list[ConfigError] = []
-        for one in candidates:
+        errors: list[ConfigError] = []
+        for pending in requested:
             try:
-                if (worker := one.worker(wait=True)) is not None:
+                if (worker := pending.get(wait=True)) is not None:
                     ready.append(worker)
             except ConfigError as error:
-                refused.append(error)
-        if refused:
+                errors.append(error)
+        if errors:
             if not ready:
-                raise refused[0]
-            _log.warning("%d of %d workers: %s", len(ready), len(candidates), refused[0])
-            self._not_before = time.monotonic() + _AGAIN_S
+                raise errors[0]
+            _log.warning("%d of %d workers: %s", len(ready), len(requested), errors[0])
+            self._retry_at = time.monotonic() + _RETRY_DELAY_S
         return ready
 
-    def _candidate(self) -> PendingWorker:
-        return PendingWorker(self._ray, self._options, self._sources, self._folder, _START_S)
+    def _request_worker(self) -> PendingWorker:
+        return PendingWorker(self._ray, self._options, self._sources, self._folder, _START_TIMEOUT_S)
 
 
 @contextmanager
-def _own_signals() -> Iterator[None]:
-    """Within, `ray.init` may put its own handlers of SIGTERM in place of ours, as its documentation says.
+def _preserve_signal_handlers() -> Iterator[None]:
+    """Restore our SIGTERM handlers afterwards, since `ray.init` is documented to install its own.
 
     Raises:
-        Cancelled: a SIGTERM came meanwhile, which Ray's handler answers with an exit status of 15.
+        Cancelled: a SIGTERM arrived meanwhile, on which Ray's handler exits with the status 15.
     """
     numbers = [getattr(signal, name) for name in ("SIGTERM", "SIGBREAK") if hasattr(signal, name)]
-    before = {number: signal.getsignal(number) for number in numbers}
+    handlers = {number: signal.getsignal(number) for number in numbers}
     try:
         yield
     except SystemExit as exc:
         raise Cancelled("stopped by SIGTERM", 128 + signal.SIGTERM) from exc
     finally:
         if threading.current_thread() is threading.main_thread():
-            for number, handler in before.items():
+            for number, handler in handlers.items():
                 signal.signal(number, handler if handler is not None else signal.SIG_DFL)
 
 
-def _running(workers: Sequence[Worker]) -> list[Any]:
-    return [each.running for each in workers if isinstance(each, RayWorker) and each.running is not None]
+def _run_calls(workers: Sequence[Worker]) -> list[Any]:
+    return [each.run_call for each in workers if isinstance(each, RayWorker) and each.run_call is not None]
 
 
 def _import_ray() -> Any:

@@ -1,168 +1,203 @@
-"""One film made by a pool, in parts that begin at cuts; the result is the same as one process makes.
+"""Stylizes one video on a worker pool, split at scene cuts. The output is the same as that of one process.
 
-Its work folder is the one of a single run (`engine.segments.journal`), with a folder in it for each part but
-the first, and `plan.json`, which says where the parts begin. So any pool can resume what another pool or a
-single run has left, part by part.
+A part is a run of consecutive segments that one worker stylizes. One task scans the video for the cuts where
+parts can begin, one task for each part stylizes it, and a last task joins the parts.
+
+The work folder is that of a single run (`engine.segments.journal`), plus a subfolder for each part but the
+first, and `plan.json`, which lists where the parts begin. So any pool can resume, part by part, what another
+pool or a single run has left.
 """
 
 from __future__ import annotations
 
+import json
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Callable
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
-from dataclasses import replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
-from scenivid.cluster.pool import MessageCallback
-from scenivid.cluster.split_tasks import (
-    Begun,
-    Ended,
-    Film,
-    Found,
-    Part,
-    Plan,
-    done_in,
-    join,
-    make,
-    read_plan,
-    scan,
+from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerContext, WorkerPool
+from scenivid.effects.outcomes import Outcomes
+from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.run import Report, fingerprint_of, make_report, settings_for_resume
+from scenivid.engine.segments.journal import (
+    SCAN_FOLDER,
+    Boundary,
+    Journal,
+    open_journal,
+    read_journal,
+    write_json,
 )
-from scenivid.cluster.tasks import Task
-from scenivid.engine.run import Report, fingerprint_of, settings_for_resume
-from scenivid.engine.segments.journal import Journal, open_journal
-from scenivid.engine.session import Progress
+from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import OutputError
+from scenivid.machine import atomic
+from scenivid.stages.shots import States
 from scenivid.video.patterns import check_output
 
-_PATIENCE_S = 0.5
-"""Seconds between two checks whether there is anything left to wait for."""
+_PLAN_FILE = "plan.json"
+_POLL_S = 0.5
+"""Seconds between two checks for tasks that have been submitted while the coordinator waits."""
 
 
-class TaskRunner(Protocol):
-    """Runs tasks: a `WorkerPool`, or `Alone`."""
+@dataclass(frozen=True)
+class SplitJob:
+    """The video that is stylized in parts. Every task gets it as an argument."""
 
-    def submit(self, task: Task, tell: MessageCallback | None = None) -> Future[Any]: ...
+    source: Path
+    output: Path
+    settings: StylizeSettings
+    work_folder: Path
+    fingerprint: Fingerprint
 
-    def drop(self, futures: Iterable[Future[Any]]) -> None: ...
+    def read_part(self, first: int) -> Journal | None:
+        """Read the journal of the part that begins with frame `first`; None if it has none."""
+        return read_journal(self.work_folder / _part_folder(first), self.fingerprint)
+
+    def open_session(self, journal: Journal, context: WorkerContext, finalize: bool) -> Session:
+        """Open a session that continues `journal`, and with `finalize`, completes the output."""
+        journal.finalize, journal.frames_folder = finalize, self.work_folder / "frames"
+        return Session(self.source, self.output, self.settings, journal, cache=context.cache)
+
+
+@dataclass(frozen=True)
+class SplitPlan:
+    """Where a video is split. Its fields are the keys of `plan.json`."""
+
+    firsts: tuple[int, ...]
+    """Number of the first frame of each part, starting with 0."""
+    end: Boundary
+    notes: tuple[str, ...]
+    """Messages for the user about the source."""
+    lost: int
+    """Number of frames lost to damage in the source."""
+
+
+@dataclass(frozen=True)
+class _ScanStarted:
+    """The first message of `scan`: the output is open, and every 'auto' setting is resolved."""
+
+    resolved: dict[str, Any]
+    splittable: bool
+    expected_frames: int | None
+
+
+@dataclass(frozen=True)
+class _PartEnd:
+    """A message of `scan`: the current part ends before this frame. Another follows unless `is_last`."""
+
+    frame: int
+    is_last: bool = False
 
 
 def stylize_in_parts(
     source: Path,
     output: Path,
     settings: StylizeSettings,
-    pool: TaskRunner,
+    pool: WorkerPool | InlinePool,
     progress: Progress | None = None,
 ) -> Report:
-    """`engine.stylize`, shared out among a pool.
-
-    Raises:
-        InputError, OutputError, CheckpointError, ConfigError: as `engine.stylize`.
-    """
-    began = time.perf_counter()
+    """Run `engine.stylize` on the workers of a pool; it raises the same errors."""
+    started = time.perf_counter()
     target = check_output(output, source, settings.overwrite)
     settings = settings_for_resume(target, settings)
     fingerprint = fingerprint_of(source, settings)
-    with open_journal(target, fingerprint, settings.resume) as work:
-        film = Film(source.absolute(), output.absolute(), settings, work.folder.absolute(), fingerprint)
-        running = _Running(film, work, pool, progress)
+    with open_journal(target, fingerprint, settings.resume) as journal:
+        job = SplitJob(source.absolute(), output.absolute(), settings, journal.folder.absolute(), fingerprint)
+        coordinator = _Coordinator(job, journal, pool, progress)
         try:
-            part, plan = running.run()
+            plan = coordinator.run()
         except BaseException:
-            pool.drop(running.futures)
+            pool.cancel(coordinator.futures)
             raise
-    seconds = time.perf_counter() - began
-    lost = plan.lost if plan else part.lost
+    reports = [result for future in coordinator.futures if isinstance(result := future.result(), Report)]
+    last, seconds = reports[-1], time.perf_counter() - started  # the last task has completed the output
+    lost = plan.lost if plan else last.frames_lost
     return Report(
-        part.frames,
+        last.frames,
         seconds,
-        part.frames / max(seconds, 1e-9),
+        last.frames / max(seconds, 1e-9),
         output,
-        running.seconds(),
-        part.settings | {"parts": len(plan.firsts) if plan else 1},
-        running.notes(),
-        frames_expected=part.frames + lost,
+        {name: sum(report.stages[name] for report in reports) for name in last.stages},
+        last.settings | {"parts": len(plan.firsts) if plan else 1},
+        tuple(dict.fromkeys([*coordinator.notes, *(note for report in reports for note in report.notes)])),
+        frames_expected=last.frames + lost,
         frames_lost=lost,
     )
 
 
-class _Running:
-    """A film while it is made."""
+class _Coordinator:
+    """Submits the tasks of one video to a pool, and adds up their progress."""
 
-    def __init__(self, film: Film, work: Journal, pool: TaskRunner, progress: Progress | None) -> None:
-        self._film, self._work, self._pool, self._progress = film, work, pool, progress
+    def __init__(
+        self, job: SplitJob, journal: Journal, pool: WorkerPool | InlinePool, progress: Progress | None
+    ) -> None:
+        self._job, self._journal, self._pool, self._progress = job, journal, pool, progress
         self.futures: list[Future[Any]] = []
-        self._parts: list[Part] = []
-        self._notes: list[str] = []
-        self._begins = [0]
+        self.notes: list[str] = []
+        self._part_start = 0
+        """First frame of the part whose end the scan has not found yet."""
         self._done: dict[int, int] = {}
-        """Frames done in each part, by its first frame."""
+        """Number of finished frames in each started part, by its first frame."""
         self._expected: int | None = None
         self._lock = threading.Lock()
 
-    def run(self) -> tuple[Part, Plan | None]:
-        """The last part, which finished the output, and the plan if there is one."""
-        film, work = self._film, self._work
-        plan = read_plan(film) if work.settled else None
-        if plan is not None:  # a single run may have gone on with the first part, past its end
-            later = tuple(first for first in plan.firsts[1:] if first >= work.frames)
-            plan = replace(plan, firsts=(0, *later))
+    def run(self) -> SplitPlan | None:
+        """Run all tasks and return the plan; None if the output can't be written in parts."""
+        journal = self._journal
+        plan = _read_plan(self._job.work_folder) if journal.resolved else None
         if plan is None:
-            work.write()
-            looking = self._submit(scan, (work.frames,), "look", self._on_message)
+            journal.write()
+            scanning = self._submit(scan, (journal.frames,), "scan", self._on_scan_message)
             self._wait()
-            plan = looking.result()
+            plan = scanning.result()
         else:
+            # A single run may have continued the first part beyond its planned end.
+            plan = replace(plan, firsts=(0, *(first for first in plan.firsts[1:] if first >= journal.frames)))
             self._expected = plan.end.frames
             for first in plan.firsts[1:]:
-                self._on_message(Found(first))
-            self._on_message(Ended(plan.end.frames))
+                self._on_scan_message(_PartEnd(first))
+            self._on_scan_message(_PartEnd(plan.end.frames, is_last=True))
             self._wait()
         if plan is not None and len(plan.firsts) > 1:
-            self._submit(join, (plan,), "join", None)
+            self._submit(join_parts, (plan,), "join", None)
             self._wait()
-        return self._parts[-1], plan
+        return plan
 
-    def notes(self) -> tuple[str, ...]:
-        """Of all parts, each once."""
-        return tuple(dict.fromkeys([*self._notes, *(note for part in self._parts for note in part.notes)]))
+    def _on_scan_message(self, message: _ScanStarted | _PartEnd) -> None:
+        """Start each part as soon as the scan has found its end.
 
-    def seconds(self) -> dict[str, float]:
-        """Seconds that all workers together have spent in each stage."""
-        names = self._parts[-1].seconds
-        return {name: sum(part.seconds[name] for part in self._parts) for name in names}
-
-    def _on_message(self, message: Any) -> None:
-        """Hear what `scan` tells; parts are begun while it still looks.
-
-        If its worker dies, another looks again from the beginning and tells the same once more.
+        If the scanning worker dies, another one scans from the beginning, so messages may be repeated.
         """
-        if isinstance(message, Begun):
-            if self._work.begun:  # the first part's worker writes this journal by now
+        if isinstance(message, _ScanStarted):
+            if self._journal.started:  # by now, the worker of the first part writes this journal
                 return
-            self._expected = message.expected
-            self._work.settled, self._work.begun = message.settled, True
-            self._work.write()
-            if message.why:
-                self._notes.append(f"processed by a single worker: {message.why}")
-                self._begin(0, None, finish=True)
-        elif isinstance(message, Found) and message.first > self._begins[-1]:
-            self._begin(self._begins[-1], message.first)
-            self._begins.append(message.first)
-        elif isinstance(message, Ended):
-            alone = len(self._begins) == 1
-            self._begin(self._begins[-1], None if alone else message.frames, finish=alone)
+            self._expected = message.expected_frames
+            self._journal.resolved, self._journal.started = message.resolved, True
+            self._journal.write()
+            if not message.splittable:
+                reason = f"{self._job.output.suffix} can't be encoded in segments with this encoder"
+                self.notes.append(f"processed by a single worker: {reason}")
+                self._start_part(0, None)
+        elif message.is_last:
+            self._start_part(self._part_start, message.frame if self._part_start else None)
+        elif message.frame > self._part_start:
+            self._start_part(self._part_start, message.frame)
+            self._part_start = message.frame
 
-    def _begin(self, first: int, stop: int | None, finish: bool = False) -> None:
-        """Have a part made, unless it is, or somebody is at it."""
+    def _start_part(self, first: int, stop: int | None) -> None:
+        """Submit `stylize_part`, unless the part is finished or has already been submitted."""
         if first in self._done:
             return
-        done = done_in(self._film, first)
+        journal = self._job.read_part(first)
+        done = first if journal is None else max(first, journal.frames)
         self._done[first] = done - first
         if stop is None or done < stop:
             name = f"frames {first + 1} to {stop or 'the end'}"
-            self._submit(make, (first, stop, finish), name, lambda done: self._report_progress(first, done))
+            self._submit(stylize_part, (first, stop), name, lambda done: self._report_progress(first, done))
 
     def _report_progress(self, first: int, done: int) -> None:
         with self._lock:
@@ -171,20 +206,114 @@ class _Running:
                 self._progress(sum(self._done.values()), self._expected)
 
     def _submit(
-        self, work: Any, arguments: tuple[Any, ...], name: str, tell: MessageCallback | None
+        self, function: Callable[..., Any], args: tuple[Any, ...], name: str, callback: MessageCallback | None
     ) -> Future[Any]:
-        task = Task(work, (self._film, *arguments), f"{self._film.source.name}: {name}")
-        future = self._pool.submit(task, tell)
+        task = Task(function, (self._job, *args), f"{self._job.source.name}: {name}")
+        future = self._pool.submit(task, callback)
         self.futures.append(future)
         return future
 
     def _wait(self) -> None:
-        """Until everything submitted so far, and meanwhile, is done; an error as soon as it comes."""
-        left: list[Future[Any]] = [*self.futures]
-        while left:
-            wait(left, _PATIENCE_S, FIRST_EXCEPTION)
+        """Wait for all tasks, including those submitted meanwhile, and raise the first error immediately."""
+        pending = [*self.futures]
+        while pending:
+            wait(pending, _POLL_S, FIRST_EXCEPTION)
+            pending = [future for future in self.futures if not future.done()]
             for future in self.futures:
                 if future.done():
                     future.result()
-            left = [future for future in self.futures if not future.done()]
-        self._parts = [part for future in self.futures if isinstance(part := future.result(), Part)]
+
+
+class _NotSplittable(Exception):
+    """Aborts the session of a scan. On a normal exit, a one-pass writer would complete its output."""
+
+
+def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
+    """Task: find where the video can be split, and save the plan; None if it can't be written in parts.
+
+    Args:
+        done: number of frames at the beginning that an earlier run has finished; they aren't split.
+    """
+    with atomic.output_errors(job.work_folder):
+        (job.work_folder / SCAN_FOLDER).mkdir(exist_ok=True)
+    earlier = job.read_part(0)  # a repeated scan keeps the values that 'auto' was resolved to
+    resolved = {} if earlier is None else earlier.resolved
+    journal = Journal(job.work_folder / SCAN_FOLDER, job.fingerprint, resolved=resolved)
+    firsts = [0]
+
+    def add_part(boundary: Boundary, states: States) -> None:
+        if boundary.frames <= done or not boundary.seeks:
+            return
+        folder = job.work_folder / _part_folder(boundary.frames)
+        with atomic.output_errors(folder):
+            if job.read_part(boundary.frames) is None:
+                folder.mkdir(exist_ok=True)
+                part = Journal(folder, job.fingerprint, resolved=journal.resolved)
+                part.save_boundary(replace(boundary, notes=()), states)
+                part.write()
+        firsts.append(boundary.frames)
+        context.send(_PartEnd(boundary.frames))
+
+    try:
+        with job.open_session(journal, context, finalize=False) as session:
+            context.send(_ScanStarted(journal.resolved, session.writer.restartable, session.expected))
+            if not session.writer.restartable:
+                raise _NotSplittable
+            end = session.scan(add_part)
+            plan = SplitPlan(tuple(firsts), end, end.notes, session.frames_lost)
+    except _NotSplittable:
+        return None
+    with atomic.output_errors(job.work_folder):
+        write_json(job.work_folder / _PLAN_FILE, asdict(plan))
+    context.send(_PartEnd(end.frames, is_last=True))
+    return plan
+
+
+def stylize_part(context: WorkerContext, job: SplitJob, first: int, stop: int | None) -> Report:
+    """Task: stylize the unfinished frames in `range(first, stop)`, sending the number of finished ones.
+
+    If `stop` is None, the part is the whole video, and the output is completed too.
+    """
+    journal = job.read_part(first)
+    if journal is None:
+        raise OutputError(
+            f"the work folder {job.work_folder} has disappeared: is it on a disk that all workers share?"
+        )
+    with job.open_session(journal, context, finalize=stop is None) as session:
+        context.send(journal.frames - first)
+        remaining = None if stop is None else stop - journal.frames
+        done = session.stylize(remaining, lambda done, _: context.send(done - first))
+    return make_report(session, done, job.output)
+
+
+def join_parts(context: WorkerContext, job: SplitJob, plan: SplitPlan) -> Report:
+    """Task: join the segments of all parts into the output."""
+    journal, outcomes = Journal(job.work_folder, job.fingerprint), Outcomes()
+    for first in plan.firsts:
+        part = job.read_part(first)
+        assert part is not None, "every part is finished"
+        journal.segments += [replace(segment, place=_part_folder(first)) for segment in part.segments]
+        journal.resolved = part.resolved
+        outcomes.merge(part.boundary.outcomes if part.boundary else None)
+    with atomic.output_errors(job.work_folder):
+        journal.save_boundary(replace(plan.end, outcomes=outcomes.stored()), ())
+    with job.open_session(journal, context, finalize=True) as session:
+        session.stylize(0)
+    return make_report(session, plan.end.frames, job.output)
+
+
+def _part_folder(first: int) -> str:
+    """Return the subfolder of the part that begins with frame `first`; the first part has none."""
+    return f"{first:08d}" if first else ""
+
+
+def _read_plan(folder: Path) -> SplitPlan | None:
+    """Read the plan that a complete scan has saved, if any; raise `OutputError` if it is damaged."""
+    try:
+        values = json.loads((folder / _PLAN_FILE).read_text(encoding="utf-8"))
+        end = Boundary(**{**values["end"], "notes": tuple(values["end"]["notes"])})
+        return SplitPlan(tuple(values["firsts"]), end, tuple(values["notes"]), values["lost"])
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, TypeError, KeyError) as exc:
+        raise OutputError(f"{folder} is damaged: begin again without --resume ({exc})") from exc

@@ -1,4 +1,4 @@
-"""What an output is made from: a source, settings, and a network, as values that can be compared later."""
+"""Fingerprints of a run's source, settings and weights, which show later whether any of them has changed."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from scenivid.video.container import is_pipe
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.images.stills import SUFFIXES
 
-_NO_DIFFERENCE = frozenset(
+_IGNORED_SETTINGS = frozenset(
     (
         "agreed",
         "batch",
@@ -33,10 +33,10 @@ _NO_DIFFERENCE = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
-_BLOCK, _BLOCKS = 2**18, 1024
-"""Bytes and number of the blocks that are read for a file's digest: all of a file of up to 256 MiB, and
-evenly spread samples of a larger one, so that a run starts within seconds."""
-_RELEASED_AS = {
+_BLOCK_BYTES, _MAX_BLOCKS = 2**18, 1024
+"""Size and number of the blocks that are read for a content digest. They cover all of a file of up to
+256 MiB, and evenly spread samples of a larger one, so that a run starts within seconds."""
+_RELEASED_DIGESTS = {
     "ceb99d7e915959272198": "458c63e11390a00f566a",  # cel
     "5ec60abc73bf80f5f785": "649fc079befbddb09233",  # cel-5
     "d077db27ece66a7403c2": "7051f25271cfade073d3",  # aozora
@@ -44,86 +44,82 @@ _RELEASED_AS = {
     "82a2e1f36a80f95c2e41": "c73328a6d1fa20e23ab7",  # gouache
     "5401c0673d52ad955989": "348e8605bbca4e17d3f7",  # gouache-5
 }
-"""Digests of built-in files whose model cards were corrected, and those that earlier runs have recorded."""
-_CHANGED = {
+"""Maps the digests of built-in models whose cards were corrected to those that earlier runs recorded."""
+_CHANGE_MESSAGES = {
     "network": "the style's weights have changed",
     "grade": "the style's colour grade or LUT has changed",
     "textures": "the style's textures have changed",
     "mask": "the mask has changed",
     "painted_film": "the painted frames have changed",
 }
-"""Messages for values that a user can't read."""
+"""Messages for changed settings whose stored values, such as digests, would mean nothing to a user."""
 
 
 @dataclass(frozen=True)
 class Fingerprint:
-    """What a result is made from, and how."""
+    """Identifies the source and the settings of an output. Journals and batch records store its fields."""
 
     source: str
     state: str
-    """Digest of the source, see `stat_digest`."""
+    """The source's `stat_digest`."""
     settings: Mapping[str, Any]
     content: str = ""
-    """Digest of the source's bytes, see `with_content`; empty where they weren't read."""
+    """Digest of the source's bytes; empty unless `with_content` has added it."""
 
     @classmethod
-    def of(cls, source: Path, settings: StylizeSettings, network: str | None) -> Fingerprint:
-        """The fingerprint of a result made now.
-
-        Raises:
-            OSError: the source can't be looked at.
-        """
-        shown = field_values(settings)
-        shown["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
+    def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
+        """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
+        values = field_values(settings)
+        values["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
         effects, grade = settings.effects, settings.look.grade
-        shown |= {"grade": grade and grade.digest, "textures": effects.textures or None}
-        shown |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
-        shown["mask"] = effects.mask and stat_digest(effects.mask)
-        values = {name: _plain(value) for name, value in shown.items() if name not in _NO_DIFFERENCE}
-        return cls(_text(source), stat_digest(source), {**values, "network": network})
+        values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
+        values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
+        values["mask"] = effects.mask and stat_digest(effects.mask)
+        stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
+        return cls(_path_text(source), stat_digest(source), {**stored, "network": weights})
 
     def with_content(self, source: Path) -> Fingerprint:
-        """The fingerprint, able to recognise its source after copying or synchronising has changed its time.
+        """Add a digest of the source's bytes, which identifies it even if copying has changed its mtime.
 
         Raises:
             OSError: the source can't be read.
         """
-        return replace(self, content=_content(source.absolute(), self.state))
+        return replace(self, content=_content_digest(source.absolute(), self.state))
 
-    def differences(self, now: Fingerprint) -> list[str]:
-        """What has changed, in words. Renaming the source, or a style with the same weights, is no change."""
-        changed = []
-        network = self.settings.get("network")
-        renamed = {"style"} if network is not None and network == now.settings.get("network") else set()
-        if self.state != now.state and not (self.content and self.content == now.content):
-            same = self.source == now.source
-            changed.append("the source has changed" if same else f"it was made from {self.source}")
-        usual = {name: _plain(value) for name, value in field_values(StylizeSettings()).items()}
+    def differences(self, current: Fingerprint) -> list[str]:
+        """Describe each change for the user. Renaming the source or the style doesn't count as one."""
+        changes = []
+        weights = self.settings.get("network")
+        renamed = {"style"} if weights is not None and weights == current.settings.get("network") else set()
+        if self.state != current.state and not (self.content and self.content == current.content):
+            same = self.source == current.source
+            changes.append("the source has changed" if same else f"it was made from {self.source}")
+        defaults = {name: _stored_value(value) for name, value in field_values(StylizeSettings()).items()}
         # Older records lack newer settings. Their results have the best quality, which satisfies the default.
-        if now.settings.get("quality") == "best":
-            usual["quality"] = "best"
-        for name in sorted((self.settings.keys() | now.settings.keys()) - renamed):
-            before, after = (known.settings.get(name, usual.get(name)) for known in (self, now))
+        if current.settings.get("quality") == "best":
+            defaults["quality"] = "best"
+        for name in sorted((self.settings.keys() | current.settings.keys()) - renamed):
+            before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
             if before != after:
-                changed.append(_CHANGED.get(name, f"{name} was {before}, is now {after}"))
-        return changed
+                changes.append(_CHANGE_MESSAGES.get(name, f"{name} was {before}, is now {after}"))
+        return changes
 
 
-def model_version_of(style: str, before: Fingerprint) -> str:
-    """`style`, or its earlier edition if `before` was made with that one."""
-    network = before.settings.get("network")
-    return next((name for name in earlier_versions(style) if weights_digest(name) == network), style)
+def model_version_of(style: str, previous: Fingerprint) -> str:
+    """Return the name of the earlier model version of `style` that a previous run used, or else `style`."""
+    weights = previous.settings.get("network")
+    return next((name for name in earlier_versions(style) if weights_digest(name) == weights), style)
 
 
 def weights_digest(style: str) -> str | None:
-    """A digest of a style's weights; None for a style that isn't on this machine."""
+    """Return a digest of a style's weights file; None if it has none on this machine."""
     path = find_local(style)
-    digest = _digest(path) if path else None
-    return digest and _RELEASED_AS.get(digest, digest)
+    digest = _file_digest(path) if path else None
+    return digest and _RELEASED_DIGESTS.get(digest, digest)
 
 
 def list_images(folder: Path) -> list[os.DirEntry[str]]:
-    """The pictures that lie directly in a folder."""
+    """List the image files that are directly in a folder, except for hidden ones."""
     with os.scandir(folder) as entries:
         return [
             entry
@@ -133,21 +129,21 @@ def list_images(folder: Path) -> list[os.DirEntry[str]]:
 
 
 def stat_digest(path: Path) -> str:
-    """A short digest of a file, or of the pictures in a folder; the same for every pipe."""
+    """Summarize the size and mtime of a file, or of each image of a sequence. All pipes give "pipe"."""
     if is_pipe(path):
         return "pipe"
     if not path.is_dir() and not is_pattern(path):
-        found = path.stat() if path.exists() else path.lstat()
-        return f"{found.st_size} {found.st_mtime_ns}"
+        stat = path.stat() if path.exists() else path.lstat()
+        return f"{stat.st_size} {stat.st_mtime_ns}"
     digest = hashlib.sha256()
-    for entry in _frames_of(path):
-        found = entry.stat()
-        digest.update(os.fsencode(f"{entry.name} {found.st_size} {found.st_mtime_ns}\n"))
+    for entry in _sequence_files(path):
+        stat = entry.stat()
+        digest.update(os.fsencode(f"{entry.name} {stat.st_size} {stat.st_mtime_ns}\n"))
     return digest.hexdigest()[:20]
 
 
-def _frames_of(path: Path) -> list[os.DirEntry[str]]:
-    """The pictures of a folder or a pattern, by name."""
+def _sequence_files(path: Path) -> list[os.DirEntry[str]]:
+    """List the images in a folder, or those that match a file name pattern, sorted by name."""
     if not is_pattern(path):
         return sorted(list_images(path), key=lambda entry: entry.name)
     frames = {entry.name: entry for entry in list_images(path.parent)}
@@ -155,32 +151,33 @@ def _frames_of(path: Path) -> list[os.DirEntry[str]]:
 
 
 @lru_cache(maxsize=8)
-def _content(path: Path, state: str) -> str:
-    """A digest of the bytes of a file or an image sequence; empty for a pipe. `state` keys the cache."""
+def _content_digest(path: Path, state: str) -> str:
+    """Hash the bytes of a file or an image sequence; empty for a pipe. `state` only keys the cache."""
     if is_pipe(path) or not (path.exists() or is_pattern(path)):
         return ""
     digest = hashlib.sha256()
-    for one in [path] if path.is_file() else map(Path, _frames_of(path)):
-        size = one.stat().st_size
-        digest.update(os.fsencode(f"{'' if one == path else one.name} {size}\n"))
-        with one.open("rb") as file:
-            for at in (*range(0, size, max(_BLOCK, size // _BLOCKS)), max(size - _BLOCK, 0)):
-                file.seek(at)
-                digest.update(file.read(_BLOCK))
+    for item in [path] if path.is_file() else map(Path, _sequence_files(path)):
+        size = item.stat().st_size
+        digest.update(os.fsencode(f"{'' if item == path else item.name} {size}\n"))
+        step = max(_BLOCK_BYTES, size // _MAX_BLOCKS)
+        with item.open("rb") as file:
+            for offset in (*range(0, size, step), max(size - _BLOCK_BYTES, 0)):
+                file.seek(offset)
+                digest.update(file.read(_BLOCK_BYTES))
     return digest.hexdigest()[:20]
 
 
-def _digest(path: Path) -> str:
+def _file_digest(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()[:20]
 
 
-def _text(path: Path) -> str:
+def _path_text(path: Path) -> str:
     return os.fsencode(path).decode(errors="backslashreplace")
 
 
-def _plain(value: Any) -> Any:
+def _stored_value(value: Any) -> Any:
     if value is None or isinstance(value, bool | int | float | str):
         return value
     if isinstance(value, Path):
-        return _digest(value) if value.is_file() else _text(value)
+        return _file_digest(value) if value.is_file() else _path_text(value)
     return str(value)

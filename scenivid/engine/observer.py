@@ -11,7 +11,7 @@ from scenivid.video.info import VideoInfo
 frame_observer: ContextVar[Callable[[Clip | StoredClip, VideoInfo], None] | None] = ContextVar(
     "frame_observer", default=None
 )
-"""Called with a frame of each batch, and the properties of the output. It must not change or keep the frame.
+"""A callback that gets the first frame of each batch, and the properties of the output.
 
-Workers in other processes don't call it.
+It must not modify or keep the frame. Workers in other processes don't call it.
 """

@@ -1,4 +1,4 @@
-"""The size of a run's output."""
+"""Computes the output size from `--size` and `--quality`."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ DRAFT_SIDE = 540
 def output_shape(
     settings: StylizeSettings, source: tuple[int, int, Fraction], image: bool = False
 ) -> FrameShape:
-    """The size at which frames are processed and written.
+    """Return the size at which frames are processed and written.
 
     Args:
         source: width, height and pixel aspect ratio.
         image: the output is a single image, which may have odd sides and is never reduced for a draft.
 
     Raises:
-        ConfigError: it would have more than `settings.max_pixels`.
+        ConfigError: a frame would have more than `settings.max_pixels` pixels.
     """
     source = FrameShape(*source)
-    short = min(source.width, source.height)
+    short_side = min(source.width, source.height)
     if settings.size is not None:
         size = OutputSize.parse(settings.size)
-    elif settings.quality == "draft" and short > DRAFT_SIDE and not image:
-        size = OutputSize(scale=Fraction(DRAFT_SIDE, short))
+    elif settings.quality == "draft" and short_side > DRAFT_SIDE and not image:
+        size = OutputSize(scale=Fraction(DRAFT_SIDE, short_side))
     else:
         return source
     shape = size.apply_to(source, even=not image)

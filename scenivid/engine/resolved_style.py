@@ -1,4 +1,4 @@
-"""What a style means for a run: its model, its defaults for options, its colour grade and its textures."""
+"""Resolves a style name or file to its model, option defaults, colour grade and textures."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ STYLE_OPTIONS = tuple(key.replace("-", "_") for key in OPTION_KEYS)
 
 @dataclass(frozen=True)
 class ResolvedStyle:
-    """A style as it was when the settings were made: editing its files later doesn't affect the run."""
+    """A snapshot of a style, taken when the settings are created, so that later edits don't affect a run."""
 
     style: str
     """The name or path that was given."""
@@ -30,17 +30,17 @@ class ResolvedStyle:
     """None leaves the model's colours as they are."""
     textures: Textures = Textures()
     inherited: Mapping[str, Any] = field(default_factory=dict, compare=False)
-    """The `STYLE_OPTIONS` that the caller left to the style, with the values that they got."""
+    """The `STYLE_OPTIONS` that the caller did not set, with the values that they got from the style."""
 
 
 def resolve_style(style: str, check: Callable[[str, Any], None]) -> ResolvedStyle:
-    """Read and check a style. A name that isn't known is reported later, when its model is loaded.
+    """Read and validate a style. An unknown name is reported only later, when its model is loaded.
 
     Args:
-        check: raises `ConfigError` if an option can't have a value.
+        check: called with the name and value of each option; raises `ConfigError` if the value is invalid.
 
     Raises:
-        ConfigError: the style file, one of its bases or its LUT is wrong.
+        ConfigError: the style file, one of its bases or its LUT is invalid.
     """
     from scenivid.styles.paths import resolve_style_file
 
@@ -51,30 +51,30 @@ def resolve_style(style: str, check: Callable[[str, Any], None]) -> ResolvedStyl
     from scenivid.styles.zoo import model_values
 
     try:
-        own = model_values(file.base)
+        card_values = model_values(file.base)
         options = {}
         for key, name in zip(OPTION_KEYS, STYLE_OPTIONS, strict=True):
-            # What only repeats the model card is left out, so that such a file is the model itself.
-            if key in file.values and file.values[key] != own.get(key):
+            # Values that repeat the model card are omitted, so that such a file is equivalent to its model.
+            if key in file.values and file.values[key] != card_values.get(key):
                 check(name, value := file.values[key])
-                options[name] = _typed(name, value)
-        grade = parse_grade(file.values, own.get("grade", {}))
-        return ResolvedStyle(style, file, options, grade, _textures(file.values.get("textures", {})))
+                options[name] = _normalize_number(name, value)
+        grade = parse_grade(file.values, card_values.get("grade", {}))
+        return ResolvedStyle(style, file, options, grade, _parse_textures(file.values.get("textures", {})))
     except ConfigError as exc:
         raise ConfigError(f"{file.path}: {exc}") from exc
 
 
-def _typed(name: str, value: Any) -> Any:
-    """A number as the command line gives it, whether the file says 1 or 1.0."""
+def _normalize_number(name: str, value: Any) -> Any:
+    """Give a number the type that the command line would give it, whether the file says 1 or 1.0."""
     if isinstance(value, bool) or not isinstance(value, int | float):
         return value
     return int(value) if name == "paint" else float(value)
 
 
-def _textures(tables: object) -> Textures:
-    found: dict[str, Any] = {}
+def _parse_textures(tables: object) -> Textures:
+    textures: dict[str, Any] = {}
     for name, table in check_keys(tables, TEXTURES, "textures").items():
-        names = {one.name.replace("_", "-"): one.name for one in fields(TEXTURES[name])}
+        names = {item.name.replace("_", "-"): item.name for item in fields(TEXTURES[name])}
         values = check_keys({} if table is True else table, names, f"textures.{name}")
-        found[name] = TEXTURES[name](**{names[key]: value for key, value in values.items()})
-    return Textures(**found)
+        textures[name] = TEXTURES[name](**{names[key]: value for key, value in values.items()})
+    return Textures(**textures)

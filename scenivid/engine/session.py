@@ -1,6 +1,6 @@
-"""One pass over a film, from a boundary on: frames are stylized and saved in pieces, or only looked at.
+"""One pass over a video from a segment boundary on, which stylizes frames or only scans them for cuts.
 
-Whether a film is made in one pass or in several, by one process or by many, the pieces are the same.
+The segments are the same whether a video takes one pass or several, and one process or many.
 """
 
 from __future__ import annotations
@@ -8,19 +8,17 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from fractions import Fraction
 from itertools import count
 from math import ceil
 from pathlib import Path
-from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine import green_screen
 from scenivid.engine.build import Request, build, needs_planes
 from scenivid.engine.chain import Chain, FinishedFrames
-from scenivid.engine.layer_output import layer_output
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
@@ -29,6 +27,7 @@ from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
+from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.pixels import Clip, StoredClip
@@ -40,7 +39,7 @@ from scenivid.video.open import open_video
 from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
-from scenivid.video.writing.writer import WriterSettings, open_writer
+from scenivid.video.writing.writer import WriterSettings, is_standard_output, open_writer
 
 if TYPE_CHECKING:
     import torch
@@ -49,21 +48,13 @@ if TYPE_CHECKING:
 
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
-"""Called with frames done and frames expected (None where the container doesn't say)."""
-
-
-@dataclass(frozen=True)
-class ShotStart:
-    """Where a shot begins: nothing is remembered across it but these states."""
-
-    at: Boundary
-    states: States
+"""Called with the number of finished frames and the expected total, which is None if it is unknown."""
 
 
 class Session:
-    """Everything that is open during a pass; used in `with`.
+    """The open reader, writer and stages of one pass.
 
-    Leaving `with` finishes the output if `work.whole` is set; `notes` are complete after that.
+    Leaving its `with` block completes the output if `Journal.finalize` is set; `notes` is complete only then.
     """
 
     def __init__(
@@ -71,40 +62,33 @@ class Session:
         source: Path,
         output: Path,
         settings: StylizeSettings,
-        work: Journal,
+        journal: Journal,
         stylizer: Stylizer | None = None,
         cache: ModelCache | None = None,
     ) -> None:
-        """Open the source, the output and the style; go to where `work` goes on.
+        """Open the source, the output and the model, ready to continue at the journal's boundary.
 
-        Args:
-            stylizer: used in place of `settings.style`.
-            cache: styles from runs before.
-
-        Raises:
-            InputError, OutputError, CheckpointError, ConfigError: as `run.stylize`.
+        `run.stylize` describes the arguments and the errors.
         """
-        self.settings = settings = work.pin(settings)
+        self.settings = settings = journal.pin(settings)
         self.watch = Stopwatch()
-        self._work, self._source = work, source
-        self._reading = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
-        self._notes: list[str] = []
+        self._journal, self._source = journal, source
+        self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
-        if work.at is not None:
-            self._outcomes.merge(work.at.outcomes)
-        self._last = (Fraction(0), 0)
+        if (boundary := journal.boundary) is not None:
+            self._outcomes.merge(boundary.outcomes)
+        self._last_pts, self._last_checksum = Fraction(0), 0
         self._size: tuple[int, int] | None = None
-        self._device = device = _device(settings)
-        with frame_memory(), ExitStack() as undo:
-            self._reader: VideoReader = self._open(work.at.last if work.at and work.at.seeks else None)
-            undo.callback(lambda: self._reader.close())
-            reader = self._reader
-            painted = stylizer is not None or settings.paints
-            self._grade = ColourConversion(reader.info, settings.hdr, settings.lut, painted)
-            layer_alone, notes = layer_output(settings, output)
-            self._notes += notes
-            info = replace(self._grade.info, alpha=True) if layer_alone else self._grade.info
-            wanted = WriterSettings(
+        self._device = device = _choose_device(settings.device, settings.agreed)
+        with frame_memory(), ExitStack() as stack:
+            seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
+            self._reader = reader = self._open_reader(seek_to)
+            stack.callback(lambda: self._reader.close())  # `_remaining_clips` may replace the reader
+            stylizes = stylizer is not None or settings.paints
+            self._colour = ColourConversion(reader.info, settings.hdr, settings.lut, stylizes)
+            layer_alone, self._notes = _keyframe_alpha(settings, output)
+            info = replace(self._colour.info, alpha=True) if layer_alone else self._colour.info
+            writer_settings = WriterSettings(
                 settings.codec,
                 settings.crf,
                 settings.overwrite,
@@ -117,35 +101,33 @@ class Session:
             )
             trimmed = settings.start is not None or settings.duration is not None
             to_image = output.suffix.lower() in SUFFIXES
-            one = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
-            shape = output_shape(settings, info.shape, one and (to_image or not output.suffix))
+            is_still = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
+            shape = output_shape(settings, info.shape, is_still and (to_image or not output.suffix))
             if (shape.width, shape.height) != (info.width, info.height):
                 reader.size = self._size = shape.height, shape.width
             info = replace(info, width=shape.width, height=shape.height, sample_aspect=shape.sample_aspect)
             self._info = info
-            self.writer = undo.enter_context(
+            self.writer = stack.enter_context(
                 open_writer(
                     output,
-                    replace(info, frames=1) if one else info,
-                    wanted,
+                    replace(info, frames=1) if is_still else info,
+                    writer_settings,
                     start=settings.start,
                     duration=settings.duration,
-                    work=work.place,
+                    work=journal.for_writer(),
                 )
             )
-            painting = undo.enter_context(open_prestylized(settings, reader, output))
-            self._notes += painting.notes if painting is not None else []
-            storable = reader.stores and not (
-                self._grade.changes or layer_alone or shape.width % 2 or shape.height % 2
-            )
+            prestylized = stack.enter_context(open_prestylized(settings, reader, output))
+            self._notes += prestylized.notes if prestylized is not None else []
+            needs_rgb = self._colour.changes or layer_alone or shape.width % 2 or shape.height % 2
             request = Request(
-                still_settings(settings) if one else settings,
+                still_settings(settings) if is_still else settings,
                 (info.height, info.width),
                 device,
                 self.writer.depth,
                 stylizer,
-                painting,
-                stored=self.writer.stored if storable else None,
+                prestylized,
+                stored=self.writer.stored if reader.stores and not needs_rgb else None,
                 segment_lengths=segment_lengths(info.rate_hz),
                 model_cache=cache or ModelCache(),
                 notes=self._notes,
@@ -163,130 +145,130 @@ class Session:
             if self._size is not None:
                 self.resolved["output_size"] = f"{shape.width}x{shape.height}"
             self.expected = expected_frames(info, settings.start, settings.duration)
-            work.record_resolved(self.resolved)
-            self._chain.restore(work.states())
+            journal.record_resolved(self.resolved)
+            self._chain.restore(journal.load_states())
             if settings.resume and not self.writer.restartable:
-                kind = f"{output.suffix} ({self.writer.encoder})"
                 self._notes.append(
-                    f"{kind} is written in one pass: an interrupted run starts from the beginning"
+                    f"{output.suffix} ({self.writer.encoder}) is written in one pass: an interrupted run "
+                    "starts from the beginning"
                 )
-            self._opened = undo.pop_all()
+            self._resources = stack.pop_all()
 
     @property
     def notes(self) -> list[str]:
-        """Remarks for the user, each once."""
-        before = self._work.at.notes if self._work.at else ()
-        idle = self._outcomes.notes if self._work.whole else []  # a part can't speak for the whole run
-        return list(dict.fromkeys([*before, *self._reader.notes, *self.writer.notes, *self._notes, *idle]))
+        """Messages for the user, including those of earlier passes, without duplicates."""
+        earlier = self._journal.boundary.notes if self._journal.boundary else ()
+        # Only the pass that completes the output can know that an effect never did anything.
+        idle = self._outcomes.notes if self._journal.finalize else []
+        return list(dict.fromkeys([*earlier, *self._reader.notes, *self.writer.notes, *self._notes, *idle]))
 
     @property
-    def lost(self) -> int:
-        """Frames lost to damage."""
+    def frames_lost(self) -> int:
         return self._reader.frames_lost
 
-    def make(self, frames: int | None = None, progress: Progress | None = None) -> int:
-        """Stylize at most `frames` more frames; returns how many are done in all."""
-        done = self._work.frames
-        with self._running(self._chain, frames) as parts:
-            for part in parts:
+    def stylize(self, max_frames: int | None = None, progress: Progress | None = None) -> int:
+        """Stylize up to `max_frames` more frames, and return the number of frames finished by all passes."""
+        done = self._journal.frames
+        with self._run_chain(self._chain, max_frames) as batches:
+            for batch in batches:
                 with self.watch.stage("encode"):
-                    if part.segment.begins:
-                        self._end_piece(done, part.segment.before)
-                    self.writer.write(result := self._grade.after(part.result))
+                    if batch.segment.begins:
+                        self._end_segment(done, batch.segment.before)
+                    self.writer.write(result := self._colour.after(batch.result))
                     if observe := frame_observer.get():
                         observe(result.part(0, 1), self._info)
-                    done += len(part.result)
-                    self._last = part.result.pts[-1], part.segment.mark
-                    if part.segment.ends:
-                        self._end_piece(done, part.segment.after)
+                    done += len(batch.result)
+                    self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
+                    if batch.segment.ends:
+                        self._end_segment(done, batch.segment.after)
                 if progress is not None:
                     progress(done, self.expected)
-        if not self._work.whole:
-            self._end_piece(done, ())
+        if not self._journal.finalize:
+            self._end_segment(done, ())
         return done
 
-    def look(self, progress: Progress | None = None) -> Generator[ShotStart, None, Boundary]:
-        """Find the pieces that depend on nothing before them, without stylizing; returns the end."""
-        done = self._work.frames
-        with self._running(self._chain.boundary_scan, None) as parts:
-            for part in parts:
-                if part.segment.begins and part.segment.before:
-                    yield ShotStart(self._boundary(done), part.segment.before)
-                self._grade.forget(part.result)
-                self.writer.skip(part.result)
-                done += len(part.result)
-                self._last = part.result.pts[-1], part.segment.mark
-                if progress is not None:
-                    progress(done, self.expected)
+    def scan(self, on_split: Callable[[Boundary, States], None]) -> Boundary:
+        """Read the rest of the video without stylizing it, and return the boundary at its end.
+
+        Args:
+            on_split: called for each segment that doesn't depend on earlier frames, with the boundary before
+                it and the stage states from which a worker can start there.
+        """
+        done = self._journal.frames
+        with self._run_chain(self._chain.boundary_scan, None) as batches:
+            for batch in batches:
+                if batch.segment.begins and batch.segment.before:
+                    on_split(self._boundary(done), batch.segment.before)
+                self._colour.forget(batch.result)
+                self.writer.skip(batch.result)
+                done += len(batch.result)
+                self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
         return self._boundary(done)
 
     def __enter__(self) -> Session:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        self._opened.__exit__(kind, error, trace)
+    def __exit__(self, *exc_info: Any) -> None:
+        self._resources.__exit__(*exc_info)
 
     def _boundary(self, done: int) -> Boundary:
-        time, mark = self._last
-        seeks = self._reader.seeks
+        last, seeks, ticks = str(self._last_pts), self._reader.seeks, self.writer.ticks
         notes = tuple(dict.fromkeys([*self._reader.notes, *self._notes]))
-        return Boundary(done, str(time), mark, seeks, self.writer.ticks, notes, self._outcomes.stored())
+        return Boundary(done, last, self._last_checksum, seeks, ticks, notes, self._outcomes.stored())
 
-    def _end_piece(self, done: int, states: States) -> None:
-        piece = self.writer.end_piece()
-        if piece is not None:
-            self._work.add(piece, self._boundary(done), states)
+    def _end_segment(self, done: int, states: States) -> None:
+        if (segment := self.writer.end_piece()) is not None:
+            self._journal.add(segment, self._boundary(done), states)
             release_memory()
 
-    def _open(self, at: str | None) -> VideoReader:
+    def _open_reader(self, seek_to: Fraction | None) -> VideoReader:
         settings = self.settings
         return open_video(
             self._source,
             settings.decoder,
             settings.start,
             settings.duration,
-            self._reading,
-            None if at is None else Fraction(at),
+            self._read_settings,
+            seek_to,
             batches=str(self._device).startswith("cuda") and not needs_planes(settings),
         )
 
     @contextmanager
-    def _running(self, chain: Chain, frames: int | None) -> Iterator[Iterator[FinishedFrames]]:
-        clips = self._clips() if frames is None else _first(self._clips(), frames)
+    def _run_chain(self, chain: Chain, max_frames: int | None) -> Iterator[Iterator[FinishedFrames]]:
+        clips = self._remaining_clips()
+        clips = clips if max_frames is None else _take_frames(clips, max_frames)
         with (
-            closing(chain.parts(clips, self._work.frames)) as parts,
+            closing(chain.parts(clips, self._journal.frames)) as inputs,
             use_threads(chain.threads),
-            chain.running(parts, self.watch) as results,
+            chain.running(inputs, self.watch) as results,
         ):
             yield results
 
-    def _clips(self) -> Generator[AnyClip, None, None]:
-        """The frames from here on."""
-        at = self._work.at
-        if at is None:
-            yield from self._read()
+    def _remaining_clips(self) -> Generator[AnyClip, None, None]:
+        """Yield the frames after the journal's boundary."""
+        clips = self._decode()
+        if (boundary := self._journal.boundary) is None:
+            yield from clips
             return
-        last = Fraction(at.last)
-        clips = self._read()
-        head = next(clips, None)
-        if at.seeks and (head is None or head.pts[0] != last or frame_checksum(head.part(0, 1)) != at.mark):
-            clips.close()  # a decoder that begins there gives something else: begin at the beginning
+        last = Fraction(boundary.last)
+        clip = next(clips, None)
+        if boundary.seeks and (
+            clip is None or clip.pts[0] != last or frame_checksum(clip.part(0, 1)) != boundary.mark
+        ):
+            clips.close()  # seeking gave a different frame, so decode from the beginning instead
             self._reader.close()
-            self._reader = self._open(None)
+            self._reader = self._open_reader(None)
             self._reader.size = self._size
-            clips = self._read()
-            head = next(clips, None)
+            clips = self._decode()
+            clip = next(clips, None)
         with closing(clips):
-            while head is not None:
-                seen = bisect_right(head.pts, last)
-                if seen < len(head):
-                    yield head.part(seen, len(head))
-                head = next(clips, None)
+            while clip is not None:
+                if (finished := bisect_right(clip.pts, last)) < len(clip):
+                    yield clip.part(finished, len(clip))
+                clip = next(clips, None)
 
-    def _read(self) -> Generator[AnyClip, None, None]:
-        """The reader's clips as they are painted; the time spent waiting for them is `decode`."""
+    def _decode(self) -> Generator[AnyClip, None, None]:
+        """Yield the reader's clips after tone mapping or a LUT, timing the wait as the stage "decode"."""
         reader, batch = self._reader, self._chain.batch
         clips: Iterator[AnyClip] = reader.stored_clips(batch) if self._chain.stored else reader.clips(batch)
         try:
@@ -294,11 +276,11 @@ class Session:
                 with self.watch.stage("decode"):
                     clip = next(clips, None)
                     if isinstance(clip, Clip):
-                        clip = self._grade.before(clip)
+                        clip = self._colour.before(clip)
                 if clip is None:
                     return
-                unnoted = self.settings.paints and green_screen.NOTE not in self._notes
-                if unnoted and number % green_screen.INTERVAL < batch and green_screen.shows_key_colour(clip):
+                check = self.settings.paints and green_screen.NOTE not in self._notes
+                if check and number % green_screen.INTERVAL < batch and green_screen.shows_key_colour(clip):
                     self._notes.append(green_screen.NOTE)
                 yield clip
         finally:
@@ -306,30 +288,49 @@ class Session:
                 clips.close()
 
 
-def _device(settings: StylizeSettings) -> str | torch.device:
-    """The one that is asked for, or agreed on; 'cpu' without loading torch."""
-    found = "cpu" if is_cpu(settings.device) else resolve_device(settings.device)
-    if settings.device != "auto" or (agreed := share_choice(settings.agreed, "device", str(found))) == str(
-        found
-    ):
-        return found
-    return "cpu" if is_cpu(agreed) else resolve_device(agreed)
-
-
 def expected_frames(info: VideoInfo, start: Fraction | None, duration: Fraction | None) -> int | None:
-    """Frames that a run will read, as far as the container says."""
+    """Return the number of frames that a run will read; None if the container has no frame count."""
     if info.frames is None:
         return None
-    if start is None and duration is None:
-        return info.frames
-    begin = start or Fraction(0)
-    first = ceil(begin * info.rate_hz)  # the frames that begin in the part, as a timeline has it
-    last = info.frames if duration is None else min(info.frames, ceil((begin + duration) * info.rate_hz))
-    return max(0, last - first)
+    start = start or Fraction(0)
+    first = ceil(start * info.rate_hz)  # as in the reader, a frame counts if it begins within the range
+    stop = info.frames if duration is None else min(info.frames, ceil((start + duration) * info.rate_hz))
+    return max(0, stop - first)
 
 
-def _first(clips: Generator[AnyClip, None, None], frames: int) -> Generator[AnyClip, None, None]:
-    """The first `frames` of them."""
+def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
+    """Resolve `--device`; with 'auto', all jobs of a batch use the same one. 'cpu' doesn't import torch."""
+    device = "cpu" if is_cpu(name) else resolve_device(name)
+    if name == "auto" and (shared := share_choice(shared_folder, "device", str(device))) != str(device):
+        return _choose_device(shared, None)
+    return device
+
+
+def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:
+    """Decide whether transparent painted keyframes are written with alpha instead of being composited.
+
+    Returns:
+        The decision, and for transparent keyframes, a note that explains it to the user.
+    """
+    keyframes = read_keyframes(settings.carried)
+    if keyframes is None or not keyframes.transparent or settings.strength == 0:
+        return False, []
+    note = "the keyframes have transparency: the paint was"
+    if settings.style != str(settings.carried):
+        background = "the video" if settings.style == "none" else f"the style {settings.style}"
+        return False, [f"{note} composited over {background}"]
+    if is_standard_output(output):
+        has_alpha = settings.stream == "png"
+    elif settings.codec == "prores":
+        has_alpha = settings.pixel_format is None or settings.pixel_format.startswith("yuva")
+    else:
+        has_alpha = output.is_dir() or output.suffix.lower() in ("", ".png")
+    if has_alpha:
+        return True, [f"{note} written with alpha; --style none composites it over the video"]
+    return False, [f"{note} composited over the video; --codec prores or PNG frames keep the alpha"]
+
+
+def _take_frames(clips: Generator[AnyClip, None, None], frames: int) -> Generator[AnyClip, None, None]:
     with closing(clips):
         while frames > 0 and (clip := next(clips, None)) is not None:
             yield clip.part(0, min(len(clip), frames))

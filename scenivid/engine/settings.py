@@ -1,7 +1,7 @@
-"""The settings of a run, as one value, and what people are told of each wherever they choose it.
+"""The settings of a run, with the help text and the valid values of each option.
 
-A new option is a field of `StylizeSettings`, made by `option`: `scenivid stylize`, `batch`, config.toml, the
-environment and docs/cli.md have it from here. The window offers those that `ui.choices.Choices` names.
+To add an option, declare a field of `StylizeSettings` with `option`. `scenivid stylize`, `batch`,
+config.toml, the environment variables and docs/cli.md all derive it from there. The web UI lists its own.
 """
 
 from __future__ import annotations
@@ -32,47 +32,39 @@ if TYPE_CHECKING:
 OptionKind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate", "size"]
 T = TypeVar("T")
 _NUMBERS = ("number", "whole", "time")
-_UNREAD = ResolvedStyle("", StyleFile("none"))
+_UNRESOLVED = ResolvedStyle("", StyleFile("none"))
 
 
 @dataclass(frozen=True)
 class Option:
-    """What people are told of a setting wherever they choose it, and what it may be."""
+    """The help text and the valid values of one setting."""
 
     heading: str
-    """In the help."""
+    """The section of `--help` in which the option is listed."""
     kind: OptionKind = "text"
+    """The type of the value; "whole" means an integer."""
     minimum: float = 0
     maximum: float = inf
     choices: tuple[str, ...] = ()
-    """All that a text may be; what a number may be besides."""
+    """The valid values of a text option, or the words that a numeric option accepts besides numbers."""
     metavar: str | None = None
-    """What stands for the value in the help, where its kind doesn't say enough."""
+    """The placeholder for the value in `--help`, if that of its kind isn't specific enough."""
     help: str = ""
 
     def check(self, name: str, value: Any) -> None:
-        """Make sure that a number is in the range, and a word one of `choices`.
-
-        Raises:
-            ConfigError: it isn't.
-        """
+        """Raise `ConfigError` unless `value` is one of `choices`, or a number within the range."""
         if self.kind == "size":
             OutputSize.parse(value)
-        words = ", ".join(self.choices)
-        if value in self.choices or not (words or self.kind in _NUMBERS):
+        choices = ", ".join(self.choices)
+        if value in self.choices or not (choices or self.kind in _NUMBERS):
             return
+        allowed = f"one of {choices}"
         if self.kind in _NUMBERS:
-            right = _is_number(value) and self.minimum <= value <= self.maximum
-            if right and (self.kind != "whole" or value % 1 == 0):
+            low, high = self.minimum, self.maximum
+            if _is_number(value) and low <= value <= high and (self.kind != "whole" or value % 1 == 0):
                 return
-            span = (
-                f"{self.minimum:g} to {self.maximum:.9g}"
-                if self.maximum < inf
-                else f"at least {self.minimum:g}"
-            )
-            allowed = f"{words} or {span}" if words else span
-        else:
-            allowed = f"one of {words}"
+            limits = f"{low:g} to {high:.9g}" if high < inf else f"at least {low:g}"
+            allowed = f"{choices} or {limits}" if choices else limits
         raise ConfigError(f"{name} must be {allowed}, got {value if _is_number(value) else repr(value)}")
 
 
@@ -80,25 +72,15 @@ def _is_number(value: object) -> bool:
     return isinstance(value, Real) and not isinstance(value, bool)
 
 
-def option(
-    default: T,
-    heading: str,
-    kind: OptionKind = "text",
-    minimum: float = 0,
-    maximum: float = inf,
-    choices: tuple[str, ...] = (),
-    metavar: str | None = None,
-    help: str = "",
-) -> T:
-    """A field that is an option, too."""
-    told = Option(heading, kind, minimum, maximum, choices, metavar, help)
-    return field(default=default, metadata={"option": told})
+def option(default: T, *args: Any, **kwargs: Any) -> T:
+    """Declare a field that is also a command-line option. The other arguments are those of `Option`."""
+    return field(default=default, metadata={"option": Option(*args, **kwargs)})
 
 
 # fmt: off
 @dataclass(frozen=True)
 class StylizeSettings:
-    """Everything that decides the output, besides the input.
+    """Everything that determines the output, apart from the source.
 
     Options that aren't passed, or are None, take their values from the style file, and follow a change of
     `style` through `dataclasses.replace`.
@@ -108,8 +90,8 @@ class StylizeSettings:
         help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file.")
     strength: float = option(1.0, "Style", "number", 0, 1,
         help="Style strength; 0 is the source, 1 the full style.")
-    """A style with a dial paints with smaller brushes and gentler colour, down to 0.25; below that, and for
-    other styles, frames are blended with the source in the encoded (perceptually even) RGB."""
+    """A model with a strength input uses smaller brushes and gentler colour, down to 0.25. Below that, and
+    for other models, frames are blended with the source in gamma-encoded RGB, which is perceptually even."""
     ink: float | None = option(None, "Style", "number", 0, 1,
         help="Darkness of the outlines. [default: from the style]")
     guard: str = option("off", "Style", choices=("off", "on"),
@@ -165,8 +147,8 @@ class StylizeSettings:
     on_error: str = option("stop", "Damaged files", choices=ON_ERROR,
         help="stop: end with an error. skip or keep: omit damaged frames, and pass a frame through"
              " unstylized if the model fails on it.")
-    """Where the network returns NaN or infinity, 'stop' stops the run too; 'skip' and 'keep' both keep the
-    source's frame."""
+    """If the model returns NaN or infinity, 'stop' ends the run too, while 'skip' and 'keep' both output the
+    source frame."""
     strict: bool = option(False, "Damaged files", "flag",
         help="Treat any damage in the source as an error.")
     fps: Fraction | None = option(None, "Input", "rate",
@@ -176,9 +158,9 @@ class StylizeSettings:
     resume: bool = option(False, "Long videos and clusters", "flag",
         help="Save progress, and continue an interrupted run that also used --resume.")
     agreed: Path | None = None
-    """Folder through which several runs agree on the values of 'auto' (see `engine.shared_choices`)."""
+    """Shared folder through which the jobs of a batch resolve 'auto' settings to the same values."""
     serial: bool = False
-    """Run without threads between the stages, for debugging; the result is the same."""
+    """Run all stages in one thread, for debugging; the output is the same."""
     onnx: OnnxOptions = field(default_factory=OnnxOptions)
     _: KW_ONLY
     hdr: str = option("sdr", "Output", choices=("sdr", "keep"),
@@ -186,12 +168,11 @@ class StylizeSettings:
     lut: Path | None = option(None, "Input", "file", metavar="FILE.cube",
         help="Apply this LUT before stylizing, for example to convert log footage.")
     painted_film: Path | None = None
-    """A video or a folder of frames that shows the source, every frame painted elsewhere: takes the place of
-    the style."""
+    """The source as stylized by another program, used instead of a model (`deflicker_video`)."""
     painted_fps: Fraction | None = None
-    """Frames a second of `painted_film`; None takes its own rate, or the source's if it has none."""
+    """Frame rate of `painted_film`; None takes its own rate, or the source's if it has none."""
     carried: Path | None = None
-    """Painted frames of this film, whose strokes are carried into those around them."""
+    """Cache file of the painted keyframes that are propagated through the video (`painted_settings`)."""
     key_frames: int | Literal["auto"] = option(1, "Performance", "whole", 1, 4, ("auto",), "auto|1..4",
         help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
     twos: bool = option(False, "Style", "flag",
@@ -219,35 +200,35 @@ class StylizeSettings:
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
         help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
              " [default: source; at most 540p for video with --quality draft]")
-    # The style as read from its file. It is no field, but `dataclasses.replace` carries it over.
+    # The style as read from its file. It is not a field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
-        look: ResolvedStyle = _UNREAD
+        look: ResolvedStyle = _UNRESOLVED
     else:
-        look: InitVar[ResolvedStyle] = _UNREAD
+        look: InitVar[ResolvedStyle] = _UNRESOLVED
     # fmt: on
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
         # A value that is passed wins over the style file even if it equals the default.
         settings = super().__new__(cls)
-        vars(settings)["_passed"] = {*kwargs, *(one.name for one in fields(cls)[: len(args)])}
+        vars(settings)["_passed"] = {*kwargs, *(item.name for item in fields(cls)[: len(args)])}
         return settings
 
     def __init_subclass__(cls, **options: Any) -> None:
         """Let a subclass define `__post_init__(self)`, although `__init__` passes `look` to it."""
         super().__init_subclass__(**options)
-        own = cls.__post_init__
+        original = cls.__post_init__
 
         def post_init(self: Self, *values: Any) -> None:
             if values and isinstance(values[0], ResolvedStyle):
                 self._inherit(values[0])
                 values = values[1:]
-            own(self, *values)
+            original(self, *values)
 
-        if "look" not in signature(own).parameters:
+        if "look" not in signature(original).parameters:
             cls.__post_init__ = post_init  # type: ignore[method-assign,assignment]
 
-    def __post_init__(self, look: ResolvedStyle = _UNREAD) -> None:  # noqa: RUF033 (mypy sees no InitVar)
-        self._inherit(self.look if look is _UNREAD else look)
+    def __post_init__(self, look: ResolvedStyle = _UNRESOLVED) -> None:  # noqa: RUF033 (no InitVar for mypy)
+        self._inherit(self.look if look is _UNRESOLVED else look)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
@@ -260,20 +241,20 @@ class StylizeSettings:
             raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.painted_fps):g}")
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
-        _ = self.reading
+        _ = self.reading  # `ReadSettings` validates its own fields
 
-    def _inherit(self, before: ResolvedStyle) -> None:
-        """Fill in the options that are left to the style. A subclass's own defaults count as passed."""
+    def _inherit(self, previous: ResolvedStyle) -> None:
+        """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
         object.__setattr__(self, "style", canonical_name(os.fspath(self.style)))
         passed = vars(self).pop("_passed", STYLE_OPTIONS)
-        look = before if before.style == self.style else resolve_style(self.style, _check_in_file)
+        style = previous if previous.style == self.style else resolve_style(self.style, _check_toml_value)
         inherited = {}
         for name in STYLE_OPTIONS:
             value, default = getattr(self, name), getattr(StylizeSettings, name)
-            carried = name in before.inherited and value == before.inherited[name]
-            if (name not in passed and value == default) or value is None is default or carried:
-                inherited[name] = look.options.get(name, default)
-        vars(self).update(inherited, look=replace(look, inherited=inherited))
+            was_inherited = name in previous.inherited and value == previous.inherited[name]
+            if (name not in passed and value == default) or value is None is default or was_inherited:
+                inherited[name] = style.options.get(name, default)
+        vars(self).update(inherited, look=replace(style, inherited=inherited))
 
     @property
     def model(self) -> str:
@@ -287,7 +268,7 @@ class StylizeSettings:
 
     @property
     def _grades(self) -> tuple[ColourGrade | None, ColourGrade | None]:
-        """The grades of the model and of compositing, which is slower but also covers skies and faces."""
+        """The grade split between the model and compositing, which is slower but covers skies and faces."""
         grade = self.look.grade
         if grade is None or self.model == "none":
             return None, grade
@@ -295,9 +276,9 @@ class StylizeSettings:
 
     @property
     def paints(self) -> bool:
-        """Whether these settings change the picture at all."""
-        something = self.model != "none" or any((self.like, self.painted_film, self.carried))
-        return (something or self.effects.draws) and self.strength > 0
+        """Whether these settings change the image at all."""
+        has_style = self.model != "none" or any((self.like, self.painted_film, self.carried))
+        return (has_style or self.effects.draws) and self.strength > 0
 
     @property
     def effects(self) -> Effects:
@@ -315,27 +296,23 @@ class StylizeSettings:
 
     @property
     def reading(self) -> ReadSettings:
-        """The settings that say how the source is read.
-
-        Raises:
-            ConfigError: one is out of range.
-        """
+        """The settings for reading the source."""
         return ReadSettings(self.max_pixels, self.deinterlace, self.on_error, self.strict, self.fps)
 
 
 OPTIONS: Mapping[str, Option] = {
-    one.name: one.metadata["option"] for one in fields(StylizeSettings) if one.metadata
+    item.name: item.metadata["option"] for item in fields(StylizeSettings) if item.metadata
 }
-"""What is said of those settings that are options."""
+"""The `Option` of each setting that has one, by field name."""
 
 
 def field_values(settings: StylizeSettings) -> dict[str, Any]:
-    """The fields of some settings, by name."""
-    return {one.name: getattr(settings, one.name) for one in fields(settings)}
+    """Return the value of each field by name. Unlike `asdict`, this doesn't convert nested dataclasses."""
+    return {item.name: getattr(settings, item.name) for item in fields(settings)}
 
 
-def _check_in_file(name: str, value: Any) -> None:
-    """Check an option's value as TOML gives it."""
+def _check_toml_value(name: str, value: Any) -> None:
+    """Validate an option in a style file, with specific messages for values that are wrongly quoted."""
     key = name.replace("_", "-")
     if OPTIONS[name].kind == "flag" and not isinstance(value, bool):
         raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
@@ -345,14 +322,12 @@ def _check_in_file(name: str, value: Any) -> None:
 
 
 def check_options(settings: Any) -> None:
-    """Check the fields of a dataclass that are called like options; None is right where it is the default.
+    """Validate the fields of any dataclass that are named like options, raising `ConfigError`.
 
-    But `codec`, as some outputs have one that isn't offered: gif, say.
-
-    Raises:
-        ConfigError: one can't be what it is.
+    None is valid where it is the default. `codec` isn't checked, since some outputs, such as GIF, use a codec
+    that isn't among its choices.
     """
-    for one in fields(settings):
-        value = getattr(settings, one.name)
-        if one.name in OPTIONS and one.name != "codec" and not (value is None is one.default):
-            OPTIONS[one.name].check(one.name, value)
+    for item in fields(settings):
+        value = getattr(settings, item.name)
+        if item.name in OPTIONS and item.name != "codec" and not (value is None is item.default):
+            OPTIONS[item.name].check(item.name, value)

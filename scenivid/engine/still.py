@@ -1,4 +1,4 @@
-"""A single frame in a style: painted as in a run, without what only moving pictures need."""
+"""Stylizes a single frame as a run would, but without the temporal stages."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from scenivid.video.reading.reader import VideoReader
 
 
 def still_settings(settings: StylizeSettings) -> StylizeSettings:
-    """The settings without what needs motion."""
+    """Turn off the options that need more than one frame: deflickering and `twos`."""
     return replace(settings, consistency=0.0, twos=False)
 
 
@@ -26,31 +26,30 @@ def stylize_frame(
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
 ) -> Clip:
-    """A clip of one frame as a run paints it, 8 bits.
+    """Stylize a clip of one frame, and return it with 8 bits per channel.
 
     Args:
-        cache: cache of styles, shared between calls.
+        cache: keeps models loaded between calls.
         notes: messages for the user are appended to it.
         pixel_aspect, origin: as in `Request`.
 
     Raises:
         CheckpointError: the style can't be loaded.
-        ConfigError: settings that don't go together.
+        ConfigError: the settings are incompatible.
     """
     height, width = frame.array.shape[2:]
-    device = select_device(settings.device)
     request = Request(
         still_settings(settings),
         (height, width),
-        device,
+        select_device(settings.device),
         model_cache=cache or ModelCache(),
         pixel_aspect=pixel_aspect,
         origin=origin,
     )
     chain = build(request)
     with use_threads(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:
-        (painted,) = [part.result for part in results]
-    assert isinstance(painted, Clip)
+        (stylized,) = [batch.result for batch in results]
+    assert isinstance(stylized, Clip)
     if notes is not None:
         notes += [*request.notes, *request.outcomes.notes]
-    return painted
+    return stylized

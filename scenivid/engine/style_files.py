@@ -1,4 +1,4 @@
-"""Prints, saves and installs the look of some settings as a style file."""
+"""Prints, saves and installs the style options of a `StylizeSettings` as a style file."""
 
 from __future__ import annotations
 
@@ -21,35 +21,33 @@ from scenivid.styles.zoo import find, model_values
 
 
 def style_text(settings: StylizeSettings, description: str = "") -> str:
-    """The look of `settings` as a style file, with every value of the style spelled out.
+    """Return the style options of `settings` as the text of a style file, with every value spelled out.
 
-    The text runs from any folder if the style is built in or installed. Otherwise its paths are relative to
-    the folder of the style's own file, and files from elsewhere appear by their names.
+    The text works in any folder if the style is built in or installed. Otherwise its paths are relative to
+    the folder of the style's own file, and files outside that folder appear by name only.
 
     Raises:
         ConfigError: there is no such style.
     """
-    values, style = _values(settings, description), settings.look.file
+    values, style = _style_values(settings, description), settings.look.file
     if style.path is not None and not is_style_file(settings.style):
-        # The files of an installed style are out of reach from other folders, but can be inherited.
+        # The files of an installed style can't be referenced from other folders, but can be inherited.
         own = {**style.values, "base": Path(style.base)}
-        inherited = {
-            key for key, value in values.items() if isinstance(value, Path) and value == own.get(key)
-        }
+        inherited = {key for key in values if isinstance(values[key], Path) and values[key] == own.get(key)}
         if inherited:
             values = {key: values[key] for key in values.keys() - inherited} | {"base": settings.style}
-    folder = Path(os.path.realpath(style.path or ".")).parent if style.path else None
+    folder = Path(os.path.realpath(style.path)).parent if style.path else None
 
     def relative(key: str, file: Path) -> str:
         return file.relative_to(folder).as_posix() if folder and file.is_relative_to(folder) else file.name
 
-    return as_toml(_with_files(values, relative))
+    return as_toml(_map_paths(values, relative))
 
 
 def save_style(path: Path | str, settings: StylizeSettings, description: str = "") -> None:
-    """Write the look of `settings` as a style file, replacing any file at `path`.
+    """Write the style options of `settings` as a style file, replacing any file at `path`.
 
-    Images, LUTs and weights that lie outside its folder are copied into a folder NAME.files next to it.
+    Images, LUTs and weights outside its folder are copied into a folder NAME.files next to it.
 
     Raises:
         ConfigError: there is no such style, or `path` doesn't end in .toml.
@@ -60,7 +58,7 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
         raise ConfigError(f"{path}: the name of a style file must end in .toml")
     folder = Path(os.path.realpath(path.parent))
 
-    def copied(key: str, file: Path) -> str:
+    def copy_in(key: str, file: Path) -> str:
         file = Path(os.path.realpath(file))
         if not file.is_relative_to(folder):
             copy = folder / f"{path.stem}.files" / f"{key}{file.suffix}"
@@ -70,10 +68,10 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
             file = copy
         return file.relative_to(folder).as_posix()
 
-    values = _values(settings, description)
+    values = _style_values(settings, description)
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        text = as_toml(_with_files(values, copied))
+        text = as_toml(_map_paths(values, copy_in))
         with atomic.atomic_write(path) as part:
             part.write_text(text, encoding="utf-8")
     except OSError as exc:
@@ -81,10 +79,10 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
 
 
 def install_style(path: Path, name: str | None = None) -> str:
-    """Copy a style file and the files that it uses into the models folder; returns its name for `--style`.
+    """Copy a style file and the files it uses into the models folder, and return its name for `--style`.
 
     Raises:
-        ConfigError: the file is wrong, or the name is invalid or that of a built-in model.
+        ConfigError: the file is invalid, or the name is invalid or that of a built-in model.
         OutputError: the models folder can't be written.
     """
     name = check_name(name or "-".join(path.stem.split()))
@@ -94,9 +92,9 @@ def install_style(path: Path, name: str | None = None) -> str:
     return name
 
 
-def _values(settings: StylizeSettings, description: str) -> dict[str, Any]:
-    """The keys of a file that builds directly on the model; files are paths."""
-    look, model = settings.look, settings.model
+def _style_values(settings: StylizeSettings, description: str) -> dict[str, Any]:
+    """Return the keys and values of a style file whose base is the model itself; files are `Path` values."""
+    style, model = settings.look, settings.model
     base: str | Path = model
     if Path(model).suffix or Path(model).exists():
         base = Path(model) if model.lower().endswith(".onnx") else find(model)
@@ -104,7 +102,7 @@ def _values(settings: StylizeSettings, description: str) -> dict[str, Any]:
             raise ConfigError(f"{model}: no such file")
         if base.suffix.lower() != ".onnx":
             check_safetensors(base)
-    values = _overlaid(model_values(model), look.file.values) | {"base": base}
+    values = _deep_merge(model_values(model), style.file.values) | {"base": base}
     for key, name in zip(OPTION_KEYS, STYLE_OPTIONS, strict=True):
         value = getattr(settings, name)
         if value != getattr(StylizeSettings, name):
@@ -113,29 +111,29 @@ def _values(settings: StylizeSettings, description: str) -> dict[str, Any]:
             values[key] = value
     textures = {
         name: {key.replace("_", "-"): value for key, value in table.items()}
-        for name, table in asdict(look.textures).items()
+        for name, table in asdict(style.textures).items()
         if table is not None
     }
     values |= {"textures": textures} if textures else {}
-    if isinstance(base, str):  # the name may lead to a style file with values that this look has removed
-        values = _overlaid(_removed(resolve_style_file(base).values), values)
-    description = " ".join(description.split()) or look.file.description
+    if isinstance(base, str):  # the name may refer to a style file with values that this style has removed
+        values = _deep_merge(_removals(resolve_style_file(base).values), values)
+    description = " ".join(description.split()) or style.file.description
     return values | ({"description": description} if description else {})
 
 
-def _overlaid(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
-    found = dict(below)
-    for key, value in above.items():
-        both = isinstance(value, dict) and isinstance(found.get(key), dict)
-        found[key] = _overlaid(found[key], value) if both else value
-    return found
+def _deep_merge(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
+    merged = dict(base)
+    for key, value in overrides.items():
+        nested = isinstance(value, dict) and isinstance(merged.get(key), dict)
+        merged[key] = _deep_merge(merged[key], value) if nested else value
+    return merged
 
 
-def _removed(values: Mapping[str, Any]) -> dict[str, Any]:
-    """What takes a style file's files and textures away again."""
-    found: dict[str, Any] = {key: False for key in REMOVABLE if key in values and key != "grade"}
-    return found | ({"textures": dict.fromkeys(values["textures"], False)} if "textures" in values else {})
+def _removals(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values that switch off the files and textures that a base style file sets."""
+    removals: dict[str, Any] = {key: False for key in REMOVABLE if key in values and key != "grade"}
+    return removals | ({"textures": dict.fromkeys(values["textures"], False)} if "textures" in values else {})
 
 
-def _with_files(values: Mapping[str, Any], name: Callable[[str, Path], str]) -> dict[str, Any]:
-    return {key: name(key, value) if isinstance(value, Path) else value for key, value in values.items()}
+def _map_paths(values: Mapping[str, Any], to_text: Callable[[str, Path], str]) -> dict[str, Any]:
+    return {key: to_text(key, value) if isinstance(value, Path) else value for key, value in values.items()}

@@ -22,7 +22,7 @@ SETTINGS = StylizeSettings(style="none", device="cpu")
 
 @pytest.fixture
 def shots(tmp_path: Path) -> Path:
-    """Two videos, one frame folder, one bad file and things to pass over."""
+    """Two videos, an image sequence, a damaged file, and files that are skipped."""
     folder = tmp_path / "shots"
     video(folder / "a.mp4")
     video(folder / "deep" / "b.avi")
@@ -35,7 +35,7 @@ def shots(tmp_path: Path) -> Path:
     return folder
 
 
-def test_names_are_mirrored_and_other_files_passed_over(shots: Path, tmp_path: Path) -> None:
+def test_names_are_mirrored_and_other_files_are_skipped(shots: Path, tmp_path: Path) -> None:
     jobs = find_jobs(shots, tmp_path / "out", SETTINGS)
     assert [str(job.output.relative_to(tmp_path / "out")) for job in jobs] == [
         "a.mp4", "bad.mp4", "deep/b.mp4", "frames",
@@ -73,7 +73,7 @@ def test_an_output_inside_the_input_isnt_taken_for_input(shots: Path) -> None:
     assert all(out not in job.source.parents for job in find_jobs(shots, out, SETTINGS))
 
 
-def test_a_job_can_travel(shots: Path, tmp_path: Path) -> None:
+def test_a_job_can_be_pickled(shots: Path, tmp_path: Path) -> None:
     job = find_jobs(shots, tmp_path / "out", SETTINGS)[0]
     assert pickle.loads(pickle.dumps(job)) == job  # noqa: S301
 
@@ -85,7 +85,7 @@ def test_nothing_to_do_and_input_as_output_are_errors(tmp_path: Path) -> None:
         find_jobs(tmp_path, tmp_path, SETTINGS)
 
 
-def test_frame_folders_within_frame_folders_are_all_done_also_after_a_repair(tmp_path: Path) -> None:
+def test_nested_image_sequences_are_all_done_also_after_a_repair(tmp_path: Path) -> None:
     source, out = tmp_path / "in", tmp_path / "out"
     frames(source / "outer", "1.png", "2.png")
     frames(source / "outer" / "inner", "1.png")

@@ -1,4 +1,4 @@
-"""Batches that go on: what counts as done, whose work a job is, and what others have put there."""
+"""Repeated batches: which outputs count as done, locked jobs, and outputs that others have written."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_done_means_from_this_source_with_these_settings(
     assert again() == ("done", "")
 
 
-def test_what_others_have_put_there_is_neither_replaced_nor_taken_for_done(
+def test_a_foreign_output_is_neither_replaced_nor_counted_as_done(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ran = fake_engine(monkeypatch)
@@ -61,7 +61,7 @@ def test_what_others_have_put_there_is_neither_replaced_nor_taken_for_done(
     assert (out / "a.mp4").read_text() == "holiday"
 
 
-def test_what_a_batch_without_records_has_made_is_skipped_with_a_note(tmp_path: Path) -> None:
+def test_a_complete_output_without_a_record_is_skipped_with_a_note(tmp_path: Path) -> None:
     for name in ("a.mp4", "b.mkv", "c.mp4"):
         video(tmp_path / "in" / name)
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
@@ -113,7 +113,9 @@ def test_two_batches_over_one_tree_share_the_work(tmp_path: Path, monkeypatch: p
     assert sorted(r.status for r in results) == ["done"] * 3 + ["skipped"] * 3
 
 
-def test_a_job_that_another_run_is_at_is_left_to_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_job_that_another_run_has_locked_is_skipped(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     ran = fake_engine(monkeypatch)
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "a.mp4").write_text("a")

@@ -1,4 +1,4 @@
-"""Pictures that have nothing to do with each other, and pictures that move."""
+"""Batches of unrelated images, and animated images."""
 
 from __future__ import annotations
 
@@ -23,15 +23,17 @@ from scenivid.video.open import open_video, probe
 SETTINGS = StylizeSettings(style="none", device="cpu")
 
 
-def picture(path: Path, width: int, height: int, **more: Any) -> None:
+def write_image(path: Path, width: int, height: int, **more: Any) -> None:
     y, x = np.mgrid[:height, :width]
     colours = np.dstack([x * 255 // width, y * 255 // height, (x + y) % 256]).astype(np.uint8)
     path.parent.mkdir(parents=True, exist_ok=True)
     Image.fromarray(colours).save(path, **more)
 
 
-def moving(path: Path, alpha: bool = True, lengths: tuple[int, ...] = (40, 100, 250), plays: int = 0) -> Path:
-    """A disc that wanders over nothing, with uneven times."""
+def write_animation(
+    path: Path, alpha: bool = True, lengths: tuple[int, ...] = (40, 100, 250), plays: int = 0
+) -> Path:
+    """Write an animation of a disc that moves over a transparent background, with uneven frame durations."""
     shown = []
     for index in range(len(lengths)):
         pixels = np.zeros((24, 32, 4), np.uint8)
@@ -69,11 +71,11 @@ def names(jobs: list[Any], root: Path) -> list[str]:
         (["a1.png", "b2.png"], False),
     ],
 )
-def test_names_count_up_or_not(files: list[str], count: bool) -> None:
+def test_numbered_sequences_are_recognized_by_their_names(files: list[str], count: bool) -> None:
     assert is_numbered_sequence(files) is count
 
 
-def test_a_folder_of_twelve_unrelated_pictures_becomes_twelve_pictures(tmp_path: Path) -> None:
+def test_a_folder_of_twelve_unrelated_images_becomes_twelve_images(tmp_path: Path) -> None:
     source, out = tmp_path / "photos", tmp_path / "out"
     for index, name in enumerate(
         (
@@ -90,10 +92,10 @@ def test_a_folder_of_twelve_unrelated_pictures_becomes_twelve_pictures(tmp_path:
             "q.webp",
         )
     ):
-        picture(
+        write_image(
             source / name, 20 + 3 * index, 50 - 2 * index, **({"lossless": True} if ".webp" in name else {})
         )
-    picture(source / "trip" / "sunset.png", 17, 9)
+    write_image(source / "trip" / "sunset.png", 17, 9)
     results = list(run_jobs(find_jobs(source, out, SETTINGS)))
     assert [result.status for result in results] == ["done"] * 12, results
     for result in results:
@@ -103,10 +105,10 @@ def test_a_folder_of_twelve_unrelated_pictures_becomes_twelve_pictures(tmp_path:
         assert np.abs(before.astype(int) - after).mean() < (4 if lossy else 1e-9), result.output
 
 
-def test_photographs_of_telephones_become_png_beside_those_that_have_the_name(tmp_path: Path) -> None:
+def test_phone_photos_become_png_without_replacing_an_existing_name(tmp_path: Path) -> None:
     source, out = tmp_path / "in", tmp_path / "out"
     for name in ("1.png", "2.png", "a.heic", "b.avif", "b.png", "B.HEIF"):
-        picture(source / name, 40, 30, **({} if ".png" in name else {"format": "PNG"}))
+        write_image(source / name, 40, 30, **({} if ".png" in name else {"format": "PNG"}))
     jobs = find_jobs(source, out, SETTINGS)
     assert {job.source.name: job.output.name for job in jobs} == {
         "1.png": "1.png", "2.png": "2.png", "b.png": "b.png",
@@ -116,7 +118,7 @@ def test_photographs_of_telephones_become_png_beside_those_that_have_the_name(tm
 
 @pytest.mark.skipif(not features.check("avif"), reason="this Pillow writes no AVIF")
 def test_an_avif_becomes_a_png(tmp_path: Path) -> None:
-    picture(tmp_path / "in" / "a.avif", 70, 50, quality=95)
+    write_image(tmp_path / "in" / "a.avif", 70, 50, quality=95)
     (result,) = run_jobs(find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS))
     assert result.status == "done", result
     with Image.open(tmp_path / "in" / "a.avif") as before:
@@ -125,9 +127,9 @@ def test_an_avif_becomes_a_png(tmp_path: Path) -> None:
     assert np.abs(made - expected).mean() < 3
 
 
-def test_pictures_of_different_sizes_are_no_frames_whatever_their_names(tmp_path: Path) -> None:
-    picture(tmp_path / "in" / "001.png", 20, 10)
-    picture(tmp_path / "in" / "002.png", 10, 20)
+def test_images_of_different_sizes_are_no_frames_whatever_their_names(tmp_path: Path) -> None:
+    write_image(tmp_path / "in" / "001.png", 20, 10)
+    write_image(tmp_path / "in" / "002.png", 10, 20)
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
     assert names(jobs, tmp_path / "out") == ["001.png", "002.png"]
 
@@ -135,8 +137,8 @@ def test_pictures_of_different_sizes_are_no_frames_whatever_their_names(tmp_path
 def test_a_camera_turned_on_its_side_is_a_difference_of_size(tmp_path: Path) -> None:
     turned = Image.Exif()
     turned[0x0112] = 6
-    picture(tmp_path / "in" / "001.jpg", 20, 10)
-    picture(tmp_path / "in" / "002.jpg", 20, 10, exif=turned)
+    write_image(tmp_path / "in" / "001.jpg", 20, 10)
+    write_image(tmp_path / "in" / "002.jpg", 20, 10, exif=turned)
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
     assert names(jobs, tmp_path / "out") == ["001.jpg", "002.jpg"]
     assert {result.status for result in run_jobs(jobs)} == {"done"}
@@ -144,7 +146,7 @@ def test_a_camera_turned_on_its_side_is_a_difference_of_size(tmp_path: Path) -> 
         assert after.size == (10, 20) and after.getexif().get(0x0112, 1) == 1
 
 
-def test_as_settles_doubt_both_ways(tmp_path: Path) -> None:
+def test_the_as_option_forces_a_sequence_or_separate_images(tmp_path: Path) -> None:
     frames(tmp_path / "in", "001.png", "002.png")
     as_pictures = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS, "pictures")
     assert names(as_pictures, tmp_path / "out") == ["001.png", "002.png"]
@@ -155,14 +157,14 @@ def test_as_settles_doubt_both_ways(tmp_path: Path) -> None:
         find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS, "films")
 
 
-def test_frames_of_different_sizes_are_told_where_pictures_go(tmp_path: Path) -> None:
-    picture(tmp_path / "in" / "001.png", 20, 10)
-    picture(tmp_path / "in" / "002.png", 10, 20)
+def test_frames_of_different_sizes_point_the_user_to_batch(tmp_path: Path) -> None:
+    write_image(tmp_path / "in" / "001.png", 20, 10)
+    write_image(tmp_path / "in" / "002.png", 10, 20)
     with pytest.raises(InputError, match="scenivid batch"):
         stylize(tmp_path / "in", tmp_path / "out", SETTINGS)
 
 
-def test_pictures_beside_a_video_are_each_for_itself_unless_they_are_called_frames(tmp_path: Path) -> None:
+def test_images_next_to_a_video_are_separate_unless_declared_frames(tmp_path: Path) -> None:
     video(tmp_path / "in" / "a.mp4")
     frames(tmp_path / "in", "1.png", "2.png")
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
@@ -173,18 +175,18 @@ def test_pictures_beside_a_video_are_each_for_itself_unless_they_are_called_fram
     assert sorted(path.name for path in (tmp_path / "other" / "frames").iterdir()) == ["1.png", "2.png"]
 
 
-def test_a_codec_is_for_the_videos_among_pictures(tmp_path: Path) -> None:
+def test_a_codec_is_for_the_videos_among_images(tmp_path: Path) -> None:
     video(tmp_path / "in" / "a.mp4")
-    picture(tmp_path / "in" / "cover.jpg", 20, 10)
+    write_image(tmp_path / "in" / "cover.jpg", 20, 10)
     settings = replace(SETTINGS, codec="hevc", crf=30.0)
     both = find_jobs(tmp_path / "in", tmp_path / "out", settings, "pictures")
     assert [(job.settings.codec, job.settings.crf) for job in both] == [("hevc", 30.0), (None, None)]
 
 
-def test_profile_orientation_transparency_and_depth_of_pictures_survive_a_batch(tmp_path: Path) -> None:
+def test_profile_orientation_transparency_and_depth_of_images_survive_a_batch(tmp_path: Path) -> None:
     profile = bytes(16) + b"RGB " + bytes(108)
-    picture(tmp_path / "in" / "a.webp", 20, 10, icc_profile=profile, lossless=True)
-    picture(tmp_path / "in" / "b.png", 20, 10, icc_profile=profile)
+    write_image(tmp_path / "in" / "a.webp", 20, 10, icc_profile=profile, lossless=True)
+    write_image(tmp_path / "in" / "b.png", 20, 10, icc_profile=profile)
     deep = np.arange(12 * 9 * 4, dtype=np.uint16).reshape(9, 12, 4) * 151
     deep[..., 3] |= 1
     cv2.imwrite(str(tmp_path / "in" / "c.png"), deep)
@@ -196,7 +198,7 @@ def test_profile_orientation_transparency_and_depth_of_pictures_survive_a_batch(
     assert (cv2.imread(str(tmp_path / "out" / "c.png"), cv2.IMREAD_UNCHANGED) == deep).all()
 
 
-def shown(path: Path) -> tuple[np.ndarray[Any, Any], list[Fraction], list[Fraction | None]]:
+def read_animation(path: Path) -> tuple[np.ndarray[Any, Any], list[Fraction], list[Fraction | None]]:
     """RGBA frames, their times and lengths."""
     with open_video(path) as reader:
         (clip,) = reader.clips(100)
@@ -207,11 +209,11 @@ def shown(path: Path) -> tuple[np.ndarray[Any, Any], list[Fraction], list[Fracti
 
 @pytest.mark.parametrize("before", [".gif", ".apng", ".webp", ".png"])
 @pytest.mark.parametrize("after", [".gif", ".apng", ".webp", ".png"])
-def test_moving_pictures_keep_transparency_and_times(tmp_path: Path, before: str, after: str) -> None:
-    source = moving(tmp_path / f"in{before}")
+def test_animations_keep_transparency_and_times(tmp_path: Path, before: str, after: str) -> None:
+    source = write_animation(tmp_path / f"in{before}")
     output = tmp_path / f"out{after}"
     stylize(source, output, replace(SETTINGS, crf=0.0 if after == ".webp" else None))
-    (was, times, _), (now, when, _) = shown(source), shown(output)
+    (was, times, _), (now, when, _) = read_animation(source), read_animation(output)
     assert when == times and now.shape == was.shape
     assert (now[:, 3] == was[:, 3]).all()
     assert np.abs(now.astype(int) - was).max() <= (8 if after == ".gif" else 0)
@@ -230,7 +232,7 @@ def test_moving_pictures_keep_transparency_and_times(tmp_path: Path, before: str
 def test_frames_of_ten_milliseconds_last_a_hundred_as_in_browsers(
     tmp_path: Path, before: str, after: str
 ) -> None:
-    source = moving(tmp_path / f"in{before}", alpha=False, lengths=(10, 20, 10, 50, 10))
+    source = write_animation(tmp_path / f"in{before}", alpha=False, lengths=(10, 20, 10, 50, 10))
     stylize(source, tmp_path / f"out{after}", SETTINGS)
     with open_video(tmp_path / f"out{after}") as reader:
         (clip,) = reader.clips(100)
@@ -240,23 +242,21 @@ def test_frames_of_ten_milliseconds_last_a_hundred_as_in_browsers(
 @pytest.mark.parametrize("plays", [0, 1, 3])
 @pytest.mark.parametrize("after", [".gif", ".apng", ".webp"])
 @pytest.mark.parametrize("before", [".gif", ".apng", ".webp"])
-def test_moving_pictures_are_shown_as_often_as_before(
-    tmp_path: Path, before: str, after: str, plays: int
-) -> None:
-    source = moving(tmp_path / f"in{before}", plays=plays)
+def test_animations_keep_their_loop_count(tmp_path: Path, before: str, after: str, plays: int) -> None:
+    source = write_animation(tmp_path / f"in{before}", plays=plays)
     assert probe(source).plays == plays
     stylize(source, tmp_path / f"out{after}", SETTINGS)
     assert probe(tmp_path / f"out{after}").plays == plays
     with Image.open(tmp_path / f"out{after}") as file:
-        told = file.info.get("loop")
-    assert told == (plays if after != ".gif" else {0: 0, 1: None, 3: 2}[plays])
+        reported = file.info.get("loop")
+    assert reported == (plays if after != ".gif" else {0: 0, 1: None, 3: 2}[plays])
 
 
-def test_a_batch_leaves_moving_pictures_what_they_are(tmp_path: Path) -> None:
+def test_a_batch_keeps_the_format_of_animations(tmp_path: Path) -> None:
     (tmp_path / "in").mkdir()
     for name in ("a.gif", "b.apng", "c.webp", "d.png"):
-        moving(tmp_path / "in" / name)
-    picture(tmp_path / "in" / "e.jpg", 30, 20)
+        write_animation(tmp_path / "in" / name)
+    write_image(tmp_path / "in" / "e.jpg", 30, 20)
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
     assert names(jobs, tmp_path / "out") == ["a.gif", "b.apng", "c.webp", "d.png", "e.jpg"]
     assert {result.status for result in run_jobs(jobs)} == {"done"}
@@ -265,7 +265,7 @@ def test_a_batch_leaves_moving_pictures_what_they_are(tmp_path: Path) -> None:
             assert file.n_frames == 3
 
 
-def test_a_video_becomes_a_moving_webp_of_bounded_size(tmp_path: Path, clip: Path) -> None:
+def test_a_video_becomes_an_animated_webp_of_bounded_size(tmp_path: Path, clip: Path) -> None:
     report = stylize(clip, tmp_path / "out.webp", SETTINGS)
     with Image.open(tmp_path / "out.webp") as file:
         assert (file.n_frames, file.size) == (report.frames, (96, 64))
@@ -278,8 +278,8 @@ def test_a_video_becomes_a_moving_webp_of_bounded_size(tmp_path: Path, clip: Pat
     assert sorted(path.name for path in tmp_path.iterdir()) == ["best.webp", "in.mkv", "out.webp"]
 
 
-def test_one_picture_needs_neither_motion_nor_another_engine(tmp_path: Path, style: str) -> None:
-    picture(tmp_path / "in.png", 96, 64)
+def test_one_image_needs_neither_optical_flow_nor_another_engine(tmp_path: Path, style: str) -> None:
+    write_image(tmp_path / "in.png", 96, 64)
     results = set()
     for consistency in (0.0, 0.7):
         output = tmp_path / f"{consistency}.png"
@@ -291,7 +291,7 @@ def test_one_picture_needs_neither_motion_nor_another_engine(tmp_path: Path, sty
         assert file.size == (96, 64)
 
 
-def test_a_style_is_loaded_once_for_all_pictures(
+def test_a_style_is_loaded_once_for_all_images(
     tmp_path: Path, style: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calls = []
@@ -300,7 +300,7 @@ def test_a_style_is_loaded_once_for_all_pictures(
         model_cache, "load_style", lambda *words, **more: calls.append(words) or real(*words, **more)
     )
     for name in ("cat.png", "dog.png", "house.png"):
-        picture(tmp_path / "in" / name, 64, 48)
+        write_image(tmp_path / "in" / name, 64, 48)
     jobs = find_jobs(tmp_path / "in", tmp_path / "out", replace(SETTINGS, style=style))
     assert [result.status for result in run_jobs(jobs)] == ["done"] * 3
     assert len(calls) == 1

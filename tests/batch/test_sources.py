@@ -1,4 +1,4 @@
-"""What a batch takes and what it passes over: by content, with a word about everything that is left."""
+"""A batch classifies files by their content, and reports each file that it skips."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 from fake_jobs import frames, video
 
-from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs, try_job
+from scenivid.batch.jobs import JobRunner, find_jobs, prepare_output_folder, run_jobs
 from scenivid.batch.sources import SkippedPath
 from scenivid.engine import StylizeSettings
 from scenivid.errors import InputError, OutputError
@@ -51,9 +51,7 @@ def test_recordings_are_known_whatever_cameras_and_players_call_them(tmp_path: P
     assert {result.status for result in run_jobs(jobs)} == {"done"}
 
 
-def test_what_is_passed_over_is_named_with_the_reason(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_skipped_files_are_listed_with_the_reason(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     source = tmp_path / "in"
     video(source / "GX010001.MP4")
     with wave.open(str(source / "song.wav"), "wb") as song:
@@ -80,7 +78,7 @@ def test_what_is_passed_over_is_named_with_the_reason(
     assert "skipped (text): app.ts, notes.txt" in caplog.text
 
 
-def test_a_damaged_recording_with_an_unusual_name_fails_rather_than_being_passed_over(tmp_path: Path) -> None:
+def test_a_damaged_recording_with_an_unusual_name_fails_rather_than_being_skipped(tmp_path: Path) -> None:
     video(tmp_path / "a.mp4")
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "a.f4v").write_bytes((tmp_path / "a.mp4").read_bytes()[:600])
@@ -98,14 +96,14 @@ def test_links_to_folders_are_followed_once_and_never_in_a_circle(tmp_path: Path
     assert sorted(one.path.name for one in passed_over) == ["again", "back", "up"]
 
 
-def test_an_empty_folder_says_what_was_passed_over(tmp_path: Path) -> None:
+def test_a_folder_without_sources_names_what_was_skipped(tmp_path: Path) -> None:
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "notes.txt").write_text("words")
     with pytest.raises(InputError, match=r"contains no videos.*notes\.txt"):
         find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
 
 
-def test_a_place_that_takes_no_results_gets_the_line_of_a_single_run(
+def test_an_unwritable_output_folder_gives_the_same_message_as_a_single_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     frames(tmp_path / "in", "1.png")
@@ -120,7 +118,7 @@ def test_a_place_that_takes_no_results_gets_the_line_of_a_single_run(
         prepare_output_folder(tmp_path / "out")
     assert str(caught.value) == says
     monkeypatch.setattr(locks, "hold", refuse)
-    result = try_job(0, job, {}, lambda *_: pytest.fail("nothing can be made"), None)
+    result = JobRunner(lambda *_: pytest.fail("nothing may run")).run(0, job)
     assert result is not None and result.message == says
 
 

@@ -1,4 +1,4 @@
-"""Workers on a Ray cluster, with a small pretence of Ray: actors are threads of this process."""
+"""Workers on a Ray cluster, with a fake Ray whose actors are threads of this process."""
 
 from __future__ import annotations
 
@@ -15,26 +15,25 @@ from typing import Any
 import pytest
 
 from scenivid.cluster import ray_actor, ray_workers
-from scenivid.cluster.pool import WorkerPool
+from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.cluster.ray_workers import RayProvider
-from scenivid.cluster.tasks import Task, WorkerContext
 from scenivid.errors import Cancelled, ConfigError, DependencyError, InputError, OutputError
 
 
 class RayError(Exception):
-    """Stands for Ray's."""
+    """Stands in for the Ray exception of that name."""
 
 
 class ActorError(RayError):
-    """Likewise."""
+    """Stands in for RayActorError."""
 
 
 class Unavailable(ActorError):
-    """Likewise."""
+    """Stands in for ActorUnavailableError."""
 
 
-class Pretended:
-    """As much of Ray as is used."""
+class FakeRay:
+    """The part of Ray's API that scenivid uses."""
 
     def __init__(self) -> None:
         self.actors: list[SimpleNamespace] = []
@@ -45,8 +44,8 @@ class Pretended:
             GetTimeoutError=TimeoutError,
         )
         self.machines = [_node(4)]
-        self.room = 100
-        """How many actors find a place."""
+        self.capacity = 100
+        """How many actors the cluster can schedule."""
         self._private = SimpleNamespace(worker=SimpleNamespace())
         self.unreachable = False
         """Whether every other answer of an actor is lost."""
@@ -56,7 +55,7 @@ class Pretended:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)  # Ray's has its own answer
 
     def shutdown(self) -> None:
-        self.over = True
+        self.is_shut_down = True
 
     def nodes(self) -> list[dict[str, Any]]:
         return self.machines
@@ -64,8 +63,8 @@ class Pretended:
     def remote(self, kind: type) -> Any:
         def start(options: dict[str, Any]) -> SimpleNamespace:
             actor = SimpleNamespace(body=kind(), options=options, calls=[], dead=False, waiting=[])
-            actor.runs = sum(not one.dead for one in self.actors) < self.room
-            for name in ("live", "perform", "news", "stop", "sees"):
+            actor.runs = sum(not one.dead for one in self.actors) < self.capacity
+            for name in ("keep_alive", "run", "poll", "stop", "check_storage"):
                 setattr(actor, name, SimpleNamespace(remote=self._method(actor, name)))
             self.actors.append(actor)
             return actor
@@ -94,9 +93,9 @@ class Pretended:
                 future.set_exception(ActorError("it is dead"))
             elif not actor.runs:
                 actor.waiting.append(run)
-            elif name == "perform":
+            elif name == "run":
                 threading.Thread(target=run, daemon=True).start()
-            elif name != "live":
+            elif name != "keep_alive":
                 run()
             return future
 
@@ -110,11 +109,11 @@ class Pretended:
         return list(done), list(left)
 
     def add_node(self) -> None:
-        """Room for all that wait."""
-        self.room = 100
+        """Start all actors that wait to be scheduled."""
+        self.capacity = 100
         for actor in self.actors:
             actor.runs = True
-            for run in actor.waiting[1:]:  # the first is `live`
+            for run in actor.waiting[1:]:  # the first is `keep_alive`
                 run()
 
     def kill(self, actor: SimpleNamespace) -> None:
@@ -129,21 +128,21 @@ def _node(cpus: int, gpus: int = 0) -> dict[str, Any]:
 
 
 @pytest.fixture
-def ray(monkeypatch: pytest.MonkeyPatch) -> Iterator[Pretended]:
-    pretended = Pretended()
-    monkeypatch.setattr(ray_workers, "_import_ray", lambda: pretended)
-    yield pretended
-    assert pretended.over
+def ray(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeRay]:
+    fake = FakeRay()
+    monkeypatch.setattr(ray_workers, "_import_ray", lambda: fake)
+    yield fake
+    assert fake.is_shut_down
 
 
 def _twice(context: WorkerContext, number: int) -> int:
-    context.tell(number)
+    context.send(number)
     return 2 * number
 
 
 def _counted(context: WorkerContext, done: list[int]) -> int:
     done.append(1)
-    context.tell(len(done))
+    context.send(len(done))
     return len(done)
 
 
@@ -151,49 +150,47 @@ def _wrong(context: WorkerContext) -> None:
     raise InputError("it is damaged")
 
 
-def _waiting(context: WorkerContext, begun: threading.Event, end: threading.Event) -> str:
-    if context.again:
+def _waiting(context: WorkerContext, started: threading.Event, end: threading.Event) -> str:
+    if context.is_retry:
         return "again"
-    begun.set()
+    started.set()
     end.wait(60)
     return "first"
 
 
-def test_tasks_are_done_by_actors(ray: Pretended, tmp_path: Path) -> None:
+def test_tasks_are_done_by_actors(ray: FakeRay, tmp_path: Path) -> None:
     source = tmp_path / "in.mp4"
-    source.write_bytes(b"film")
-    told: list[int] = []
+    source.write_bytes(b"video")
+    reported: list[int] = []
     with WorkerPool(RayProvider("local", 2, "cpu", [source], tmp_path)) as pool:
-        futures = [pool.submit(Task(_twice, (number,), "twice"), told.append) for number in range(5)]
+        futures = [pool.submit(Task(_twice, (number,), "twice"), reported.append) for number in range(5)]
         assert [future.result() for future in futures] == [0, 2, 4, 6, 8]
         with pytest.raises(InputError, match="it is damaged"):
             pool.submit(Task(_wrong, (), "wrong")).result()
-    assert sorted(told) == [0, 1, 2, 3, 4] and len(ray.actors) == 2
+    assert sorted(reported) == [0, 1, 2, 3, 4] and len(ray.actors) == 2
     assert [path.name for path in tmp_path.iterdir()] == ["in.mp4"]
 
 
-def test_what_a_dead_actor_was_at_is_done_by_another(ray: Pretended) -> None:
-    begun, end = threading.Event(), threading.Event()
+def test_the_task_of_a_dead_actor_is_retried(ray: FakeRay) -> None:
+    started, end = threading.Event(), threading.Event()
     with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
-        future = pool.submit(Task(_waiting, (begun, end), "waiting"))
-        assert begun.wait(30)
+        future = pool.submit(Task(_waiting, (started, end), "waiting"))
+        assert started.wait(30)
         ray.kill(ray.actors[0])
         assert future.result(30) == "again"
         end.set()
 
 
-def test_a_lost_node_leaves_the_others_at_work_until_there_is_room_again(
-    ray: Pretended, tmp_path: Path
-) -> None:
-    begun, end = threading.Event(), threading.Event()
+def test_a_lost_node_leaves_the_others_working_until_capacity_returns(ray: FakeRay, tmp_path: Path) -> None:
+    started, end = threading.Event(), threading.Event()
     with WorkerPool(RayProvider("local", 2, "cpu", folder=tmp_path)) as pool:
-        ray.room = 1
+        ray.capacity = 1
         ray.kill(ray.actors[1])  # it is idle: nobody asks it anything
         futures = [pool.submit(Task(_twice, (number,), "twice")) for number in range(9)]
         assert [future.result(30) for future in futures] == [2 * number for number in range(9)]
         ray.add_node()
-        waiting = pool.submit(Task(_waiting, (begun, end), "waiting"))
-        assert begun.wait(30)
+        waiting = pool.submit(Task(_waiting, (started, end), "waiting"))
+        assert started.wait(30)
         assert pool.submit(Task(_twice, (1,), "twice")).result(30) == 2
         end.set()
         assert waiting.result(30) == "first"
@@ -201,41 +198,41 @@ def test_a_lost_node_leaves_the_others_at_work_until_there_is_room_again(
 
 
 def test_a_node_that_is_lost_at_the_start_leaves_the_others(
-    ray: Pretended, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    ray: FakeRay, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr(ray_workers, "_START_S", 0.2)
-    ray.room = 1
+    monkeypatch.setattr(ray_workers, "_START_TIMEOUT_S", 0.2)
+    ray.capacity = 1
     with WorkerPool(RayProvider("local", 2, "cpu", folder=tmp_path)) as pool:
         assert pool.submit(Task(_twice, (4,), "twice")).result(30) == 8
     assert not list(tmp_path.iterdir())
-    ray.room = 0
+    ray.capacity = 0
     with pytest.raises(ConfigError, match="has not started a worker"):
         RayProvider("local", 2, "cpu")
 
 
-def test_an_actor_that_can_not_be_reached_for_a_moment_does_its_task_once(ray: Pretended) -> None:
+def test_an_actor_that_can_not_be_reached_for_a_moment_does_its_task_once(ray: FakeRay) -> None:
     done: list[int] = []
-    told: list[int] = []
+    reported: list[int] = []
     ray.unreachable = True
     with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
-        futures = [pool.submit(Task(_counted, (done,), "counted"), told.append) for _ in range(3)]
+        futures = [pool.submit(Task(_counted, (done,), "counted"), reported.append) for _ in range(3)]
         assert [future.result(30) for future in futures] == [1, 2, 3]
-    assert told == [1, 2, 3] and len(ray.actors) == 1
+    assert reported == [1, 2, 3] and len(ray.actors) == 1
 
 
-def test_a_worker_out_of_reach_is_not_replaced_at_its_part(ray: Pretended) -> None:
-    begun, end = threading.Event(), threading.Event()
+def test_an_unreachable_worker_is_not_replaced(ray: FakeRay) -> None:
+    started, end = threading.Event(), threading.Event()
     with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
-        future = pool.submit(Task(_waiting, (begun, end), "waiting"))
-        assert begun.wait(30)
-        ray.actors[0].calls[0].set_exception(Unavailable("for a moment"))  # `live`
+        future = pool.submit(Task(_waiting, (started, end), "waiting"))
+        assert started.wait(30)
+        ray.actors[0].calls[0].set_exception(Unavailable("for a moment"))  # `keep_alive`
         with pytest.raises(TimeoutError):
             future.result(1)
         end.set()
         assert future.result(30) == "first" and len(ray.actors) == 1
 
 
-def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: Pretended) -> None:
+def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: FakeRay) -> None:
     def ours(*_: object) -> None: ...
 
     before = signal.signal(signal.SIGTERM, ours)
@@ -247,40 +244,40 @@ def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: Pretended) -> Non
     assert ray.options["address"] == "local"
 
 
-def test_a_signal_that_ray_answers_ends_as_ours_do(ray: Pretended, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_signal_that_ray_answers_ends_as_ours_do(ray: FakeRay, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ray, "init", lambda **_: sys.exit(signal.SIGTERM))
     with pytest.raises(Cancelled) as stopped:
         RayProvider("local", 1, "cpu")
     assert stopped.value.status == 143
-    ray.over = True
+    ray.is_shut_down = True
 
 
-def test_nodes_without_cores_are_no_workers(ray: Pretended) -> None:
+def test_nodes_without_cores_are_no_workers(ray: FakeRay) -> None:
     ray.machines = [_node(0), _node(4), _node(8)]
     with WorkerPool(RayProvider("192.0.2.1:6379", "auto", "cpu")) as pool:
         assert pool.size == 2
     assert ray.actors[0].options["runtime_env"] == {"env_vars": {"OMP_NUM_THREADS": "4"}}
 
 
-def test_storage_that_isnt_shared_is_said_before_any_work(
-    ray: Pretended, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_unshared_storage_is_reported_before_any_work(
+    ray: FakeRay, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     source = tmp_path / "in.mp4"
-    source.write_bytes(b"film")
-    sees = ray_actor.WorkerActor.sees
+    source.write_bytes(b"video")
+    check_storage = ray_actor.WorkerActor.check_storage
 
-    def elsewhere(self: Any, sources: Any, mark: Path, reply: Path, token: str) -> str:
+    def elsewhere(self: Any, sources: Any, probe: Path, reply: Path, token: str) -> str:
         there = [(tmp_path / "there" / path.name, size) for path, size in sources]
-        return sees(self, there, mark, reply, token)
+        return check_storage(self, there, probe, reply, token)
 
-    monkeypatch.setattr(ray_actor.WorkerActor, "sees", elsewhere)
+    monkeypatch.setattr(ray_actor.WorkerActor, "check_storage", elsewhere)
     with pytest.raises(
         OutputError, match=r"doesn't see the same .*in\.mp4 as this machine: source and output must be"
     ):
         RayProvider("local", 2, "cpu", [source], tmp_path)
 
 
-def test_a_cluster_without_room_is_said(ray: Pretended) -> None:
+def test_a_cluster_that_is_too_small_is_reported(ray: FakeRay) -> None:
     with pytest.raises(ConfigError, match="4 cores and 0 GPUs, which is not enough for 5 workers"):
         RayProvider("192.0.2.1:6379", 5, "cpu")
 

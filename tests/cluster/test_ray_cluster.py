@@ -1,4 +1,4 @@
-"""The same with Ray itself, where it is installed: several nodes on this machine."""
+"""Workers on a real Ray cluster of several nodes on this machine, if Ray is installed."""
 
 from __future__ import annotations
 
@@ -11,9 +11,8 @@ from typing import Any
 
 import pytest
 
-from scenivid.cluster.pool import WorkerPool
+from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.cluster.ray_workers import RayProvider
-from scenivid.cluster.tasks import Task, WorkerContext
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 ray = pytest.importorskip("ray")
@@ -25,7 +24,7 @@ def cluster() -> Iterator[Any]:
     """A head without cores."""
     from ray.cluster_utils import Cluster
 
-    made = Cluster(
+    cluster = Cluster(
         initialize_head=True,
         head_node_args={
             "num_cpus": 0,
@@ -33,8 +32,8 @@ def cluster() -> Iterator[Any]:
             "_system_config": {"health_check_period_ms": 500, "health_check_failure_threshold": 4},
         },
     )
-    yield made
-    made.shutdown()
+    yield cluster
+    cluster.shutdown()
 
 
 def _node() -> str:
@@ -43,13 +42,13 @@ def _node() -> str:
     return str(ray.get_runtime_context().get_node_id())
 
 
-def _held(context: WorkerContext, mark: Path, end: Path) -> bool:
-    """Leave a mark, and wait for another."""
+def _mark_and_wait(context: WorkerContext, mark: Path, end: Path) -> bool:
+    """Create a file in `mark` that names this node, and wait until `end` exists."""
     (mark / _node()).touch()
     while not end.exists():
-        context.tell(0)
+        context.send(0)
         time.sleep(0.05)
-    return context.again
+    return context.is_retry
 
 
 def _until(done: Any) -> None:
@@ -70,7 +69,8 @@ def test_a_node_may_be_lost_and_another_come(cluster: Any, tmp_path: Path) -> No
     with WorkerPool(RayProvider(cluster.address, "auto", "cpu", folder=tmp_path)) as pool:
         assert pool.size == 2 and signal.getsignal(signal.SIGTERM) is before
         futures = [
-            pool.submit(Task(_held, (mark, tmp_path / f"{mark.name}.end"), mark.name)) for mark in marks
+            pool.submit(Task(_mark_and_wait, (mark, tmp_path / f"{mark.name}.end"), mark.name))
+            for mark in marks
         ]
         _until(lambda: all(list(mark.iterdir()) for mark in marks[:2]))
         ours = ray.get_runtime_context().get_node_id()  # through which this program speaks to the others

@@ -1,4 +1,4 @@
-"""Processes that share a batch through files: each job is done once, and a dead one's jobs are taken up."""
+"""Processes that share a batch through files: each job is done once, and a dead one's jobs are resumed."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path / "in"
 
 
-def test_a_share_begins_with_its_own_jobs_and_goes_on_with_the_next_ones(
+def test_a_shard_begins_with_its_own_jobs_and_continues_with_the_next_ones(
     folder: Path, tmp_path: Path
 ) -> None:
     jobs = find_jobs(folder, tmp_path / "out", SETTINGS)
@@ -47,7 +47,7 @@ def test_a_share_begins_with_its_own_jobs_and_goes_on_with_the_next_ones(
             Shard.parse(wrong)
 
 
-def test_two_shares_do_every_job_once(folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_two_shards_do_every_job_once(folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     jobs = find_jobs(folder, tmp_path / "out", SETTINGS)
     results: list[list[Result]] = [[], []]
 
@@ -112,7 +112,7 @@ def test_a_holder_whose_clock_is_wrong_lives_as_long_as_it_touches_its_claim(
         assert check is not None
 
 
-def test_a_claim_whose_file_goes_stale_is_looked_at_again(
+def test_a_claim_whose_file_goes_stale_is_checked_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """What NFS says of a file that another client has removed."""
@@ -141,12 +141,10 @@ def test_a_living_claim_is_touched(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         assert touched.wait(30)
 
 
-def test_what_a_dead_process_was_at_is_taken_up_where_it_stood(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_job_of_a_dead_process_is_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     (tmp_path / "in").mkdir()
-    make_film(tmp_path / "in" / "film.mp4")
+    make_film(tmp_path / "in" / "video.mp4")
     settings = replace(SETTINGS, consistency=0.0)
     whole, parts = tmp_path / "whole", tmp_path / "parts"
     assert [one.status for one in run_jobs(find_jobs(tmp_path / "in", whole, settings))] == ["done"]
@@ -156,11 +154,11 @@ def test_what_a_dead_process_was_at_is_taken_up_where_it_stood(
         """Nothing tidies up after it."""
 
     def dying(index: int, job: batch.Job) -> object:
-        def tell(done: int, expected: int | None) -> None:
+        def callback(done: int, expected: int | None) -> None:
             if done == 25:
                 raise Killed
 
-        return tell
+        return callback
 
     with monkeypatch.context() as patch:
         patch.setattr("scenivid.machine.atomic.discard", lambda path: None)
@@ -170,7 +168,9 @@ def test_what_a_dead_process_was_at_is_taken_up_where_it_stood(
             list(run_shard([job], Shard(1, 1), Claims(), dying))  # type: ignore[arg-type]
     batch.write_record(record, batch.JobRecord(begun=now))
     assert work_folder(job.output).is_dir()
-    told: list[int] = []
-    (result,) = run_shard([job], Shard(1, 1), Claims(), lambda *_: lambda done, expected: told.append(done))
-    assert result.status == "done" and told[0] == 21
-    assert (whole / "film.mp4").read_bytes() == (parts / "film.mp4").read_bytes()
+    reported: list[int] = []
+    (result,) = run_shard(
+        [job], Shard(1, 1), Claims(), lambda *_: lambda done, expected: reported.append(done)
+    )
+    assert result.status == "done" and reported[0] == 21
+    assert (whole / "video.mp4").read_bytes() == (parts / "video.mp4").read_bytes()

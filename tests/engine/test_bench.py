@@ -1,4 +1,4 @@
-"""`bench`: every stage at every size, whole runs, and yardsticks of the same run."""
+"""`bench` measures every stage at every size, complete runs, and hardware baselines."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from scenivid.video.open import open_video, probe
 
 
 def run_here(words: list[str]) -> ResourceUsage:
-    """`measure_command` without a process of its own, a dozen of which take longer than all else here."""
+    """`measure_command` in this process, since a dozen subprocesses would dominate the time of the test."""
     began, wall = time.process_time(), time.perf_counter()
     assert words[:3] == [sys.executable, "-m", "scenivid"] and _run(words[3:], debug=True) == 0
     memory = psutil.Process().memory_info().rss / 2**20
@@ -37,29 +37,29 @@ def test_everything_is_measured_at_every_size(
     with pytest.raises(SystemExit) as stopped:
         main(["bench", "--quick", "--device", "cpu", "--precision", "bf16", "--json",
               "--plot", str(tmp_path / "curve.svg"), "--repeats", "1", "--clip", str(own)])  # fmt: skip
-    said = json.loads(capsys.readouterr().out.splitlines()[-1])
+    printed = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert stopped.value.code == 0
-    assert said["machine"]["device"] == "cpu" and said["machine"]["cores"] >= 1
-    found = {(timing["stage"], timing["size"]) for timing in said["timings"] if timing["ms_per_frame"] > 0}
+    assert printed["machine"]["device"] == "cpu" and printed["machine"]["cores"] >= 1
+    found = {(timing["stage"], timing["size"]) for timing in printed["timings"] if timing["ms_per_frame"] > 0}
     stages = ("decode", "flow", "translate", "steady", "finish", "encode")
     assert {(stage, size) for stage in stages for size in ("96x64", "120x72")} <= found
-    assert [one["size"] for one in said["runs"]] == ["96x64", "120x72"]
-    assert [one["size"] for one in said["runs_fp32"]] == ["96x64", "120x72"]
-    assert all(one["ms_per_frame"] > 0 and one["peak_mb"] > 100 for one in said["runs"])
-    assert all(one["minute_s"] * one["frames_per_s"] == pytest.approx(1800) for one in said["runs"])
-    assert all(timing["plane_copies"] > 0 for timing in said["timings"])
+    assert [one["size"] for one in printed["runs"]] == ["96x64", "120x72"]
+    assert [one["size"] for one in printed["runs_fp32"]] == ["96x64", "120x72"]
+    assert all(one["ms_per_frame"] > 0 and one["peak_mb"] > 100 for one in printed["runs"])
+    assert all(one["minute_s"] * one["frames_per_s"] == pytest.approx(1800) for one in printed["runs"])
+    assert all(timing["plane_copies"] > 0 for timing in printed["timings"])
     drawn = (tmp_path / "curve.svg").read_text()
     assert drawn.startswith("<svg") and drawn.count("<polyline") == 2 + len(stages)
-    assert {stick["unit"] for stick in said["yardsticks"]} == {"GFLOP/s", "GB/s"}
+    assert {baseline["unit"] for baseline in printed["yardsticks"]} == {"GFLOP/s", "GB/s"}
 
 
 def test_clips_to_measure_with_are_the_same_every_time(tmp_path: Path) -> None:
-    pictures = []
+    images = []
     for name in ("one.mp4", "other.mp4"):
         with open_video(make_clip(tmp_path / name, 64, 96, 4)) as reader:
-            pictures.append(torch.cat([clip.pixels for clip in reader.clips(2)]))
-    assert torch.equal(*pictures) and pictures[0].shape == (4, 3, 64, 96)
-    assert (pictures[0][1:].float() - pictures[0][:-1].float()).abs().mean() > 1
+            images.append(torch.cat([clip.pixels for clip in reader.clips(2)]))
+    assert torch.equal(*images) and images[0].shape == (4, 3, 64, 96)
+    assert (images[0][1:].float() - images[0][:-1].float()).abs().mean() > 1
     assert time_ffmpeg(tmp_path / "one.mp4") > 0
 
 
@@ -78,7 +78,7 @@ def test_a_program_that_fails_says_why() -> None:
         measure_command(["python", "-c", "raise SystemExit('broken')"])
 
 
-def test_what_a_program_takes_doesnt_include_what_we_have() -> None:
+def test_a_commands_peak_memory_excludes_that_of_its_caller() -> None:
     ours = b"x" * (150 << 20)
     used = measure_command([sys.executable, "-c", "sum(range(10**6))"])
     assert len(ours) >> 20 == 150 and 0 < used.peak_mb < 100 and used.cpu_s > 0

@@ -12,9 +12,10 @@ import torch
 from small_runs import SMALL, Failing, random_style, read, run
 from torch import Tensor
 
-from scenivid.engine import StylizeSettings, expected_frames, stylize
+from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain
+from scenivid.engine.session import expected_frames
 from scenivid.errors import OutputError
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
@@ -41,7 +42,7 @@ def test_frames_go_through_a_folder_without_loss(clip: Path, tmp_path: Path) -> 
     assert torch.equal(back, read(clip)[0])
 
 
-def test_a_part_of_one_frame_may_become_a_picture(clip: Path) -> None:
+def test_a_part_of_one_frame_may_become_a_image(clip: Path) -> None:
     before, times = read(clip)
     short, settings = (times[1] - times[0]) / 2, replace(IDENTITY, codec=None)
     picture = clip.with_name("out.png")
@@ -51,7 +52,7 @@ def test_a_part_of_one_frame_may_become_a_picture(clip: Path) -> None:
         stylize(clip, clip.with_name("two.png"), replace(settings, duration=times[2] - times[0]))
 
 
-def test_batch_and_tiles_dont_show(clip: Path, style: str) -> None:
+def test_batch_size_and_tiling_dont_affect_the_output(clip: Path, style: str) -> None:
     settings = replace(IDENTITY, style=style, precision="fp32", tile="none", batch=3)
     usual, times = run(clip, "usual.mkv", settings)
     for name, change in (("one", {"batch": 1}), ("eight", {"batch": 8}), ("tiles", {"tile": 64})):
@@ -61,7 +62,9 @@ def test_batch_and_tiles_dont_show(clip: Path, style: str) -> None:
 
 
 @pytest.mark.parametrize("paint", ["full", 64])
-def test_threads_dont_show(clip: Path, style: str, paint: int | str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_threads_dont_affect_the_output(
+    clip: Path, style: str, paint: int | str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("scenivid.machine.cores.available_cores", lambda: 2)
     settings = replace(IDENTITY, style=style, paint=paint)
     usual, times = run(clip, "usual.mkv", settings)
@@ -81,7 +84,7 @@ def test_strength_goes_from_the_source_to_the_style(clip: Path, style: str) -> N
     assert distances == sorted(distances) and distances[1] > 0.1
 
 
-def test_a_style_with_a_dial_goes_from_the_source_to_the_style(clip: Path, tmp_path: Path) -> None:
+def test_a_model_with_a_strength_input_goes_from_the_source_to_the_style(clip: Path, tmp_path: Path) -> None:
     source, _ = read(clip)
     style = random_style(tmp_path, replace(SMALL, dial=True))
     settings = replace(IDENTITY, style=style, precision="fp32", consistency=0.0)
@@ -111,14 +114,14 @@ def test_start_and_duration_choose_frames_by_time(clip: Path) -> None:
 
 def test_the_report_says_what_was_done(clip: Path, style: str) -> None:
     report = stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, style=style))
-    said = report.as_json()
-    assert {"frames", "seconds", "fps", "output", "stages", "settings"} <= said.keys()
-    assert set(said["stages"]) == {"decode", "translate", "flow", "steady", "finish", "encode"}
-    assert said["frames"] == FRAMES and all(seconds > 0 for seconds in said["stages"].values())
-    assert said["settings"]["flow"] == "dis" and said["settings"]["device"] == "cpu"
+    printed = report.as_json()
+    assert {"frames", "seconds", "fps", "output", "stages", "settings"} <= printed.keys()
+    assert set(printed["stages"]) == {"decode", "translate", "flow", "steady", "finish", "encode"}
+    assert printed["frames"] == FRAMES and all(seconds > 0 for seconds in printed["stages"].values())
+    assert printed["settings"]["flow"] == "dis" and printed["settings"]["device"] == "cpu"
 
 
-def test_a_large_frame_is_painted_small_and_keeps_its_size(clip: Path, style: str) -> None:
+def test_a_large_frame_is_stylized_at_the_inference_size_and_keeps_its_size(clip: Path, style: str) -> None:
     report = stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, style=style, paint=64))
     assert report.settings["paint"] == "96x64"
     seen: list[tuple[int, ...]] = []
@@ -151,14 +154,14 @@ def _enlarged(source: Path, target: Path, times: int) -> None:
 
 
 @pytest.mark.parametrize("tensors", [False, True])
-def test_a_chain_goes_on_from_another_ones_state(clip: Path, style: str, tensors: bool) -> None:
+def test_a_chain_resumes_from_the_state_of_another(clip: Path, style: str, tensors: bool) -> None:
     settings = replace(IDENTITY, style=style, engine="torch", precision="fp32", batch=1)
     with open_video(clip) as reader:
         clips = list(reader.clips(1))
 
     def chain() -> Chain:
-        device, pieces = torch.device("cpu"), SegmentLengths(5)
-        return build(Request(settings, (64, 96), device, tensors=tensors, segment_lengths=pieces))
+        device, segments = torch.device("cpu"), SegmentLengths(5)
+        return build(Request(settings, (64, 96), device, tensors=tensors, segment_lengths=segments))
 
     whole = chain()
     with whole.running(whole.parts(clips), Stopwatch()) as results:
@@ -182,7 +185,7 @@ class _Tinting(Failing):
 
 
 @pytest.mark.parametrize("paint", ["full", 64])
-def test_the_way_over_tensors_shows_the_same(clip: Path, paint: int | str, device: torch.device) -> None:
+def test_the_tensor_path_matches_the_plane_path(clip: Path, paint: int | str, device: torch.device) -> None:
     settings, style = replace(IDENTITY, paint=paint), _Tinting(RuntimeError())
     large = clip.with_name("large.mkv")
     _enlarged(clip, large, 2)
@@ -203,13 +206,16 @@ def _singles(clip: Clip) -> list[Clip]:
 
 
 def test_progress_reaches_the_expected_number(clip: Path) -> None:
-    told: list[tuple[int, int | None]] = []
+    reported: list[tuple[int, int | None]] = []
     stylize(
-        clip, clip.with_name("out.mkv"), replace(IDENTITY, batch=4), lambda done, of: told.append((done, of))
+        clip,
+        clip.with_name("out.mkv"),
+        replace(IDENTITY, batch=4),
+        lambda done, of: reported.append((done, of)),
     )
-    assert [done for done, _ in told] == list(range(1, FRAMES + 1))
+    assert [done for done, _ in reported] == list(range(1, FRAMES + 1))
     with open_video(clip) as reader:
-        assert expected_frames(reader.info, None, None) == told[-1][1]
+        assert expected_frames(reader.info, None, None) == reported[-1][1]
 
 
 @pytest.mark.parametrize(

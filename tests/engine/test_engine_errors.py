@@ -1,4 +1,4 @@
-"""What goes wrong in the loop: named, nothing half-written, nothing lost, no thread left."""
+"""Errors in a run are reported clearly, and leave no partial file, lost output or running thread."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_an_error_or_ctrl_c_leaves_nothing_behind(clip: Path, error: BaseExcepti
 
 
 class _Broken(Failing):
-    """A style that gives a value that is no number at its fourth frame."""
+    """A style that returns a NaN in its fourth frame."""
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: None, tile: int | None
@@ -47,7 +47,7 @@ class _Broken(Failing):
         return styled, None
 
 
-def test_a_value_that_is_no_number_names_the_frame(clip: Path) -> None:
+def test_a_nan_is_reported_with_its_frame(clip: Path) -> None:
     with pytest.raises(ScenividError, match="frame 4 "):
         stylize(clip, clip.with_name("out.mkv"), IDENTITY, stylizer=_Broken(RuntimeError()))
     assert not clip.with_name("out.mkv").exists()
@@ -98,7 +98,7 @@ def test_settings_check_themselves() -> None:
             StylizeSettings(**wrong)
 
 
-def test_ink_lies_between_0_and_1() -> None:
+def test_ink_must_be_between_0_and_1() -> None:
     with pytest.raises(ConfigError, match="ink"):
         StylizeSettings(ink=1.5)
 

@@ -1,4 +1,4 @@
-"""Users are told to key a green screen before they stylize it."""
+"""Users are advised to key a green screen before they stylize it."""
 
 import numpy as np
 import pytest
@@ -26,7 +26,7 @@ def _figure(ground, noise=0):
     ],
     ids=["pure green", "filmed green", "blue", "sky", "lawn"],
 )
-def test_a_screen_is_told_from_sky_and_lawn(ground, noise, screen):
+def test_a_screen_is_distinguished_from_sky_and_lawn(ground, noise, screen):
     assert shows_key_colour(Clip(_figure(ground, noise).transpose(2, 0, 1)[None], (0,))) == screen
 
 

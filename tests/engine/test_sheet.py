@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 from PIL import Image
-from small_runs import make_clip
+from small_runs import make_clip, read
 
 from scenivid.cli import main
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.sheet import SheetSettings, available_styles, contact_sheet, read_frame, sheet
+from scenivid.engine.sheet import SheetSettings, available_styles, contact_sheet, sheet
 from scenivid.errors import CheckpointError, ConfigError, InputError, OutputError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
@@ -42,22 +42,22 @@ def test_a_sheet_holds_the_source_and_every_style_here(two_styles: tuple[str, st
     assert available_styles() == two_styles
     assert sheet(clip, output, SheetSettings(at=Fraction(2, 25), width=96, look=CPU)) == two_styles
     shown = np.asarray(Image.open(output).convert("RGB"))
-    frame = read_frame(clip, Fraction(2, 25), CPU)[0].pixels[0].permute(1, 2, 0).numpy()
+    frame = read(clip)[0][2].permute(1, 2, 0).numpy()
     assert np.array_equal(shown[2:66, 2:98], frame)
     with pytest.raises(OutputError, match="already exists"):
         sheet(clip, output, SheetSettings(look=CPU))
     assert not list(tmp_path.glob("*.part"))
 
 
-def test_pictures_of_films_have_square_pixels(two_styles: tuple[str, str], tmp_path: Path) -> None:
+def test_images_on_a_sheet_have_square_pixels(two_styles: tuple[str, str], tmp_path: Path) -> None:
     Image.new("RGB", (96, 64)).save(tmp_path / "wide.png", dpi=(300, 600))
     sheet(
         tmp_path / "wide.png",
         tmp_path / "s.png",
         SheetSettings(("none",), width=96, columns=2, labels=False, look=CPU),
     )
-    with Image.open(tmp_path / "s.png") as made:
-        assert made.size == (2 * 98 + 2, 32 + 4)
+    with Image.open(tmp_path / "s.png") as result:
+        assert result.size == (2 * 98 + 2, 32 + 4)
 
 
 def test_one_broken_style_is_left_out_with_a_warning(
@@ -72,7 +72,7 @@ def test_one_broken_style_is_left_out_with_a_warning(
         sheet(clip, tmp_path / "t.webp", SheetSettings((str(broken),), look=CPU))
 
 
-def test_what_a_user_can_mend_is_said(two_styles: tuple[str, str], tmp_path: Path) -> None:
+def test_invalid_sheet_settings_give_clear_errors(two_styles: tuple[str, str], tmp_path: Path) -> None:
     clip = make_clip(tmp_path / "a.mkv")
     with pytest.raises(ConfigError, match=r"\.jpg, \.jpeg, \.png, \.webp"):
         sheet(clip, tmp_path / "sheet.mp4")
@@ -85,16 +85,16 @@ def test_what_a_user_can_mend_is_said(two_styles: tuple[str, str], tmp_path: Pat
 
 
 @pytest.mark.parametrize(("count", "columns"), [(4, 2), (4, 4), (5, 1), (5, 3)])
-def test_pictures_stand_in_rows(count: int, columns: int) -> None:
-    pictures = [(str(index), Image.new("RGB", (200, 150), (10 * index, 0, 0))) for index in range(count)]
-    made = contact_sheet(pictures, 100, columns)
-    assert made.size[0] == columns * 102 + 2
-    assert made.getpixel((2 + (count - 1) % columns * 102 + 50, made.size[1] - 50)) == (
+def test_images_are_arranged_in_rows(count: int, columns: int) -> None:
+    images = [(str(index), Image.new("RGB", (200, 150), (10 * index, 0, 0))) for index in range(count)]
+    result = contact_sheet(images, 100, columns)
+    assert result.size[0] == columns * 102 + 2
+    assert result.getpixel((2 + (count - 1) % columns * 102 + 50, result.size[1] - 50)) == (
         10 * (count - 1),
         0,
         0,
     )
-    assert contact_sheet(pictures, 100, columns, labels=False).size[1] < made.size[1]
+    assert contact_sheet(images, 100, columns, labels=False).size[1] < result.size[1]
 
 
 def test_the_command_names_what_it_shows(

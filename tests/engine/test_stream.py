@@ -1,4 +1,4 @@
-"""Frames one by one, as a program takes them: those that the engine writes."""
+"""The streaming API gives the same frames that `stylize` writes."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ import scenivid
 from scenivid import FrameStylizer, StylizeSettings
 from scenivid.errors import InputError
 
-Picture = np.ndarray[Any, Any]
+ImageArray = np.ndarray[Any, Any]
 
 
-def written(clip: Path, settings: StylizeSettings) -> list[Picture]:
-    """What the engine writes of a clip as pictures, RGB."""
+def written(clip: Path, settings: StylizeSettings) -> list[ImageArray]:
+    """What the engine writes of a clip as images, RGB."""
     folder = clip.with_name("written")
     scenivid.stylize(clip, folder, settings)
     return [cv2.imread(str(path))[..., ::-1] for path in sorted(folder.iterdir())]
@@ -34,7 +34,7 @@ def settings(style: str) -> StylizeSettings:
     return StylizeSettings(style=style, device="cpu", flow="dis", engine="torch")
 
 
-def source(clip: Path) -> list[Picture]:
+def source(clip: Path) -> list[ImageArray]:
     pixels, _ = read(clip)
     return [frame.permute(1, 2, 0).numpy() for frame in pixels]
 
@@ -42,10 +42,10 @@ def source(clip: Path) -> list[Picture]:
 def test_frames_of_a_file_are_those_that_stylize_writes_at_their_times(
     clip: Path, settings: StylizeSettings
 ) -> None:
-    made = list(scenivid.frames(str(clip), settings))
+    result = list(scenivid.frames(str(clip), settings))
     _, times = read(clip)
-    assert [frame.pts for frame in made] == times
-    for frame, expected in zip(made, written(clip, settings), strict=True):
+    assert [frame.pts for frame in result] == times
+    for frame, expected in zip(result, written(clip, settings), strict=True):
         assert frame.pixels.dtype == np.uint8 and (frame.pixels == expected).all()
 
 
@@ -59,15 +59,15 @@ def test_arrays_give_what_the_file_gives_that_they_come_from(clip: Path, setting
 def test_frames_that_are_handed_over_one_by_one_are_the_same(clip: Path, settings: StylizeSettings) -> None:
     expected = list(scenivid.frames(clip, settings))
     with FrameStylizer(settings, 96, 64) as stylizer:
-        made = [stylizer(picture) for picture in source(clip)]
+        result = [stylizer(image) for image in source(clip)]
         stylizer.forget()
-        again = [stylizer(picture) for picture in source(clip)]
-    for frame, one, other in zip(expected, made, again, strict=True):
+        again = [stylizer(image) for image in source(clip)]
+    for frame, one, other in zip(expected, result, again, strict=True):
         assert np.abs(one.astype(int) - frame.pixels).max() <= 1  # sums over other numbers of threads
         assert (other == one).all()
 
 
-def test_what_came_before_shows_until_it_is_forgotten(clip: Path, settings: StylizeSettings) -> None:
+def test_history_affects_a_frame_until_it_is_forgotten(clip: Path, settings: StylizeSettings) -> None:
     first, second, *_ = source(clip)
     with FrameStylizer(replace(settings, consistency=1.0), 96, 64) as stylizer:
         alone = stylizer(second)
@@ -78,9 +78,9 @@ def test_what_came_before_shows_until_it_is_forgotten(clip: Path, settings: Styl
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
 def test_transparency_and_depth_pass_through(dtype: type) -> None:
-    pictures = np.random.default_rng(0).integers(1, np.iinfo(dtype).max, (3, 16, 24, 4), dtype=dtype)
-    made = list(scenivid.frames(pictures, StylizeSettings(style="none", device="cpu")))
-    assert all((frame.pixels == picture).all() for frame, picture in zip(made, pictures, strict=True))
+    images = np.random.default_rng(0).integers(1, np.iinfo(dtype).max, (3, 16, 24, 4), dtype=dtype)
+    result = list(scenivid.frames(images, StylizeSettings(style="none", device="cpu")))
+    assert all((frame.pixels == image).all() for frame, image in zip(result, images, strict=True))
 
 
 def test_a_loop_that_is_left_early_stops_every_thread(clip: Path, settings: StylizeSettings) -> None:
@@ -93,7 +93,7 @@ def test_a_loop_that_is_left_early_stops_every_thread(clip: Path, settings: Styl
 def test_endless_sources_give_frames_as_they_come() -> None:
     asked = []
 
-    def endless() -> Iterator[Picture]:
+    def endless() -> Iterator[ImageArray]:
         for number in itertools.count():
             asked.append(number)
             yield np.full((8, 8, 3), number % 256, np.uint8)
@@ -105,7 +105,7 @@ def test_endless_sources_give_frames_as_they_come() -> None:
     frames.close()
 
 
-def test_frames_without_sense_are_one_clear_error(settings: StylizeSettings) -> None:
+def test_invalid_frames_give_one_clear_error(settings: StylizeSettings) -> None:
     good = np.zeros((8, 8, 3), np.uint8)
     for wrong, says in (
         ([np.zeros((8, 8), np.uint8)], "is not a frame"),

@@ -1,6 +1,6 @@
-"""How fast everything is on this machine: stages, whole runs, and yardsticks to compare them with."""
+"""Benchmarks each stage and whole runs on this machine, with hardware baselines for comparison."""
 
-from scenivid.engine.bench.measure import SIZES, BenchReport, bench
+from scenivid.engine.bench.measure import bench
 from scenivid.engine.bench.plot import plot
 
-__all__ = ["SIZES", "BenchReport", "bench", "plot"]
+__all__ = ["bench", "plot"]

@@ -1,28 +1,21 @@
-"""Stages one by one, and whole runs in processes of their own, at several sizes."""
+"""Times each stage on its own, and complete runs in separate processes, at several resolutions."""
 
 from __future__ import annotations
 
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, replace
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import av
 
-from scenivid.engine.bench.baselines import (
-    Baseline,
-    ResourceUsage,
-    make_clip,
-    measure_command,
-    measure_machine,
-    time_ffmpeg,
-)
+from scenivid.engine.bench.baselines import Baseline, make_clip, measure_command, measure_machine, time_ffmpeg
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
@@ -39,209 +32,189 @@ if TYPE_CHECKING:
     import torch
 
 SIZES = ((360, 640), (540, 960), (1080, 1920), (2160, 3840))
-"""Height and width in pixels."""
-_QUICK = 1
-"""How many of `SIZES`, from the smallest, a quick bench measures."""
-_WARM = 2
-"""Frames at the start that aren't counted: caches and allocators are still cold."""
-_MINUTE = 60 * 30
-"""Frames in a minute of footage at 30 frames a second, the usual rate of phones."""
+"""Height and width of the benchmark's clips; a quick benchmark uses only the first."""
+_WARM_UP_BATCHES = 2
+"""Batches that pass through the stages before timing starts, to warm up caches and allocators."""
 
 
 @dataclass(frozen=True)
 class StageTiming:
-    """One stage at one size, run alone."""
+    """The CPU time, summed over all threads, of one stage run on its own at one size, such as "960x540"."""
 
     stage: str
-    """`name` as earlier releases had it."""
+    """The stage's name in earlier releases, which the JSON output keeps; `name` is the current one."""
     size: str
-    """WIDTHxHEIGHT."""
     ms_per_frame: float
-    """Processor time, summed over all threads."""
 
     @property
     def name(self) -> str:
-        """The stage's name."""
         return CURRENT_NAMES.get(self.stage, self.stage)
 
 
 @dataclass(frozen=True)
 class RunTiming:
-    """A whole run, a process of its own: from the file to the file."""
+    """The cost of a complete `scenivid stylize` command, run in a separate process."""
 
     size: str
     pixels: int
     ms_per_frame: float
-    """Processor time, summed over all threads, without the time it takes to start."""
+    """CPU time, summed over all threads, excluding startup."""
     frames_per_s: float
-    """Wall-clock rate, without the time it takes to start; other load on the machine lowers it."""
+    """Wall-clock rate, excluding startup; other load on the machine lowers it."""
     cores_busy: float
     start_s: float
-    """Processor time until the first frame is done."""
+    """CPU time until the first frame is done."""
     peak_mb: float
     ffmpeg_ms_per_frame: float
-    """What FFmpeg alone takes to decode and encode the same video."""
+    """CPU time that FFmpeg alone needs to decode and encode the same video."""
 
     @property
     def ratio_to_ffmpeg(self) -> float:
-        """Cost relative to FFmpeg alone."""
         return self.ms_per_frame / max(self.ffmpeg_ms_per_frame, 1e-9)
 
     @property
     def minute_s(self) -> float:
-        """Wall-clock seconds for a minute of footage at 30 frames a second."""
-        return _MINUTE / self.frames_per_s
+        """Wall-clock seconds for a minute of footage at 30 frames per second, the usual rate of phones."""
+        return 60 * 30 / self.frames_per_s
+
+    def as_json(self) -> dict[str, Any]:
+        return {**asdict(self), "ratio_to_ffmpeg": self.ratio_to_ffmpeg, "minute_s": self.minute_s}
 
 
 @dataclass(frozen=True)
 class BenchReport:
-    """Everything that was measured."""
+    """The results of `bench`. Its fields are the keys of the JSON output."""
 
     machine: dict[str, Any]
     yardsticks: list[Baseline]
     timings: list[StageTiming]
     runs: list[RunTiming]
     peak_share: float | None
-    """Speed of a lite network relative to matrix multiplication in the same precision."""
-    runs_fp32: list[RunTiming] = field(default_factory=list)
-    """`runs` repeated in float32, if they used less: what a processor without bf16 can expect."""
+    """The model's FLOP/s at 960x540 as a fraction of the fastest matrix multiplication; None if unknown."""
+    runs_fp32: list[RunTiming]
+    """`runs` repeated in fp32 if they used 16 bits, which shows what a processor without bf16 can expect."""
 
     def reference_run(self) -> RunTiming:
-        """The run at 1920x1080, or the first where that wasn't measured."""
-        return next((one for one in self.runs if one.size == "1920x1080"), self.runs[0])
+        """Return the run at 1920x1080, or the first one if that size wasn't measured."""
+        return next((run for run in self.runs if run.size == "1920x1080"), self.runs[0])
 
     def plane_copies(self, timing: StageTiming) -> float:
-        """A stage's time, as a multiple of what copying one float32 plane of its size takes here."""
+        """Return a stage's time as a multiple of the time to copy one float32 plane of the same size."""
         width, height = map(int, timing.size.split("x"))
-        speed = next(stick.value for stick in self.yardsticks if stick.unit == "GB/s")
-        return timing.ms_per_frame / (1000 * 2 * 4 * width * height / (speed * 1e9))
+        bandwidth = next(baseline.value for baseline in self.yardsticks if baseline.unit == "GB/s")
+        return timing.ms_per_frame / (1000 * 2 * 4 * width * height / (bandwidth * 1e9))
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values."""
-        timings = [{**asdict(one), "plane_copies": self.plane_copies(one)} for one in self.timings]
-        return {
-            **asdict(self),
-            "timings": timings,
-            "runs": [_plain(one) for one in self.runs],
-            "runs_fp32": [_plain(one) for one in self.runs_fp32],
+        return asdict(self) | {
+            "timings": [
+                {**asdict(stage), "plane_copies": self.plane_copies(stage)} for stage in self.timings
+            ],
+            "runs": [run.as_json() for run in self.runs],
+            "runs_fp32": [run.as_json() for run in self.runs_fp32],
         }
 
 
+_Timing = TypeVar("_Timing", StageTiming, RunTiming)
+
+
 def bench(
-    settings: StylizeSettings,
-    quick: bool,
-    told: Callable[[str], None] = lambda text: None,
-    repeats: int = 1,
-    clip: Path | None = None,
+    settings: StylizeSettings, quick: bool, announce: Callable[[str], None], repeats: int, clip: Path | None
 ) -> BenchReport:
-    """Measure on this machine.
+    """Run the benchmark on this machine.
 
     Args:
-        settings: style, device, precision, engine and so on; outputs are H.264.
-        quick: few frames, small sizes only.
-        told: called with what is being measured.
-        repeats: of stages and whole runs; the least of each counts.
+        settings: the style, device, precision, engine and so on; outputs are always H.264.
+        quick: measure only a few frames at the smallest size.
+        announce: called with the name of each measurement before it starts.
+        repeats: how often stages and runs are measured; the fastest time counts.
         clip: a video whose beginning is measured as well.
 
     Raises:
         InputError: `clip` can't be read.
     """
-    sizes = SIZES[:_QUICK] if quick else SIZES
-    frames = 6 if quick else 24
+    sizes, frames = (SIZES[:1], 6) if quick else (SIZES, 24)
     device = select_device(settings.device)
-    told("yardsticks")
-    sticks = measure_machine(quick)
+    announce("baselines")
+    baselines = measure_machine(quick)
     timings: list[StageTiming] = []
     runs: list[RunTiming] = []
     runs_fp32: list[RunTiming] = []
-    settled: Mapping[str, Any] = {}
+    resolved: Mapping[str, Any] = {}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
-        folder = Path(scratch)
-        clips = [
-            (make_clip(folder / f"{rows}.mp4", rows, columns, frames), frames) for rows, columns in sizes
-        ]
+        clips = [(make_clip(Path(scratch, f"{size[0]}.mp4"), *size, frames), frames) for size in sizes]
         if clip is not None:
-            clips.append(_beginning(clip, folder / "own.mkv", frames))
-        for measured, count in clips:
-            info = probe(measured)
-            told(f"{info.width}x{info.height}")
-            rounds = [_stages(measured, settings, device) for _ in range(repeats)]
-            settled = rounds[0][1]
-            timings += [min(same, key=_cost) for same in zip(*(stages for stages, _ in rounds), strict=True)]
-            runs.append(min((_time_run(info, settings, count) for _ in range(repeats)), key=_cost))
-            if settled.get("precision") in ("bf16", "fp16"):
-                told(f"{info.width}x{info.height} in float32")
-                exact = replace(settings, precision="fp32")
-                runs_fp32.append(min((_time_run(info, exact, count) for _ in range(repeats)), key=_cost))
-    here = processor()
-    about = {
-        "processor": here.name,
-        "instructions": here.instructions,
+            clips.append(_copy_first_frames(clip, Path(scratch, "own.mkv"), frames))
+        for path, count in clips:
+            info = probe(path)
+            announce(f"{info.width}x{info.height}")
+            trials = [_time_stages(path, settings, device) for _ in range(repeats)]
+            resolved = trials[0][1]
+            timings += map(_fastest, zip(*(stages for stages, _ in trials), strict=True))
+            runs.append(_fastest(_time_run(info, settings, count) for _ in range(repeats)))
+            if resolved.get("precision") in ("bf16", "fp16"):
+                announce(f"{info.width}x{info.height} in float32")
+                fp32 = replace(settings, precision="fp32")
+                runs_fp32.append(_fastest(_time_run(info, fp32, count) for _ in range(repeats)))
+    cpu = processor()
+    machine = {
+        "processor": cpu.name,
+        "instructions": cpu.instructions,
         "cores": cores.available_cores(),
         "device": str(device),
         "torch": version("torch") if find_spec("torch") else "none",
-        "engine": settled.get("engine", "none"),
-        "precision": settled.get("precision", "none"),
+        "engine": resolved.get("engine", "none"),
+        "precision": resolved.get("precision", "none"),
         "style": settings.style,
         "frames": frames,
     }
-    return BenchReport(about, sticks, timings, runs, _share(settings, sticks, timings), runs_fp32)
+    peak_fraction = _fraction_of_peak(settings.style, settings.model, baselines, timings)
+    return BenchReport(machine, baselines, timings, runs, peak_fraction, runs_fp32)
 
 
-def _beyond(whole: float, start: float) -> float:
-    """What a run takes beside starting; all of it where other work made starting take longer."""
-    return whole - start if whole > start else whole
+def _fastest(trials: Iterable[_Timing]) -> _Timing:
+    return min(trials, key=lambda trial: trial.ms_per_frame)
 
 
-def _plain(run: RunTiming) -> dict[str, Any]:
-    return {**asdict(run), "ratio_to_ffmpeg": run.ratio_to_ffmpeg, "minute_s": run.minute_s}
-
-
-def _cost(measured: StageTiming | RunTiming) -> float:
-    return measured.ms_per_frame
-
-
-def _stages(
-    clip: Path, settings: StylizeSettings, device: torch.device | str
+def _time_stages(
+    path: Path, settings: StylizeSettings, device: torch.device | str
 ) -> tuple[list[StageTiming], Mapping[str, Any]]:
-    """Each stage alone, over the same frames; and what was settled for them."""
+    """Time the stages one after the other on the same frames; also return the resolved settings."""
     watch = Stopwatch(time.process_time)
-    with ExitStack() as opened:
-        reader = opened.enter_context(open_video(clip))
-        info, size = reader.info, (reader.info.height, reader.info.width)
-        scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="scenivid-"))
-        wanted = WriterSettings(overwrite=True, device=str(device))
-        writing = opened.enter_context(ExitStack())
-        writer = writing.enter_context(open_writer(Path(scratch) / "out.mp4", info, wanted))
+    with (
+        open_video(path) as reader,
+        tempfile.TemporaryDirectory(prefix="scenivid-") as scratch,
+        ExitStack() as stack,
+    ):
+        info, writer_settings = reader.info, WriterSettings(overwrite=True, device=str(device))
+        writer = stack.enter_context(open_writer(Path(scratch) / "out.mp4", info, writer_settings))
         stored = writer.stored if reader.stores and str(device) == "cpu" else None
-        chain = build(Request(settings, size, device, writer.depth, stored=stored))
+        chain = build(Request(settings, (info.height, info.width), device, writer.depth, stored=stored))
         with watch.stage("decode"):
-            source: list[Clip | StoredClip] = list(
+            clips: list[Clip | StoredClip] = list(
                 reader.clips(chain.batch) if stored is None else reader.stored_clips(chain.batch)
             )
         serial = replace(chain, serial=True)
         with cores.use_threads(chain.threads):
-            with serial.running(chain.parts(source[:_WARM]), Stopwatch()) as parts:
-                list(parts)
-            with serial.running(chain.parts(source), watch) as parts:
-                done = [part.result for part in parts]
+            with serial.running(chain.parts(clips[:_WARM_UP_BATCHES]), Stopwatch()) as batches:
+                list(batches)
+            with serial.running(chain.parts(clips), watch) as batches:
+                results = [batch.result for batch in batches]
         with watch.stage("encode"):
-            for one in done:
-                writer.write(one)
-            writing.close()  # the encoder gives its last frames now
-        frames = sum(len(one) for one in source)
-    name = f"{size[1]}x{size[0]}"
+            for result in results:
+                writer.write(result)
+            stack.close()  # this flushes the encoder
+    size, frames = f"{info.width}x{info.height}", sum(map(len, clips))
     timings = [
-        StageTiming(FORMER_NAMES.get(stage, stage), name, 1000 * spent / frames)
-        for stage, spent in watch.seconds().items()
+        StageTiming(FORMER_NAMES.get(stage, stage), size, 1000 * seconds / frames)
+        for stage, seconds in watch.seconds().items()
     ]
     return timings, chain.resolved
 
 
-def _beginning(clip: Path, copy: Path, frames: int) -> tuple[Path, int]:
-    """Copy the picture's first packets as they are; returns the copy and their number."""
-    with open_container(clip) as source, av.open(str(copy), "w") as target:
-        stream = video_stream(source, clip)
+def _copy_first_frames(path: Path, copy: Path, frames: int) -> tuple[Path, int]:
+    """Copy the first packets of the video stream without re-encoding; return the copy and their number."""
+    with open_container(path) as source, av.open(str(copy), "w") as target:
+        stream = video_stream(source, path)
         track = target.add_stream_from_template(stream)
         count = 0
         for packet in source.demux(stream):
@@ -254,48 +227,47 @@ def _beginning(clip: Path, copy: Path, frames: int) -> tuple[Path, int]:
 
 
 def _time_run(info: VideoInfo, settings: StylizeSettings, frames: int) -> RunTiming:
-    """The program itself, once for one frame and once for all."""
-    clip, one = info.path, ["--duration", f"{float(0.9 / info.rate_hz):.4f}"]
-    words = [sys.executable, "-m", "scenivid", "stylize", str(clip), str(clip.with_name("whole.mp4"))]
-    words += ["--overwrite", "--quiet", "--style", settings.style, "--device", settings.device]
-    words += ["--precision", settings.precision, "--engine", settings.engine]
-    words += ["--paint", str(settings.paint), "--consistency", str(settings.consistency)]
-    measure_command([*words, *one])  # what is measured and kept at first use isn't counted
-    start, whole = measure_command([*words, *one]), measure_command(words)
-    alone = time_ffmpeg(clip)
-    more = ResourceUsage(
-        _beyond(whole.cpu_s, start.cpu_s), _beyond(whole.wall_s, start.wall_s), whole.peak_mb
-    )
+    """Run `scenivid stylize` on one frame, to measure startup, and then on all frames."""
+    output = info.path.with_name("whole.mp4")
+    command = [sys.executable, "-m", "scenivid", "stylize", str(info.path), str(output)]
+    command += ["--overwrite", "--quiet", "--style", settings.style, "--device", settings.device]
+    command += ["--precision", settings.precision, "--engine", settings.engine]
+    command += ["--inference-size", str(settings.paint), "--consistency", str(settings.consistency)]
+    one_frame = [*command, "--duration", f"{float(0.9 / info.rate_hz):.4f}"]
+    measure_command(one_frame)  # fills the caches of a first use, which must not count
+    startup, total = measure_command(one_frame), measure_command(command)
+    # Other load may make the startup look longer than the complete run; then nothing is subtracted.
+    cpu_s = total.cpu_s - (startup.cpu_s if startup.cpu_s < total.cpu_s else 0)
+    wall_s = total.wall_s - (startup.wall_s if startup.wall_s < total.wall_s else 0)
     count = max(frames - 1, 1)
     return RunTiming(
-        f"{info.width}x{info.height}",
-        info.width * info.height,
-        1000 * more.cpu_s / count,
-        count / more.wall_s,
-        more.cpu_s / more.wall_s,
-        start.cpu_s,
-        whole.peak_mb,
-        1000 * alone / frames,
+        size=f"{info.width}x{info.height}",
+        pixels=info.width * info.height,
+        ms_per_frame=1000 * cpu_s / count,
+        frames_per_s=count / wall_s,
+        cores_busy=cpu_s / wall_s,
+        start_s=startup.cpu_s,
+        peak_mb=total.peak_mb,
+        ffmpeg_ms_per_frame=1000 * time_ffmpeg(info.path) / frames,
     )
 
 
-def _share(settings: StylizeSettings, sticks: list[Baseline], timings: list[StageTiming]) -> float | None:
-    """How near an embedded style's network comes to the speed of matrix multiplication at 960x540."""
-    spent = [one.ms_per_frame for one in timings if one.name == "stylize" and one.size == "960x540"]
-    if not spent or not spent[0] or settings.model == "none" or Path(settings.model).suffix == ".onnx":
-        return None
-    if find_spec("torch") is None:
+def _fraction_of_peak(
+    style: str, model: str, baselines: list[Baseline], timings: list[StageTiming]
+) -> float | None:
+    """Compute `BenchReport.peak_share`, which needs torch and one of the built-in architectures."""
+    ms = next((t.ms_per_frame for t in timings if t.name == "stylize" and t.size == "960x540"), 0)
+    if not ms or model == "none" or Path(model).suffix == ".onnx" or find_spec("torch") is None:
         return None
     import torch
     from torch.utils.flop_counter import FlopCounterMode
 
     from scenivid.styles.checkpoint import load_checkpoint
 
-    network, card = load_checkpoint(find(settings.style))
+    network, card = load_checkpoint(find(style))
     if card.architecture not in ("pyramid", "abstraction", "lite", "redraw"):
         return None
     with torch.inference_mode(), FlopCounterMode(display=False) as counter:
         network.eval()(torch.rand(1, 3, 544, 960))
-    flops = counter.get_total_flops()
-    best = max(stick.value for stick in sticks if stick.unit == "GFLOP/s")
-    return float(flops / (spent[0] / 1000) / (best * 1e9))
+    peak_gflops = max(baseline.value for baseline in baselines if baseline.unit == "GFLOP/s")
+    return float(counter.get_total_flops() / (ms / 1000) / (peak_gflops * 1e9))

@@ -1,7 +1,7 @@
-"""Runs a program and records its cost: `python watched.py FILE PROGRAM ARGUMENT…`.
+"""Runs a program and records its resource usage: `python monitor.py FILE PROGRAM ARGUMENT…`.
 
-FILE gets the seconds of processor time and the peak memory in bytes. A child's peak starts at the memory of
-its parent: hence this small parent, which imports next to nothing.
+The CPU time in seconds and the peak memory in bytes are written to FILE. A child's peak memory starts at that
+of its parent, hence this small parent, which imports almost nothing.
 """
 
 from __future__ import annotations
@@ -9,42 +9,38 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
-_LOOK_EVERY_S = 0.01
-"""Seconds between two readings of a running child: a shorter peak of memory is missed."""
+_POLL_S = 0.01
+"""Seconds between two samples of a running child; a shorter peak of memory is missed."""
 
 
-def main(report: str, words: list[str]) -> int:
-    """Run the command `words`, write its cost to `report`, and return its exit status."""
-    child = subprocess.Popen(words)
+def main(report: str, command: list[str]) -> int:
+    """Run `command`, write its resource usage to `report`, and return its exit status."""
+    child = subprocess.Popen(command)
     if hasattr(os, "wait4"):
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
         seconds = usage.ru_utime + usage.ru_stime
-        peak = usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024)  # man getrusage: bytes there
+        peak = usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024)  # getrusage(2): bytes on macOS
     else:
-        seconds, peak = _sampled(child)
+        seconds, peak = _sample_usage(child)
     Path(report).write_text(f"{seconds} {peak}")
     return child.returncode
 
 
-def _sampled(child: subprocess.Popen[bytes]) -> tuple[float, int]:
-    """Seconds and bytes of a process that can only be asked while it runs: up to the last look."""
+def _sample_usage(child: subprocess.Popen[bytes]) -> tuple[float, int]:
+    """Poll a process until it exits, and return its CPU seconds and peak bytes as of the last sample."""
     import psutil
 
     seconds, peak = 0.0, 0
     process = psutil.Process(child.pid)
     while child.poll() is None:
-        try:
+        with suppress(psutil.Error, subprocess.TimeoutExpired):  # it has just exited, or is still running
             seconds, memory = sum(process.cpu_times()[:4]), process.memory_info()
-        except psutil.Error:  # it has just ended
-            continue
-        peak = max(peak, getattr(memory, "peak_wset", memory.rss))
-        try:
-            child.wait(_LOOK_EVERY_S)
-        except subprocess.TimeoutExpired:
-            continue
+            peak = max(peak, getattr(memory, "peak_wset", memory.rss))
+            child.wait(_POLL_S)
     return seconds, peak
 
 

@@ -1,1 +1,1 @@
-"""Films whose frames were painted elsewhere: they take the place of a style."""
+"""`scenivid deflicker`: runs in which frames that another program has stylized replace the model."""

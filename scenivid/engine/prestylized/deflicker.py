@@ -1,16 +1,37 @@
-"""A film whose frames were painted elsewhere, made steady."""
+"""Deflickers a video that another program has stylized frame by frame.
+
+It first checks that both videos show the same scene. Colours, lighting and brush strokes may all differ, so
+only the layout is compared: band-passed luma, even if inverted, and the positions of edges.
+"""
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
-from scenivid.engine.prestylized.likeness import check_alike
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, to_sdr_image
 from scenivid.engine.run import Report, stylize
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, InputError
+from scenivid.pixels import PlanarImage
 from scenivid.video.container import is_pipe
+from scenivid.video.random_access import IndexedReader
+
+_MIN_SIMILARITY = 0.3
+"""Below this, two videos count as different scenes. On eight clips in five styles (strokes, outlines,
+negatives, mosaics, slight displacement), the same scene scored at least 0.46, and others at most 0.23."""
+_SAMPLES = 5
+"""Number of evenly spaced frames that are compared: more are more reliable, but take longer to decode."""
+_SAMPLE_SIZE = (72, 128)
+"""Height and width at which frames are compared: the layout survives, but brush strokes hardly do."""
+_MIN_CONTRAST = 0.004
+"""Standard deviation of band-passed luma below which a frame counts as blank and isn't compared."""
 
 
 def deflicker_video(
@@ -22,21 +43,21 @@ def deflicker_video(
     *,
     checked: bool = True,
 ) -> Report:
-    """Take the flicker out of a film whose frames were painted one by one, by the motion of its source.
+    """Remove the flicker from a video that was stylized frame by frame, using the optical flow of its source.
 
     Args:
-        source: the film before it was painted: a file, a folder, a named pipe, or `-`. Its sound, other
-            tracks and times are kept.
-        painted: the same film painted, at any size, frame rate and codec.
+        source: the original video: a file, a folder, a named pipe, or `-`. Its audio, other tracks and
+            timestamps are kept.
+        painted: the stylized video, at any size, frame rate and codec.
         output: a file, a folder, or `-`.
-        settings: as for `stylize`; those about the style have no meaning here. `paint='full'` only enlarges a
-            painting that is smaller than the source; else it gets its edges at full size.
-        checked: first check that both show the same scene.
+        settings: as for `stylize`, but those of the style are ignored. Stylized frames that are smaller than
+            the source are upscaled with the source as a guide, or with `paint='full'`, just resized.
+        checked: first check that both videos show the same scene.
 
     Raises:
-        InputError: one of them can't be read, or they don't show the same film.
-        OutputError: the output can't be written; what stood there before is untouched.
-        ConfigError: settings that don't go together.
+        InputError: one of the videos can't be read, or they don't show the same scene.
+        OutputError: the output can't be written; an existing file is left untouched.
+        ConfigError: the settings are incompatible.
     """
     settings = deflicker_settings(Path(source), Path(painted), settings or StylizeSettings(), checked)
     return stylize(source, output, settings, progress)
@@ -45,14 +66,58 @@ def deflicker_video(
 def deflicker_settings(
     source: Path, painted: Path, settings: StylizeSettings, checked: bool
 ) -> StylizeSettings:
-    """The settings of a run whose frames come from `painted`; for the errors see `deflicker_video`."""
-    pipes = is_pipe(source), is_pipe(painted)
-    if all(pipes) and source == painted:
+    """Return the settings with which `stylize` does what `deflicker_video` does; see there for the errors."""
+    if is_pipe(source) and source == painted:
         raise ConfigError(
             "the source and the stylized video can't both be read from one pipe: save one of them first"
         )
-    if settings.resume and any(pipes):
+    has_pipe = is_pipe(source) or is_pipe(painted)
+    if settings.resume and has_pipe:
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
-    if checked and not any(pipes):
-        check_alike(source, painted, settings)
-    return replace(settings, style="none", painted_film=painted if pipes[1] else painted.absolute())
+    if checked and not has_pipe:
+        _check_same_scene(source, painted, settings)
+    return replace(settings, style="none", painted_film=painted if is_pipe(painted) else painted.absolute())
+
+
+def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -> None:
+    """Compare a few frames, and raise `InputError` if the two videos show different scenes."""
+    scores = []
+    with (
+        closing(IndexedReader(source, settings.reading)) as video,
+        closing(PrestylizedReader(stylized, video.reader, settings)) as prestylized,
+    ):
+        times = frame_times(video.reader)
+        assert times is not None, "the source is not a pipe"
+        first, stop = times.frame_range(settings.start, settings.duration)
+        for number in sorted({first + int((i + 0.5) / _SAMPLES * (stop - first)) for i in range(_SAMPLES)}):
+            clip = video.frame(number)
+            original = to_sdr_image(clip, video.reader.info, _SAMPLE_SIZE)
+            if score := _similarity(original, prestylized.picture(number, clip.pts[0], _SAMPLE_SIZE)):
+                scores.append(score)
+    if scores and max(abs(np.mean(scores, axis=0))) < _MIN_SIMILARITY:
+        raise InputError(
+            f"{stylized.name} doesn't match the content of {source.name}: is it from another clip or another "
+            "part? (pass --unchecked if this is intended)"
+        )
+
+
+def _similarity(first: PlanarImage, second: PlanarImage) -> tuple[float, float] | None:
+    """Return the correlations of luma (negative if inverted) and of edges; None if an image is blank."""
+    lumas = first.mean(0), second.mean(0)
+    details = [_band_pass(luma, 2.0, 5.0) for luma in lumas]
+    if min(float(plane.std()) for plane in details) < _MIN_CONTRAST:
+        return None
+    edges = [_band_pass(np.sqrt(_gradient_magnitude(luma)), 1.5, 6.0) for luma in lumas]
+    return _correlation(*details), max(0.0, _correlation(*edges))
+
+
+def _band_pass(plane: NDArray[np.float32], narrow: float, wide: float) -> NDArray[np.float32]:
+    return np.asarray(cv2.GaussianBlur(plane, (0, 0), narrow) - cv2.GaussianBlur(plane, (0, 0), wide))
+
+
+def _gradient_magnitude(plane: NDArray[np.float32]) -> NDArray[np.float32]:
+    return np.hypot(cv2.Sobel(plane, cv2.CV_32F, 1, 0), cv2.Sobel(plane, cv2.CV_32F, 0, 1))
+
+
+def _correlation(first: NDArray[np.float32], second: NDArray[np.float32]) -> float:
+    return float(np.corrcoef(first.ravel(), second.ravel())[0, 1])

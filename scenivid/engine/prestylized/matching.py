@@ -1,7 +1,7 @@
-"""Which painted frame belongs to each frame of a source: two films of one scene, made by different programs.
+"""Matches each frame of a source with a frame of the same video as stylized by another program.
 
-Programs that paint take frames one by one and often write them with another rate, or drop some and keep the
-time. So frames are matched by their order or by their time: whichever makes the films more alike in length.
+Such programs often write all frames at another frame rate, or drop some frames and keep the duration. So
+frames are matched either by their order or by their time, whichever makes the two lengths more similar.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -20,163 +21,168 @@ from scenivid.errors import InputError, count_noun
 from scenivid.video.reading.timestamps.timeline import format_seconds
 
 MAX_MISSING_FRAMES = 8
-"""Frames that may be missing at the end of a painted film: its last one stands in for them."""
-_EARLY_S = 0.002
-"""Seconds before its end at which a painted film counts as over: containers round times to milliseconds."""
-_RATES = 0.02
-"""Relative difference of two frame rates from which the user is told."""
+"""How many frames may be missing at the end of a stylized video; its last frame is repeated for them."""
+_END_TOLERANCE_S = 0.002
+"""A stylized video counts as ended this much early, since containers round timestamps to milliseconds."""
+_RATE_TOLERANCE = 0.02
+"""Relative difference between the two frame rates above which the user gets a note."""
 
 
 @dataclass(frozen=True, eq=False)
 class FrameTimes:
-    """The frames of a film, as far as can be known without decoding them."""
+    """The timing of a video's frames, as far as it is known without decoding them."""
 
     name: str
     seconds: NDArray[np.float64]
-    """When each frame begins, counted from the first."""
-    length: float
-    """Seconds from the beginning of the first frame to the end of the last."""
-    places: NDArray[np.int64]
-    """Position of each frame, from 0. Numbers that are missing among the names of pictures leave gaps."""
+    """Start time of each frame, relative to the first."""
+    duration_s: float
+    positions: NDArray[np.int64]
+    """Position of each frame, from 0. Numbers that are missing from an image sequence leave gaps."""
     timed: bool = True
-    """Whether the film has times of its own; a folder of pictures hasn't."""
+    """Whether the video has timestamps of its own; an image sequence has none."""
 
-    def part(self, first: int, stop: int) -> FrameTimes:
-        """Frames `first` to `stop` - 1, as a film of their own."""
-        end = self.length if stop == len(self.seconds) else float(self.seconds[stop])
-        begin = float(self.seconds[first])
-        places = self.places[first:stop] - self.places[first]
-        return FrameTimes(self.name, self.seconds[first:stop] - begin, end - begin, places, self.timed)
+    def frame_range(self, start: Fraction | None, duration: Fraction | None) -> tuple[int, int]:
+        """Return the first frame and the end (exclusive) of the range that `--start` and `--duration` select.
+
+        The range isn't empty, or the source could not have been opened.
+        """
+        start_s = float(start or 0) - 1e-6
+        first, stop = int(np.searchsorted(self.seconds, start_s)), len(self.seconds)
+        if duration is not None:
+            stop = int(np.searchsorted(self.seconds, start_s + float(duration)))
+        return min(first, stop - 1), stop
+
+    def trim(self, first: int, stop: int) -> FrameTimes:
+        """Return the frames in `range(first, stop)`, with times and positions that start at 0."""
+        end = self.duration_s if stop == len(self.seconds) else float(self.seconds[stop])
+        start = float(self.seconds[first])
+        positions = self.positions[first:stop] - self.positions[first]
+        return FrameTimes(self.name, self.seconds[first:stop] - start, end - start, positions, self.timed)
 
 
 @dataclass(frozen=True, eq=False)
 class FrameMatch:
-    """For each frame of a part of the source, the painted one that belongs to it."""
+    """The stylized frame for each source frame of a range that starts at frame `first`."""
 
     first: int
-    """Number of the part's first frame in the source."""
     indices: NDArray[np.int64]
-    own: NDArray[np.bool_]
-    """Whether this is the first frame that the painted one belongs to."""
+    """For each source frame, the number of its stylized frame."""
+    is_new: NDArray[np.bool_]
+    """For each source frame, whether its stylized frame differs from that of the previous one."""
     notes: tuple[str, ...]
-    """Remarks for the user, in sentences."""
+    """Messages for the user about repeated and dropped frames."""
 
 
-def match_frames(source: FrameTimes, first: int, stop: int, painted: FrameTimes) -> FrameMatch:
-    """Match the frames `first` to `stop` - 1 of a source.
+def match_frames(source: FrameTimes, first: int, stop: int, stylized: FrameTimes) -> FrameMatch:
+    """Find the stylized frames for the source frames in `range(first, stop)`.
 
-    Args:
-        painted: shows the whole source, or that part of it alone: whichever is nearer to it in length.
+    `stylized` is assumed to cover either the whole source or only that range, whichever is closer in length.
 
     Raises:
-        InputError: it ends long before the part does.
+        InputError: the stylized video ends long before the range does.
     """
-    part = source.part(first, stop)
-    whole = (first, stop) == (0, len(source.seconds))
-    ways = (False, True) if painted.timed else (False,)
-    in_a_row = replace(painted, places=np.arange(len(painted.seconds)))  # if the numbers count something else
-    painted, shown, by_time = min(
-        (
-            (film, shown, by_time)
-            for film in (painted, in_a_row)
-            for shown in ([part] if whole else [source, part])
-            for by_time in ways
-        ),
-        key=lambda choice: _difference(*choice),
+    trimmed = source.trim(first, stop)
+    is_untrimmed = (first, stop) == (0, len(source.seconds))
+    # The numbers in file names may count something other than frames.
+    renumbered = replace(stylized, positions=np.arange(len(stylized.seconds)))
+    candidates = product(
+        [stylized, renumbered],
+        [trimmed] if is_untrimmed else [source, trimmed],
+        [False, True] if stylized.timed else [False],
     )
-    skipped = 0 if shown is part else first
+    stylized, covered, by_time = min(candidates, key=lambda candidate: _length_mismatch(*candidate))
+    offset = 0 if covered is trimmed else first
     if by_time:
-        wanted = part.seconds + float(shown.seconds[skipped])
-        found, late = _nearest(painted.seconds, wanted), wanted > painted.length - _EARLY_S
+        targets = trimmed.seconds + float(covered.seconds[offset])
+        indices = _match_times(stylized.seconds, targets)
+        past_end = targets > stylized.duration_s - _END_TOLERANCE_S
     else:
-        wanted = part.places + shown.places[skipped]
-        found, late = np.searchsorted(painted.places, wanted, "right") - 1, wanted > painted.places[-1]
-    if np.count_nonzero(late) > MAX_MISSING_FRAMES:
-        raise _too_short(part, painted, int(np.argmax(late)))
-    notes = (
-        [] if whole or shown is source else [f"{painted.name} is assumed to cover only the requested part"]
-    )
-    notes += _notes_on(found, late, shown, painted, by_time, stop == len(source.seconds) or shown is part)
-    return FrameMatch(first, found.astype(np.int64), np.diff(found, prepend=-1) > 0, tuple(notes))
+        targets = trimmed.positions + covered.positions[offset]
+        indices = np.searchsorted(stylized.positions, targets, "right") - 1
+        past_end = targets > stylized.positions[-1]
+    if np.count_nonzero(past_end) > MAX_MISSING_FRAMES:
+        raise _too_short_error(trimmed, stylized, int(np.argmax(past_end)))
+    notes = []
+    if covered is trimmed and not is_untrimmed:
+        notes.append(f"{stylized.name} is assumed to cover only the requested part")
+    reaches_end = stop == len(source.seconds) or covered is trimmed
+    notes += _describe(indices, past_end, covered, stylized, by_time, reaches_end)
+    return FrameMatch(first, indices.astype(np.int64), np.diff(indices, prepend=-1) > 0, tuple(notes))
 
 
-def sequence_positions(names: Sequence[str], sparse: int = 2) -> NDArray[np.int64]:
-    """Position of each picture: its number, if the names number the pictures, even with gaps; else its rank.
+def sequence_positions(names: Sequence[str], max_step: int = 2) -> NDArray[np.int64]:
+    """Return the position of each image, from 0: by the number in its name, or else by its order.
 
     Args:
-        sparse: at least one in so many must be there.
+        max_step: the numbers are used only if they rise by at most this much on average.
     """
-    found = [re.findall(r"\d+", Path(name).stem) for name in names]
-    rests = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
-    if len(rests) == 1 and all(found):
-        numbers = np.array([int(parts[-1][-15:]) for parts in found], np.int64)
-        if (np.diff(numbers) > 0).all() and numbers[-1] - numbers[0] < sparse * len(names):
+    digits = [re.findall(r"\d+", Path(name).stem) for name in names]
+    patterns = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
+    if len(patterns) == 1 and all(digits):
+        numbers = np.array([int(groups[-1][-15:]) for groups in digits], np.int64)
+        if (np.diff(numbers) > 0).all() and numbers[-1] - numbers[0] < max_step * len(names):
             return np.asarray(numbers - numbers[0])
     return np.arange(len(names))
 
 
-def _nearest(painted: NDArray[np.float64], wanted: NDArray[np.float64]) -> NDArray[np.int64]:
-    """For each time wanted the nearest painting that isn't nearer to another one, else the last before."""
-    owner, nearest = _closest(wanted, painted), _closest(painted, wanted)
-    order = np.arange(len(wanted))
-    before = np.maximum(np.searchsorted(owner, order, "right") - 1, 0)
-    return np.where(owner[nearest] == order, nearest, before)
+def _match_times(stylized: NDArray[np.float64], targets: NDArray[np.float64]) -> NDArray[np.int64]:
+    """For each target time, pick its mutual nearest stylized frame, or else the last one assigned so far."""
+    owner, nearest = _nearest_index(targets, stylized), _nearest_index(stylized, targets)
+    order = np.arange(len(targets))
+    previous = np.maximum(np.searchsorted(owner, order, "right") - 1, 0)
+    return np.where(owner[nearest] == order, nearest, previous)
 
 
-def _closest(times: NDArray[np.float64], to: NDArray[np.float64]) -> NDArray[np.int64]:
-    """Number of the time that is closest to each of others."""
-    return np.searchsorted((times[1:] + times[:-1]) / 2, to)
+def _nearest_index(sorted_times: NDArray[np.float64], queries: NDArray[np.float64]) -> NDArray[np.int64]:
+    return np.searchsorted((sorted_times[1:] + sorted_times[:-1]) / 2, queries)
 
 
-def _difference(painted: FrameTimes, source: FrameTimes, by_time: bool) -> float:
-    """Of their lengths, as a share of the source's."""
+def _length_mismatch(stylized: FrameTimes, source: FrameTimes, by_time: bool) -> float:
+    """Return the difference in duration or in frame count, as a fraction of the source's."""
     if by_time:
-        return abs(painted.length / max(source.length, 1e-3) - 1)
-    return abs(float(painted.places[-1] + 1) / float(source.places[-1] + 1) - 1)
+        return abs(stylized.duration_s / max(source.duration_s, 1e-3) - 1)
+    return abs(float(stylized.positions[-1] + 1) / float(source.positions[-1] + 1) - 1)
 
 
-def _notes_on(
-    found: NDArray[Any],
-    late: NDArray[Any],
+def _describe(
+    indices: NDArray[Any],
+    past_end: NDArray[Any],
     source: FrameTimes,
-    painted: FrameTimes,
+    stylized: FrameTimes,
     by_time: bool,
-    to_the_end: bool,
+    reaches_end: bool,
 ) -> list[str]:
-    """What was repeated and what left out, in a sentence, if anything was."""
-    steps = np.diff(found)
-    again = int(np.count_nonzero(steps[~late[1:]] == 0))
-    left_out = int(np.maximum(steps - 1, 0).sum())
-    left_out += len(painted.seconds) - 1 - int(found[-1]) if to_the_end else 0
-    said = []
-    if again:
-        said.append(f"{count_noun(again, 'frame')} of the source without a stylized frame")
-    if late.any():
-        said.append(
-            f"the last stylized frame is reused for {count_noun(int(late.sum()), 'more frame')} at the end"
+    """Return a note if frames are repeated or dropped, or if the frame rates differ."""
+    steps = np.diff(indices)
+    dropped = int(np.maximum(steps - 1, 0).sum())
+    dropped += len(stylized.seconds) - 1 - int(indices[-1]) if reaches_end else 0
+    details = []
+    if repeated := int(np.count_nonzero(steps[~past_end[1:]] == 0)):
+        details.append(f"{count_noun(repeated, 'frame')} of the source without a stylized frame")
+    if missing := int(past_end.sum()):
+        details.append(
+            f"the last stylized frame is reused for {count_noun(missing, 'more frame')} at the end"
         )
-    if left_out:
-        said.append(f"{count_noun(left_out, 'painted frame')} left out")
-    rates = [len(film.seconds) / max(film.length, 1e-3) for film in (source, painted)]
-    differ = painted.timed and abs(rates[1] / rates[0] - 1) > _RATES
-    if not said and not differ:
-        return []
-    how = "by time" if by_time else "one by one"
-    pace = f" ({rates[1]:.4g} frames per second, the source {rates[0]:.4g})" if differ else ""
-    return [f"{painted.name} is matched {how}{pace}" + "".join(f"; {text}" for text in said)]
-
-
-def _too_short(part: FrameTimes, painted: FrameTimes, there: int) -> InputError:
-    """The painting ends with frame `there` of the part."""
-    has, wanted = count_noun(len(painted.seconds), "frame"), str(len(part.seconds))
-    if painted.timed:
-        has, wanted = f"{has} in {painted.length:.3f} s", f"{wanted} in {part.length:.3f} s"
-    until = (
-        f"stop at its end with --duration {format_seconds(Fraction(part.seconds[there]))}, or "
-        if there
-        else ""
+    if dropped:
+        details.append(f"{count_noun(dropped, 'painted frame')} left out")
+    source_hz, stylized_hz = (
+        len(video.seconds) / max(video.duration_s, 1e-3) for video in (source, stylized)
     )
+    rates_differ = stylized.timed and abs(stylized_hz / source_hz - 1) > _RATE_TOLERANCE
+    if not details and not rates_differ:
+        return []
+    method = "by time" if by_time else "one by one"
+    rates = f" ({stylized_hz:.4g} frames per second, the source {source_hz:.4g})" if rates_differ else ""
+    return ["; ".join([f"{stylized.name} is matched {method}{rates}", *details])]
+
+
+def _too_short_error(source: FrameTimes, stylized: FrameTimes, first_missing: int) -> InputError:
+    has, needs = count_noun(len(stylized.seconds), "frame"), str(len(source.seconds))
+    if stylized.timed:
+        has, needs = f"{has} in {stylized.duration_s:.3f} s", f"{needs} in {source.duration_s:.3f} s"
+    end = format_seconds(Fraction(source.seconds[first_missing]))
+    advice = f"stop at its end with --duration {end}, or " if first_missing else ""
     return InputError(
-        f"{painted.name} has {has}, and the source {wanted}: stylize the rest, or {until}give their frame "
+        f"{stylized.name} has {has}, and the source {needs}: stylize the rest, or {advice}give their frame "
         "rate with --painted-fps"
     )

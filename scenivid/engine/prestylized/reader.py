@@ -1,9 +1,10 @@
-"""The painted film of a run, read beside its source."""
+"""Reads a video that another program has stylized, in step with its source."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Literal
@@ -24,181 +25,156 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output
 from scenivid.video.random_access import IndexedReader, frame_index_at
 from scenivid.video.reading.reader import VideoReader
-from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.rgb import over_black
 from scenivid.video.tonemap import as_sdr
 from scenivid.video.writing.writer import is_standard_output
 
-_SPARSE = 16
-"""At least one frame in so many must be painted, where file names number them."""
-_STRETCHED = 0.08, 0.01
-"""Relative differences of aspect ratio: above the first a film is refused, above the second the user is
-told."""
+_MAX_STEP = 16
+"""In a numbered image sequence with gaps, at least one frame in this many must be stylized."""
+_MAX_STRETCH, _NOTED_STRETCH = 0.08, 0.01
+"""Relative differences in aspect ratio above which a video is refused, and above which a note is given."""
 
 
 class PrestylizedReader:
-    """Frames painted elsewhere, found for those of a source. One thread at a time."""
+    """Provides the stylized frame for each frame of a source. It is not thread-safe."""
 
     def __init__(self, path: Path, source: VideoReader, settings: StylizeSettings) -> None:
-        """Open it and match the frames.
-
-        Args:
-            source: whose frames it shows; not read.
-            settings: say which part of the source is made, and how films are read.
+        """Open the stylized video and match its frames with those of `source`, which is not read.
 
         Raises:
-            InputError: it can't be read, ends long before the source, or has another shape.
-            ConfigError: a rate for a pipe, whose frames are taken one by one.
+            InputError: the video can't be read, ends long before the source, or has another aspect ratio.
+            ConfigError: a frame rate is given for a pipe, whose frames are matched one by one.
         """
-        how = ReadSettings(settings.max_pixels, settings.deinterlace, settings.on_error, settings.strict)
         self._path, self._source = path, source
-        self._film = IndexedReader(path, how)
+        self._video = IndexedReader(path, replace(settings.reading, rate_hz=None))
         try:
-            self.notes = [f"{path.name}: {note}" for note in self._film.reader.notes]
-            """Remarks for the user, in sentences."""
-            self.notes += _compared(path, self._film.reader.info, source.info)
-            films = frames_of(source), frames_of(self._film.reader, settings.painted_fps, sparse=_SPARSE)
+            reader = self._video.reader
+            self.notes = [f"{path.name}: {note}" for note in reader.notes]
+            self.notes += _check_aspect_ratio(path, reader.info, source.info)
+            source_times, times = frame_times(source), frame_times(reader, settings.painted_fps, _MAX_STEP)
             self._match = None
-            if films[0] is not None and films[1] is not None:
-                self._match = match_frames(films[0], *part_of(films[0], settings), films[1])
+            if source_times is not None and times is not None:
+                first, stop = source_times.frame_range(settings.start, settings.duration)
+                self._match = match_frames(source_times, first, stop, times)
                 self.notes += self._match.notes
             elif settings.painted_fps is not None:
                 raise ConfigError("--painted-fps needs a file: frames from a pipe are matched one by one")
         except BaseException:
-            self._film.close()
+            self._video.close()
             raise
 
     @property
     def short_side(self) -> int:
-        """Shorter side of the painted frames, in pixels."""
-        info = self._film.reader.info
-        return min(info.width, info.height)
+        """Shorter side of the stylized frames, in pixels."""
+        return min(self._video.reader.info.width, self._video.reader.info.height)
 
     @property
     def key_frames(self) -> int | Literal["auto"]:
-        """Value for the setting `key_frames`: 'auto' if some frames have no painting of their own, else 1."""
-        return 1 if self._match is None or self._match.own.all() else "auto"
+        """The value for `StylizeSettings.key_frames`: 'auto' if some frames must be interpolated, else 1."""
+        return 1 if self._match is None or self._match.is_new.all() else "auto"
 
     def own(self, pts: Fraction) -> bool:
-        """Whether the source's frame that is shown at a time has a painting of its own."""
-        return self._match is None or bool(self._match.own[self._index(pts)])
+        """Whether the source frame at `pts` has a stylized frame of its own, rather than a repeated one."""
+        return self._match is None or bool(self._match.is_new[self._index(pts)])
 
     def picture(self, number: int, pts: Fraction, size: tuple[int, int], cut: bool = False) -> PlanarImage:
-        """The painted frame for a frame of the source; ask in the order of the film.
+        """Return the stylized frame for a source frame. Frames must be requested in order.
 
         Args:
-            number: of the source's frame in the part that is made.
-            pts: its time.
-            size: height and width wanted.
-            cut: it begins a shot, which the painting before it doesn't show.
+            number, pts: the source frame's number within the processed range, and its time.
+            size: height and width of the result.
+            cut: whether the frame begins a shot, so that an earlier stylized frame must not be repeated.
 
         Returns:
-            RGB in [0, 1], [3, *size], the caller's.
+            A new array of RGB in [0, 1], [3, *size].
 
         Raises:
-            InputError: it can't be decoded, or a pipe has ended long before the source.
+            InputError: the frame can't be decoded, or a pipe has ended long before the source.
         """
         if self._match is not None:
             index = self._index(pts)
-            number = int(self._match.indices[index]) + (cut and not self._match.own[index])
-        clip = self._film.frame(number)
-        if self._match is None and number > self._film.number + MAX_MISSING_FRAMES:
+            number = int(self._match.indices[index]) + (cut and not self._match.is_new[index])
+        clip = self._video.frame(number)
+        if self._match is None and number > self._video.number + MAX_MISSING_FRAMES:
             name = "the standard input" if str(self._path) == "-" else self._path
             raise InputError(
-                f"{name} ended after {self._film.number + 1} stylized frames, but the source is longer: "
+                f"{name} ended after {self._video.number + 1} stylized frames, but the source is longer: "
                 "stylize the rest, or stop at its end with --duration"
             )
-        return sized(clip, self._film.reader.info, size)
+        return to_sdr_image(clip, self._video.reader.info, size)
 
     def _index(self, pts: Fraction) -> int:
-        """Number of a frame in the part that is made."""
+        """Return the number of the source frame at `pts` within the processed range."""
         assert self._match is not None
         index = frame_index_at(self._source, pts) - self._match.first
         return min(max(index, 0), len(self._match.indices) - 1)
 
     def close(self) -> None:
-        """Let go of the film; safe to call twice."""
-        self._film.close()
+        self._video.close()
 
 
 @contextmanager
 def open_prestylized(
     settings: StylizeSettings, source: VideoReader, output: Path | None = None
 ) -> Iterator[PrestylizedReader | None]:
-    """The painted film of a run, if it has one.
-
-    Args:
-        output: where the result goes, if into a file.
+    """Open `settings.painted_film`, or yield None if it isn't set.
 
     Raises:
-        InputError, ConfigError: as `PrestylizedReader`.
-        OutputError: the output would replace it.
+        InputError, ConfigError: see `PrestylizedReader`.
+        OutputError: writing the run's `output` would overwrite the stylized video.
     """
     if settings.painted_film is None:
         yield None
         return
     if output is not None and not is_standard_output(output):
         check_output(output, settings.painted_film, overwrite=True)
-    with closing(PrestylizedReader(settings.painted_film, source, settings)) as painting:
-        yield painting
+    with closing(PrestylizedReader(settings.painted_film, source, settings)) as reader:
+        yield reader
 
 
-def frames_of(reader: VideoReader, rate_hz: Fraction | None = None, sparse: int = 2) -> FrameTimes | None:
-    """What is known of a film's frames; None for a pipe.
+def frame_times(reader: VideoReader, rate_hz: Fraction | None = None, max_step: int = 2) -> FrameTimes | None:
+    """Return the timing of a video's frames, or None for a pipe.
 
     Args:
-        rate_hz: theirs, whatever the film says.
-        sparse: see `sequence_positions`.
+        rate_hz: a frame rate that overrides the video's own timestamps.
+        max_step: see `sequence_positions`.
     """
     info, seconds = reader.info, reader.seconds
     if seconds is None:
         return None
     name = info.path.name or str(info.path)
-    places = sequence_positions(info.names, sparse) if len(info.names) > 1 else np.arange(len(seconds))
+    positions = sequence_positions(info.names, max_step) if len(info.names) > 1 else np.arange(len(seconds))
     if rate_hz is not None:
         rate = float(rate_hz)
-        return FrameTimes(name, places / rate, float(places[-1] + 1) / rate, places)
-    length = float(info.duration or 0) or float(seconds[-1]) + 1 / float(info.rate_hz)
-    return FrameTimes(name, seconds, length, places, timed=not info.names)
+        return FrameTimes(name, positions / rate, float(positions[-1] + 1) / rate, positions)
+    duration_s = float(info.duration or 0) or float(seconds[-1]) + 1 / float(info.rate_hz)
+    return FrameTimes(name, seconds, duration_s, positions, timed=not info.names)
 
 
-def part_of(source: FrameTimes, settings: StylizeSettings) -> tuple[int, int]:
-    """First and last frame (exclusive) of the part that is made; it has some, or the source wouldn't open."""
-    begin = float(settings.start or 0) - 1e-6
-    first, stop = int(np.searchsorted(source.seconds, begin)), len(source.seconds)
-    if settings.duration is not None:
-        stop = int(np.searchsorted(source.seconds, begin + float(settings.duration)))
-    return min(first, stop - 1), stop
-
-
-def sized(clip: Clip, info: VideoInfo, size: tuple[int, int]) -> PlanarImage:
-    """A frame as SDR in [0, 1], [3, *size]."""
+def to_sdr_image(clip: Clip, info: VideoInfo, size: tuple[int, int]) -> PlanarImage:
+    """Convert the clip's first frame to opaque SDR RGB in [0, 1], resized to [3, *size]."""
     clip = as_sdr(clip, info)
     pixels = clip.array if clip.opacity is None else over_black(clip.array, clip.opacity)
-    picture = np.empty((3, *size), np.float32)
-    for plane, out in zip(pixels[0], picture, strict=True):
+    image = np.empty((3, *size), np.float32)
+    for plane, out in zip(pixels[0], image, strict=True):
         if plane.shape != size:
-            how = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
-            plane = cv2.resize(plane, (size[1], size[0]), interpolation=how)
+            method = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
+            plane = cv2.resize(plane, (size[1], size[0]), interpolation=method)
         np.multiply(plane, np.float32(1 / np.iinfo(pixels.dtype).max), out=out)
-    return picture
+    return image
 
 
-def _compared(path: Path, painted: VideoInfo, source: VideoInfo) -> list[str]:
-    """What there is to tell of the shapes of two films.
+def _check_aspect_ratio(path: Path, stylized: VideoInfo, source: VideoInfo) -> list[str]:
+    """Return a note if the stylized video must be stretched a little, and raise `InputError` if too much.
 
-    Raises:
-        InputError: they differ, as stored and as shown.
+    It may match the source either as stored or as displayed.
     """
-    shape = Fraction(painted.width, painted.height)
-    stored = Fraction(source.width, source.height)
-    shapes = stored, stored * source.sample_aspect / painted.sample_aspect
-    ratio = min((float(shape / other) for other in shapes), key=lambda ratio: abs(ratio - 1))
-    sizes = f"{path.name} is {painted.width}x{painted.height}, the source {source.width}x{source.height}"
-    if abs(ratio - 1) > _STRETCHED[0]:
+    aspect, stored = Fraction(stylized.width, stylized.height), Fraction(source.width, source.height)
+    displayed = stored * source.sample_aspect / stylized.sample_aspect
+    stretch = min(abs(float(aspect / target) - 1) for target in (stored, displayed))
+    sizes = f"{path.name} is {stylized.width}x{stylized.height}, the source {source.width}x{source.height}"
+    if stretch > _MAX_STRETCH:
         raise InputError(
             f"{sizes}: the aspect ratios differ; stylize whole frames, or crop the source the same way first"
         )
-    return (
-        [f"{sizes}: it is stretched to the source's aspect ratio"] if abs(ratio - 1) > _STRETCHED[1] else []
-    )
+    return [f"{sizes}: it is stretched to the source's aspect ratio"] if stretch > _NOTED_STRETCH else []

@@ -1,1 +1,1 @@
-"""What a long run saves as it goes, so that it can be resumed after any interruption."""
+"""The journal and stage states that a run saves as it goes, so that it can be resumed."""

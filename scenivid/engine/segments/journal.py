@@ -1,11 +1,11 @@
-"""The work folder of an output: the pieces that a run has finished, and the journal for resuming it.
+"""The work folder of an output: the segments that a run has finished, and the journal for resuming it.
 
-    .out.mp4.work/journal.json       what is made from what and how, what 'auto' became, the finished pieces
-                  000000.data …      encoded picture (`writing.picture.pieces`); or frames/, for a folder
-                  00000250.states    what the stages remember after so many frames (`states`)
+    .out.mp4.work/journal.json       the fingerprint, the resolved 'auto' settings and the finished segments
+                  000000.data …      the encoded segments; or frames/, for an image sequence
+                  00000250.states    the state of the stages after that many frames (see `states`)
 
-It lies beside the output and is removed when the output is complete, or when a run is stopped without
-`resume`. A run that is killed always leaves it.
+The folder is next to the output. It is removed when the output is complete, or when a run without `resume` is
+interrupted. A run that is killed always leaves it behind.
 """
 
 from __future__ import annotations
@@ -13,196 +13,174 @@ from __future__ import annotations
 import contextlib
 import json
 import logging
+import re
 import shutil
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Stored
-from scenivid.engine.fingerprint import Fingerprint
-from scenivid.engine.segments.keyframed import cannot_continue
+from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks
 from scenivid.stages.shots import SegmentLengths, States
 from scenivid.video.open import probe
-from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index, sync
+from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index
 
-_SECONDS = 5
-"""Seconds of film in a piece, about: longer ones lose more when a run is stopped, shorter ones compress
-worse (1 to 3 % than those of 10 s; of 2 s, 4 to 17 %)."""
-_FEWEST, _MOST = 48, 600
-"""Least and most frames of a piece, whatever the frame rate."""
-_PINNED = ("device", "flow", "engine", "precision", "tile")
 SCAN_FOLDER = "look"
-"""Folder in the work folder where a pool scans the video for cuts."""
-_JOURNAL = "journal.json"
+"""Subfolder of the work folder that a worker pool uses while it scans the video for cuts."""
+_SEGMENT_S = 5
+"""Approximate duration of a segment. Longer ones lose more work in an interruption, and shorter ones compress
+worse: compared with 10 s, files are 1 to 3 % larger at 5 s, and 4 to 17 % larger at 2 s."""
+_MIN_SEGMENT_FRAMES, _MAX_SEGMENT_FRAMES = 48, 600
+_PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
+_JOURNAL_FILE = "journal.json"
 _VERSION = 3
-"""Version of the journal; a run that another version began can't be resumed."""
-_DRAWING = 2
-"""Version of the code that draws effects. Journals without one are of version 1."""
+"""Version of the journal format; a run that began with another version can't be resumed."""
+_EFFECTS_VERSION = 2
+"""Version of the code that draws effects, stored as "drawing"; a journal without that key has version 1."""
+_LEGACY_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
+"""The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
+.npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
 _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
 class Boundary:
-    """A place between two frames from which a run can be resumed."""
+    """A position between two frames from which a run can be resumed. Its fields are keys in the journal."""
 
     frames: int
-    """How many frames come before it."""
+    """Number of frames before the boundary."""
     last: str
-    """When the last of them begins in the source: seconds, as a fraction."""
+    """Source timestamp of the last of these frames, in seconds, written as a fraction."""
     mark: int
-    """Checksum of that frame as decoded; see `shots.frame_checksum`."""
+    """Checksum of that frame as decoded, which verifies that seeking finds the same frame."""
     seeks: bool
-    """Whether a reader may begin there."""
+    """Whether the reader can seek to the boundary, rather than decode from the beginning."""
     ticks: Mapping[str, Any]
-    """See `WorkDirectory.ticks`."""
+    """The writer's timestamp state; see `WorkDirectory.ticks`."""
     notes: tuple[str, ...] = ()
-    """Remarks that the user was given on the frames before it."""
+    """Messages for the user about the frames before the boundary."""
     outcomes: Stored | None = None
     """What the effects did in those frames; None in the journals of releases that didn't record it."""
 
 
 @dataclass
 class Journal:
-    """One run's work folder. A piece that was added survives a crash."""
+    """The progress of one run, as saved in its work folder. A segment that was added survives a crash."""
 
     folder: Path
-    made: Fingerprint
-    pieces: list[Segment] = field(default_factory=list)
-    settled: dict[str, Any] = field(default_factory=dict)
-    """The values that 'auto' was given when the output was begun."""
-    at: Boundary | None = None
-    """Where the next piece begins; None for the beginning of the source."""
-    whole: bool = True
-    """Whether the pieces are joined to the output here; if not, only pieces are made."""
+    fingerprint: Fingerprint
+    segments: list[Segment] = field(default_factory=list)
+    resolved: dict[str, Any] = field(default_factory=dict)
+    """The values that the 'auto' settings were resolved to when the output was started."""
+    boundary: Boundary | None = None
+    """Where the next segment begins; None for the beginning of the source."""
+    finalize: bool = True
+    """Whether this run joins the segments into the output, rather than only writing segments."""
     frames_folder: Path | None = None
     """See `WorkDirectory`."""
-    begun: bool = False
-    """Whether there is something worth keeping besides the pieces."""
+    started: bool = False
+    """Whether the folder is worth keeping after an interruption even if it has no segments."""
 
     @property
     def frames(self) -> int:
-        """How many frames are done."""
-        return 0 if self.at is None else self.at.frames
+        """Number of finished frames."""
+        return 0 if self.boundary is None else self.boundary.frames
 
-    @property
-    def place(self) -> WorkDirectory:
-        """The folder as the writer wants it."""
-        ticks = None if self.at is None else self.at.ticks
-        return WorkDirectory(
-            self.folder, tuple(self.pieces), self.frames, ticks, self.frames_folder, self.whole
-        )
+    def for_writer(self) -> WorkDirectory:
+        """Return what the video writer needs in order to continue after the finished segments."""
+        ticks = None if self.boundary is None else self.boundary.ticks
+        segments = tuple(self.segments)
+        return WorkDirectory(self.folder, segments, self.frames, ticks, self.frames_folder, self.finalize)
 
     def pin(self, settings: StylizeSettings) -> StylizeSettings:
-        """The settings, with every 'auto' replaced by its value when the output was begun."""
-        known = {name: self.settled[name] for name in _PINNED if name in self.settled}
-        for name in ("engine", "precision"):
-            if known.get(name) == "own":  # of a stylizer of the caller's, say: none that could be asked for
-                del known[name]
-        return replace(settings, **{name: value for name, value in known.items() if _is_auto(settings, name)})
+        """Replace each 'auto' in the settings by the value that it had when the output was started."""
+        automatic = [name for name in _PINNED_SETTINGS if getattr(settings, name) == "auto"]
+        # A custom stylizer has the engine and precision 'own', which isn't a valid setting.
+        pinned = {name: self.resolved[name] for name in automatic if self.resolved.get(name, "own") != "own"}
+        return replace(settings, **pinned)
 
-    def record_resolved(self, settled: Mapping[str, Any]) -> None:
-        """Record the values that 'auto' was given, or check them against those of the run being resumed.
-
-        Raises:
-            ConfigError: they differ; the message says in what.
-        """
-        if not self.settled:
-            self.settled = dict(settled)
-            return
-        names = sorted(self.settled.keys() | settled.keys())
-        changed = [
-            f"{name} was {self.settled.get(name)}, is now {settled.get(name)}"
-            for name in names
-            if self.settled.get(name) != settled.get(name)
+    def record_resolved(self, resolved: Mapping[str, Any]) -> None:
+        """Record the resolved settings; in a resumed run, raise `ConfigError` if they have changed."""
+        self.resolved = self.resolved or dict(resolved)
+        changes = [
+            f"{name} was {self.resolved.get(name)}, is now {resolved.get(name)}"
+            for name in sorted(self.resolved.keys() | resolved.keys())
+            if self.resolved.get(name) != resolved.get(name)
         ]
-        if changed:
-            raise _other(changed)
+        if changes:
+            raise _cannot_resume(*changes)
 
-    def states(self) -> States:
-        """The state of the stages from which the run continues.
-
-        Raises:
-            CheckpointError: the file is damaged.
-        """
-        states: States = () if self.at is None else load_states(self._states(self.frames))
+    def load_states(self) -> States:
+        """Load the state of the stages at the boundary; raise `CheckpointError` if its file is damaged."""
+        states: States = () if self.boundary is None else load_states(self._states_file(self.frames))
         return states
 
-    def add(self, piece: Segment, at: Boundary, states: States) -> None:
-        """Add a finished piece, the boundary at which it ends, and the state of the stages there.
+    def add(self, segment: Segment, boundary: Boundary, states: States) -> None:
+        """Record a finished segment, the boundary at which it ends, and the state of the stages there.
 
         Raises:
-            OutputError: the disk is full, or the like.
+            OutputError: the folder can't be written, for example because the disk is full.
         """
         with atomic.output_errors(self.folder):
-            before = self.frames
-            self.keep(at, states)
-            self.pieces.append(piece)
+            previous = self.frames
+            self.save_boundary(boundary, states)
+            self.segments.append(segment)
             self.write()
-            if before:  # only the last are ever needed
-                self._states(before).unlink(missing_ok=True)
+            if previous:  # only the latest states are ever needed
+                self._states_file(previous).unlink(missing_ok=True)
 
-    def keep(self, at: Boundary, states: States) -> None:
-        """Let the next piece begin there."""
-        self.at = at
-        path = self._states(at.frames)
+    def save_boundary(self, boundary: Boundary, states: States) -> None:
+        """Set the boundary at which the next segment begins, and save the state of the stages there."""
+        self.boundary = boundary
+        path = self._states_file(boundary.frames)
         save_states(states, path)
         atomic.sync(path)
 
-    def _states(self, frames: int) -> Path:
-        return self.folder / f"{frames:08d}.states"
-
     def write(self) -> None:
-        """Write the journal."""
         values = {
             "version": _VERSION,
-            "drawing": _DRAWING,
-            "made": vars(self.made),
-            "settled": self.settled,
-            "pieces": [asdict(piece) for piece in self.pieces],
-            "at": None if self.at is None else asdict(self.at),
+            "drawing": _EFFECTS_VERSION,
+            "made": vars(self.fingerprint),
+            "settled": self.resolved,
+            "pieces": [asdict(segment) for segment in self.segments],
+            "at": None if self.boundary is None else asdict(self.boundary),
         }
-        part = self.folder / f"{_JOURNAL}.part"
-        with part.open("w", encoding="utf-8") as file:
-            json.dump(values, file)
-            sync(file)
-        part.replace(self.folder / _JOURNAL)
+        write_json(self.folder / _JOURNAL_FILE, values)
 
-
-def _is_auto(settings: StylizeSettings, name: str) -> bool:
-    return getattr(settings, name, None) == "auto"
+    def _states_file(self, frames: int) -> Path:
+        return self.folder / f"{frames:08d}.states"
 
 
 def segment_lengths(rate_hz: Fraction) -> SegmentLengths:
-    """Length of the pieces. It depends on the source alone, so that every run cuts alike."""
-    most = max(_FEWEST, min(_MOST, round(_SECONDS * rate_hz)))
-    return SegmentLengths(most, max(_FEWEST, most // 4))
+    """Return the limits of a segment's length. They depend only on the source, so all runs split it alike."""
+    longest = max(_MIN_SEGMENT_FRAMES, min(_MAX_SEGMENT_FRAMES, round(_SEGMENT_S * rate_hz)))
+    return SegmentLengths(longest, max(_MIN_SEGMENT_FRAMES, longest // 4))
 
 
 @contextlib.contextmanager
-def open_journal(target: Path, made: Fingerprint, resume: bool) -> Iterator[Journal]:
-    """The work folder of `target`, locked against other runs and removed at the end.
+def open_journal(target: Path, fingerprint: Fingerprint, resume: bool) -> Iterator[Journal]:
+    """Open the work folder of an output, locked against other runs, and remove it at the end.
 
     Args:
-        target: where the result goes, as `atomic.check_output` says.
-        made: what the result is made from, and how.
-        resume: continue what an earlier run left there, and keep it if this run is stopped.
+        target: the output path, as `atomic.check_output` returns it.
+        resume: continue what an earlier run has left, and keep the folder if this run is interrupted.
 
     Raises:
-        ConfigError: with `resume`, the earlier run had another source or other settings; nothing is lost.
-        OutputError: another run holds the folder, or the system refuses.
+        ConfigError: with `resume`, the earlier run had another source or other settings; its work is kept.
+        OutputError: another run has locked the folder, or it can't be written.
     """
     folder = work_folder(target)
     with contextlib.ExitStack() as stack:
         with atomic.output_errors(target):
             if not stack.enter_context(locks.hold(folder.with_suffix(".lock"))):
                 raise OutputError(f"another run is writing {target}: wait for it, or choose another name")
-            outdated = _outdated(target, made) if resume else None
+            outdated = _outdated_feature(target, fingerprint) if resume else None
             if outdated:
                 _log.warning(
                     "%s was started by an earlier release, which %s differently: "
@@ -210,105 +188,119 @@ def open_journal(target: Path, made: Fingerprint, resume: bool) -> Iterator[Jour
                     target.name,
                     outdated,
                 )
-            work = read_journal(folder, made) if resume and not outdated else None
-            if work is None:
+            journal = read_journal(folder, fingerprint) if resume and not outdated else None
+            if journal is None:
                 shutil.rmtree(folder, ignore_errors=True)
                 folder.mkdir()
-                work = Journal(folder, made)
-            for part in folder.glob(".*.part"):
-                part.unlink()
+                journal = Journal(folder, fingerprint)
+            for temporary in folder.glob(".*.part"):
+                temporary.unlink()
             if not resume:
                 atomic.remove_at_exit(folder)
-        keep = False
         try:
-            yield work
+            yield journal
         except BaseException:
-            keep = resume and (bool(work.pieces) or work.begun)
-            raise
-        finally:
-            if not keep:
+            if not (resume and (journal.segments or journal.started)):
                 atomic.discard(folder)
-
-
-def _outdated(target: Path, made: Fingerprint) -> str | None:
-    """What the release that began an interrupted run did in a way that this one can't continue."""
-    if (before := interrupted_fingerprint(target)) is None:
-        return None
-    if cannot_continue(before, made):
-        return "propagated keyframes"
-    journal = json.loads((work_folder(target) / _JOURNAL).read_text(encoding="utf-8"))
-    if journal.get("drawing") == _DRAWING:
-        return None
-    used = {
-        name
-        for name in ("faces", "only", "sky", "textures")
-        if before.settings.get(name) and made.settings.get(name)
-    }
-    if used & {"faces", "only"}:
-        return "found and drew people"
-    return "drew on non-square pixels" if used and probe(made.source).sample_aspect != 1 else None
+            raise
+        atomic.discard(folder)
 
 
 def work_folder(target: Path) -> Path:
-    """Where the work on `target` lies."""
     return atomic.hidden_sibling(target, "work")
 
 
 def has_unfinished_parts(output: Path) -> bool:
-    """Whether a pool has begun this output and not finished it."""
+    """Whether a worker pool has started this output and not finished it."""
     target = output.resolve() if output.is_symlink() else output
     return (work_folder(target) / SCAN_FOLDER).is_dir()
 
 
 def count_finished_frames(target: Path) -> int:
-    """How many frames of `target` an interrupted run has left finished, by one process or by many."""
-    journals = (json.loads(path.read_text(encoding="utf-8")) for path in work_folder(target).rglob(_JOURNAL))
-    return sum(piece["frames"] for journal in journals for piece in journal["pieces"])
+    """Count the frames of `target` that an interrupted run has finished, over all of its parts."""
+    journals = (_read_values(path.parent) for path in work_folder(target).rglob(_JOURNAL_FILE))
+    return sum(segment["frames"] for journal in journals for segment in journal["pieces"])
 
 
 def interrupted_fingerprint(target: Path) -> Fingerprint | None:
-    """Fingerprint of the interrupted run that left work for `target`; None if there is none."""
+    """Return the fingerprint of the interrupted run that was writing `target`; None if there is none."""
     try:
-        return Fingerprint(**json.loads((work_folder(target) / _JOURNAL).read_text(encoding="utf-8"))["made"])
+        return Fingerprint(**_read_values(work_folder(target))["made"])
     except (OSError, ValueError, TypeError, KeyError):
-        return None  # `read_journal` says what is wrong with it
+        return None  # `read_journal` reports any damage
 
 
-def read_journal(folder: Path, made: Fingerprint) -> Journal | None:
-    """The work saved in `folder`, or None if there is none.
+def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
+    """Read the journal in `folder`; None if there is none.
 
     Raises:
-        ConfigError: it has another source or other settings.
+        ConfigError: it was written for another source or other settings.
         OutputError: it is damaged.
     """
     try:
-        values = json.loads((folder / _JOURNAL).read_text(encoding="utf-8"))
-        if values["version"] != _VERSION:
-            raise _other([f"the output was started by another version of scenivid ({values['version']})"])
-        before = Fingerprint(**values["made"])
-        pieces = [Segment(**piece) for piece in values["pieces"]]
-        settled = dict(values["settled"])
-        if settled.get("engine") == "onnx":  # which runs no lite networks any more
-            settled["engine"] = "openvino"
-        at = Boundary(**values["at"]) if values["at"] else None
+        values = _read_values(folder)
+        if (version := values["version"]) != _VERSION:
+            raise _cannot_resume(f"the output was started by another version of scenivid ({version})")
+        previous = Fingerprint(**values["made"])
+        segments = [Segment(**segment) for segment in values["pieces"]]
+        resolved = dict(values["settled"])
+        if resolved.get("engine") == "onnx":  # earlier releases ran lite models on this engine
+            resolved["engine"] = "openvino"
+        boundary = Boundary(**values["at"]) if values["at"] else None
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError) as exc:
         raise OutputError(f"{folder} is damaged: begin again without --resume ({exc})") from exc
-    if all(piece.sha256 for piece in pieces):  # encoded segments hold no metadata, unlike image files
-        now = made.settings.get("strip_location", False)
-        before = replace(before, settings={**before.settings, "strip_location": now})
-    changed = before.differences(made)
-    if changed:
-        raise _other(changed)
-    for piece in pieces:
-        if piece.sha256:  # better told now than when the rest is painted
-            read_index(folder, piece)
-    return Journal(folder, made, pieces, settled, at)
+    if all(segment.sha256 for segment in segments):  # encoded segments hold no metadata, unlike image files
+        strip_location = fingerprint.settings.get("strip_location", False)
+        previous = replace(previous, settings={**previous.settings, "strip_location": strip_location})
+    if changes := previous.differences(fingerprint):
+        raise _cannot_resume(*changes)
+    for segment in segments:
+        if segment.sha256:  # report damage now, not after the rest has been stylized
+            read_index(folder, segment)
+    return Journal(folder, fingerprint, segments, resolved, boundary)
 
 
-def _other(changed: Sequence[str]) -> ConfigError:
+def write_json(path: Path, values: Mapping[str, Any]) -> None:
+    """Replace a JSON file of a locked work folder atomically, and flush it to the disk."""
+    temporary = path.with_name(f"{path.name}.part")
+    temporary.write_text(json.dumps(values), encoding="utf-8")
+    atomic.sync(temporary)
+    temporary.replace(path)
+
+
+def legacy_keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
+    """Return the keyframe cache file of an earlier release's run, if any, and whether it is still usable."""
+    file = Path(str(previous.settings.get("style")))
+    if not (previous.settings.get("carried") and _LEGACY_KEYFRAME_CACHE.fullmatch(file.name)):
+        return None, False
+    exists = file.suffix == ".npz" and file.is_file()
+    return file, exists and weights_digest(str(file)) == previous.settings.get("network")
+
+
+def _outdated_feature(target: Path, current: Fingerprint) -> str | None:
+    """If an earlier release rendered the finished frames differently from this one, say what it did."""
+    if (previous := interrupted_fingerprint(target)) is None:
+        return None
+    before, now = previous.settings, current.settings
+    cache_file, usable = legacy_keyframe_cache(previous)
+    if cache_file and not usable and now.get("carried") and before.get("network") != now.get("network"):
+        return "propagated keyframes"
+    if _read_values(work_folder(target)).get("drawing") == _EFFECTS_VERSION:
+        return None
+    effects = {name for name in ("faces", "only", "sky", "textures") if before.get(name) and now.get(name)}
+    if effects & {"faces", "only"}:
+        return "found and drew people"
+    return "drew on non-square pixels" if effects and probe(current.source).sample_aspect != 1 else None
+
+
+def _read_values(folder: Path) -> Any:
+    return json.loads((folder / _JOURNAL_FILE).read_text(encoding="utf-8"))
+
+
+def _cannot_resume(*reasons: str) -> ConfigError:
     return ConfigError(
-        f"this can't be resumed: {'; '.join(changed)}; restore that, or begin again without --resume (the "
+        f"this can't be resumed: {'; '.join(reasons)}; restore that, or begin again without --resume (the "
         "unfinished output is then deleted)"
     )

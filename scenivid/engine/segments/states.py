@@ -1,7 +1,7 @@
-"""The state of the stages at a frame boundary, written to a file and read back bit for bit.
+"""Saves the state of the stages at a segment boundary to a file, and restores it bit for bit.
 
-States are made of None, numbers, text, tuples, lists, mappings, dataclasses of ours, tensors and arrays.
-Tensors and arrays go into a safetensors file, the rest as JSON into its header. Nothing is unpickled.
+States hold None, numbers, strings, tuples, lists, mappings, scenivid's dataclasses, tensors and arrays.
+Tensors and arrays go into a safetensors file, and the rest into its header as JSON. Nothing is unpickled.
 """
 
 from __future__ import annotations
@@ -11,10 +11,9 @@ import json
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 from safetensors import SafetensorError, safe_open
 from safetensors.numpy import save_file
 
@@ -22,10 +21,7 @@ from scenivid.aliases import load
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
 
-if TYPE_CHECKING:
-    from torch import Tensor
-
-_KEY = "structure"
+_HEADER_KEY = "structure"
 _CLASSES = {
     "Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
     "Moments": "scenivid.styles.translator.norms.Moments",
@@ -59,83 +55,76 @@ _CLASSES = {
 }
 """The dataclasses in states, by the names under which they are stored. Their fields are stored keys too."""
 _STORED_NAMES = {name: stored for stored, name in _CLASSES.items()}
-_Kept = dict[str, Any]
-"""Tensors and arrays, by the names under which they are stored."""
 
 
 def save_states(states: object, path: Path) -> None:
     """Write `states` to a safetensors file.
 
     Raises:
-        TypeError: they hold something that can't be stored; a mistake of ours.
-        OSError: the disk is full, or the like.
+        TypeError: they hold a type that can't be stored, which is a bug in a stage.
+        OSError: the file can't be written.
     """
-    kept: _Kept = {}
-    header = {_KEY: json.dumps(_packed(states, kept))}
+    tensors: dict[str, Any] = {}
+    header = {_HEADER_KEY: json.dumps(_pack(states, tensors))}
     try:
-        if any(_is_tensor(value) for value in kept.values()):
+        if any(_is_tensor(value) for value in tensors.values()):
             from safetensors.torch import save_file as save_tensors
 
-            save_tensors({name: torch.as_tensor(value) for name, value in kept.items()}, path, header)
+            save_tensors({key: torch.as_tensor(value) for key, value in tensors.items()}, path, header)
         else:
-            save_file({name: np.asarray(value) for name, value in kept.items()}, path, header)
-    except SafetensorError as exc:  # it wraps what the system says
+            save_file({name: np.asarray(value) for name, value in tensors.items()}, path, header)
+    except SafetensorError as exc:  # it wraps the operating system's error
         raise OSError(str(exc)) from exc
 
 
 def load_states(path: Path) -> Any:
-    """What `save_states` wrote.
-
-    Raises:
-        CheckpointError: no such file, damaged, or not one of ours.
-    """
+    """Read what `save_states` wrote; raise `CheckpointError` if the file is missing, damaged or foreign."""
     try:
         with safe_open(path, "np") as file:
-            structure = file.metadata()[_KEY]
+            structure = file.metadata()[_HEADER_KEY]
         with safe_open(path, "pt" if '"tensor"' in structure else "np") as file:
-            return _unpacked(json.loads(structure), {name: file.get_tensor(name) for name in file.keys()})  # noqa: SIM118
+            return _unpack(json.loads(structure), {name: file.get_tensor(name) for name in file.keys()})  # noqa: SIM118
     except (OSError, SafetensorError, ValueError, KeyError, TypeError, AttributeError, ImportError) as exc:
         raise CheckpointError(f"{path} is damaged: begin again without --resume ({exc})") from exc
 
 
-def _packed(value: Any, kept: _Kept) -> Any:
+def _pack(value: Any, tensors: dict[str, Any]) -> Any:
+    """Convert a value to JSON, moving its tensors and arrays into `tensors` and referring to them by name."""
     if value is None or isinstance(value, bool | int | float | str):
         return value
     if _is_tensor(value):
         copy = value.detach().cpu().contiguous().clone()  # one storage may be shared by several
-        return {"tensor": _keep(copy, kept), "device": str(value.device)}
+        return {"tensor": _add_tensor(copy, tensors), "device": str(value.device)}
     if isinstance(value, np.ndarray):
-        return {"array": _keep(value.copy(order="C"), kept)}
+        return {"array": _add_tensor(value.copy(order="C"), tensors)}
     if isinstance(value, np.generic):
-        return {"number": _keep(np.array([value]), kept)}
+        return {"number": _add_tensor(np.array([value]), tensors)}
     if isinstance(value, tuple):
-        return {"tuple": [_packed(item, kept) for item in value]}
+        return {"tuple": [_pack(item, tensors) for item in value]}
     if isinstance(value, list):
-        return {"list": [_packed(item, kept) for item in value]}
+        return {"list": [_pack(item, tensors) for item in value]}
     if isinstance(value, Mapping):
-        return {"mapping": [[key, _packed(item, kept)] for key, item in value.items()]}
+        return {"mapping": [[key, _pack(item, tensors)] for key, item in value.items()]}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        kind = type(value)
-        name = _STORED_NAMES.get(
-            f"{kind.__module__}.{kind.__name__}", f"{kind.__module__}:{kind.__qualname__}"
-        )
-        fields = {item.name: _packed(getattr(value, item.name), kept) for item in dataclasses.fields(value)}
+        cls = type(value)
+        name = _STORED_NAMES.get(f"{cls.__module__}.{cls.__name__}", f"{cls.__module__}:{cls.__qualname__}")
+        fields = {item.name: _pack(getattr(value, item.name), tensors) for item in dataclasses.fields(value)}
         return {"class": name, "fields": fields}
     raise TypeError(f"a state can't hold a {type(value).__name__}")
 
 
 def _is_tensor(value: object) -> bool:
-    """Whether it is one of torch's, which isn't loaded to find out."""
+    """Whether `value` is a torch tensor; this never imports torch."""
     return "torch" in sys.modules and isinstance(value, torch.Tensor)
 
 
-def _keep(value: Tensor | NDArray[Any], kept: _Kept) -> str:
-    name = f"t{len(kept)}"
-    kept[name] = value
+def _add_tensor(value: Any, tensors: dict[str, Any]) -> str:
+    name = f"t{len(tensors)}"
+    tensors[name] = value
     return name
 
 
-def _unpacked(value: Any, tensors: Mapping[str, Any]) -> Any:
+def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
     if not isinstance(value, dict):
         return value
     if "tensor" in value:
@@ -145,22 +134,20 @@ def _unpacked(value: Any, tensors: Mapping[str, Any]) -> Any:
     if "number" in value:
         return np.asarray(tensors[value["number"]])[0]
     if "tuple" in value:
-        return tuple(_unpacked(item, tensors) for item in value["tuple"])
+        return tuple(_unpack(item, tensors) for item in value["tuple"])
     if "list" in value:
-        return [_unpacked(item, tensors) for item in value["list"]]
+        return [_unpack(item, tensors) for item in value["list"]]
     if "mapping" in value:
-        return {key: _unpacked(item, tensors) for key, item in value["mapping"]}
-    return _class(value["class"])(
-        **{name: _unpacked(item, tensors) for name, item in value["fields"].items()}
-    )
+        return {key: _unpack(item, tensors) for key, item in value["mapping"]}
+    return _class(value["class"])(**{key: _unpack(item, tensors) for key, item in value["fields"].items()})
 
 
 def _class(name: str) -> type[Any]:
-    """A dataclass of this package, and nothing else, whatever the file says."""
-    module, _, kind = name.rpartition(":")  # earlier releases stored the module of every class
+    """Look up a stored class name. A crafted file can't name anything but a dataclass of this package."""
+    module, _, class_name = name.rpartition(":")  # earlier releases stored the module of every class
     if module and module.partition(".")[0] != "scenivid":
         raise ValueError(f"{name} is not a scenivid class")
-    found = load(_CLASSES.get(kind) or f"{module}.{kind}")
-    if not (isinstance(found, type) and dataclasses.is_dataclass(found)):
+    cls = load(_CLASSES.get(class_name) or f"{module}.{class_name}")
+    if not (isinstance(cls, type) and dataclasses.is_dataclass(cls)):
         raise ValueError(f"{name} is not a dataclass")
-    return found
+    return cls

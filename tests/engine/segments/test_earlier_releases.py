@@ -1,4 +1,4 @@
-"""A run that an earlier release began finishes in one look."""
+"""A run that an earlier release started never finishes with frames that were rendered differently."""
 
 import json
 from dataclasses import replace
@@ -21,17 +21,20 @@ def _settings(folder, style, carried=None):
 
 def _stop(folder, settings):
     (folder / "in.mp4").write_bytes(b"a video")
-    made = fingerprint_of(folder / "in.mp4", settings)
-    with pytest.raises(KeyboardInterrupt), open_journal(folder / "out.mp4", made, resume=True) as work:
-        work.begun, work.settled = True, {"begun": "earlier"}
-        work.write()
+    fingerprint = fingerprint_of(folder / "in.mp4", settings)
+    with (
+        pytest.raises(KeyboardInterrupt),
+        open_journal(folder / "out.mp4", fingerprint, resume=True) as journal,
+    ):
+        journal.started, journal.resolved = True, {"begun": "earlier"}
+        journal.write()
         raise KeyboardInterrupt
 
 
 def _continues(folder, settings):
-    made = fingerprint_of(folder / "in.mp4", settings_for_resume(folder / "out.mp4", settings))
-    with open_journal(folder / "out.mp4", made, resume=True) as work:
-        return bool(work.settled)
+    fingerprint = fingerprint_of(folder / "in.mp4", settings_for_resume(folder / "out.mp4", settings))
+    with open_journal(folder / "out.mp4", fingerprint, resume=True) as journal:
+        return bool(journal.resolved)
 
 
 def test_a_run_with_a_learnt_network_starts_again_and_says_so(tmp_path, caplog):
@@ -63,11 +66,9 @@ def test_other_keyframes_or_none_are_refused_and_cost_no_work(tmp_path):
 def test_people_that_an_earlier_release_drew_are_rendered_again(tmp_path, caplog, effect, earlier):
     settings = StylizeSettings(resume=True, **effect)
     _stop(tmp_path, settings)
-    journal = work_folder(tmp_path / "out.mp4") / "journal.json"
+    path = work_folder(tmp_path / "out.mp4") / "journal.json"
     if earlier:
-        journal.write_text(
-            json.dumps({k: v for k, v in json.loads(journal.read_text()).items() if k != "drawing"})
-        )
+        path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k != "drawing"}))
     again = earlier and "glow" not in effect
     assert _continues(tmp_path, settings) != again
     assert ("rendering again from the start" in caplog.text) == again

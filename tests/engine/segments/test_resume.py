@@ -1,4 +1,4 @@
-"""A run that was stopped or killed and taken up again gives the bytes of one that wasn't."""
+"""A run that was stopped or killed and then resumed gives the same bytes as an uninterrupted one."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ from scenivid.engine.segments.journal import open_journal, work_folder
 from scenivid.errors import ConfigError, OutputError
 from scenivid.stages.shots import SegmentLengths
 
-FRAMES, PIECE = 22, 5
+FRAMES, SEGMENT_FRAMES = 22, 5
 
 
 def make_clip(
     path: Path, frames: int = FRAMES, pix_fmt: str = "bgr0", size: tuple[int, int] = (96, 64)
 ) -> Path:
-    """Moving colour with two cuts, at an uneven rate, with sound."""
+    """Moving colour with two cuts, a variable frame rate, and audio."""
     with av.open(str(path), "w") as file:
         stream = file.add_stream("ffv1", rate=25)
         context = stream.codec_context
         (context.width, context.height), context.pix_fmt = size, pix_fmt
         stream.time_base = stream.codec_context.time_base = Fraction(1, 1000)
-        sound = file.add_stream("pcm_s16le", rate=8000, layout="mono")
+        audio = file.add_stream("pcm_s16le", rate=8000, layout="mono")
         y, x = np.mgrid[: size[1], : size[0]]
         for index in range(frames):
             shot = index // 9
@@ -49,11 +49,11 @@ def make_clip(
             )
             frame.pts, frame.time_base = 40 * index + 3 * (index % 3), Fraction(1, 1000)
             file.mux(stream.encode(frame))
-            heard = av.AudioFrame.from_ndarray(np.full((1, 320), index * 100, np.int16), "s16", "mono")
-            heard.sample_rate, heard.pts, heard.time_base = 8000, index * 320, Fraction(1, 8000)
-            file.mux(sound.encode(heard))
+            samples = av.AudioFrame.from_ndarray(np.full((1, 320), index * 100, np.int16), "s16", "mono")
+            samples.sample_rate, samples.pts, samples.time_base = 8000, index * 320, Fraction(1, 8000)
+            file.mux(audio.encode(samples))
         file.mux(stream.encode())
-        file.mux(sound.encode())
+        file.mux(audio.encode())
     return path
 
 
@@ -78,16 +78,16 @@ def uninterrupted() -> list[bytes]:
 
 
 @pytest.fixture(autouse=True)
-def _short_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(engine, "segment_lengths", lambda rate: SegmentLengths(PIECE))
+def _short_segments(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(engine, "segment_lengths", lambda rate: SegmentLengths(SEGMENT_FRAMES))
 
 
 def stopping_at(frame: int) -> Callable[[int, int | None], None]:
-    def tell(done: int, expected: int | None) -> None:
+    def callback(done: int, expected: int | None) -> None:
         if done == frame:
             raise Stop
 
-    return tell
+    return callback
 
 
 def stop(clip: Path, output: Path, settings: StylizeSettings, frame: int) -> None:
@@ -107,16 +107,16 @@ def test_a_stopped_run_gives_the_bytes_of_an_uninterrupted_one(
         parts.unlink()
     resuming = replace(settings, resume=True)
     stop(clip, parts, resuming, frame)
-    assert work_folder(parts).exists() == (frame >= PIECE)
-    told: list[int] = []
-    report = stylize(clip, parts, resuming, lambda done, _: told.append(done))
+    assert work_folder(parts).exists() == (frame >= SEGMENT_FRAMES)
+    reported: list[int] = []
+    report = stylize(clip, parts, resuming, lambda done, _: reported.append(done))
     assert parts.read_bytes() == uninterrupted[0]
-    assert report.frames == FRAMES and told[0] == frame // PIECE * PIECE + 1
+    assert report.frames == FRAMES and reported[0] == frame // SEGMENT_FRAMES * SEGMENT_FRAMES + 1
     assert {path.name for path in clip.parent.iterdir()} == {"in.mkv", "random.safetensors", "out.mp4"}
 
 
 def test_twice_stopped_deep_video_with_b_frames(tmp_path: Path, settings: StylizeSettings) -> None:
-    # x265 doesn't give the same bytes twice for pictures as small as the other tests'.
+    # x265 doesn't give the same bytes twice for frames as small as the other tests'.
     clip = make_clip(tmp_path / "deep.mkv", 13, "yuv420p10le", (320, 180))
     settings = replace(settings, codec="hevc", pixel_format="yuv420p10le", preset="ultrafast", paint=64)
     stylize(clip, tmp_path / "whole.mp4", settings)
@@ -127,7 +127,7 @@ def test_twice_stopped_deep_video_with_b_frames(tmp_path: Path, settings: Styliz
     assert (tmp_path / "parts.mp4").read_bytes() == (tmp_path / "whole.mp4").read_bytes()
 
 
-def test_a_folder_of_frames_goes_on_too(clip: Path, settings: StylizeSettings) -> None:
+def test_an_image_sequence_is_resumed_too(clip: Path, settings: StylizeSettings) -> None:
     whole, parts = clip.with_name("whole"), clip.with_name("parts")
     stylize(clip, whole, settings)
     resuming = replace(settings, resume=True)
@@ -148,9 +148,9 @@ def test_what_a_killed_run_left_is_removed_by_a_run_that_doesnt_resume(clip: Pat
     output = clip.with_name("out.mp4")
     stop(clip, output, PLAIN, 12)
     assert work_folder(output).is_dir()
-    told: list[int] = []
-    stylize(clip, output, replace(PLAIN, resume=False), lambda done, _: told.append(done))
-    assert told[0] == 1 and not work_folder(output).exists()
+    reported: list[int] = []
+    stylize(clip, output, replace(PLAIN, resume=False), lambda done, _: reported.append(done))
+    assert reported[0] == 1 and not work_folder(output).exists()
 
 
 def test_other_settings_dont_mix(clip: Path, settings: StylizeSettings) -> None:
@@ -164,9 +164,9 @@ def test_other_settings_dont_mix(clip: Path, settings: StylizeSettings) -> None:
     for change, says in changes:
         with pytest.raises(ConfigError, match=says):
             stylize(clip, output, replace(resuming, **change))
-    told: list[int] = []
-    stylize(clip, output, resuming, lambda done, _: told.append(done))
-    assert told[0] == 11  # nothing was lost
+    reported: list[int] = []
+    stylize(clip, output, resuming, lambda done, _: reported.append(done))
+    assert reported[0] == 11  # nothing was lost
 
 
 def test_another_source_or_model_doesnt_mix(clip: Path, settings: StylizeSettings) -> None:
@@ -183,7 +183,7 @@ def test_another_source_or_model_doesnt_mix(clip: Path, settings: StylizeSetting
         stylize(clip, output, resuming)
 
 
-def test_a_damaged_piece_is_said(clip: Path) -> None:
+def test_a_damaged_segment_is_reported(clip: Path) -> None:
     output = clip.with_name("out.mp4")
     stop(clip, output, PLAIN, 12)
     data = work_folder(output) / "000001.data"
@@ -195,22 +195,22 @@ def test_a_damaged_piece_is_said(clip: Path) -> None:
     assert not output.exists()
 
 
-def test_a_lost_piece_is_said_before_anything_is_painted(clip: Path) -> None:
+def test_a_lost_segment_is_reported_before_anything_is_stylized(clip: Path) -> None:
     output = clip.with_name("out.mp4")
     stop(clip, output, PLAIN, 12)
     (work_folder(output) / "000001.data").write_bytes(b"")
-    painted: list[int] = []
+    stylized: list[int] = []
     with pytest.raises(OutputError, match=r"segment 1 is incomplete.*begin again without --resume"):
-        stylize(clip, output, PLAIN, lambda done, total: painted.append(done))
-    assert not painted
+        stylize(clip, output, PLAIN, lambda done, total: stylized.append(done))
+    assert not stylized
 
 
 def test_two_runs_dont_write_one_output(tmp_path: Path) -> None:
-    made = Fingerprint("a", "b", {})
+    fingerprint = Fingerprint("a", "b", {})
     with (
-        open_journal(tmp_path / "out.mp4", made, resume=True),
+        open_journal(tmp_path / "out.mp4", fingerprint, resume=True),
         pytest.raises(OutputError, match="another run is writing"),
-        open_journal(tmp_path / "out.mp4", made, resume=True),
+        open_journal(tmp_path / "out.mp4", fingerprint, resume=True),
     ):
         pass
 
@@ -222,7 +222,7 @@ def test_killed_twice_and_resumed_gives_the_same_bytes(tmp_path: Path, settings:
     command = [
         sys.executable,
         "-c",
-        SHORT_PIECES.format(frames=PIECE, slow=True) + "from scenivid import cli\ncli.main()",
+        SHORT_PIECES.format(frames=SEGMENT_FRAMES, slow=True) + "from scenivid import cli\ncli.main()",
         "stylize",
         str(clip),
         str(output),
@@ -232,11 +232,11 @@ def test_killed_twice_and_resumed_gives_the_same_bytes(tmp_path: Path, settings:
     environment = {**os.environ, "OMP_NUM_THREADS": "1"}
     subprocess.run([*command[:-3], str(tmp_path / "whole.mp4"), *command[-2:]], check=True, env=environment)
     journal = work_folder(output) / "journal.json"
-    for pieces in (1, 3):
+    for segments in (1, 3):
         process = subprocess.Popen([*command, "--resume"], env=environment)
         limit = time.monotonic() + 120
         while time.monotonic() < limit and process.poll() is None:
-            if journal.exists() and journal.read_text().count('"number"') >= pieces:
+            if journal.exists() and journal.read_text().count('"number"') >= segments:
                 break
             time.sleep(0.005)
         process.kill()

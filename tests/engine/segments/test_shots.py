@@ -1,4 +1,4 @@
-"""Pieces end at cuts, and what comes after one depends on nothing before it."""
+"""Segments end at cuts, and a segment that begins at a cut depends on nothing before it."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ from scenivid.stages.shots import SegmentLengths, ShotStatus, ShotTracker, State
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import ThreadedReader
 
-PIECES = SegmentLengths(10, 6)
+SEGMENT_LENGTHS = SegmentLengths(10, 6)
 BEGINS = [9, 19, 27, 37, 47]
-"""Frames with which the pieces of all shots begin, after the first: two at cuts, …"""
-AFRESH = [9, 27]
-"""… where nothing is remembered. The cuts at 14, 30 and 38 come too early."""
+"""First frame of each segment but the first. Two of them are at cuts."""
+SPLITS = [9, 27]
+"""The segments that begin at cuts, without history. The cuts at 14, 30 and 38 come too early."""
 SHOTS, FRAMES = 4, sum(LENGTHS[:4])
-"""So much of them is in the film."""
+"""The number of shots and frames in the test video."""
 
 
 @pytest.fixture
-def film(tmp_path: Path) -> Path:
+def video(tmp_path: Path) -> Path:
     return make_film(tmp_path / "in.mp4", shots=SHOTS)
 
 
@@ -43,77 +43,79 @@ def settings(tmp_path: Path) -> StylizeSettings:
 
 
 @pytest.fixture(autouse=True)
-def _short_pieces(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "segment_lengths", lambda rate: PIECES)
+def _short_segments(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SEGMENT_LENGTHS)
 
 
-def _seen(cuts: Sequence[int], frames: int, pieces: SegmentLengths) -> Iterator[tuple[int, ShotStatus]]:
-    shots = ShotTracker(pieces)
+def _seen(cuts: Sequence[int], frames: int, segments: SegmentLengths) -> Iterator[tuple[int, ShotStatus]]:
+    shots = ShotTracker(segments)
     for number in range(frames):
         yield number, shots._advance(number in cuts, {})
 
 
-def test_a_piece_ends_when_it_is_full_or_at_a_cut_once_it_is_long_enough() -> None:
-    seen = list(_seen(CUTS, sum(LENGTHS), PIECES))
+def test_a_segment_ends_when_it_is_full_or_at_a_cut_once_it_is_long_enough() -> None:
+    seen = list(_seen(CUTS, sum(LENGTHS), SEGMENT_LENGTHS))
     assert [number for number, one in seen if one.begins] == BEGINS
-    assert [number for number, one in seen if one.before is not None] == AFRESH
+    assert [number for number, one in seen if one.before is not None] == SPLITS
     assert [number for number, one in seen if one.is_full] == [18, 36, 46]
     assert not any(one.begins for _, one in _seen([3, 7], 40, SegmentLengths(50)))
 
 
-def _made(
+def _run_chain(
     settings: StylizeSettings, clips: list[Any], first: int, states: States, tensors: bool
 ) -> list[Any]:
     device, size = torch.device("cpu"), (64, 96)
-    chain = build(Request(settings, size, device, tensors=tensors, segment_lengths=PIECES))
+    chain = build(Request(settings, size, device, tensors=tensors, segment_lengths=SEGMENT_LENGTHS))
     chain.restore(states)
     with chain.running(chain.parts(clips, first), Stopwatch()) as parts:
         return list(parts)
 
 
 @pytest.mark.parametrize("tensors", [False, True])
-def test_after_a_piece_that_ends_at_a_cut_a_new_chain_makes_the_same(
-    film: Path, settings: StylizeSettings, tensors: bool
+def test_after_a_segment_that_ends_at_a_cut_a_new_chain_gives_the_same_frames(
+    video: Path, settings: StylizeSettings, tensors: bool
 ) -> None:
     settings = replace(settings, batch=4)
-    with open_video(film) as reader:
+    with open_video(video) as reader:
         clips = list(reader.clips(4 if tensors else 1))
-    whole = _made(settings, clips, 0, (), tensors)
+    whole = _run_chain(settings, clips, 0, (), tensors)
     begun = {part.number: part.segment for part in whole if part.segment.begins}
     assert list(begun) == BEGINS[:3]
-    assert [number for number, edges in begun.items() if edges.before] == AFRESH
+    assert [number for number, edges in begun.items() if edges.before] == SPLITS
     assert [part.number + len(part.result) for part in whole if part.segment.ends] == [19]
-    for number in AFRESH:
+    for number in SPLITS:
         rest = clips[number // len(clips[0]) :]
         gone = number % len(clips[0])
         rest[0] = rest[0].part(gone, len(rest[0]))
-        again = _made(settings, rest, number, begun[number].before, tensors)
+        again = _run_chain(settings, rest, number, begun[number].before, tensors)
         for one, other in zip([part for part in whole if part.number >= number], again, strict=True):
             assert one.number == other.number
             assert torch.equal(one.result.pixels, other.result.pixels)
 
 
-@pytest.mark.parametrize(("style", "found"), [("", AFRESH), ("none", [10, 20])])
-def test_only_looking_finds_where_pieces_can_begin_anew(
-    film: Path, settings: StylizeSettings, style: str, found: list[int]
+@pytest.mark.parametrize(("style", "found"), [("", SPLITS), ("none", [10, 20])])
+def test_a_scan_finds_where_the_video_can_be_split(
+    video: Path, settings: StylizeSettings, style: str, found: list[int]
 ) -> None:
-    output, settings = film.with_name("out.mp4"), replace(settings, style=style or settings.style)
-    with open_journal(output, fingerprint_of(film, settings), resume=False) as work:
-        work.whole = False
-        with session.Session(film, output, settings, work) as looking:
-            assert [shot.at.frames for shot in looking.look()] == found
+    output, settings = video.with_name("out.mp4"), replace(settings, style=style or settings.style)
+    with open_journal(output, fingerprint_of(video, settings), resume=False) as work:
+        work.finalize = False
+        splits: list[int] = []
+        with session.Session(video, output, settings, work) as scanning:
+            scanning.scan(lambda boundary, _: splits.append(boundary.frames))
+        assert splits == found
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ""])
 def test_a_run_that_is_resumed_begins_to_read_where_it_stopped(
-    film: Path, settings: StylizeSettings, suffix: str, monkeypatch: pytest.MonkeyPatch
+    video: Path, settings: StylizeSettings, suffix: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    whole, parts = film.with_name(f"whole{suffix}"), film.with_name(f"parts{suffix}")
-    stylize(film, whole, settings)
+    whole, parts = video.with_name(f"whole{suffix}"), video.with_name(f"parts{suffix}")
+    stylize(video, whole, settings)
     resuming = replace(settings, resume=True)
     for frame in (12, 29):
         with pytest.raises(Stop):
-            stylize(film, parts, resuming, _stopping_at(frame))
+            stylize(video, parts, resuming, _stopping_at(frame))
     read: list[int] = []
     clips = ThreadedReader.stored_clips if suffix else ThreadedReader.clips
 
@@ -123,20 +125,20 @@ def test_a_run_that_is_resumed_begins_to_read_where_it_stopped(
             yield clip
 
     monkeypatch.setattr(ThreadedReader, clips.__name__, counted)
-    stylize(film, parts, resuming)
+    stylize(video, parts, resuming)
     assert sum(read) == FRAMES - 27 + 1  # the frame before shows that seeking gives what decoding does
     names = [path.name for path in whole.iterdir()] if not suffix else ["."]
     assert all((whole / name).read_bytes() == (parts / name).read_bytes() for name in names)
 
 
 def test_where_seeking_gives_another_frame_everything_is_decoded(
-    film: Path, settings: StylizeSettings, monkeypatch: pytest.MonkeyPatch
+    video: Path, settings: StylizeSettings, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    whole, parts = film.with_name("whole.mp4"), film.with_name("parts.mp4")
-    stylize(film, whole, settings)
+    whole, parts = video.with_name("whole.mp4"), video.with_name("parts.mp4")
+    stylize(video, whole, settings)
     resuming = replace(settings, resume=True)
     with pytest.raises(Stop):
-        stylize(film, parts, resuming, _stopping_at(29))
+        stylize(video, parts, resuming, _stopping_at(29))
     opened: list[object] = []
 
     def wrong(*args: Any, **options: Any) -> Any:
@@ -144,15 +146,15 @@ def test_where_seeking_gives_another_frame_everything_is_decoded(
         return open_video(*args[:-1], args[-1] - Fraction(1, 5) if args[-1] else None, **options)
 
     monkeypatch.setattr(session, "open_video", wrong)
-    stylize(film, parts, resuming)
+    stylize(video, parts, resuming)
     assert len(opened) == 2 and opened[0] is not None and opened[1] is None
     assert whole.read_bytes() == parts.read_bytes()
 
 
 @pytest.mark.parametrize("name", ["out.gif", "out.apng"])
-def test_what_cant_be_resumed_says_so(film: Path, settings: StylizeSettings, name: str) -> None:
+def test_what_cant_be_resumed_says_so(video: Path, settings: StylizeSettings, name: str) -> None:
     settings = replace(settings, resume=True, duration=Fraction(1, 5))
-    report = stylize(film, film.with_name(name), settings)
+    report = stylize(video, video.with_name(name), settings)
     assert any(
         "is written in one pass: an interrupted run starts from the beginning" in note
         for note in report.notes
@@ -160,8 +162,8 @@ def test_what_cant_be_resumed_says_so(film: Path, settings: StylizeSettings, nam
 
 
 def _stopping_at(frame: int) -> Callable[[int, int | None], None]:
-    def tell(done: int, expected: int | None) -> None:
+    def callback(done: int, expected: int | None) -> None:
         if done == frame:
             raise Stop
 
-    return tell
+    return callback

@@ -47,7 +47,7 @@ def test_what_cant_be_stored_is_refused(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "name", ["os:system", "scenivid.engine:stylize", "scenivid.nowhere:X", "subprocess:Popen"]
 )
-def test_a_file_makes_nothing_but_our_dataclasses(tmp_path: Path, name: str) -> None:
+def test_a_file_can_only_instantiate_our_dataclasses(tmp_path: Path, name: str) -> None:
     structure = json.dumps({"class": name, "fields": {}})
     save_file({}, tmp_path / "s", {"structure": structure})
     with pytest.raises(CheckpointError, match="damaged"):
