@@ -97,10 +97,8 @@ class RateEstimator:
         times.append((now, done))
         while len(times) > 2 and times[1][0] <= now - _WINDOW_S:
             times.popleft()
-        (oldest_time, oldest_done), warm_up = (
-            times[0],
-            max(_MIN_WARM_UP_S, min(_WARM_UP_INTERVALS * self._longest_interval, _WINDOW_S)),
-        )
+        oldest_time, oldest_done = times[0]
+        warm_up = max(_MIN_WARM_UP_S, min(_WARM_UP_INTERVALS * self._longest_interval, _WINDOW_S))
         elapsed = now - oldest_time
         return (done - oldest_done) / elapsed if elapsed >= warm_up and done > oldest_done else None
 
@@ -141,11 +139,8 @@ class Meter:
             eta = overall_eta = None
             if expected is not None and (rate or done >= expected):
                 eta = max(0, expected - done) / (rate or 1)
-                mean = (
-                    self._finished_seconds / self._finished_files
-                    if self._finished_files
-                    else seconds - loading + eta
-                )
+                count = self._finished_files
+                mean = self._finished_seconds / count if count else seconds - loading + eta
                 overall_eta = eta + mean * (self._files - file) if mean > 0 else None
             state = ProgressState(
                 name, self._unit, done, expected, rate, eta, seconds, file, self._files, overall_eta

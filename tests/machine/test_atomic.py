@@ -26,8 +26,8 @@ ENDED = """
 
     try:
         with cancellable():
-            atomic.make_file(Path({folder!r}) / "out.mp4")
-            atomic.make_folder(Path({folder!r}) / "frames")
+            atomic.create_temp_file(Path({folder!r}) / "out.mp4")
+            atomic.create_temp_folder(Path({folder!r}) / "frames")
             os.kill(os.getpid(), signal.{name})
             print("not reached")
     except Cancelled as stop:

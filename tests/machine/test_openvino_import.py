@@ -9,14 +9,16 @@ from importlib.util import find_spec
 import pytest
 
 pytestmark = pytest.mark.skipif(find_spec("openvino") is None, reason="no OpenVINO for this machine")
-LEAN = "import sys; from scenivid.machine.openvino_import import import_openvino;openvino = openvino_lean();"
+LEAN = (
+    "import sys; from scenivid.machine.openvino_import import import_openvino;openvino = import_openvino();"
+)
 
 
 @pytest.mark.parametrize(
     "code",
     [
         "assert 'openvino.tools.ovc' not in sys.modules; openvino.Core();"
-        "assert not hasattr(openvino, 'nonsense') and openvino_lean() is openvino;"
+        "assert not hasattr(openvino, 'nonsense') and import_openvino() is openvino;"
         "openvino.convert_model; assert 'openvino_telemetry' not in sys.modules",
         "from openvino import convert_model as c; assert c is openvino.tools.ovc.convert_model",
         "import openvino; assert openvino.convert_model is openvino.tools.ovc.convert_model",

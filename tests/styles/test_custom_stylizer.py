@@ -52,15 +52,15 @@ def grey(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize(
-    ("dial", "wanted", "level"),
+    ("dial", "requested", "level"),
     [(1.0, 1.0, 51), (0.5, 0.5, 102), (1.0, 0.5, 102), (0.5, 0.25, 127.5)],
     ids=["full", "by its dial", "by a blend", "half of each"],
 )
 def test_strength_below_the_models_own_is_blended(
-    grey: Path, dial: float, expected: float, level: float
+    grey: Path, dial: float, requested: float, level: float
 ) -> None:
     settings = scenivid.StylizeSettings(
-        strength=expected, consistency=0.0, codec="ffv1", device="cpu", decoder="pyav"
+        strength=requested, consistency=0.0, codec="ffv1", device="cpu", decoder="pyav"
     )
     style = Darker(dial)
     report = scenivid.stylize(grey, grey.with_name("out.mkv"), settings, stylizer=style)

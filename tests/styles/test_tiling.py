@@ -18,7 +18,7 @@ def test_tiles_cover_the_frame_once_and_windows_of_one_shape_hold_their_margins(
     (height, width), margin, count = size, 176, np.zeros(size, int)
     pairs = list(windows(height, width, tile, margin, 16, least))
     for box, wide in pairs:
-        box.of(count)[:] += 1
+        box.crop(count)[:] += 1
         seen = box.grown(margin, height, width)
         assert wide.top <= seen.top and seen.bottom <= wide.bottom
         assert wide.left <= seen.left and seen.right <= wide.right

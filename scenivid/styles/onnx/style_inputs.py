@@ -42,14 +42,12 @@ class BoundSession:
         self._session, self._content, self._values = session, content, values
 
     def get_inputs(self) -> list[Any]:
-
         return [self._content]
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._session, name)
 
     def run(self, names: list[str], feed: Mapping[str, Any], options: Any) -> list[Any]:
-
         results: list[Any] = self._session.run(names, {**feed, **self._values}, options)
         return results
 
@@ -76,10 +74,8 @@ class StyleInputs:
         if self.predictor is None:
             values[self.style.name] = _encode_style_image(image, self.style, encode)
         else:
-            predictor_input = self.predictor.get_inputs()[0]
-            vector = run_session(
-                self.predictor, _encode_style_image(image, predictor_input, encode), self.name, OPEN_TIMEOUT_S
-            )
+            encoded = _encode_style_image(image, self.predictor.get_inputs()[0], encode)
+            vector = run_session(self.predictor, encoded, self.name, OPEN_TIMEOUT_S)
             shape = _concrete_shape(self.style.shape, 1)
             dynamic = [axis for axis, side in enumerate(self.style.shape) if not isinstance(side, int)]
             if dynamic and dynamic[-1] > 0:  # the vector's length is dynamic

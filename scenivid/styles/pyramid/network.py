@@ -79,9 +79,8 @@ class UngradedPyramid(nn.Module):
         if self.params.patches:
             flat = flatten_patches(flat, self.params.patches)
         side = enlarge(side)
-        flat = _upsample_with_offsets(
-            flat, enlarge(offset.clamp(-MAX_OFFSET, MAX_OFFSET)) * (side / (1 + side.abs()))
-        )
+        offset = enlarge(offset.clamp(-MAX_OFFSET, MAX_OFFSET)) * (side / (1 + side.abs()))
+        flat = _upsample_with_offsets(flat, offset)
         line = enlarge(ink) / (1 + enlarge(distance) ** 2) ** 2
         detail = enlarge(detail)
         return torch.cat([flat + detail * (frame - flat), line, detail], 1)

@@ -33,13 +33,12 @@ def flatten_patches(half: Any, amount: float) -> Any:
     for _ in range(2):
         broad = _smooth(broad, *_BROAD)
     change = _smooth(rescale(broad, 2), *_CRISP) - half
-    distance = sum_channels(change * change) * _HALF_DISTANCE**-2
-    return half + change * (amount / (1 + distance * distance))
+    squared_distance = sum_channels(change * change) * _HALF_DISTANCE**-2
+    return half + change * (amount / (1 + squared_distance * squared_distance))
 
 
 def _smooth(rgb: Any, gradient_sigma: float, colour_sigma: float, flat_threshold: float) -> Any:
-    weight = flat_threshold / (
-        flat_threshold + gaussian_filter(sum_channels(squared_gradient(rgb)), gradient_sigma)
-    )
+    roughness = gaussian_filter(sum_channels(squared_gradient(rgb)), gradient_sigma)
+    weight = flat_threshold / (flat_threshold + roughness)
     weight = weight * weight * weight
     return gaussian_filter(weight * rgb, colour_sigma, _TAIL) / gaussian_filter(weight, colour_sigma, _TAIL)

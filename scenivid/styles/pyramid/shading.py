@@ -70,10 +70,8 @@ def cel_shade(half: Any, line: Any, amount: float) -> Any:
     guide = light + _smoothing_weight(smooth) * contrast
     steepness = _steepness(_gradient(guide))
     quarter = average_pool(smooth, 2)
-    position, tones = (
-        _soft_quantise(_band_position(guide), steepness),
-        _tones(quarter, average_pool(steepness, 2)),
-    )
+    position = _soft_quantise(_band_position(guide), steepness)
+    tones = _tones(quarter, average_pool(steepness, 2))
     tone = rescale(tones[0], CELL // 2)
     for index in range(_TONES - 1):
         tone = tone + (position - index).clip(0, 1) * rescale(tones[index + 1] - tones[index], CELL // 2)

@@ -116,7 +116,7 @@ class _TiledPass:
             if result is None:
                 result = part.new_empty((1, part.shape[1], height, width), device="cpu")
                 result = result.to(memory_format=torch.channels_last)
-            box.of(result).copy_(part)
+            box.crop(result).copy_(part)
         assert result is not None, "a frame has at least one pixel"
         self.features = result
         return merge(parts, pixels)
@@ -127,10 +127,10 @@ class _TiledPass:
         height, width = skip.shape[-2:]
         result = torch.empty_like(skip)
         for box in boxes(height, width, max(self.tile * width // self.full_width, 8)):
-            part = box.of(self.features).to(self.device)
+            part = box.crop(self.features).to(self.device)
             for step in pending:
                 part = step(part)
-            box.of(result).copy_(part + box.of(skip).to(self.device))
+            box.crop(result).copy_(part + box.crop(skip).to(self.device))
         self.features = result
 
     def _tile(

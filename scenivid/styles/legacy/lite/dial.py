@@ -31,7 +31,7 @@ class Dialled(nn.Module, ABC):
         """A network without a dial that paints at this strength.
 
         Args:
-            strength: `GENTLEST` to 1, where 1 is what `forward` gives.
+            strength: `MIN_MODEL_STRENGTH` to 1, where 1 is what `forward` gives.
 
         Returns:
             A copy; the network itself if it has no dial.

@@ -103,7 +103,7 @@ class LitePainter(Stylizer):
             part = self._output(request)
             if raw is None:
                 raw = np.empty((image.shape[0] // 2, image.shape[1] // 2, part.shape[2]), part.dtype)
-            inner = box.within(wide)
+            inner = box.relative_to(wide)
             raw[_half(box)] = part[_half(inner)]
         assert raw is not None
         return raw
