@@ -43,7 +43,7 @@ from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.frame import rgb_to_planes
 
 LONG_GAP = 8
-OURS = "`scenivid steady`"
+OURS = "`scenivid deflicker`"
 BASELINE = "no deflickering"
 _TRAIL = 6
 """Frames for which a disoccluded pixel counts as new."""

@@ -110,7 +110,8 @@ class MetricAccumulator:
         maps = error_maps(before, now, pair)
         self.visible.append(float(pair.visible.mean()))
         self.heat += cv2.resize(maps[1], _HEAT_GRID[::-1], interpolation=cv2.INTER_AREA)
-        values = {"e_warp": pair.mean_error(maps), "change": np.abs(now - before).mean((1, 2, 3))}
+        values: dict[str, NDArray[Any]] = {"e_warp": pair.mean_error(maps)}
+        values["change"] = np.abs(now - before).mean((1, 2, 3))
         if len(self._recent) == _LONG_GAP:
             oldest = self._recent[0]
             pair = pair_flow(flow(oldest, current), flow(current, oldest))

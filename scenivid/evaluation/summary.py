@@ -147,9 +147,8 @@ def _temporal_rows(metrics: MetricAccumulator) -> Iterator[Row]:
         "vbench_minus_source", "VBench flicker − source's × 1000", "higher", relative, digits=2, scale=1000
     )
     for key in ("clip", "dino"):
-        values, note = (
-            (_means(metrics.curves[key]), "") if getattr(metrics.networks, key) else ({}, NOT_AVAILABLE)
-        )
+        available = getattr(metrics.networks, key) is not None
+        values, note = _means(metrics.curves[key]) if available else {}, "" if available else NOT_AVAILABLE
         yield Row(f"{key}_consistency", f"{key.upper()} consistency", "higher", values, note, digits=4)
 
 
