@@ -1,26 +1,205 @@
-"""What `--quality` changes in a run. The output size of a draft is in `StylizeSettings`."""
+"""Decides how a run is carried out. Planning is a pure function: it loads, compiles and measures nothing.
+
+`make_plan` takes the settings and facts about the source, the model and the device. `build` then loads what
+the plan needs, and resolves the few choices that only loading can make.
+"""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+import numpy as np
 
 from scenivid.engine.settings import StylizeSettings
+from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.motion.dis import Effort
+from scenivid.pixels import Depth, Layout
+from scenivid.stages.analyse.key_frames import MAX_INTERVAL
+from scenivid.stages.analyse.stage import MotionPlan
 from scenivid.stages.finish.planes import size_for_inference
+from scenivid.stages.formats import FrameFormat
+from scenivid.stages.pipeline import QUEUE_DEPTH
 from scenivid.stages.reuse.stages import ReusePlan
 from scenivid.stages.reuse.tiles import TileGrid
+from scenivid.styles.card import ModelCard
+from scenivid.styles.families import upscaled_size
 
 _DRAFT_SIDE = 360
-"""Shorter side at which a draft runs the model, at most, in pixels."""
+"""Largest shorter side at which a draft runs the model, in pixels."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
-"""`Reuse.tolerance` and `Reuse.effort`; `eval/quality_levels.py` measures their effect."""
+"""The tolerance and the effort of `ReusePlan`; `eval/quality_levels.py` measures their effect."""
 _NOT_SHARPENED = 1.3
 """Factor on the tolerance for frames that aren't upscaled, since upscaling sharpens errors with the edges."""
+_BATCH_PIXELS, _MAX_BATCH = 2**24, 32
+"""Limits of `--batch auto`, in pixels and in frames. A larger batch costs memory and gains no speed."""
+_LARGE_PLANES, _LARGE_TENSORS = 2**20, 2**22
+"""Pixels in a frame above which only one frame or batch waits between two stages, to save memory."""
+_DIS = ("auto", "dis")
+"""The values of `--flow` that mean DIS for planes. Skipping frames and reusing results need it."""
+_NO_TWOS = "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
+_NO_INTERPOLATION = "every frame is stylized: --key-frames needs --flow dis and --consistency above 0"
 
 
-def inference_side(settings: StylizeSettings, usual: int | None) -> int | None:
-    """The shorter side for `--paint auto`, given the model's own; None for the frame's."""
-    return min(usual or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else usual
+@dataclass(frozen=True)
+class SourceFacts:
+    """The frames of a run. The size and the formats are as in `FrameFormat`."""
+
+    size: tuple[int, int]
+    depth: Depth | None = np.uint8
+    layout: Layout | None = None
+    live: bool = False
+    """Whether each result is needed before the next frame arrives."""
+
+
+@dataclass(frozen=True)
+class ModelFacts:
+    """What stylizes the frames. The fields from `card` on are those of `Stylizer`."""
+
+    kind: Literal["model", "prestylized", "keyframes", "identity"]
+    """A model, a video stylized elsewhere, painted keyframes, or nothing but `--like` and effects."""
+    card: ModelCard
+    paint_size: int | None = None
+    context: int | None = None
+    stateless: bool = False
+    strength: float = 1.0
+    ink: float | None = None
+    has_gaps: bool = False
+    """Whether the video stylized elsewhere lacks some frames."""
+
+
+@dataclass(frozen=True)
+class DeviceFacts:
+    """Where a run takes place."""
+
+    name: str
+    cores: int
+    tensors: bool | None = None
+    """Forces the tensor backend or the plane backend."""
+
+
+@dataclass(frozen=True)
+class Plan:
+    """How a run is carried out. The defaults describe a run that changes no image."""
+
+    format: FrameFormat
+    threads: Threads
+    tensors: bool = False
+    """Whether the stages use the tensor backend instead of the plane backend."""
+    batch: int = 1
+    queue_depth: int = QUEUE_DEPTH
+    flow: str = "none"
+    """As `--flow`. Loading resolves 'auto', since it depends on the downloaded weights."""
+    motion: MotionPlan | None = None
+    """None estimates no optical flow."""
+    upscaled_size: tuple[int, int] | None = None
+    """Height and width to which small frames are upscaled for the model."""
+    reuse: ReusePlan | None = None
+    """None runs the model on whole frames."""
+    reuse_threads: Threads | None = None
+    """Takes the place of `threads` while results are reused."""
+    guard: bool = False
+    consistency: float = 0.0
+    blend: float = 1.0
+    ink: float = 0.0
+    """`blend` and `ink` are as in `Finish`."""
+    reported: Mapping[str, Any] = field(default_factory=dict)
+    """Resolved settings that are recorded only where they apply, so that older journals still match."""
+    notes: tuple[str, ...] = ()
+    """Remarks for the user on options that have no effect."""
+    reasons: Mapping[str, str] = field(default_factory=dict)
+    """The outcome and the reason of each automatic choice."""
+
+
+def make_plan(
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts | None, device: DeviceFacts
+) -> Plan:
+    """Plan a run. Without a `model`, frames pass through unchanged."""
+    on_cpu, size = device.name == "cpu", source.size
+    reasons: dict[str, str] = {}
+    notes: tuple[str, ...]
+    if model is None:
+        format = FrameFormat(size, size, source.depth, source.layout if on_cpu else None)
+        notes, reasons["stages"] = (_NO_TWOS,) if settings.twos else (), "none, as nothing changes the image"
+        return Plan(format, allocate_threads(False, device.cores), notes=notes, reasons=reasons)
+
+    consistency = settings.consistency
+    if model.kind in ("keyframes", "identity"):
+        consistency, reasons["deflickering"] = 0.0, "off, as no model causes flicker; it would only blur"
+    small, reasons["inference size"] = _choose_inference_size(settings, size, model)
+    upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
+    if upscaled is not None:
+        reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
+    obstacle = _reuse_obstacle(settings, model.context, small)
+    requested, interval, reasons["interpolation"] = _choose_interval(
+        settings, source, model, on_cpu, obstacle
+    )
+    planes_only = _needs_planes(settings, consistency, interval)
+    tensors, reasons["backend"] = _choose_backend(device, planes_only)
+    flow = "none" if consistency == 0 else "dis" if planes_only and settings.flow == "auto" else settings.flow
+    if planes_only and consistency > 0:
+        reasons["flow"] = "DIS, as frames are skipped"
+
+    can_skip = flow in _DIS and not tensors
+    twos = settings.twos and can_skip and model.kind != "prestylized"
+    notes = (_NO_TWOS,) if settings.twos and not twos else ()
+    if not can_skip and settings.key_frames not in ("auto", 1):
+        notes += (_NO_INTERPOLATION,)
+    if interval > 1 and (twos or not can_skip):
+        interval, reasons["interpolation"] = 1, "off, as it needs DIS, deflickering, planes and no --twos"
+    if obstacle is None and (tensors or upscaled is not None):
+        obstacle = "the tensor backend has no tiles" if tensors else "frames are upscaled for the model"
+    reuse = None if obstacle else plan_reuse(settings, model.context, size, small)
+    reasons["reuse"] = f"off, as {obstacle}" if obstacle else f"on, for --quality {settings.quality}"
+
+    parallel = model.stateless and settings.like is None  # a palette has a state
+    threads = allocate_threads(parallel, device.cores)
+    # On two cores, the other stages fill one of them, and a second worker would only cost memory.
+    reuse_threads = Threads(1, threads.each, threads.filters) if device.cores == 2 else threads
+    workers = (reuse_threads if reuse else threads).painters
+    reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
+    batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
+    is_large = size[0] * size[1] > (_LARGE_TENSORS if tensors else _LARGE_PLANES)
+    reasons["queue depth"] = (
+        "1, to save memory on large frames" if is_large else f"{QUEUE_DEPTH}, the default"
+    )
+
+    reported: dict[str, Any] = {} if requested == 1 else {"key_frames": interval}
+    if settings.twos:
+        reported["twos"] = twos
+    if not (on_cpu or tensors):  # earlier versions used tensors here, and their runs can't be resumed
+        reported["planes"] = True
+    return Plan(
+        FrameFormat(size, small, source.depth, None if tensors else source.layout),
+        threads,
+        tensors=tensors,
+        batch=batch,
+        queue_depth=1 if is_large else QUEUE_DEPTH,
+        flow=flow,
+        motion=MotionPlan(interval, twos) if consistency > 0 else None,
+        upscaled_size=upscaled,
+        reuse=reuse,
+        reuse_threads=reuse_threads,
+        guard=settings.guard == "on",
+        consistency=consistency,
+        blend=min(settings.strength / model.strength, 1.0),
+        ink=settings.ink if settings.ink is not None else model.ink or 0.0,
+        reported=reported,
+        notes=notes,
+        reasons=reasons,
+    )
+
+
+def needs_planes(settings: StylizeSettings) -> bool:
+    """Whether the settings ask for something that only the plane backend can do, on any device."""
+    interval = settings.key_frames if isinstance(settings.key_frames, int) else 1
+    return _needs_planes(settings, settings.consistency, interval)
+
+
+def inference_side(settings: StylizeSettings, preferred: int | None) -> int | None:
+    """The shorter side for `--paint auto`, given the model's preference; None for the frame's own."""
+    return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 
 
 def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
@@ -32,26 +211,82 @@ def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int |
 def plan_reuse(
     settings: StylizeSettings, context: int | None, size: tuple[int, int], small: tuple[int, int]
 ) -> ReusePlan | None:
-    """How a run on the CPU reuses results; None if it can't, or if that wouldn't save time.
+    """Plan how a run on the CPU reuses results; None if it can't, or if that wouldn't save time.
 
-    Args:
-        context: `Stylizer.context`.
-        size, small: height and width of the frames, and `inference_size`.
+    `context` is the model's, `size` is that of the frames, and `small` is from `inference_size`.
     """
-    has_history = settings.consistency > 0 and settings.flow in ("auto", "dis")
-    whole_frames = settings.like is not None or settings.guard == "on"
-    skips_frames = settings.twos or settings.key_frames != 1
-    if settings.quality not in _REUSE or context is None or not has_history or whole_frames or skips_frames:
+    if context is None or _reuse_obstacle(settings, context, small):
         return None
-    grid, (tolerance, effort) = TileGrid(small, context), _REUSE[settings.quality]
-    return (
-        ReusePlan(grid, tolerance * (_NOT_SHARPENED if small == size else 1), effort)
-        if grid.saves_time
-        else None
-    )
+    tolerance, effort = _REUSE[settings.quality]
+    return ReusePlan(TileGrid(small, context), tolerance * (_NOT_SHARPENED if small == size else 1), effort)
 
 
-def with_interpolation(settings: StylizeSettings) -> StylizeSettings:
-    """The settings of a run that reuses no results: a draft then interpolates frames."""
-    wanted = settings.quality == "draft" and settings.key_frames == 1 and not settings.twos
-    return replace(settings, key_frames="auto") if wanted else settings
+def _reuse_obstacle(settings: StylizeSettings, context: int | None, small: tuple[int, int]) -> str | None:
+    if settings.quality not in _REUSE:
+        return f"--quality is {settings.quality}"
+    if context is None:
+        return "the style needs whole frames"
+    if settings.consistency == 0 or settings.flow not in _DIS:
+        return "it needs deflickering with DIS"
+    if settings.like is not None or settings.guard == "on":
+        return "--like and --guard need whole frames"
+    if settings.twos or settings.key_frames != 1:
+        return "frames are skipped instead"
+    return None if TileGrid(small, context).saves_time else "the frames are too small for it to save time"
+
+
+def _needs_planes(settings: StylizeSettings, consistency: float, interval: int) -> bool:
+    skips_frames = (settings.twos or interval > 1) and consistency > 0 and settings.flow in _DIS
+    return skips_frames or settings.carried is not None
+
+
+def _choose_inference_size(
+    settings: StylizeSettings, size: tuple[int, int], model: ModelFacts
+) -> tuple[tuple[int, int], str]:
+    if model.kind == "identity":
+        return size, "the full size, as no model runs"
+    side = inference_side(settings, model.paint_size) if model.kind == "model" else model.paint_size
+    height, width = inference_size(settings, size, side)
+    origin = "the style" if side == model.paint_size else "--quality draft"
+    return (height, width), f"{width}x{height}, from {origin if settings.paint == 'auto' else 'the settings'}"
+
+
+def _choose_interval(
+    settings: StylizeSettings,
+    source: SourceFacts,
+    model: ModelFacts,
+    on_cpu: bool,
+    reuse_obstacle: str | None,
+) -> tuple[int | str, int, str]:
+    """Return the effective `--key-frames`, the largest distance between key frames, and the reason."""
+    requested, reason = settings.key_frames, "as requested"
+    is_draft = on_cpu and settings.quality == "draft"
+    if model.kind in ("keyframes", "prestylized"):
+        requested, reason = "auto" if model.has_gaps else 1, "to match the frames that are already stylized"
+    elif is_draft and requested == 1 and not settings.twos and reuse_obstacle and not source.live:
+        requested, reason = "auto", "as a draft that reuses nothing interpolates instead"
+    if requested == "auto" and not on_cpu and model.stateless:
+        # A large GPU runs a small, stateless network in 2 or 3 ms.
+        return requested, 1, "off, as the GPU stylizes a frame faster than the host interpolates one"
+    interval = MAX_INTERVAL if requested == "auto" else requested
+    outcome = f"at intervals of up to {interval}" if interval > 1 else "off"
+    return requested, interval, f"{outcome}, {reason}"
+
+
+def _choose_backend(device: DeviceFacts, planes_only: bool) -> tuple[bool, str]:
+    if device.tensors is not None:
+        return device.tensors, f"{'tensors' if device.tensors else 'planes'}, as requested"
+    if device.name == "cpu":
+        return False, "planes, which are faster on a CPU"
+    if planes_only:
+        return False, f"planes, for skipped frames or painted keyframes; only networks run on {device.name}"
+    return True, f"tensors, so that all stages run on {device.name}"
+
+
+def _choose_batch(requested: int | str, size: tuple[int, int], tensors: bool) -> tuple[int, str]:
+    if not tensors:
+        return 1, "1, as planes gain no speed from batches"
+    if isinstance(requested, int):
+        return requested, f"{requested}, as requested"
+    batch = max(1, min(_MAX_BATCH, _BATCH_PIXELS // (size[0] * size[1])))
+    return batch, f"{batch}, beyond which a batch costs memory and gains no speed"

@@ -1,6 +1,6 @@
-"""One value of 'auto' for all runs of a batch, on however many machines: the first run chooses for all.
+"""Gives an automatic setting one value in all jobs of a batch, on any number of machines.
 
-Each choice is a small file in a folder that all of them see. It appears whole or not at all.
+The first job to choose writes its choice atomically to a small file, in a folder that all jobs can read.
 """
 
 from __future__ import annotations
@@ -15,46 +15,33 @@ from pathlib import Path
 _log = logging.getLogger(__name__)
 
 
-def share_choice(folder: Path | None, what: str, mine: str) -> str:
-    """The choice that the first run made, whichever that was.
+def share_choice(folder: Path | None, name: str, proposal: str) -> str:
+    """Return the value that the first job proposed for the choice `name`.
 
-    Args:
-        folder: where choices are kept; None for a run that has none to agree with.
-        what: name of the choice.
-        mine: what this run would choose. Where nothing can be read or written, it is taken.
+    The result is `proposal` itself if there is no `folder`, or if it can't be read or written.
     """
     if folder is None:
-        return mine
-    path = folder / f"{hashlib.sha256(what.encode(errors='replace')).hexdigest()[:20]}.auto.json"
+        return proposal
+    path = folder / f"{hashlib.sha256(name.encode(errors='replace')).hexdigest()[:20]}.auto.json"
     try:
-        known = _read(path)
-        if known is None:
-            _put(path, json.dumps({"what": what, "is": mine}))
-            known = _read(path)
+        if not path.exists():
+            _write_unless_exists(path, json.dumps({"what": name, "is": proposal}))
+        return str(json.loads(path.read_text(encoding="utf-8"))["is"])
     except (OSError, ValueError, KeyError, TypeError) as exc:
         _log.debug("%s: can't share settings with other processes: %s", path, exc)
-        known = None
-    return mine if known is None else known
+        return proposal
 
 
-def _read(path: Path) -> str | None:
+def _write_unless_exists(path: Path, text: str) -> None:
+    temporary = path.with_name(f".{secrets.token_hex(8)}.part")
     try:
-        return str(json.loads(path.read_text(encoding="utf-8"))["is"])
-    except FileNotFoundError:
-        return None
-
-
-def _put(path: Path, text: str) -> None:
-    """Write a file, whole, unless there is one."""
-    part = path.with_name(f".{secrets.token_hex(8)}.part")
-    try:
-        part.parent.mkdir(parents=True, exist_ok=True)
-        part.write_text(text, encoding="utf-8")
+        temporary.parent.mkdir(parents=True, exist_ok=True)
+        temporary.write_text(text, encoding="utf-8")
         try:
-            os.link(part, path)
+            os.link(temporary, path)
         except FileExistsError:
             pass
-        except OSError:  # no hard links here
-            part.replace(path)
+        except OSError:  # the file system has no hard links
+            temporary.replace(path)
     finally:
-        part.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)

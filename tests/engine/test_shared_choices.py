@@ -11,8 +11,9 @@ from small_runs import make_clip
 
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.batch.records import RECORDS_FOLDER
-from scenivid.engine import StylizeSettings, build
+from scenivid.engine import StylizeSettings
 from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.segments.journal import Journal
 from scenivid.engine.shared_choices import share_choice
 
@@ -27,18 +28,18 @@ def test_the_first_choice_is_everybodys(tmp_path: Path) -> None:
 
 
 def test_who_chooses_at_the_same_time_gets_the_same(tmp_path: Path) -> None:
-    start, got = threading.Barrier(8), []
+    start, results = threading.Barrier(8), []
 
     def choose(number: int) -> None:
         start.wait()
-        got.append(share_choice(tmp_path, "engine", str(number)))
+        results.append(share_choice(tmp_path, "engine", str(number)))
 
     threads = [threading.Thread(target=choose, args=(number,)) for number in range(8)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    assert len(got) == 8 and len(set(got)) == 1
+    assert len(results) == 8 and len(set(results)) == 1
 
 
 def test_where_nothing_can_be_kept_each_chooses(tmp_path: Path) -> None:
@@ -56,15 +57,15 @@ def test_a_batch_paints_as_its_first_run_chose(
     share_choice(tmp_path / "out" / RECORDS_FOLDER, f"engine of {style} at 96x64", "torch")
     share_choice(tmp_path / "out" / RECORDS_FOLDER, f"precision of {style}", "fp32")
     engines = []
-    real = build.painter_for
+    real = ModelCache.compile
 
-    def spy(*given: object) -> object:
-        made = real(*given)  # type: ignore[arg-type]
-        engines.append((made[2], given[1].precision))  # type: ignore[attr-defined]
-        return made
+    def spy(*arguments: object) -> object:
+        compiled = real(*arguments)  # type: ignore[arg-type]
+        engines.append((compiled.engine, compiled.precision))  # type: ignore[attr-defined]
+        return compiled
 
-    monkeypatch.setattr(build, "painter_for", spy)
-    assert [one.status for one in run_jobs(jobs)] == ["done", "done"]
+    monkeypatch.setattr(ModelCache, "compile", spy)
+    assert [job.status for job in run_jobs(jobs)] == ["done", "done"]
     assert engines == [("torch", "fp32")] * 2
 
 

@@ -1,0 +1,105 @@
+"""The planner, as a table: settings and facts go in, a plan comes out, and nothing is loaded."""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import FrozenInstanceError, replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from scenivid.engine.build import Request, build
+from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
+from scenivid.engine.settings import StylizeSettings
+from scenivid.pixels import Layout
+from scenivid.styles.card import ModelCard
+
+CARD = ModelCard(name="any", architecture="own")
+HD = SourceFacts((1080, 1920), layout=Layout("bt709", False))
+TILED = ModelFacts("model", CARD, paint_size=720, context=16, stateless=True, ink=0.5)
+RECURRENT = ModelFacts("model", CARD, paint_size=540, strength=0.8)
+GAPS = ModelFacts("prestylized", CARD, paint_size=480, has_gaps=True)
+KEYFRAMES = ModelFacts("keyframes", CARD, paint_size=540, stateless=True)
+IDENTITY = ModelFacts("identity", CARD)
+CPU, GPU = DeviceFacts("cpu", 8), DeviceFacts("cuda:0", 8)
+TINY, LIVE = SourceFacts((144, 256)), replace(HD, live=True)
+
+# fmt: off
+TABLE = [
+    ({}, HD, TILED, CPU,
+     dict(small=(720, 1280), tensors=False, yuv=True, reuse=True, interval=1, batch=1, workers=4, ink=0.5,
+          queue_depth=1, flow="auto", reported={}, notes=0)),
+    ({}, HD, TILED, DeviceFacts("cpu", 2), dict(reuse=True, workers=1)),
+    ({"quality": "best"}, HD, TILED, DeviceFacts("cpu", 2), dict(reuse=False, workers=2)),
+    ({"quality": "draft"}, HD, TILED, CPU, dict(small=(360, 640), reuse=True, interval=1)),
+    ({"quality": "draft"}, HD, RECURRENT, CPU, dict(reuse=False, interval=4, reported={"key_frames": 4})),
+    ({"quality": "draft"}, LIVE, RECURRENT, CPU, dict(interval=1, reported={})),
+    ({"quality": "draft"}, HD, RECURRENT, GPU, dict(tensors=True, interval=1)),
+    ({}, TINY, TILED, CPU, dict(small=(144, 256), reuse=False, queue_depth=2)),
+    ({"paint": "full", "ink": 0.0}, HD, TILED, CPU, dict(small=(1080, 1920), ink=0.0)),
+    ({"paint": 200}, HD, TILED, CPU, dict(small=(200, 356))),
+    ({"guard": "on"}, HD, TILED, CPU, dict(guard=True, reuse=False)),
+    ({"like": Path("a.png")}, HD, TILED, CPU, dict(reuse=False, workers=1)),
+    ({"consistency": 0.0}, HD, TILED, CPU, dict(flow="none", motion=None, reuse=False)),
+    ({"flow": "none"}, HD, TILED, CPU, dict(flow="none", interval=1, reuse=False)),
+    ({"strength": 0.4}, HD, RECURRENT, CPU, dict(blend=0.5, workers=1)),
+    ({}, HD, TILED, GPU, dict(tensors=True, yuv=False, batch=18, reuse=False, flow="auto", queue_depth=2)),
+    ({}, TINY, TILED, GPU, dict(batch=32)),
+    ({"batch": 3}, HD, TILED, replace(CPU, tensors=True), dict(tensors=True, batch=3, reuse=False)),
+    ({"key_frames": 3}, HD, TILED, CPU,
+     dict(interval=3, flow="dis", reuse=False, reported={"key_frames": 3})),
+    ({"key_frames": "auto"}, HD, TILED, GPU, dict(tensors=True, interval=1, reported={"key_frames": 1})),
+    ({"key_frames": "auto"}, HD, RECURRENT, GPU,
+     dict(tensors=False, interval=4, flow="dis", reported={"key_frames": 4, "planes": True})),
+    ({"key_frames": 2, "flow": "raft-small"}, HD, TILED, GPU, dict(tensors=True, interval=1, notes=1)),
+    ({"twos": True, "key_frames": 2}, HD, TILED, CPU,
+     dict(twos=True, interval=1, notes=0, reported={"key_frames": 1, "twos": True})),
+    ({"twos": True, "consistency": 0.0}, HD, TILED, CPU,
+     dict(motion=None, notes=1, reported={"twos": False})),
+    ({"twos": True}, HD, GAPS, CPU, dict(twos=False, interval=4, notes=1)),
+    ({"quality": "draft"}, HD, GAPS, CPU, dict(small=(480, 854))),
+    ({"carried": Path("keys")}, HD, KEYFRAMES, GPU,
+     dict(tensors=False, consistency=0.0, motion=None, reported={"planes": True})),
+    ({"paint": 200}, HD, IDENTITY, CPU, dict(small=(1080, 1920), consistency=0.0, flow="none")),
+    ({"twos": True}, HD, None, CPU, dict(small=(1080, 1920), yuv=True, motion=None, notes=1)),
+    ({}, HD, None, GPU, dict(tensors=False, yuv=False, batch=1)),
+]
+# fmt: on
+
+
+def _summary(plan: Plan) -> dict[str, Any]:
+    return vars(plan) | {
+        "small": plan.format.inference_size,
+        "yuv": plan.format.layout is not None,
+        "reuse": plan.reuse is not None,
+        "interval": plan.motion and plan.motion.interval,
+        "twos": plan.motion and plan.motion.twos,
+        "workers": (plan.reuse_threads if plan.reuse else plan.threads).painters,
+        "notes": len(plan.notes),
+    }
+
+
+@pytest.mark.parametrize(("options", "source", "model", "device", "expected"), TABLE)
+def test_the_plan_follows_from_the_settings_and_the_facts(options, source, model, device, expected) -> None:
+    plan = make_plan(StylizeSettings(**options), source, model, device)
+    assert {name: _summary(plan)[name] for name in expected} == expected
+    assert plan == make_plan(StylizeSettings(**options), source, model, device)
+    if model is not None:
+        assert {"inference size", "interpolation", "backend", "reuse", "workers", "batch"} <= set(
+            plan.reasons
+        )
+
+
+def test_a_plan_is_frozen_and_names_what_prevents_reuse() -> None:
+    plan = make_plan(StylizeSettings(guard="on"), HD, TILED, CPU)
+    assert plan.reasons["reuse"] == "off, as --like and --guard need whole frames"
+    with pytest.raises(FrozenInstanceError):
+        plan.batch = 2  # type: ignore[misc]
+
+
+def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) -> None:
+    with caplog.at_level(logging.DEBUG, "scenivid"):
+        build(Request(StylizeSettings(style="none", glow=0.5), (64, 96)))
+    assert "backend: planes, which are faster on a CPU" in caplog.messages
+    assert any(message.startswith("after loading: device cpu, flow none") for message in caplog.messages)
