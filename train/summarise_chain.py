@@ -23,7 +23,7 @@ from scenivid.training.chain.recipe import STAGES
 from scenivid.training.run.log import read_log
 
 LARGEST, SMALL = 300_000, 50_000
-"""Bytes of a picture: as a file, and within the page."""
+"""Maximum bytes of an image: as a file, and embedded in the report."""
 
 
 def summarise(runs: Path, out: Path) -> list[Path]:
@@ -93,7 +93,7 @@ def write_curves(logs: dict[str, list[dict[str, float]]], out: Path) -> list[Pat
 
 
 def write_pictures(runs: Path, out: Path) -> list[Path]:
-    """The last samples of each stage, and the pairs, of runs that have no page."""
+    """The last samples of each stage, and the pairs, of runs that have no HTML report."""
     found = {f"{name}-samples": sorted((runs / name / "samples").glob("*.png"))[-1:] for name in STAGES}
     found |= {f"pairs-{name}": [runs / "pairs" / f"{name}.jpg"] for name in ("kept", "dropped")}
     return [
@@ -105,28 +105,28 @@ def write_pictures(runs: Path, out: Path) -> list[Path]:
 
 
 def write_page(runs: Path, out: Path) -> Path:
-    """The chain's page with its pictures in it, and without links to what stays behind."""
+    """Copy the chain's report with its images embedded, and without links to files that aren't copied."""
 
-    def inside(found: re.Match[str]) -> str:
-        held = base64.b64encode(jpg(runs / found[1], SMALL)).decode()
-        return f'src="data:image/jpeg;base64,{held}"'
+    def embed(match: re.Match[str]) -> str:
+        encoded = base64.b64encode(jpg(runs / match[1], SMALL)).decode()
+        return f'src="data:image/jpeg;base64,{encoded}"'
 
-    page = (runs / "chain.html").read_text("utf-8")
-    page = re.sub(r'src="([^":]+\.(?:png|jpg))"', inside, page)
-    page = re.sub(r'<a href="[^"#:]+">(.*?)</a>', r"\1", page)
+    html = (runs / "chain.html").read_text("utf-8")
+    html = re.sub(r'src="([^":]+\.(?:png|jpg))"', embed, html)
+    html = re.sub(r'<a href="[^"#:]+">(.*?)</a>', r"\1", html)
     path = out / "chain.html"
-    path.write_text(page, "utf-8")
+    path.write_text(html, "utf-8")
     return path
 
 
 def write_jpg(source: Path, path: Path) -> Path:
-    """The picture as JPG of at most 300 kB."""
+    """Write the image as a JPEG of at most 300 kB."""
     path.write_bytes(jpg(source, LARGEST))
     return path
 
 
 def jpg(source: Path, largest: int) -> bytes:
-    """A picture as JPG, the quality lowered until it fits."""
+    """Encode an image as JPEG, lowering the quality until it fits."""
     image = cv2.imdecode(np.frombuffer(source.read_bytes(), np.uint8), cv2.IMREAD_COLOR)
     for quality in (90, 80, 70, 55, 40):
         encoded = cv2.imencode(".jpg", image, [cv2.IMWRITE_JPEG_QUALITY, quality])[1].tobytes()

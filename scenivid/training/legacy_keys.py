@@ -1,4 +1,4 @@
-"""Translates recipes written for the first release: old keys to current names, numbers to current units."""
+"""Upgrades recipes of the first release: old keys get their current names, and values their current units."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ def upgrade_keys(program: str | None, recipe: TomlTable) -> None:
     """Replace the old keys of a recipe in place, and log each replacement.
 
     Args:
-        program: which `scenivid train X` it is for.
+        program: the name of the `scenivid train` program that the recipe is for.
 
     Raises:
-        ConfigError: a key is there under both names, or its value makes no sense.
+        ConfigError: a key is present under both names, or its value is invalid.
     """
     try:
         _rename(recipe, "init", "start")
@@ -49,13 +49,13 @@ def upgrade_keys(program: str | None, recipe: TomlTable) -> None:
 
 
 def _rename(
-    table: TomlTable, former: str, name: str, value: Callable[[Any], Any] = lambda same: same
+    table: TomlTable, former: str, name: str, convert: Callable[[Any], Any] = lambda same: same
 ) -> None:
     if former not in table:
         return
     if name in table:
         raise ConfigError(f"recipe: {former} is the former name of {name}: remove one of them")
-    table[name] = value(table.pop(former))
+    table[name] = convert(table.pop(former))
     _log.info("recipe: %s is called %s now: %s", former, name, table[name])
 
 
@@ -64,8 +64,7 @@ def _precision(bf16: bool) -> str:
 
 
 def _upgrade_gan(gan: Any, batch: int) -> None:
-    """`ema_images` said in how many images the average halves; "ada" meant DiffAugment with ADA's
-    probability."""
+    """Convert `ema_images`, the EMA's half-life in images, and "ada", which meant adaptive DiffAugment."""
     if not isinstance(gan, dict) or not {"ema_images", "bf16"} & gan.keys():
         return
     _rename(gan, "ema_images", "ema", lambda images: 0.5 ** (gan.get("batch", batch) / images))
@@ -76,7 +75,7 @@ def _upgrade_gan(gan: Any, batch: int) -> None:
 
 
 def _upgrade_widths(lite: Any) -> None:
-    """The first of four widths was that at half the size, which is `head` now."""
+    """Move the first of four `widths`, the one at half resolution, to `head`."""
     if isinstance(lite, dict) and len(lite.get("widths", ())) == 4:
         lite["head"], *lite["widths"] = lite["widths"]
         _log.info("recipe: of four widths, the first is called head now: %s", lite["head"])
@@ -94,12 +93,12 @@ def _upgrade_diffusion(recipe: TomlTable) -> None:
 
 
 def _upgrade_chain(recipe: TomlTable) -> None:
-    """`[lite]` set a chain's last stage. Its length and its sizes apply to `[style]`, which replaces it."""
+    """Copy the step count and sizes from `[lite]` to `[style]`, which replaces it as a chain's last stage."""
     lite, style = recipe.get("lite"), recipe.get("style", {})
     if not isinstance(lite, dict) or not isinstance(style, dict):
         return
-    given = lite | dict(lite.get("pairs", {}))
-    shared = {key: given[key] for key in _SHARED_WITH_STYLE if given.get(key, "none") != "none"}
+    lite_keys = lite | dict(lite.get("pairs", {}))
+    shared = {key: lite_keys[key] for key in _SHARED_WITH_STYLE if lite_keys.get(key, "none") != "none"}
     if "crop" in shared:
         shared["crop"] = max(shared["crop"], 48)
     if "size" in shared:
@@ -113,6 +112,6 @@ def _upgrade_lite(recipe: TomlTable) -> None:
     if "reach" in recipe:
         shift = recipe.pop("reach") / recipe.get("crop", _CROP)
         recipe["motion"] = {"shift": shift, **recipe.get("motion", {})}
-        _log.info("recipe: reach is called motion.shift now, a share of the crop: %.3f", shift)
+        _log.info("recipe: reach is called motion.shift now, a fraction of the crop: %.3f", shift)
     if recipe.pop("balance_from", "none") != "none":
         _log.warning("recipe: balance_from has no effect any more; use pairs.rare to oversample images")

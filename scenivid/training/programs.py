@@ -1,4 +1,4 @@
-"""The programs of `scenivid train`, by name: each has a package with its `Recipe` and `run`."""
+"""Looks up the programs of `scenivid train` by name. Each has a module with its `Recipe` and `run`."""
 
 from __future__ import annotations
 
@@ -11,5 +11,5 @@ _PACKAGES = {"data": "prepare"}
 
 
 def program_of(name: str) -> Any:
-    """The module that `scenivid train NAME` runs."""
+    """Import the module that `scenivid train NAME` runs."""
     return import_module(f"scenivid.training.{_PACKAGES.get(name, name)}.run")

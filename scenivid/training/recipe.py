@@ -1,6 +1,6 @@
-"""Recipes: a frozen dataclass with defaults is the configuration, TOML and `--set` only override it.
+"""Loads recipes. A frozen dataclass holds the defaults, and a TOML file and `--set` override them.
 
-A program declares what can be set, and nothing else can:
+Only the fields that a program declares can be set:
 
     @dataclass(frozen=True)
     class Recipe:
@@ -9,12 +9,12 @@ A program declares what can be set, and nothing else can:
         photos: Path = Path("data/open/photos")
         learning_rate: float = 2e-4
         augment: Augment = field(default_factory=Augment)       # nested dataclasses are TOML tables
-        workers: int = harmless(2)                       # may change when a run is resumed
+        workers: int = changeable(2)                            # may change on resume
 
     recipe = load_recipe(Recipe, Path("tiny.toml"), ["run.steps=500", "augment.flip=false"])
 
-Types understood: bool, int, float, str, Path, Literal, tuple[X, ...], X | None and dataclasses of these.
-TOML knows no null: write "none" for an optional value.
+Supported types: bool, int, float, str, Path, Literal, tuple[X, ...], X | None and dataclasses of these.
+TOML has no null, so write "none" for an optional value.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from scenivid.training.legacy_keys import upgrade_keys
 _log = logging.getLogger(__name__)
 R = TypeVar("R")
 _MAX_INT = 2**63 - 1
-"""Upper limit where there is none: TOML's largest integer."""
+"""TOML's largest integer, the upper limit of keys that have no other."""
 _MIN_POSITIVE = 1e-12
 """Lower limit of values that must be above 0."""
 _COUNTS = (
@@ -64,22 +64,22 @@ _LIMITS: dict[str, tuple[float, float]] = {
     "zoom_min": (_MIN_POSITIVE, _MAX_INT),
     "zoom_max": (_MIN_POSITIVE, _MAX_INT),
 }
-"""Least and largest value of a key, by its name: what a name means is the same in every recipe."""
+"""Minimum and maximum of a key, by its name. A name has the same meaning in every recipe."""
 
 
 def changeable(default: Any) -> Any:
-    """A field that may change when a run is resumed, since it doesn't alter what is learnt."""
-    return dataclasses.field(default=default, metadata={"harmless": True})
+    """Declare a field that may change when a run is resumed, since it doesn't alter what is learned."""
+    return dataclasses.field(default=default, metadata={"changeable": True})
 
 
 @dataclass(frozen=True)
 class RunSettings:
-    """What every training run has."""
+    """Settings that all training programs share."""
 
     steps: int = changeable(1000)
-    """Optimiser steps in all, counted over every resume."""
+    """Total number of optimiser steps, including those before a resume."""
     seed: int = 0
-    """Everything random follows from it."""
+    """Seed from which all random numbers are derived."""
     checkpoint_minutes: float = changeable(10.0)
     log_every: int = changeable(50)
     """Steps between two lines of log.jsonl; each line holds the means since the line before."""
@@ -96,7 +96,8 @@ class RunSettings:
 
 
 def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) -> R:
-    """Defaults of `cls`, then the TOML file, then each `key.sub=value`, in this order.
+    """Build a recipe from the defaults of `cls`, overridden by the TOML file and then by each
+    `key.sub=value`.
 
     Args:
         cls: a frozen dataclass; every field has a default.
@@ -105,7 +106,7 @@ def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) 
 
     Raises:
         ConfigError: unreadable file, another program's recipe, unknown key (the message lists the known
-            ones), wrong type, or a value that the dataclass's own `__post_init__` refuses.
+            ones), wrong type, or a value that the dataclass's `__post_init__` rejects.
     """
     values: dict[str, Any] = {}
     if path is not None:
@@ -113,28 +114,32 @@ def load_recipe(cls: type[R], path: Path | None, overrides: Sequence[str] = ()) 
             values = read_toml(path)
         except OSError as exc:
             raise ConfigError(f"recipe {path} can't be read: {exc}") from exc
-    own = getattr(cls, "program", None)
-    if own is not None and values.get("program", own) != own:
+    program = getattr(cls, "program", None)
+    if program is not None and values.get("program", program) != program:
         # train/recipes/aozora.toml was a recipe of `train lite`, which is now lite-aozora.toml.
-        if own == "lite" and path is not None and (renamed := path.with_name(f"lite-{path.name}")).is_file():
+        if (
+            program == "lite"
+            and path is not None
+            and (renamed := path.with_name(f"lite-{path.name}")).is_file()
+        ):
             _log.warning("%s is a recipe of `scenivid train %s`: using %s", path, values["program"], renamed)
             return load_recipe(cls, renamed, overrides)
-        raise ConfigError(f"{path} is a recipe of `scenivid train {values['program']}`, not of {own}")
-    upgrade_keys(own, values)
-    given: dict[str, Any] = {}
+        raise ConfigError(f"{path} is a recipe of `scenivid train {values['program']}`, not of {program}")
+    upgrade_keys(program, values)
+    overridden: dict[str, Any] = {}
     for override in overrides:
-        _parse_override(given, override)
-    upgrade_keys(own, given)
-    _merge(values, given)
+        _parse_override(overridden, override)
+    upgrade_keys(program, overridden)
+    _merge(values, overridden)
     recipe: R = _build(cls, values, "")
     return recipe
 
 
-def _merge(values: dict[str, Any], given: Mapping[str, Any]) -> None:
-    for name, value in given.items():
-        held = values.get(name)
-        if isinstance(held, dict) and isinstance(value, dict):
-            _merge(held, value)
+def _merge(values: dict[str, Any], overrides: Mapping[str, Any]) -> None:
+    for name, value in overrides.items():
+        existing = values.get(name)
+        if isinstance(existing, dict) and isinstance(value, dict):
+            _merge(existing, value)
         else:
             values[name] = value
 
@@ -156,45 +161,42 @@ def _parse_override(values: dict[str, Any], override: str) -> None:
     values[name] = value
 
 
-def _build(cls: type[Any], values: Mapping[str, Any], where: str, usual: Any = None) -> Any:
-    """An instance of `cls`; what `values` leaves out is as in `usual`, the field's default."""
+def _build(cls: type[Any], values: Mapping[str, Any], prefix: str, default: Any = None) -> Any:
+    """Build an instance of `cls`. Keys that `values` omits are taken from `default`, if it is given."""
     hints = typing.get_type_hints(cls)
     known = [field.name for field in dataclasses.fields(cls)]
     unknown = sorted(values.keys() - set(known))
     if unknown:
         raise ConfigError(
-            f"unknown recipe key {', '.join(where + name for name in unknown)}; valid keys: "
+            f"unknown recipe key {', '.join(prefix + name for name in unknown)}; valid keys: "
             f"{', '.join(known)}"
         )
-    usual_parts = _defaults(cls) if usual is None else vars(usual)
-    given = {
-        name: _convert(hints[name], value, where + name, usual_parts.get(name))
+    field_defaults = _defaults(cls) if default is None else vars(default)
+    converted = {
+        name: _convert(hints[name], value, prefix + name, field_defaults.get(name))
         for name, value in values.items()
     }
     try:
-        return cls(**given) if usual is None else dataclasses.replace(usual, **given)
+        return cls(**converted) if default is None else dataclasses.replace(default, **converted)
     except (TypeError, ValueError) as exc:
-        raise ConfigError(f"recipe {where.rstrip('.') or cls.__name__}: {exc}") from exc
+        raise ConfigError(f"recipe {prefix.rstrip('.') or cls.__name__}: {exc}") from exc
 
 
 def _defaults(cls: type[Any]) -> dict[str, Any]:
-    values_by_name = {}
-    for field in dataclasses.fields(cls):
-        if field.default_factory is not dataclasses.MISSING:
-            values_by_name[field.name] = field.default_factory()
-        elif field.default is not dataclasses.MISSING:
-            values_by_name[field.name] = field.default
-    return values_by_name
+    return {
+        field.name: field.default if field.default_factory is dataclasses.MISSING else field.default_factory()
+        for field in dataclasses.fields(cls)
+    }
 
 
-def _convert(hint: Any, value: Any, key: str, usual: Any = None) -> Any:
+def _convert(hint: Any, value: Any, key: str, default: Any = None) -> Any:
     origin, inner = typing.get_origin(hint), typing.get_args(hint)
     if origin in (typing.Union, types.UnionType):
         if type(None) in inner and (value is None or value == "none"):
             return None
         rest = [option for option in inner if option is not type(None)]
         if len(rest) == 1:
-            return _convert(rest[0], value, key, usual)
+            return _convert(rest[0], value, key, default)
         for option in rest:
             try:
                 return _convert(option, value, key)
@@ -213,17 +215,17 @@ def _convert(hint: Any, value: Any, key: str, usual: Any = None) -> Any:
         if not isinstance(value, Mapping):
             raise _value_error(key, "a table", value)
         cls = typing.cast(type[Any], hint)
-        return _build(cls, value, key + ".", usual if isinstance(usual, cls) else None)
+        return _build(cls, value, key + ".", default if isinstance(default, cls) else None)
     return _convert_scalar(hint, value, key)
 
 
 def _convert_scalar(hint: Any, value: Any, key: str) -> Any:
-    whole = isinstance(value, int) and not isinstance(value, bool)
-    if hint is float and (whole or isinstance(value, float)):
+    is_integer = isinstance(value, int) and not isinstance(value, bool)
+    if hint is float and (is_integer or isinstance(value, float)):
         return float(_check_range(value, key))
     if hint is Path and isinstance(value, str) and "\0" not in value:
         return resolve_unicode_form(Path(value))
-    if hint is int and whole:
+    if hint is int and is_integer:
         return _check_range(value, key)
     if hint in (bool, str) and isinstance(value, hint):
         return value
@@ -231,7 +233,7 @@ def _convert_scalar(hint: Any, value: Any, key: str) -> Any:
 
 
 def _check_range(value: float, key: str) -> float:
-    """A number that makes sense under its name, whichever program it is for."""
+    """Return `value` if it is within the limits for its key's name, or raise a ConfigError."""
     if isinstance(value, float) and not math.isfinite(value):
         raise _value_error(key, "a finite number", value)
     name = key.rpartition(".")[2].partition("[")[0]

@@ -32,15 +32,15 @@ def test_runs_are_condensed_and_absent_ones_left_out(tmp_path: Path) -> None:
     assert facts == {"threshold": 0.5, "candidates": 2, "kept": 1}
 
 
-def test_a_page_holds_its_pictures_and_no_dead_links(tmp_path: Path) -> None:
+def test_the_report_embeds_its_images_and_no_dead_links(tmp_path: Path) -> None:
     runs, out = tmp_path / "runs", tmp_path / "out"
     runs.mkdir()
     cv2.imwrite(str(runs / "sheet.png"), np.zeros((8, 8, 3), np.uint8))
     (runs / "compare.mp4").write_bytes(b"film")
     links = '<a href="lite/recipe.toml">recipe</a><a href="#lite">lite</a>'
-    page = f'<img src="sheet.png"><video src="compare.mp4"></video>{links}'
-    (runs / "chain.html").write_text(page)
+    report = f'<img src="sheet.png"><video src="compare.mp4"></video>{links}'
+    (runs / "chain.html").write_text(report)
     assert {path.name for path in chain.summarise(runs, out)} == {"chain.html", "compare.mp4", "sheet.jpg"}
-    made = (out / "chain.html").read_text()
-    assert made.startswith('<img src="data:image/jpeg;base64,') and 'src="compare.mp4"' in made
-    assert "recipe.toml" not in made and '<a href="#lite">' in made
+    outputs = (out / "chain.html").read_text()
+    assert outputs.startswith('<img src="data:image/jpeg;base64,') and 'src="compare.mp4"' in outputs
+    assert "recipe.toml" not in outputs and '<a href="#lite">' in outputs

@@ -1,4 +1,4 @@
-"""`train chain`: at toy size from pictures to a clip and a page; stages are passed over or resumed."""
+"""`train chain`: at toy size from images to a clip and a report; stages are skipped or resumed."""
 
 from __future__ import annotations
 
@@ -61,28 +61,28 @@ def toy(tmp_path: Path) -> Recipe:
 
 
 @pytest.mark.slow
-def test_it_ends_with_a_style_a_clip_and_a_page_and_does_nothing_twice(
+def test_it_ends_with_a_style_a_clip_and_a_report_and_does_nothing_twice(
     toy: Recipe, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(evaluate, "CLIP_FRAMES", 6)
     out = tmp_path / "out"
-    told: list[int] = []
-    page = run(toy, out, progress=lambda now: told.append(now.step))
-    assert told == sorted(told) and told[-1] == 10  # two of each of five stages
+    reported: list[int] = []
+    report = run(toy, out, progress=lambda now: reported.append(now.step))
+    assert reported == sorted(reported) and reported[-1] == 10  # two of each of five stages
     assert isinstance(load_checkpoint(out / "toy.safetensors")[0], Pyramid)
-    text = page.read_text(encoding="utf-8")
+    text = report.read_text(encoding="utf-8")
     for linked in re.findall(r'(?:src|href)="([^"#]+)"', text):
         assert (out / linked).is_file(), linked
     assert "8 of 8 pairs kept" in text and text.count("<svg") >= 5 and "The result" in text
     rows = json.loads((out / "figures.json").read_text())["sets"]
     assert [row["name"] for row in rows][:3] == ["photographs", "translator", "lite"]
     assert rows[0]["agreement"] == pytest.approx(1, abs=1e-4)
-    made = {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
+    outputs = {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     run(toy, out)
-    assert made == {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
+    assert outputs == {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     more = replace(toy.stylegan, run=replace(toy.stylegan.run, steps=2000))
     run(replace(toy, stylegan=more), out)
-    text = page.read_text(encoding="utf-8")
+    text = report.read_text(encoding="utf-8")
     assert "stylegan did 2 of 2,000 steps" in text and "The result" not in text
 
 
@@ -92,25 +92,27 @@ def test_an_interrupted_stage_is_resumed_and_the_ones_before_are_not(toy: Recipe
     toy = replace(toy, pairs=replace(toy.pairs, candidates=16))
     toy = replace(toy, finetune=replace(toy.finetune, run=replace(toy.finetune.run, steps=3)))
 
-    asked: list[int] = []
+    requested: list[int] = []
 
     def ctrl_c(now: Progress) -> None:
-        if (out / "finetune" / "log.jsonl").exists() and not asked:  # a second one wouldn't wait for the step
-            asked.append(now.step)
+        if (
+            out / "finetune" / "log.jsonl"
+        ).exists() and not requested:  # a second one wouldn't wait for the step
+            requested.append(now.step)
             os.kill(os.getpid(), signal.SIGINT)
 
     with pytest.raises(Cancelled):
         run(toy, out, progress=ctrl_c)
-    held = json.loads((out / "chain.json").read_text())
-    assert held["stylegan"]["finished"] and not held["finetune"]["finished"]
-    assert held["finetune"]["seconds"] > 0 and held["pairs"] == {"seconds": 0.0, "finished": False}
+    stored = json.loads((out / "chain.json").read_text())
+    assert stored["stylegan"]["finished"] and not stored["finetune"]["finished"]
+    assert stored["finetune"]["seconds"] > 0 and stored["pairs"] == {"seconds": 0.0, "finished": False}
     before = (out / "stylegan" / "stylegan2.pt").stat().st_mtime_ns
     steps: list[int] = []
 
     def until_the_pairs(now: Progress) -> None:
         steps.append(now.step)
-        if now.step > 5 and len(asked) == 1:  # two of stylegan, three of finetune
-            asked.append(now.step)
+        if now.step > 5 and len(requested) == 1:  # two of stylegan, three of finetune
+            requested.append(now.step)
             os.kill(os.getpid(), signal.SIGINT)
 
     with pytest.raises(Cancelled):
@@ -122,40 +124,40 @@ def test_an_interrupted_stage_is_resumed_and_the_ones_before_are_not(toy: Recipe
 def test_time_left_over_goes_to_the_stages_that_follow(tmp_path: Path) -> None:
     shares = {"a": 0.5, "b": 0.2, "c": 0.2, "page": 0.1}
     state = ChainState(tmp_path, ("a", "b", "c"))
-    assert state.left("a", shares, 100) == pytest.approx(50)
+    assert state.minutes_left("a", shares, 100) == pytest.approx(50)
     state.entries["a"].seconds, state.entries["a"].finished = 600.0, True  # 10 of 50 minutes
-    assert state.left("b", shares, 100) == pytest.approx(90 * 0.2 / 0.5)
+    assert state.minutes_left("b", shares, 100) == pytest.approx(90 * 0.2 / 0.5)
     state.entries["b"].seconds = 1200.0
-    assert state.left("b", shares, 100) == pytest.approx(90 * 0.2 / 0.5 - 20)
+    assert state.minutes_left("b", shares, 100) == pytest.approx(90 * 0.2 / 0.5 - 20)
     state.entries["b"].seconds = 9e9
-    assert 0 < state.left("b", shares, 100) < 0.02
+    assert 0 < state.minutes_left("b", shares, 100) < 0.02
 
 
 def test_the_time_left_is_no_more_than_the_minutes(tmp_path: Path) -> None:
-    state, seen = ChainState(tmp_path, ("a", "b")), list[Progress]()
+    state, observed = ChainState(tmp_path, ("a", "b")), list[Progress]()
     state.entries["a"].seconds = 60.0
     state.begin()
     for minutes in (None, 2, 0.5):
-        tell = chain._stage_progress("b", {"a": 5, "b": 10}, state, minutes, seen.append)
-        tell(Progress(1, 10, {}, 1.0, 9000.0))
-    assert [now.eta_seconds for now in seen] == [9000, pytest.approx(60, abs=1), 0]
-    assert (seen[0].step, seen[0].steps) == (6, 15)
+        report_progress = chain._stage_progress("b", {"a": 5, "b": 10}, state, minutes, observed.append)
+        report_progress(Progress(1, 10, {}, 1.0, 9000.0))
+    assert [now.eta_seconds for now in observed] == [9000, pytest.approx(60, abs=1), 0]
+    assert (observed[0].step, observed[0].steps) == (6, 15)
 
 
-def test_a_diary_of_an_earlier_release_is_gone_on_with(tmp_path: Path) -> None:
+def test_the_chain_state_of_an_earlier_release_is_resumed(tmp_path: Path) -> None:
     (tmp_path / "chain.json").write_text('{"a": {"seconds": 60.5, "finished": true}}')
     state = ChainState(tmp_path, ("a", "b"))
     assert state.finished("a") and state.spent() == 60.5
     state.begin()
-    state.note("b")
-    held = json.loads((tmp_path / "chain.json").read_text())
-    assert held.keys() == {"version", "a", "b"}
-    (tmp_path / "chain.json").write_text(json.dumps(held | {"version": 99}))
+    state.record("b")
+    stored = json.loads((tmp_path / "chain.json").read_text())
+    assert stored.keys() == {"version", "a", "b"}
+    (tmp_path / "chain.json").write_text(json.dumps(stored | {"version": 99}))
     with pytest.raises(DataError, match="newer scenivid"):
         ChainState(tmp_path, ("a", "b"))
 
 
-def test_a_damaged_diary_is_named(tmp_path: Path) -> None:
+def test_a_damaged_chain_state_is_named(tmp_path: Path) -> None:
     (tmp_path / "chain.json").write_text("{")
     with pytest.raises(DataError, match=r"chain\.json can't be read"):
         ChainState(tmp_path, ("a",))
@@ -191,23 +193,23 @@ def test_the_last_stage_is_finished_by_the_program_that_began_it(tmp_path: Path,
 def test_presets_say_what_the_recipes_of_the_stages_say(size: str, stage: str) -> None:
     module = program_of(stage)
     alone = load_recipe(module.Recipe, RECIPES / f"{size}-{stage}.toml")
-    held = load_recipe(Recipe, preset(size))
-    recipe = stage_recipes(held, Path("out"))[stage]
+    stored = load_recipe(Recipe, preset(size))
+    recipe = stage_recipes(stored, Path("out"))[stage]
     given = {"images", "photos", "paintings", "source", "pairs", "stylegan", "name", "licence", "data"}
     for field in vars(alone).keys() - given:
         assert getattr(recipe, field) == getattr(alone, field), field
 
 
-def test_a_translator_begun_with_an_earlier_preset_goes_on(tmp_path: Path) -> None:
-    held = stage_recipes(load_recipe(Recipe, preset("paper")), tmp_path)["translator"]
-    before = replace(held, augment=replace(held.augment, zoom_min=1.1171875, zoom_max=1.1171875))
+def test_a_translator_started_with_an_earlier_preset_resumes(tmp_path: Path) -> None:
+    stored = stage_recipes(load_recipe(Recipe, preset("paper")), tmp_path)["translator"]
+    before = replace(stored, augment=replace(stored.augment, zoom_min=1.1171875, zoom_max=1.1171875))
     (tmp_path / "translator").mkdir()
     (tmp_path / "translator" / "recipe.toml").write_text(to_toml(before))
-    assert differences(held, to_dict(before))
-    assert chain._resumed_recipe("translator", held, tmp_path) == before
+    assert differences(stored, to_dict(before))
+    assert chain._resumed_recipe("translator", stored, tmp_path) == before
 
 
-def test_networks_of_others_take_the_place_of_the_first_stage() -> None:
+def test_published_networks_replace_the_first_stage() -> None:
     recipe = load_recipe(Recipe, preset("paper"), ["source=lhq.pt"])
     stages = stage_recipes(recipe, Path("out"))
     assert "stylegan" not in stages and stages["finetune"].source == Path("lhq.pt")
@@ -223,7 +225,7 @@ def test_the_evening_learns_from_two_kinds_of_pairs_and_compares() -> None:
     assert replace(plain, weights=translator.weights) == translator
 
 
-def test_what_the_page_lacks_is_named_before_anything_is_trained(toy: Recipe, tmp_path: Path) -> None:
+def test_missing_report_inputs_are_named_before_anything_is_trained(toy: Recipe, tmp_path: Path) -> None:
     with pytest.raises(DataError, match=r"clip: .*no\.mp4 doesn't exist"):
         run(replace(toy, clip=tmp_path / "no.mp4"), tmp_path / "out")
     with pytest.raises(ConfigError, match="unknown style 'magic'"):
@@ -231,7 +233,7 @@ def test_what_the_page_lacks_is_named_before_anything_is_trained(toy: Recipe, tm
     assert not (tmp_path / "out").exists()
 
 
-def test_a_dial_or_lines_cannot_be_taught_by_a_translator() -> None:
+def test_a_strength_input_or_lines_cannot_be_taught_by_a_translator() -> None:
     with pytest.raises(ConfigError, match="one strength and no lines"):
         load_recipe(Recipe, preset("tiny"), ["lite.network.line=true"])
 

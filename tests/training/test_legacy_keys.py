@@ -45,13 +45,13 @@ def test_lite_styles_had_four_widths_and_twins() -> None:
     assert load_recipe(translator.Recipe, None, ["lite.widths=[32,64,96,96]"]).lite.widths == (64, 96, 96)
 
 
-def test_a_network_named_by_its_place_in_the_repository_is_found_wherever_scenivid_lies(
+def test_a_network_named_by_its_path_in_the_repository_is_found_in_any_installation(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     for named in ("scenivid/weights/aozora", "scenivid/weights/earlier/aozora-1"):
-        found = resolve_lite_path(Path(f"{named}.safetensors"))
-        assert found.is_file() and read_card(found).architecture == "lite"
+        actual = resolve_lite_path(Path(f"{named}.safetensors"))
+        assert actual.is_file() and read_card(actual).architecture == "lite"
     for own in ("aozora.safetensors", "weights/aozora.safetensors", "scenivid/weights/mine.safetensors"):
         assert resolve_lite_path(Path(own)) == Path(own)
 
@@ -63,7 +63,7 @@ def test_diffusion_pairs_were_made_as_photo_said() -> None:
     assert recipe.diffusion.side == recipe.photo.size == 128
 
 
-def test_a_word_of_the_command_line_counts_more_than_the_file_under_either_name(tmp_path: Path) -> None:
+def test_a_set_option_overrides_the_file_under_either_name(tmp_path: Path) -> None:
     (tmp_path / "old.toml").write_text('init = "file"')
     (tmp_path / "new.toml").write_text('start = "file"')
     for name in ("old", "new"):

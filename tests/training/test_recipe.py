@@ -40,7 +40,7 @@ def test_another_program_s_recipe_is_named_as_such(tmp_path: Path) -> None:
         load_recipe(Recipe, path)
 
 
-def test_file_and_overrides_are_laid_over_the_defaults(tmp_path: Path) -> None:
+def test_file_and_overrides_override_the_defaults(tmp_path: Path) -> None:
     file = tmp_path / "r.toml"
     file.write_text('program = "toy"\nrate = 1\n[inner]\nsizes = [3]\n[run]\nsteps = 7\n')
     recipe = load_recipe(Recipe, file, ["inner.flip=false", "folder=a/b", "limit=4", "run.steps=9"])
@@ -149,16 +149,16 @@ def test_only_what_alters_learning_counts_as_a_difference() -> None:
     assert changed == ["rate was 0.0002, is now 1.0", "run.seed was 0, is now 3"]
 
 
-def test_a_run_that_has_begun_keeps_its_settings_but_not_its_places(tmp_path: Path) -> None:
+def test_a_run_that_has_started_keeps_its_settings_but_not_its_paths(tmp_path: Path) -> None:
     now = load_recipe(Recipe, None, ["folder=moved", "workers=9", "inner.flip=false"])
     assert with_saved_settings(now, tmp_path) == now
     before = load_recipe(Recipe, None, ["rate=1.0", "limit=3", "run.seed=5", "run.steps=7"])
     (tmp_path / "recipe.toml").write_text(to_toml(before))
-    begun = with_saved_settings(now, tmp_path)
-    assert begun == replace(before, folder=Path("moved"), workers=9, run=replace(before.run, steps=1000))
+    started = with_saved_settings(now, tmp_path)
+    assert started == replace(before, folder=Path("moved"), workers=9, run=replace(before.run, steps=1000))
 
 
-def test_a_run_older_than_a_setting_goes_on_where_that_stands_at_its_default() -> None:
+def test_a_run_older_than_a_setting_resumes_if_that_has_its_default() -> None:
     before = to_dict(Recipe())
     del before["rate"]
     assert differences(Recipe(), before) == []

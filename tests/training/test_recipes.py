@@ -45,7 +45,7 @@ def test_the_papers_translator_is_the_default_of_the_program() -> None:
     assert recipe.run.steps == default.run.steps == 20 * 90_000
 
 
-def test_the_papers_pictures_are_neither_cut_closer_nor_its_pairs_mirrored() -> None:
+def test_the_papers_images_are_neither_cut_closer_nor_its_pairs_mirrored() -> None:
     module = program_of("translator")
     recipe = load_recipe(
         module.Recipe, next(path for path in RECIPES if path.name == "paper-translator.toml")

@@ -67,7 +67,7 @@ def weights(out: Path) -> dict[str, Tensor]:
     return flat
 
 
-def apart(a: Iterable[Tensor], b: Iterable[Tensor]) -> float:
+def max_difference(a: Iterable[Tensor], b: Iterable[Tensor]) -> float:
     """‖a − b‖ / ‖b‖ over all tensors together: some gradients are zero but for rounding."""
     first, second = (torch.cat([tensor.flatten() for tensor in side]) for side in (a, b))
     return float((first - second).norm() / second.norm())

@@ -4,7 +4,7 @@
     python train/speed/gpu_report.py --photos photos/ --anime paintings/ --out out/gpu
 
 Writes OUT/report.md, OUT/report.json, what each part said (OUT/*.txt), and the chain's run (OUT/chain).
-A part that fails is told and the next one begins. Without a GPU it says so, and ends with status 1.
+A part that fails is reported and the next one begins. Without a GPU it says so, and ends with status 1.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ def run(name: str, command: list[str], out: Path) -> Part:
 
 
 def machine() -> dict[str, str]:
-    """The card and what drives it."""
+    """Describe the GPU and its software."""
     memory = torch.cuda.get_device_properties(0).total_memory
     return {
         "card": f"{torch.cuda.device_count()} × {torch.cuda.get_device_name(0)}",
@@ -74,12 +74,12 @@ def machine() -> dict[str, str]:
 def write(out: Path, facts: dict[str, str], parts: list[Part]) -> Path:
     """report.json and report.md."""
     out.mkdir(parents=True, exist_ok=True)
-    held = {"machine": facts, "parts": [asdict(part) for part in parts]}
-    (out / "report.json").write_text(json.dumps(held, indent=2) + "\n", encoding="utf-8")
+    report = {"machine": facts, "parts": [asdict(part) for part in parts]}
+    (out / "report.json").write_text(json.dumps(report, indent=2) + "\n", encoding="utf-8")
     lines = ["# GPU report", "", *(f"- {name}: {value}" for name, value in facts.items()), ""]
     for part in parts:
-        told = "passed" if part.status == 0 else f"**failed with status {part.status}**"
-        lines += [f"## {part.name}: {told}, {part.seconds / 60:.1f} minutes", "", f"`{part.command}`", ""]
+        status = "passed" if part.status == 0 else f"**failed with status {part.status}**"
+        lines += [f"## {part.name}: {status}, {part.seconds / 60:.1f} minutes", "", f"`{part.command}`", ""]
         words = (out / part.file).read_text(encoding="utf-8", errors="replace").splitlines()
         lines += ["```", *words[-_TAIL:], "```", ""]
     if (out / "chain" / "chain.html").exists():
@@ -99,8 +99,8 @@ def main(arguments: list[str] | None = None) -> int:
     out = options.out.resolve()
     if not torch.cuda.is_available():
         words = NO_GPU.format(torch=torch.__version__)
-        page = write(out, {"GPU": words}, [])
-        print(f"{words}; {page} says the same", file=sys.stderr)
+        path = write(out, {"GPU": words}, [])
+        print(f"{words}; {path} says the same", file=sys.stderr)
         return 1
     missing = [str(folder) for folder in (options.photos, options.anime) if not folder.is_dir()]
     if missing:

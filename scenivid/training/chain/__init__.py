@@ -1,1 +1,1 @@
-"""The paper's chain as one run: StyleGAN2, fine-tuning, pairs, translator, and a fast network from it."""
+"""The paper's pipeline as one run: StyleGAN2, fine-tuning, pairs, translator and distillation."""

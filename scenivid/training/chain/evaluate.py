@@ -1,38 +1,133 @@
-"""The end of a chain: figures, final sheet, stylised clip, and the page that shows them."""
+"""The last part of a chain: metrics, a comparison sheet, a stylized clip and the report."""
 
 from __future__ import annotations
 
 import json
 import logging
-from dataclasses import asdict
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import cv2
 import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
 
 from scenivid.engine.run import stylize
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.atomic import atomic_write
+from scenivid.machine.devices import resolve_device
+from scenivid.perception.distances import frechet_distance, kernel_distance, kernel_distance_error
+from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
-from scenivid.training.chain.measure import comparison_sheet, measure
+from scenivid.styles.stylizer import make_stylizer, stylize_images
 from scenivid.training.chain.recipe import Recipe
 from scenivid.training.chain.report import write_report
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import stack_images
 from scenivid.training.data.images import decode, scan
-from scenivid.training.run.log import save_png
+from scenivid.training.data.in_memory import InMemoryImageSet
+from scenivid.training.run.log import grid, save_png
+from scenivid.training.stylegan.realism import embed
 from scenivid.training.translator.run import STYLE_FILE
 from scenivid.video.compare import compare
 
 _log = logging.getLogger(__name__)
 
 CLIP_FRAMES = 48
-"""Frames of the clip that is made where a recipe names none: two seconds."""
+"""Length of the synthetic clip that is used if the recipe names none: two seconds."""
 _CLIP_SIZE = (480, 270)
 """Width and height of that clip, in pixels."""
 _PAN = 0.12
-"""Distance that the view pans, as a share of the photograph's width."""
+"""Distance that the view pans, as a fraction of the photograph's width."""
 _ZOOM = 0.12
-"""Share by which the view zooms in."""
+"""Fraction by which the view zooms in."""
+_MIN_SHEET_SIDE = 128
+"""Minimum side, in pixels, of the images on the sheet, so that it is legible even for tiny crops."""
+_MAX_CROP_ZOOM = 1.25
+"""Maximum zoom of crops if the recipe sets `side`: a photograph of 360 px then fills a crop of 288."""
+_PLAIN = "without StylePatchNCE"
+"""The report's label for the translator that is trained for comparison."""
+
+
+_SEED = 20261122
+"""Seed of the crops, the same for every chain, so that their metrics can be compared."""
+_MIN_SIDE = 64
+"""Minimum side, in pixels, at which crops are measured. Smaller ones give EfficientNet too little detail."""
+_SHEET_PHOTOS, _SHEET_COLUMNS = 8, 4
+"""Photographs on the comparison sheet, in total and per row."""
+_BASELINE = "other crops of the style"
+_CHUNK = 8
+"""Images stylized at once, which bounds memory."""
+
+
+@dataclass(frozen=True)
+class StyleMetrics:
+    """Metrics of one set of images, compared with the images of the target style."""
+
+    name: str
+    fd: float
+    """FD-EffNet: Fréchet distance of pooled EfficientNet-Lite0 features to as many crops of the style."""
+    kd: float
+    """Kernel distance of the same features."""
+    kd_error: float
+    """Standard error of `kd`."""
+    agreement: float
+    """Mean cosine of the features of a photograph's crop and of its translation, 0..1."""
+
+
+def measure(
+    photos: Path, anime: Path, styles: Mapping[str, Path], augment: Augment, count: int
+) -> list[StyleMetrics]:
+    """Measure the photographs, each style's output for them, and a second set of crops of the target style.
+
+    Args:
+        styles: name to style file.
+        augment: how crops are taken, the same for all sets.
+        count: crops of each set.
+    """
+    backbone = load_efficientnet()
+    side = max(_MIN_SIDE, augment.size)
+    crops = _crops(photos, augment, count)
+    paintings = _crops(anime, augment, 2 * count)
+    real = embed(paintings[:count], backbone, side)
+    sets = {"photographs": crops}
+    sets |= {name: _stylize(path, crops) for name, path in styles.items()}
+    sets[_BASELINE] = paintings[count:]
+    source = embed(crops, backbone, side)
+    metrics = []
+    for name, images in sets.items():
+        vectors = embed(images, backbone, side)
+        agreement = 0.0 if name == _BASELINE else float(F.cosine_similarity(vectors, source).mean())
+        error = kernel_distance_error(vectors, real)
+        fd, kd = frechet_distance(vectors, real), kernel_distance(vectors, real)
+        metrics.append(StyleMetrics(name, fd, kd, error, agreement))
+    return metrics
+
+
+def comparison_sheet(photos: Path, styles: Iterable[Path], side: int) -> Tensor:
+    """Return a grid in which each row of photographs is followed by one row per style."""
+    crops = _crops(photos, Augment(side, 1.0, 1.0, flip=False), _SHEET_PHOTOS)
+    rows = [
+        torch.split(images, _SHEET_COLUMNS)
+        for images in (crops, *(_stylize(style, crops) for style in styles))
+    ]
+    return grid([row for band in zip(*rows, strict=True) for row in band])
+
+
+def _stylize(style: Path, images: Tensor) -> Tensor:
+    """Stylize images [N, 3, H, W] in [0, 1] with a style file, in chunks."""
+    device = resolve_device("auto")
+    stylizer = make_stylizer(*load_checkpoint(style), device, "auto", smoothing=0.0)
+    return torch.cat(
+        [stylize_images(stylizer, part.to(device)).cpu() for part in torch.split(images, _CHUNK)]
+    )
+
+
+def _crops(folder: Path, augment: Augment, count: int) -> Tensor:
+    return stack_images(InMemoryImageSet(scan(folder), augment, seed=_SEED), 0, count)
 
 
 def make_clip(photos: Path, folder: Path) -> Path:
@@ -47,12 +142,12 @@ def make_clip(photos: Path, folder: Path) -> Path:
     photo = np.asarray(max(entries, key=lambda image: min(image.size[0] / 16, image.size[1] / 9)))
     folder.mkdir(parents=True, exist_ok=True)
     height, width = photo.shape[:2]
-    fitting = min(width / _CLIP_SIZE[0], height / _CLIP_SIZE[1])
-    reduced = cv2.GaussianBlur(photo, (0, 0), 0.4 * fitting) if fitting > 1.5 else photo
+    full_scale = min(width / _CLIP_SIZE[0], height / _CLIP_SIZE[1])
+    reduced = cv2.GaussianBlur(photo, (0, 0), 0.4 * full_scale) if full_scale > 1.5 else photo
     for number in range(CLIP_FRAMES):
-        along = number / (CLIP_FRAMES - 1) - 0.5
-        scale = fitting * (1 - _PAN) * (1 - _ZOOM * (along + 0.5))
-        left = width / 2 + along * _PAN * width * 0.8 - scale * _CLIP_SIZE[0] / 2
+        offset = number / (CLIP_FRAMES - 1) - 0.5
+        scale = full_scale * (1 - _PAN) * (1 - _ZOOM * (offset + 0.5))
+        left = width / 2 + offset * _PAN * width * 0.8 - scale * _CLIP_SIZE[0] / 2
         top = height / 2 - scale * _CLIP_SIZE[1] / 2
         matrix = np.array([[scale, 0, left], [0, scale, top]])
         view = cv2.warpAffine(
@@ -67,42 +162,33 @@ def make_clip(photos: Path, folder: Path) -> Path:
     return folder
 
 
-_MIN_SHEET_SIDE = 128
-"""Least side, in pixels, of the pictures on the sheet, so that networks for tiny crops show something
-too."""
-
-
-_MAX_CROP_ZOOM = 1.25
-"""Largest zoom of crops whose side the recipe names: photographs of 360 px fill 288."""
-_PLAIN = "without StylePatchNCE"
-"""What the page calls the translator that was trained for comparison."""
-
-
-def finish(recipe: Recipe, out: Path, style: Path, seconds: dict[str, float]) -> None:
-    """Measure, stylise and write the page; repeating it gives the same result.
+def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, float]) -> None:
+    """Compute the metrics, stylize a clip and write the report. Repeating it gives the same result.
 
     Args:
         style: the fast network's file.
-        seconds: spent on each stage.
+        seconds: the time spent on each stage.
     """
-    own = {"translator": out / "translator" / STYLE_FILE}
+    trained = {"translator": out / "translator" / STYLE_FILE}
     if recipe.compare:
-        own[_PLAIN] = out / "plain" / STYLE_FILE
-    own["lite"] = style
-    beside = {name: path for name in recipe.beside if (path := find_local(name)) is not None}
+        trained[_PLAIN] = out / "plain" / STYLE_FILE
+    trained["lite"] = style
+    others = {name: path for name in recipe.beside if (path := find_local(name)) is not None}
     photos, augment = recipe.heldout or recipe.photos, recipe.translator.augment
     if recipe.side is not None:
         augment = Augment(recipe.side, 1.0, _MAX_CROP_ZOOM)
-    figures = measure(photos, recipe.anime, own | beside, augment, recipe.crops)
+    metrics = [
+        asdict(result) for result in measure(photos, recipe.anime, trained | others, augment, recipe.crops)
+    ]
     with atomic_write(out / "figures.json") as part:
-        held = {"crops": recipe.crops, "side": augment.size, "sets": [asdict(row) for row in figures]}
-        part.write_text(json.dumps(held, indent=2) + "\n", encoding="utf-8")
+        summary = {"crops": recipe.crops, "side": augment.size, "sets": metrics}
+        part.write_text(json.dumps(summary, indent=2) + "\n", encoding="utf-8")
     side = max(_MIN_SHEET_SIDE, min(augment.size, 256) // 16 * 16)
-    save_png(comparison_sheet(photos, own.values(), recipe.side or side), out / "sheet.png")
+    save_png(comparison_sheet(photos, trained.values(), recipe.side or side), out / "sheet.png")
     source = recipe.clip or make_clip(recipe.photos, out / "clip")
     settings = StylizeSettings(style=str(style), overwrite=True)
     report = stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
     _log.info("stylized %d frames of %s", report.frames, source)
-    page = write_report(recipe, out, figures, seconds, rows=("photographs", *own))
-    _log.info("the chain's report: %s", page)
+    report_path = write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
+    _log.info("the chain's report: %s", report_path)

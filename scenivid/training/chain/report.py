@@ -1,4 +1,4 @@
-"""The page about a chain: what each stage learnt, what was kept, and what the result looks like."""
+"""Writes a chain's HTML report: training curves, samples, selected pairs and the final result."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from typing import Any
 
 from scenivid.errors import DependencyError
 from scenivid.machine.atomic import atomic_write
-from scenivid.training.chain.measure import StyleMetrics
 from scenivid.training.chain.recipe import Recipe, stage_recipes, steps_of
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.run.log import read_log
@@ -20,15 +19,11 @@ _WIDTH, _HEIGHT = 360, 170
 _LEFT, _RIGHT, _TOP, _BOTTOM = 52, 8, 10, 24
 _COLOURS = ("#3566c8", "#d1495b", "#3a8f5d", "#c98a1b", "#7a52b3", "#4d9db0")
 _MAX_POINTS = 240
-"""Points of a curve, at most; of longer ones, means of neighbours are drawn."""
+"""Maximum points per curve. Longer curves are downsampled by averaging."""
 
 
 def line_chart(log: Sequence[Mapping[str, float]], names: Sequence[str]) -> str:
-    """One chart of the named values over the steps; empty where none of them was logged twice.
-
-    Args:
-        log: lines of log.jsonl.
-    """
+    """Plot the named values from the lines of a log.jsonl as SVG; empty if none was logged twice."""
     series = {name: [(line["step"], line[name]) for line in log if name in line] for name in names}
     series = {name: _downsample(points) for name, points in series.items() if len(points) > 1}
     if not series:
@@ -55,11 +50,11 @@ def line_chart(log: Sequence[Mapping[str, float]], names: Sequence[str]) -> str:
     for (_, points), colour in zip(series.items(), _COLOURS, strict=False):
         path = " ".join(f"{x(step):.1f},{y(value):.1f}" for step, value in points)
         parts.append(f'<polyline fill="none" stroke="{colour}" stroke-width="1.5" points="{path}"/>')
-    key = "".join(
+    legend = "".join(
         f'<span class="key"><i style="background:{colour}"></i>{escape(name)} {points[-1][1]:.4g}</span>'
         for (name, points), colour in zip(series.items(), _COLOURS, strict=False)
     )
-    return f'<figure class="chart">{"".join(parts)}</svg><figcaption>{key}</figcaption></figure>'
+    return f'<figure class="chart">{"".join(parts)}</svg><figcaption>{legend}</figcaption></figure>'
 
 
 def _downsample(points: Sequence[tuple[float, float]]) -> list[tuple[float, float]]:
@@ -93,13 +88,13 @@ _CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
 """Values of each stage's log that share a chart."""
 _CHARTS["plain"] = _CHARTS["translator"]
 _MIN_COMPLETION = 0.5
-"""Share of its steps below which a stage makes the page say that there were too few."""
+"""Fraction of its steps that every stage must finish, or the report warns of too few."""
 _DESCRIPTIONS = {
     "stylegan": "A StyleGAN2 of the photographs. In samples, the first row is real.",
     "finetune": "The same model, fine-tuned to the style under semantic constraints. Rows: source, "
     "fine-tuned; the last is real.",
     "pairs": "The same latents through both; pairs whose segmentations disagree are dropped.",
-    "redraw": "More pairs: photographs, and what a finished style makes of them.",
+    "redraw": "More pairs: photographs, stylized with an existing style.",
     "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
     "plain": "The same without StylePatchNCE, for comparison.",
     "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
@@ -109,14 +104,15 @@ _DESCRIPTIONS = {
 def write_report(
     recipe: Recipe,
     out: Path,
-    figures: Sequence[StyleMetrics],
+    metrics: Sequence[Mapping[str, Any]],
     seconds: Mapping[str, float],
     rows: Sequence[str],
 ) -> Path:
-    """Write `out`/chain.html, which shows the pictures and the video beside it.
+    """Write `out`/chain.html, which links to the images and the video in the same folder.
 
     Args:
-        rows: what the rows of the sheet are.
+        metrics: a `StyleMetrics`, as a dict, for each set of images.
+        rows: labels for the rows of the comparison sheet.
 
     Raises:
         DependencyError: jinja2 is missing.
@@ -128,12 +124,15 @@ def write_report(
     source = (resources.files("scenivid.training.chain") / "page.html").read_text(encoding="utf-8")
     template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
     planned = stage_recipes(recipe, out)
-    stages = [_stage_context(name, out, seconds[name], steps_of(held)) for name, held in planned.items()]
-    shown = template.render(
+    stages = [
+        _stage_context(name, out, seconds[name], steps_of(stage_recipe))
+        for name, stage_recipe in planned.items()
+    ]
+    html = template.render(
         name=recipe.name,
         photos=recipe.photos.name,
         anime=recipe.anime.name,
-        figures=figures,
+        figures=metrics,
         crops=recipe.crops,
         side=recipe.side or recipe.translator.augment.size,
         rows=rows,
@@ -142,7 +141,7 @@ def write_report(
         hours=sum(seconds.values()) / 3600,
     )
     with atomic_write(out / REPORT) as part:
-        part.write_text(shown, encoding="utf-8")
+        part.write_text(html, encoding="utf-8")
     return out / REPORT
 
 
@@ -167,11 +166,11 @@ def _stage_context(name: str, out: Path, seconds: float, steps: int) -> dict[str
 
 
 def _pairs_context(folder: Path, out: Path) -> dict[str, Any]:
-    rows = read_manifest(folder)
+    records = read_manifest(folder)
     calibration = folder / "calibration.json"
     return {
-        "made": len(rows),
-        "kept": sum(bool(row["kept"]) for row in rows),
+        "total": len(records),
+        "kept": sum(bool(record["kept"]) for record in records),
         "calibration": json.loads(calibration.read_text(encoding="utf-8")) if calibration.exists() else None,
         "sheets": {
             name: (folder / f"{name}.jpg").relative_to(out).as_posix()

@@ -1,10 +1,10 @@
-"""`scenivid train chain`: the paper's stages one after the other, and a page about what came out.
+"""`scenivid train chain`: the paper's stages one after the other, followed by a report.
 
 OUT/stylegan  OUT/finetune  OUT/pairs  OUT/translator  OUT/lite     runs of the programs, each with its log
 OUT/redraw  OUT/plain                                               stages that a recipe may add
 OUT/chain.json                                                      which are done, and their times
 OUT/NAME.safetensors                                                the fast network, a style for stylize
-OUT/chain.html                                                      the page
+OUT/chain.html                                                      the report
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from typing import Any
 from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import atomic_write
 from scenivid.styles.paths import find_local
-from scenivid.training.chain.evaluate import finish
+from scenivid.training.chain.evaluate import evaluate_chain
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
 from scenivid.training.programs import program_of
 from scenivid.training.run.distributed import open_world
@@ -29,32 +29,31 @@ from scenivid.training.run.loop import Progress
 from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, open_if_present
 from scenivid.training.run.saved_recipe import differences, to_dict, with_saved_settings
 from scenivid.training.stylegan.network import StyleGAN2Params
-from scenivid.training.stylegan.results import NETWORKS_FILE
+from scenivid.training.stylegan.run import NETWORKS_FILE
 from scenivid.training.translator.run import STYLE_FILE
 
 _log = logging.getLogger(__name__)
 
-__all__ = ["BEGUN", "UNIT", "Recipe", "preset", "run"]
+__all__ = ["BEGUN", "Recipe", "preset", "run"]
 BEGUN = "chain.json"
 """File that marks a folder as holding a run."""
-UNIT = "steps"
 VERSION = 1
 """Version of that file; one without it has version 1."""
 _SAVE_INTERVAL_S = 10.0
-"""Least seconds between two updates of the time spent on a stage: a kill loses no more."""
+"""Minimum seconds between writes of the elapsed time. A killed process loses at most this much."""
 
 
 @dataclass
 class StageRecord:
-    """One stage."""
+    """The progress of one stage, as stored in chain.json."""
 
     seconds: float = 0.0
-    """Time spent on it, over every run."""
+    """Time spent on it, including earlier runs."""
     finished: bool = False
 
 
 class ChainState:
-    """The entries of a chain in the folder `out`; only the process that writes keeps them on disk.
+    """The progress of all stages, read from `out`/chain.json and, if `writes` is set, saved there.
 
     Raises:
         DataError: the file is damaged.
@@ -63,60 +62,57 @@ class ChainState:
     def __init__(self, out: Path, stages: tuple[str, ...], writes: bool = True) -> None:
         self.path, self.writes = out / BEGUN, writes
         self.entries = {name: StageRecord() for name in stages}
-        self._begun = self._noted = 0.0
+        self._recorded_at = 0.0
         if self.path.exists():
             try:
-                held = json.loads(self.path.read_text(encoding="utf-8"))
-                if held.get("version", 1) > VERSION:
+                saved = json.loads(self.path.read_text(encoding="utf-8"))
+                if saved.get("version", 1) > VERSION:
                     raise DataError(f"{self.path} was written by a newer scenivid: update scenivid")
-                self.entries |= {name: StageRecord(**held[name]) for name in stages if name in held}
+                self.entries |= {name: StageRecord(**saved[name]) for name in stages if name in saved}
             except (ValueError, TypeError, AttributeError) as exc:
                 raise DataError(
                     f"{self.path} can't be read ({exc}); delete it to check every stage again"
                 ) from exc
 
     def finished(self, stage: str) -> bool:
-        """Whether the stage is done."""
         return self.entries[stage].finished
 
-    def left(self, stage: str, shares: dict[str, float], minutes: float) -> float:
-        """Minutes that `stage` may still take of a budget for the whole chain.
+    def minutes_left(self, stage: str, shares: dict[str, float], minutes: float) -> float:
+        """Return the minutes that `stage` may still use of the chain's total, `minutes`.
 
         Args:
-            shares: of every stage and of what comes after them.
-            minutes: of the whole chain.
+            shares: the relative time budget of every stage and of the report.
         """
-        open_ = [name for name in self.entries if not self.finished(name)]
-        rest = {*open_, *(shares.keys() - self.entries.keys())}
+        unfinished = [name for name in self.entries if not self.finished(name)]
+        rest = {*unfinished, *(shares.keys() - self.entries.keys())}
         others = sum(entry.seconds for name, entry in self.entries.items() if name != stage)
-        due = (60 * minutes - others) * shares[stage] / sum(shares[name] for name in rest)
-        return max(due - self.entries[stage].seconds, 1.0) / 60
+        budget = (60 * minutes - others) * shares[stage] / sum(shares[name] for name in rest)
+        return max(budget - self.entries[stage].seconds, 1.0) / 60
 
     def spent(self) -> float:
         """Seconds spent on all stages, the current one included."""
-        going = time.monotonic() - self._noted if self._begun else 0.0
-        return sum(entry.seconds for entry in self.entries.values()) + going
+        current = time.monotonic() - self._recorded_at if self._recorded_at else 0.0
+        return sum(entry.seconds for entry in self.entries.values()) + current
 
     def begin(self) -> None:
         """Start the clock for a stage that begins or resumes."""
-        self._begun = self._noted = time.monotonic()
+        self._recorded_at = time.monotonic()
 
-    def note(self, stage: str, *, finished: bool = False, now: bool = True) -> None:
-        """Add the time since `begin` or the last note.
+    def record(self, stage: str, *, finished: bool = False, throttle: bool = False) -> None:
+        """Add the time since `begin` or the last record to `stage`, and save the state.
 
-        Args:
-            now: False writes only if the last note is `_SAVE_INTERVAL_S` old.
+        With `throttle`, nothing happens unless `_SAVE_INTERVAL_S` has passed.
         """
-        passed = time.monotonic() - self._noted
-        if not now and passed < _SAVE_INTERVAL_S:
+        elapsed = time.monotonic() - self._recorded_at
+        if throttle and elapsed < _SAVE_INTERVAL_S:
             return
-        self._noted += passed
+        self._recorded_at += elapsed
         entry = self.entries[stage]
-        entry.seconds, entry.finished = entry.seconds + passed, finished
+        entry.seconds, entry.finished = entry.seconds + elapsed, finished
         if self.writes:
-            held = {name: asdict(entry) for name, entry in self.entries.items()}
+            saved = {name: asdict(entry) for name, entry in self.entries.items()}
             with atomic_write(self.path) as part:
-                part.write_text(json.dumps({"version": VERSION, **held}, indent=2) + "\n", encoding="utf-8")
+                part.write_text(json.dumps({"version": VERSION, **saved}, indent=2) + "\n", encoding="utf-8")
 
 
 def run(
@@ -132,7 +128,7 @@ def run(
     A stage is finished when its steps are done or its share of `minutes` is used up.
 
     Returns:
-        The page.
+        The path of the HTML report.
 
     Raises:
         ScenividError: whatever a stage raises.
@@ -147,43 +143,44 @@ def run(
         out.mkdir(parents=True, exist_ok=True)
     world.wait()
     state = ChainState(out, recipe.stages, writes=world.rank == 0)
-    recipes |= {
-        name: _resumed_recipe(name, held, out) for name, held in recipes.items() if not state.finished(name)
+    unfinished = {
+        name: _resumed_recipe(name, recipes[name], out) for name in recipes if not state.finished(name)
     }
-    fetch_weights(weights_of({name: held for name, held in recipes.items() if not state.finished(name)}))
+    recipes |= unfinished
+    fetch_weights(weights_of(unfinished))
     shares = {name: share for name, share in asdict(recipe.shares).items() if name in (*recipes, "page")}
-    steps = {stage: steps_of(held) for stage, held in recipes.items()}
-    for number, (stage, held) in enumerate(recipes.items()):
+    steps = {stage: steps_of(stage_recipe) for stage, stage_recipe in recipes.items()}
+    for number, (stage, stage_recipe) in enumerate(recipes.items()):
         if state.finished(stage):
             _log.info("stage %d of %d: %s is done", number + 1, len(recipes), stage)
             continue
-        left = None if minutes is None else state.left(stage, shares, minutes)
+        left = None if minutes is None else state.minutes_left(stage, shares, minutes)
         limit = f", at most {left:.1f} minutes" if left is not None else ""
         _log.info("stage %d of %d: %s%s", number + 1, len(recipes), stage, limit)
         state.begin()
         try:
-            program_of(held.program).run(
-                held,
+            program_of(stage_recipe.program).run(
+                stage_recipe,
                 out / stage,
                 minutes=left,
                 progress=_stage_progress(stage, steps, state, minutes, progress),
             )
         except BaseException:
-            state.note(stage)
+            state.record(stage)
             raise
-        state.note(stage, finished=True)
+        state.record(stage, finished=True)
         world.wait()  # what one process has written is read by all
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"
         with atomic_write(style) as part:
             shutil.copyfile(out / "lite" / style.name, part)
-        finish(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
+        evaluate_chain(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
     return out / "chain.html"
 
 
 def _check_report_inputs(recipe: Recipe) -> None:
-    """Have what the page needs before hours of training."""
+    """Check what the report needs, so that it doesn't fail after hours of training."""
     for name, path in (("clip", recipe.clip), ("heldout", recipe.heldout)):
         if path is not None and not path.exists():
             raise DataError(f"{name}: {path} doesn't exist; give another path, or omit it")
@@ -195,34 +192,34 @@ def _check_report_inputs(recipe: Recipe) -> None:
 
 
 def _resumed_recipe(stage: str, recipe: Any, out: Path) -> Any:
-    """The recipe of a stage, as it has begun: presets change from release to release."""
-    begun = with_saved_settings(recipe, out / stage)
-    if changed := differences(recipe, to_dict(begun)):
+    """Return a stage's recipe with its original settings, since presets change between releases."""
+    saved = with_saved_settings(recipe, out / stage)
+    if changed := differences(recipe, to_dict(saved)):
         _log.info(
             "%s continues with its original settings, although the recipe has changed: %s",
             stage,
             "; ".join(changed),
         )
-    return begun
+    return saved
 
 
 def weights_of(recipes: Mapping[str, Any]) -> list[RequiredWeights]:
     """Published weights that any stage needs, so that they are fetched before the first begins."""
-    needed: list[RequiredWeights] = []
-    for held in recipes.values():
-        found = getattr(program_of(held.program), "weights_of", None)
-        needed += [] if found is None else found(held)
-    return needed
+    required: list[RequiredWeights] = []
+    for recipe in recipes.values():
+        list_weights = getattr(program_of(recipe.program), "weights_of", None)
+        required += [] if list_weights is None else list_weights(recipe)
+    return required
 
 
 def _plan(recipe: Recipe, recipes: dict[str, Any], out: Path) -> None:
-    """What each stage says of itself; what earlier ones are going to make isn't missing."""
-    coming: dict[Path, StyleGAN2Params | None] = {out / stage: None for stage in recipes}
-    coming |= {out / stage / NETWORKS_FILE: recipe.stylegan.network for stage in ("stylegan", "finetune")}
-    coming[out / "translator" / STYLE_FILE] = None
-    for stage, held in recipes.items():
+    """Dry-run every stage, without reporting the outputs of earlier stages as missing."""
+    pending: dict[Path, StyleGAN2Params | None] = {out / stage: None for stage in recipes}
+    pending |= {out / stage / NETWORKS_FILE: recipe.stylegan.network for stage in ("stylegan", "finetune")}
+    pending[out / "translator" / STYLE_FILE] = None
+    for stage, stage_recipe in recipes.items():
         _log.info("%s:", stage)
-        program_of(held.program).plan(held, coming)
+        program_of(stage_recipe.program).plan(stage_recipe, pending)
     if recipe.clip is not None:
         open_if_present("clip", lambda: True, recipe.clip)
 
@@ -234,13 +231,15 @@ def _stage_progress(
     minutes: float | None,
     progress: Callable[[Progress], None] | None,
 ) -> Callable[[Progress], None]:
-    """A stage's progress as a part of the whole chain's; steps that a stage had no time for count as done."""
-    before = sum(list(steps.values())[: list(steps).index(stage)])
+    """Wrap `progress` to report a stage as part of the chain. Steps skipped for time count as done."""
+    earlier_steps = sum(list(steps.values())[: list(steps).index(stage)])
 
-    def tell(now: Progress) -> None:
-        state.note(stage, now=False)
+    def report(update: Progress) -> None:
+        state.record(stage, throttle=True)
         if progress is not None:
-            left = now.eta_seconds if minutes is None else max(60 * minutes - state.spent(), 0.0)
-            progress(Progress(before + now.step, sum(steps.values()), now.losses, now.rate, left))
+            left = update.eta_seconds if minutes is None else max(60 * minutes - state.spent(), 0.0)
+            progress(
+                Progress(earlier_steps + update.step, sum(steps.values()), update.losses, update.rate, left)
+            )
 
-    return tell
+    return report

@@ -1,1 +1,1 @@
-"""What a training step sees."""
+"""Training data: finding, decoding, augmenting and batching images."""

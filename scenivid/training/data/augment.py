@@ -1,4 +1,4 @@
-"""Resize, crop and flip, drawn once so that both sides of a pair get the same."""
+"""Random crop, resize and flip. The parameters are drawn separately, so that a pair can share them."""
 
 from __future__ import annotations
 
@@ -33,32 +33,32 @@ class Augment:
 
 @dataclass(frozen=True)
 class CropParams:
-    """One draw, free of any image's size."""
+    """The random parameters of one crop, independent of the image size."""
 
     zoom: float
     left: float
-    """Share of the free width left of the crop, 0..1."""
+    """Fraction of the spare width that is left of the crop, 0..1."""
     top: float
     flip: bool
 
 
 def draw_crop(augment: Augment, generator: torch.Generator) -> CropParams:
-    """Draw a placement."""
+    """Draw a random zoom, position and flip."""
     zoom, left, top, flip = torch.rand(4, generator=generator, dtype=torch.float64).tolist()
     span = augment.zoom_max - augment.zoom_min
     return CropParams(augment.zoom_min + zoom * span, left, top, augment.flip and flip < 0.5)
 
 
-def apply_crop(image: Image.Image, placement: CropParams, size: int) -> Tensor:
-    """Cut the placed square out of `image` and resize it (bicubic, antialiased) in one resampling.
+def apply_crop(image: Image.Image, params: CropParams, size: int) -> Tensor:
+    """Crop a square from `image` and resize it (bicubic, antialiased) in one resampling.
 
     Returns:
         uint8 RGB, [3, size, size].
     """
-    side = min(image.size) / placement.zoom
-    left = placement.left * (image.width - side)
-    top = placement.top * (image.height - side)
+    side = min(image.size) / params.zoom
+    left = params.left * (image.width - side)
+    top = params.top * (image.height - side)
     box = (left, top, min(left + side, image.width), min(top + side, image.height))
     crop = image.resize((size, size), Image.Resampling.BICUBIC, box=box)
     pixels = torch.from_numpy(np.array(crop)).permute(2, 0, 1)
-    return (pixels.flip(2) if placement.flip else pixels).contiguous()
+    return (pixels.flip(2) if params.flip else pixels).contiguous()

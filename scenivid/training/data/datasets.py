@@ -1,8 +1,8 @@
-"""The data of a training step: a function of (seed, step) alone, whatever the workers and processes.
+"""Data sets and batches that depend only on (seed, step), whatever the number of workers and processes.
 
     photos = ImageSet(scan(Path("photos")), Augment(size=256), seed=0)
     with Stream({"x": photos, "y": paintings, "pair": PairSet(...)}, batch=4, workers=2) as stream:
-        stream.batch(1000)["x"]          # uint8 [4, 3, 256, 256]; going on to 1001, 1002, … is cheap
+        stream.batch(1000)["x"]          # uint8 [4, 3, 256, 256]; consecutive steps are cheap
 
 Item g of a set is image permutation(seed, g // n)[g % n] with the augmentation of generator(seed, g);
 step i of process r of R reads items (i·R + r)·batch … + batch − 1.
@@ -25,22 +25,25 @@ from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
 from scenivid.errors import DataError, count_noun
+from scenivid.pixels import to_float
 from scenivid.training.data.augment import Augment, apply_crop, draw_crop
 from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.random_state import generator
 
 _log = logging.getLogger(__name__)
+UNSEEN_INDEX = 10**9
+"""First index of crops for samples and metrics. No training run gets this far."""
 PAIRS_VERSION = 1
-"""Version of each line in a manifest of pairs; one without it has version 1."""
+"""Version of each line in a manifest of pairs. A line without a version has version 1."""
 _MAX_DECODE_FAILURES = 20
-"""Undecodable images in a row after which the data set counts as broken; fewer are skipped."""
+"""Consecutive undecodable images after which the data set counts as broken. Fewer are skipped."""
 
 
 class InfiniteDataset(Protocol):
-    """A data set without an end."""
+    """A data set that has an item for every index from 0."""
 
     def __getitem__(self, index: int) -> Any:
-        """Item `index` ≥ 0: tensors, or a dict of tensors, that can be stacked."""
+        """Return tensors, or a dict of tensors, that can be stacked into a batch."""
 
 
 class ImageSet:
@@ -48,7 +51,7 @@ class ImageSet:
 
     Args:
         entries: from `images.scan`.
-        salt: tells apart sets that share a seed, so that their shuffles differ.
+        salt: distinguishes sets that share a seed, so that their shuffles differ.
     """
 
     def __init__(self, entries: Sequence[ImageEntry], augment: Augment, seed: int, salt: int = 0) -> None:
@@ -58,11 +61,11 @@ class ImageSet:
         return len(self.entries)
 
     def __getitem__(self, index: int) -> Tensor:
-        placement = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
+        crop = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
         for position in range(index, index + _MAX_DECODE_FAILURES):
             entry = self.entries[shuffled_index(self.seed, self.salt, len(self), position)]
             try:
-                return apply_crop(decode(entry), placement, self.augment.size)
+                return apply_crop(decode(entry), crop, self.augment.size)
             except DataError as exc:
                 _warn_once(str(exc))
         raise DataError(f"{_MAX_DECODE_FAILURES} images in a row can't be decoded, the last: {entry.path}")
@@ -83,7 +86,7 @@ class PairSet:
         return len(self.pairs)
 
     def __getitem__(self, index: int) -> dict[str, Tensor]:
-        placement = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
+        crop = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
         for position in range(index, index + _MAX_DECODE_FAILURES):
             first, second = self.pairs[shuffled_index(self.seed, self.salt, len(self), position)]
             try:
@@ -94,15 +97,12 @@ class PairSet:
             if target.size != source.size:
                 target = target.resize(source.size, Image.Resampling.BICUBIC)
             size = self.augment.size
-            return {
-                "source": apply_crop(source, placement, size),
-                "target": apply_crop(target, placement, size),
-            }
+            return {"source": apply_crop(source, crop, size), "target": apply_crop(target, crop, size)}
         raise DataError(f"{_MAX_DECODE_FAILURES} pairs in a row can't be decoded, the last: {first.path}")
 
 
 def find_pairs(folder: Path, min_side: int = 32) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
-    """Pairs of a folder, in the first of these layouts that is there.
+    """List the image pairs in a folder, using the first of these layouts that is present.
 
     - manifest.jsonl: lines {"source": "path", "target": "path", …}, paths relative to the folder; a line
       with "kept": false is left out. This is what `scenivid train pairs` writes.
@@ -122,30 +122,26 @@ def find_pairs(folder: Path, min_side: int = 32) -> tuple[tuple[ImageEntry, Imag
         sources = {k.removesuffix(".source"): e for k, e in sides.items() if k.endswith(".source")}
         targets = {k.removesuffix(".target"): e for k, e in sides.items() if k.endswith(".target")}
     keys = sorted(sources.keys() & targets.keys())
-    alone = len(sources.keys() ^ targets.keys())
+    unpaired = len(sources.keys() ^ targets.keys())
     if not keys:
         raise DataError(
             f"{folder} contains no pairs: expected manifest.jsonl, or source/ and target/ with the same "
             "names, or shards with KEY.source.png and KEY.target.png"
         )
-    if alone:
-        _log.warning(
-            "%s: %s used, %s without a partner skipped",
-            folder,
-            count_noun(len(keys), "pair"),
-            count_noun(alone, "image"),
-        )
+    if unpaired:
+        used, skipped = count_noun(len(keys), "pair"), count_noun(unpaired, "image")
+        _log.warning("%s: %s used, %s without a partner skipped", folder, used, skipped)
     return tuple((sources[key], targets[key]) for key in keys)
 
 
 class BatchStream:
-    """Batches by step number over several endless sets; read ahead by worker processes.
+    """Loads batches from several infinite data sets by step number, prefetching them in worker processes.
 
     Args:
-        sets: name to data set; a batch is {name: stacked items}.
-        batch: items a step and process.
-        workers: worker processes; 0 = load in this process. Invisible in the data.
-        rank: which of `world` processes this is.
+        sets: data sets by name. A batch is {name: stacked items}.
+        batch: items per step and process.
+        workers: worker processes; 0 loads in this process. It doesn't affect the data.
+        rank: the index of this process among `world_size`.
     """
 
     def __init__(
@@ -156,8 +152,8 @@ class BatchStream:
         rank: int = 0,
         world_size: int = 1,
     ) -> None:
-        self._items = _Joined(dict(sets))
-        self._batch, self._workers, self._rank, self._world = batch, workers, rank, world_size
+        self._items = _DictDataset(dict(sets))
+        self._batch, self._workers, self._rank, self._world_size = batch, workers, rank, world_size
         self._next = -1
         self._iterator: Iterator[dict[str, Any]] | None = None
 
@@ -168,62 +164,52 @@ class BatchStream:
         self._iterator = None  # the loader's own clean-up ends its workers
 
     def batch(self, step: int) -> dict[str, Any]:
-        """The batch of `step`; asking for consecutive steps is fast, jumping restarts the workers."""
+        """Return the batch of `step`. Consecutive steps are fast; a jump restarts the workers."""
         if step != self._next or self._iterator is None:
-            self._iterator = self._begun(step)
+            self._iterator = self._start(step)
         self._next = step + 1
         return next(self._iterator)
 
-    def _begun(self, step: int) -> Iterator[dict[str, Any]]:
-        threads = cv2.getNumThreads()
-        cv2.setNumThreads(1)  # ends OpenCV's own: they don't survive a fork, and a worker would wait for them
-        try:
-            return iter(self._loader(step))
-        finally:
-            cv2.setNumThreads(threads)
-
-    def _loader(self, first: int) -> DataLoader[Any]:
-        def indices() -> Iterator[list[int]]:
-            for step in itertools.count(first):
-                begin = (step * self._world + self._rank) * self._batch
-                yield list(range(begin, begin + self._batch))
-
-        return DataLoader(
+    def _start(self, first_step: int) -> Iterator[dict[str, Any]]:
+        starts = (
+            (step * self._world_size + self._rank) * self._batch for step in itertools.count(first_step)
+        )
+        loader = DataLoader(
             self._items,
-            batch_sampler=_Endless(indices),
+            batch_sampler=(list(range(start, start + self._batch)) for start in starts),
             num_workers=self._workers,
             pin_memory=torch.cuda.is_available(),
             generator=torch.Generator(),  # or the loader would draw from the global one at each resume
         )
+        threads = cv2.getNumThreads()
+        cv2.setNumThreads(1)  # OpenCV's threads don't survive a fork, and a worker would wait for them
+        try:
+            return iter(loader)
+        finally:
+            cv2.setNumThreads(threads)
 
 
-class _Joined(Dataset[Any]):
+class _DictDataset(Dataset[Any]):
     def __init__(self, sets: dict[str, InfiniteDataset]) -> None:
         self.sets = sets
 
     def __getitem__(self, index: int) -> dict[str, Any]:
         return {name: items[index] for name, items in self.sets.items()}
 
-    def __getitems__(self, indices: list[int]) -> list[dict[str, Any]]:
-        return [self[index] for index in indices]
+
+def stack_images(images: InfiniteDataset, first: int, count: int) -> Tensor:
+    """Stack `count` images, from index `first`, as float [count, 3, H, W] in [0, 1]."""
+    return to_float(torch.stack([images[i] for i in range(first, first + count)]))
 
 
-class _Endless:
-    def __init__(self, make: Any) -> None:
-        self.make = make
-
-    def __iter__(self) -> Iterator[list[int]]:
-        made: Iterator[list[int]] = self.make()
-        return made
+def shuffled_index(seed: int, salt: int, count: int, position: int) -> int:
+    """Map a position in an infinite sequence to one of `count` items, reshuffled in every epoch."""
+    return int(_permutation(seed, salt, count, position // count)[position % count])
 
 
 @lru_cache(maxsize=16)
 def _permutation(seed: int, salt: int, count: int, epoch: int) -> Tensor:
     return torch.randperm(count, generator=generator(seed, salt, 0, epoch))
-
-
-def shuffled_index(seed: int, salt: int, count: int, position: int) -> int:
-    return int(_permutation(seed, salt, count, position // count)[position % count])
 
 
 @lru_cache(maxsize=1000)
@@ -236,13 +222,13 @@ def _from_manifest(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
     path = folder / "manifest.jsonl"
     for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
         try:
-            row = json.loads(line)
-            names = (row["source"], row["target"])
+            record = json.loads(line)
+            names = (record["source"], record["target"])
         except (json.JSONDecodeError, KeyError, TypeError) as exc:
             raise DataError(f'{path} line {number} is not {{"source": …, "target": …}}: {exc!r}') from exc
-        if row.get("version", 1) > PAIRS_VERSION:
+        if record.get("version", 1) > PAIRS_VERSION:
             raise DataError(f"{path} was written by a newer scenivid: update scenivid")
-        if not row.get("kept", True):
+        if not record.get("kept", True):
             continue
         missing = [name for name in names if not (folder / name).is_file()]
         if missing:

@@ -1,4 +1,4 @@
-"""Find and decode training images: folders, trees and WebDataset shards (.tar), good and bad files."""
+"""Finds, validates and decodes training images in folder trees and WebDataset shards (.tar)."""
 
 from __future__ import annotations
 
@@ -8,13 +8,14 @@ import tarfile
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path, PurePosixPath
-from typing import Any, BinaryIO
+from typing import IO, cast
 
 import numpy as np
-from PIL import Image, ImageOps, UnidentifiedImageError
+from PIL import Image, ImageOps
 
 from scenivid.errors import DataError
 from scenivid.video.reading.images.profiles import to_srgb
@@ -23,7 +24,7 @@ _log = logging.getLogger(__name__)
 
 _METADATA_SUFFIXES = frozenset((".json", ".jsonl", ".html", ".toml"))
 """Suffixes of files that describe a data set: skipped without a warning."""
-_DECODE_ERRORS = (OSError, ValueError, SyntaxError, UnidentifiedImageError, Image.DecompressionBombError)
+_DECODE_ERRORS = (OSError, ValueError, SyntaxError, tarfile.TarError, Image.DecompressionBombError)
 
 
 @dataclass(frozen=True)
@@ -38,87 +39,66 @@ class ImageEntry:
     """Position where its bytes begin in the tar file; None for a plain file."""
     size: int = 0
 
-    def open(self) -> BinaryIO:
-        """The encoded image as a file; only what is read of it is fetched."""
+    @contextmanager
+    def open(self) -> Iterator[IO[bytes]]:
+        """Open the encoded image as a seekable file, without reading all of it."""
         if self.offset is None:
-            return self.path.open("rb")
-        return io.BufferedReader(_TarMemberReader(self.path, self.offset, self.size))
+            with self.path.open("rb") as file:
+                yield file
+            return
+        member = tarfile.TarInfo(self.name)  # a lookup by name would scan the entire archive
+        member.offset_data, member.size = self.offset, self.size
+        with tarfile.open(self.path, "r:") as shard:
+            yield cast(IO[bytes], shard.extractfile(member))
 
     def read(self) -> bytes:
-        """The encoded bytes."""
+        """Read the encoded bytes."""
         with self.open() as file:
             return file.read()
 
     @property
     def key(self) -> str:
-        """The name without its suffix: what the two sides of a pair share."""
+        """The name without its suffix, which the two images of a pair share."""
         return str(PurePosixPath(self.name).with_suffix(""))
 
 
-class _TarMemberReader(io.RawIOBase):
-    """The part of a file that a tar member takes, as a file of its own."""
-
-    def __init__(self, path: Path, offset: int, size: int) -> None:
-        super().__init__()
-        self._file, self._offset, self._size, self._at = path.open("rb"), offset, size, 0
-
-    def readable(self) -> bool:
-        return True
-
-    def seekable(self) -> bool:
-        return True
-
-    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        self._at = (0, self._at, self._size)[whence] + offset
-        return self._at
-
-    def readinto(self, buffer: Any) -> int:
-        wanted = max(0, min(len(buffer), self._size - self._at))
-        self._file.seek(self._offset + self._at)
-        found = self._file.readinto(memoryview(buffer)[:wanted])
-        self._at += found
-        return found
-
-    def close(self) -> None:
-        self._file.close()
-        super().close()
-
-
 def scan(folder: Path, min_side: int = 32) -> tuple[ImageEntry, ...]:
-    """All usable images below `folder` (also inside *.tar, read at random places), sorted by name.
+    """List the usable images below `folder`, including those inside *.tar files, sorted by name.
 
-    Only headers are read. What can't be used (not an image, animated, a side below `min_side` pixels) is
-    skipped, and what has to be converted (CMYK, 16 bits, transparency) counted, in one warning.
+    Only headers are read. Files that are not images, are animated or have a side below `min_side` pixels are
+    skipped. One warning counts them, and those that need conversion (CMYK, 16-bit, transparent).
 
     Raises:
-        DataError: no such folder, or not one usable image in it.
+        DataError: the folder doesn't exist, or contains no usable image.
     """
     if not folder.is_dir():
         raise DataError(f"{folder} is not a folder; it should contain the training images")
-    found = [
+    candidates = [
         entry for entry in list_files(folder) if PurePosixPath(entry.name).suffix not in _METADATA_SUFFIXES
     ]
     with ThreadPoolExecutor(8) as pool:
-        verdicts = list(pool.map(partial(_inspect, min_side=min_side), found))
-    good = tuple(entry for entry, (skip, _) in zip(found, verdicts, strict=True) if skip is None)
+        verdicts = list(pool.map(partial(_inspect, min_side=min_side), candidates))
+    usable = tuple(entry for entry, (skip, _) in zip(candidates, verdicts, strict=True) if skip is None)
     skipped = Counter(skip for skip, _ in verdicts if skip is not None)
-    converted = Counter(how for skip, how in verdicts if skip is None and how is not None)
-    if not good:
+    converted = Counter(
+        conversion for skip, conversion in verdicts if skip is None and conversion is not None
+    )
+    if not usable:
         raise DataError(f"{folder} contains no usable image ({_summary(skipped) or 'it is empty'})")
     if skipped or converted:
-        said = [f"{sum(skipped.values())} skipped ({_summary(skipped)})"] if skipped else []
-        said += (
-            [f"{sum(converted.values())} converted to 8-bit RGB ({_summary(converted)})"] if converted else []
-        )
-        _log.warning("%s: %d images used, %s", folder, len(good), ", ".join(said))
-    return good
+        groups = {"skipped": skipped, "converted to 8-bit RGB": converted}
+        notes = [
+            f"{counts.total()} {label} ({_summary(counts)})" for label, counts in groups.items() if counts
+        ]
+        _log.warning("%s: %d images used, %s", folder, len(usable), ", ".join(notes))
+    return usable
 
 
 def list_files(folder: Path) -> Iterator[ImageEntry]:
     """All files below `folder` and inside its tar files, sorted, hidden ones left out.
 
     Raises:
-        DataError: a tar file that isn't one.
+        DataError: a *.tar file is not an uncompressed tar archive.
     """
     for path in sorted(folder.rglob("*")):
         name = path.relative_to(folder).as_posix()
@@ -131,7 +111,7 @@ def list_files(folder: Path) -> Iterator[ImageEntry]:
 
 
 def decode(entry: ImageEntry) -> Image.Image:
-    """The image as 8-bit sRGB, upright; transparent parts over white.
+    """Decode an image to 8-bit sRGB, applying its EXIF orientation and compositing it over white.
 
     Raises:
         DataError: the bytes can't be decoded.
@@ -160,7 +140,7 @@ def _members(path: Path) -> Iterator[ImageEntry]:
 
 
 def _inspect(entry: ImageEntry, min_side: int) -> tuple[str | None, str | None]:
-    """(why it can't be used or None, how it has to be converted or None), from its header."""
+    """Return the reason to skip an image, or None, and the conversion it needs, or None, from its header."""
     try:
         with entry.open() as file, Image.open(file) as image:
             if getattr(image, "is_animated", False) and image.format != "MPO":
@@ -188,4 +168,4 @@ def _to_rgb(image: Image.Image) -> Image.Image:
 
 
 def _summary(counts: Counter[str]) -> str:
-    return ", ".join(f"{number} {what}" for what, number in counts.most_common())
+    return ", ".join(f"{number} {reason}" for reason, number in counts.most_common())

@@ -1,16 +1,16 @@
-"""Training images held in memory, reduced to what a small network needs: no decoding during training."""
+"""Training images that are downscaled and held in memory, so that training doesn't decode them."""
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
 
-import torch
 from PIL import Image
 from torch import Tensor
 
 from scenivid.errors import DataError
 from scenivid.training.data.augment import Augment, apply_crop, draw_crop
+from scenivid.training.data.datasets import shuffled_index
 from scenivid.training.data.images import ImageEntry, decode
 from scenivid.training.run.random_state import generator
 
@@ -18,13 +18,13 @@ _log = logging.getLogger(__name__)
 
 
 class InMemoryImageSet:
-    """Augmented crops [3, size, size], uint8; item g depends on (seed, g) only, like `data.ImageSet`.
+    """Augmented crops [3, size, size], uint8; item g depends only on (seed, g), as in `ImageSet`.
 
-    Each image is kept at the size at which its tightest crop still has one pixel for each of the network's:
-    about 50 kB an image at 64 px, so 10,000 images take 0.5 GB.
+    Each image is stored at the smallest size at which its tightest crop needs no upscaling. That is
+    about 50 kB per image at 64 px, so 10,000 images take 0.5 GB.
 
     Raises:
-        DataError: not one of the images can be decoded.
+        DataError: none of the images can be decoded.
     """
 
     def __init__(self, entries: Sequence[ImageEntry], augment: Augment, seed: int, salt: int = 0) -> None:
@@ -42,14 +42,9 @@ class InMemoryImageSet:
         return len(self.images)
 
     def __getitem__(self, index: int) -> Tensor:
-        placement = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
-        return apply_crop(self.images[self.number(index)], placement, self.augment.size)
-
-    def number(self, index: int) -> int:
-        """Which of `images` item `index` is cut from."""
-        count = len(self.images)
-        order = torch.randperm(count, generator=generator(self.seed, self.salt, 0, index // count))
-        return int(order[index % count])
+        crop = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
+        image = self.images[shuffled_index(self.seed, self.salt, len(self), index)]
+        return apply_crop(image, crop, self.augment.size)
 
 
 def _downscale(image: Image.Image, shorter: int) -> Image.Image:

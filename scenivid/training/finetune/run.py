@@ -1,13 +1,14 @@
-"""`scenivid train finetune`: the source StyleGAN2 carried over to anime scenes under semantic constraints.
+"""`scenivid train finetune`: fine-tunes the source StyleGAN2 on anime scenes, under semantic constraints.
 
-L_G = L_GAN + what `stylegan.constraints` adds. Scenimefy section 3.1; FreezeG and FreezeD keep the layout.
+L_G is L_GAN plus the losses of `stylegan.constraints` (Scenimefy, section 3.1). Freezing the coarse layers
+(FreezeG and FreezeD) preserves the layout of the images.
 """
 
 from __future__ import annotations
 
 import copy
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -17,12 +18,11 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.perception.semantic import SemanticEncoder
-from scenivid.pixels import to_float, to_signed
+from scenivid.perception.perceptual import open_distance
+from scenivid.perception.semantic import SemanticEncoder, open_encoder
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import ImageSet
+from scenivid.training.data.datasets import ImageSet, stack_images
 from scenivid.training.data.in_memory import InMemoryImageSet
-from scenivid.training.losses.semantic import image_direction
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
 from scenivid.training.recipe import RunSettings, changeable
@@ -37,16 +37,17 @@ from scenivid.training.run.prerequisites import (
     open_if_present,
     report_missing_weights,
 )
-from scenivid.training.run.program import Stateful
 from scenivid.training.run.random_state import generator
-from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints, open_judges
+from scenivid.training.stylegan.constraints import (
+    ConstraintLosses,
+    Constraints,
+    image_direction,
+)
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
-from scenivid.training.stylegan.gan import Gan
+from scenivid.training.stylegan.gan import ExtraLosses, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, load_generator
-from scenivid.training.stylegan.realism import RealismSettings
-from scenivid.training.stylegan.results import NETWORKS_FILE, sample, train_and_save
-from scenivid.training.stylegan.run import open_critic, open_images, open_realism, open_stream, plan_gan
-from scenivid.training.stylegan.settings import GanSettings
+from scenivid.training.stylegan.realism import FrechetMonitor, RealismSettings, sample
+from scenivid.training.stylegan.run import NETWORKS_FILE, StyleGanProgram, open_images, plan_gan
 from scenivid.weights.catalogue import CLIP, DINO, VGG16, VGG19
 
 _log = logging.getLogger(__name__)
@@ -58,12 +59,12 @@ _PUBLISHED = {"clip": CLIP, "dino": DINO, "vgg19": VGG19}
 
 @dataclass(frozen=True)
 class Recipe:
-    """Settings of one fine-tuning; the defaults are the paper's where it says."""
+    """Settings of one fine-tuning run; the defaults are the paper's where it states them."""
 
     program: Literal["finetune"] = "finetune"
     run: RunSettings = RunSettings(steps=1000, sample_every=100)
     source: Path = Path("runs/stylegan/stylegan2.pt")
-    """The source networks, of the published layout: g_ema (or g) and d."""
+    """Checkpoint of the source networks in the published layout: g_ema (or g) and d."""
     images: Path = Path("data/open/paintings")
     """Folder of the target domain."""
     gan: GanSettings = GanSettings(
@@ -93,7 +94,7 @@ def run(
     """Fine-tune, or resume, and write `out`/stylegan2.pt in the published layout.
 
     Raises:
-        CheckpointError: the source file, or the encoder's weights, can't be had or don't fit.
+        CheckpointError: the source checkpoint or the encoder's weights are unavailable or don't fit.
         DataError: no usable images.
     """
     if dry_run:
@@ -104,17 +105,15 @@ def run(
     discriminator = load_discriminator(recipe.source, source.params)
     augment = Augment(source.params.size, recipe.zoom_min, recipe.zoom_max, recipe.flip)
     images = open_images(recipe.images, augment, recipe.run.seed, recipe.in_memory)
-    _log.info("%d images in %s", len(images), recipe.images)
     torch.manual_seed(recipe.run.seed)
-    program = FinetuneProgram(recipe, source, discriminator, images, open_world())
-    return train_and_save(program, program.gan, recipe, out, minutes, progress)
+    return FinetuneProgram(recipe, source, discriminator, images, open_world()).fit(out, minutes, progress)
 
 
-def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
-    """What a dry run tells."""
-    held = open_if_present("source", partial(load_generator, recipe.source), recipe.source, pending=coming)
-    params = held.params if held is not None else coming.get(recipe.source) or StyleGAN2Params()
-    if held is not None:
+def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+    """Dry run: check the inputs, and log the network sizes, the estimated memory and missing weights."""
+    source = open_if_present("source", partial(load_generator, recipe.source), recipe.source, pending=pending)
+    params = source.params if source is not None else pending.get(recipe.source) or StyleGAN2Params()
+    if source is not None:
         load_discriminator(recipe.source, params)
     augment = Augment(params.size, recipe.zoom_min, recipe.zoom_max, recipe.flip)
     plan_gan(recipe, augment, params, recipe.constraints)
@@ -124,16 +123,16 @@ def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
 def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     """Published weights that the losses need."""
     settings = recipe.constraints
-    found: list[RequiredWeights] = []
+    required: list[RequiredWeights] = []
     if settings.active and settings.encoder in _PUBLISHED:
-        found.append((_PUBLISHED[settings.encoder], settings.weights))
+        required.append((_PUBLISHED[settings.encoder], settings.weights))
     if settings.wants_lpips:
-        found.append((VGG16, settings.lpips_weights))
-    return found
+        required.append((VGG16, settings.lpips_weights))
+    return required
 
 
-class FinetuneProgram:
-    """A GAN that starts as the source and is kept close to it by semantic losses."""
+class FinetuneProgram(StyleGanProgram):
+    """Trains a copy of the `source` generator, and keeps it close to the original with semantic losses."""
 
     def __init__(
         self,
@@ -143,64 +142,45 @@ class FinetuneProgram:
         images: ImageSet | InMemoryImageSet,
         world: World,
     ) -> None:
-        self.recipe, self.images, self.device = recipe, images, world.device
-        self.source = source.to(self.device).eval().requires_grad_(False)
-        critic = open_critic(images, recipe.gan, world)
-        self.gan = Gan(copy.deepcopy(source), d, recipe.gan, recipe.run.seed, world, critic)
-        self.stream = open_stream(images, recipe.gan.batch, recipe.workers, world)
-        self.held = self._hold() if recipe.constraints.active else None
-        self.realism = open_realism(images, recipe.realism, world)
-        self.segmenter = open_segmenter("clusters", self.device) if self.realism is not None else None
-
-    def state(self) -> Mapping[str, Stateful]:
-        """Networks, averages and optimisers; the source doesn't change."""
-        return self.gan.state()
-
-    def step(self, index: int) -> Mapping[str, Tensor | float]:
-        """One step of D, one of G; FD-EffNet and the agreement of pairs at intervals."""
-        logged: dict[str, Tensor | float] = {}
-        if self.realism is not None and index % self.recipe.realism.every == 0:
-            logged |= self._measure()
-        real = to_signed(to_float(self.stream.batch(index)["image"].to(self.device, non_blocking=True)))
-        losses = self.gan.discriminator_step(real, index)
-
-        extra = None
-        if self.held is not None:
-            rng = generator(self.recipe.run.seed, 7, index, device=self.device)
-            extra = partial(self.held.losses, rng=rng)
-        return logged | self.gan.mean_metrics(losses | self.gan.generator_step(index, extra))
+        self.source = source.to(world.device).eval().requires_grad_(False)
+        super().__init__(recipe, copy.deepcopy(source), d, images, world)
+        self.constraints = self._open_constraints(recipe.constraints) if recipe.constraints.active else None
+        self.segmenter = open_segmenter("clusters", world.device) if self.realism is not None else None
 
     def samples(self) -> Tensor:
-        """Rows of the source's images above the fine-tuned generator's of the same w; a row of real ones."""
-        seed = self.recipe.run.seed
-        first, second = (
-            torch.split(sample(net, seed, 0, 24, 0.7).cpu(), 8) for net in (self.source, self.gan.ema)
-        )
-        real = torch.stack([to_float(self.images[i]) for i in range(8)])
-        return grid([row for rows in zip(first, second, strict=True) for row in rows] + [real])
+        """Return alternating rows of source and fine-tuned images with the same w, then real images."""
+        source, tuned = (torch.split(images.cpu(), 8) for images in self._sample_pairs(0, 24))
+        rows = [row for pair in zip(source, tuned, strict=True) for row in pair]
+        return grid([*rows, stack_images(self.images, 0, 8)])
 
-    def _measure(self) -> dict[str, Tensor | float]:
-        assert self.realism is not None and self.segmenter is not None
-        seed = self.recipe.run.seed
-        distance = self.realism.distance(lambda first, count: sample(self.gan.ema, seed, first, count))
-        # The two generators share the mapping and the stored noise, so samples of one number are a pair.
-        count = min(64, self.recipe.realism.images)
+    def _sample_pairs(self, first: int, count: int) -> list[Tensor]:
+        # The generators share the mapping and the stored noise, so samples of the same index form a pair.
+        return [sample(net, self.seed, first, count, psi=0.7) for net in (self.source, self.gan.ema)]
+
+    def _measure(self, realism: FrechetMonitor) -> dict[str, float]:
+        """Measure FD-EffNet and the mean agreement of the segmentations of pairs."""
+        assert self.segmenter is not None
+        metrics = super()._measure(realism)
+        count = min(64, realism.settings.images)
         scores = []
         for first in range(0, count, _CHUNK):
-            some = min(_CHUNK, count - first)
-            x, y = (sample(net, seed, first, some, 0.7) for net in (self.source, self.gan.ema))
-            scores += score_pairs(self.segmenter, x, y)
-        return {"fd_effnet": distance, "agreement": sum(score.agreement for score in scores) / len(scores)}
+            scores += score_pairs(self.segmenter, *self._sample_pairs(first, min(_CHUNK, count - first)))
+        return metrics | {"agreement": sum(score.agreement for score in scores) / len(scores)}
 
-    def _hold(self) -> ConstraintLosses:
-        settings = self.recipe.constraints
-        judges = open_judges(settings, self.device)
-        direction = self._direction(judges.encoder) if settings.semantic * settings.directional else None
-        return ConstraintLosses(self.source, judges, settings, direction)
+    def _extra_losses(self, index: int) -> ExtraLosses | None:
+        if self.constraints is None:
+            return None
+        return partial(self.constraints.losses, rng=generator(self.seed, 7, index, device=self.world.device))
 
-    def _direction(self, encoder: SemanticEncoder) -> Tensor:
-        """From the source domain to the target's: by texts where they are given, else by images of both."""
-        settings, seed = self.recipe.constraints, self.recipe.run.seed
+    def _open_constraints(self, settings: Constraints) -> ConstraintLosses:
+        device = self.world.device
+        encoder = open_encoder(settings.encoder, device, settings.weights)
+        lpips = open_distance("lpips", device, settings.lpips_weights) if settings.wants_lpips else None
+        direction = self._direction(encoder, settings) if settings.semantic * settings.directional else None
+        return ConstraintLosses(self.source, encoder, lpips, settings, direction)
+
+    def _direction(self, encoder: SemanticEncoder, settings: Constraints) -> Tensor:
+        """Estimate the embedding direction from the source to the target domain, from prompts or images."""
         if settings.source_text is not None and settings.target_text is not None:
             from scenivid.perception.clip_encoder import ClipEncoder
 
@@ -208,8 +188,6 @@ class FinetuneProgram:
             return encoder.text_direction(settings.source_text, settings.target_text)
         chunk = min(16, settings.direction_images)
         starts = range(0, settings.direction_images, chunk)
-        drawn = (sample(self.source, seed, i, chunk) for i in starts)
-        target = (
-            to_float(torch.stack([self.images[i + j] for j in range(16)])).to(self.device) for i in starts
-        )
-        return image_direction(encoder, drawn, target)
+        source = (sample(self.source, self.seed, i, chunk) for i in starts)
+        target = (stack_images(self.images, i, 16).to(self.world.device) for i in starts)
+        return image_direction(encoder, source, target)

@@ -18,7 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 Array = NDArray[Any]
-"""float32 unless said."""
+"""float32 unless stated otherwise."""
 _NO_MAP: Any = None
 """OpenCV's second map is unused when the first holds (x, y) pairs."""
 MARGIN = 64
@@ -27,39 +27,35 @@ MARGIN = 64
 
 @dataclass(frozen=True)
 class MotionRecipe:
-    """The distribution of scenes."""
+    """The distribution of synthetic scenes. `height` and `width` are in pixels, and multiples of 8."""
 
     height: int = 160
-    """Pixels, a multiple of 8."""
     width: int = 224
-    """Pixels, a multiple of 8."""
     scales_px: tuple[float, ...] = (0.7, 3.0, 10.0, 24.0)
     """Mean length of a layer's shift in each speed class, in pixels."""
     odds: tuple[float, ...] = (0.3, 0.4, 0.24, 0.06)
-    """How often each speed class is drawn."""
+    """Relative probability of each speed class."""
     layers: int = 7
-    """Most foreground layers in a scene."""
+    """Maximum number of foreground layers in a scene."""
     bend: float = 0.2
-    """Largest non-rigid displacement, as a share of the layer's shift."""
+    """Largest non-rigid displacement, as a fraction of the layer's shift."""
     effects: bool = True
-    """Exposure change, blur, noise, compression and things that are in one frame only."""
+    """Whether to add exposure changes, blur, noise, compression and occluders in one frame only."""
 
 
 @dataclass(frozen=True)
 class MotionPair:
-    """Two frames and the flow from the first to the second."""
+    """Two frames, RGB [H, W, 3] in [0, 1], and the flow from the first to the second."""
 
     first: Array
-    """RGB in [0, 1], [H, W, 3]."""
     second: Array
-    """RGB in [0, 1], [H, W, 3]."""
     flow: Array
     """Flow (u, v) in pixels, [H, W, 2]: first[y, x] shows the same point as second[y + v, x + u]."""
 
 
 @dataclass(frozen=True)
 class _LayerMotion:
-    """A smooth map from frame 1 to frame 2: a homography and then a bend."""
+    """A smooth map from frame 1 to frame 2: a homography plus a non-rigid displacement."""
 
     matrix: Array
     bend: Array | None
@@ -71,23 +67,27 @@ def motion_pair(
     """Draw one scene from photographs `images` (RGB uint8 [h, w, 3], any size)."""
     height, width = recipe.height, recipe.width
     grid = _grid(height, width)
-    camera = _draw_speed(recipe, rng)
-    world = _draw_homography(camera, (width / 2, height / 2), rng)
-    ground = _LayerMotion(world, _draw_bend(camera * recipe.bend, grid, rng) if rng.random() < 0.6 else None)
+    camera_speed = _draw_speed(recipe, rng)
+    camera = _draw_homography(camera_speed, (width / 2, height / 2), rng)
+    background = _LayerMotion(
+        camera, _draw_bend(camera_speed * recipe.bend, grid, rng) if rng.random() < 0.6 else None
+    )
     texture = _draw_texture(images, height, width, rng)
     first = _crop_margin(texture)
-    second = _sample(texture, _backward_map(ground, grid), cv2.BORDER_REFLECT_101)
-    flow = _forward_map(ground, grid) - grid
+    second = _sample(texture, _backward_map(background, grid), cv2.BORDER_REFLECT_101)
+    flow = _forward_map(background, grid) - grid
     for _ in range(int(rng.integers(0, recipe.layers + 1))):
         texture = _draw_texture(images, height, width, rng)
         alpha, centre = _draw_mask(height, width, rng)
-        own = _draw_homography(_draw_speed(recipe, rng), centre, rng)
+        homography = _draw_homography(_draw_speed(recipe, rng), centre, rng)
         mode = rng.random()
-        if mode < 0.45:  # a thing that moves in a moving view
-            own = own @ world
-        elif mode < 0.75:  # a still thing nearer to the camera: parallax only
-            own = _parallax(world, 1 + float(rng.exponential(0.6)))
-        layer = _LayerMotion(own, _draw_bend(0.15 * camera, grid, rng) if rng.random() < 0.3 else None)
+        if mode < 0.45:  # a moving object, seen by a moving camera
+            homography = homography @ camera
+        elif mode < 0.75:  # a static object nearer to the camera: parallax only
+            homography = _parallax(camera, 1 + float(rng.exponential(0.6)))
+        layer = _LayerMotion(
+            homography, _draw_bend(0.15 * camera_speed, grid, rng) if rng.random() < 0.3 else None
+        )
         back = _backward_map(layer, grid)
         before = _crop_margin(alpha)[..., None]
         after = _sample(alpha, back, cv2.BORDER_CONSTANT)[..., None]
@@ -112,16 +112,16 @@ def _draw_speed(recipe: MotionRecipe, rng: np.random.Generator) -> float:
 
 
 def _draw_homography(speed: float, centre: tuple[float, float], rng: np.random.Generator) -> Array:
-    """Shift by `speed` px in a random direction, turn and zoom in proportion about `centre`."""
-    lively = min(speed, 12.0) / 6
-    angle, zoom = rng.normal(0, 0.02 * lively), np.exp(rng.normal(0, 0.018 * lively))
+    """Shift by `speed` px in a random direction, and rotate and zoom proportionally about `centre`."""
+    intensity = min(speed, 12.0) / 6
+    angle, zoom = rng.normal(0, 0.02 * intensity), np.exp(rng.normal(0, 0.018 * intensity))
     cos, sin = np.cos(angle) * zoom, np.sin(angle) * zoom
     core = np.array([[cos, -sin, 0], [sin, cos, 0], [0, 0, 1]])
     if rng.random() < 0.4:
-        core[0, 1] += rng.normal(0, 0.01 * lively)
-        core[1, 0] += rng.normal(0, 0.01 * lively)
+        core[0, 1] += rng.normal(0, 0.01 * intensity)
+        core[1, 0] += rng.normal(0, 0.01 * intensity)
     if rng.random() < 0.3:
-        core[2, :2] = rng.normal(0, 4e-5 * lively, 2)
+        core[2, :2] = rng.normal(0, 4e-5 * intensity, 2)
     direction = rng.uniform(0, 2 * np.pi)
     to_origin, back = np.eye(3), np.eye(3)
     to_origin[:2, 2] = (-centre[0], -centre[1])
@@ -130,9 +130,9 @@ def _draw_homography(speed: float, centre: tuple[float, float], rng: np.random.G
     return result
 
 
-def _parallax(world: Array, factor: float) -> Array:
-    """The camera's motion as a nearer layer sees it: the departure from identity, `factor` times."""
-    nearer: Array = np.eye(3) + factor * (world / world[2, 2] - np.eye(3))
+def _parallax(camera: Array, factor: float) -> Array:
+    """The camera's homography for a nearer layer: its deviation from the identity, times `factor`."""
+    nearer: Array = np.eye(3) + factor * (camera / camera[2, 2] - np.eye(3))
     return nearer
 
 
@@ -173,8 +173,8 @@ def _crop_margin(canvas: Array) -> Array:
     return canvas[MARGIN:-MARGIN, MARGIN:-MARGIN]
 
 
-def _sample(canvas: Array, where: Array, border: int) -> Array:
-    fetched: Array = cv2.remap(canvas, where + MARGIN, _NO_MAP, cv2.INTER_LINEAR, borderMode=border)
+def _sample(canvas: Array, coordinates: Array, border: int) -> Array:
+    fetched: Array = cv2.remap(canvas, coordinates + MARGIN, _NO_MAP, cv2.INTER_LINEAR, borderMode=border)
     return fetched
 
 
@@ -190,8 +190,8 @@ def _draw_texture(
     x = int(rng.integers(image.shape[1] - crop_w + 1))
     crop = image[y : y + crop_h, x : x + crop_w]
     smaller = crop_h > target_h or crop_w > target_w
-    how = cv2.INTER_AREA if smaller else cv2.INTER_LINEAR
-    texture = cv2.resize(crop, (target_w, target_h), interpolation=how).astype(np.float32) / 255
+    interpolation = cv2.INTER_AREA if smaller else cv2.INTER_LINEAR
+    texture = cv2.resize(crop, (target_w, target_h), interpolation=interpolation).astype(np.float32) / 255
     return texture[:, ::-1] if rng.random() < 0.5 else texture
 
 
@@ -208,8 +208,8 @@ def _draw_mask(height: int, width: int, rng: np.random.Generator) -> tuple[Array
     elif kind < 0.7:
         corners = int(rng.integers(3, 13))
         angle = np.sort(rng.uniform(0, 2 * np.pi, corners))
-        reach = radius * rng.uniform(0.4, 1, corners)
-        points = np.stack([x + reach * np.cos(angle), y + reach * np.sin(angle)], 1)
+        radii = radius * rng.uniform(0.4, 1, corners)
+        points = np.stack([x + radii * np.cos(angle), y + radii * np.sin(angle)], 1)
         cv2.fillPoly(mask, [points.astype(np.int32)], 1.0, cv2.LINE_AA)
     elif kind < 0.9:  # thin structures: branches, poles, wires
         for _ in range(int(rng.integers(1, 4))):
@@ -224,30 +224,30 @@ def _draw_mask(height: int, width: int, rng: np.random.Generator) -> tuple[Array
 
 
 def _camera_effects(first: Array, second: Array, rng: np.random.Generator) -> tuple[Array, Array]:
-    """Exposure, blur, noise and compression, nearly but not wholly the same for both frames."""
+    """Apply exposure, blur, noise and compression, with slight differences between the two frames."""
     gain, lift, gamma = rng.uniform(0.7, 1.25), rng.uniform(-0.1, 0.1), rng.uniform(0.8, 1.25)
     tint = rng.uniform(0.88, 1.08, 3)
     change = rng.random() < 0.3
     noise = rng.uniform(0, 0.03) if rng.random() < 0.5 else 0.0
     blur = rng.uniform(0.4, 1.2) if rng.random() < 0.2 else 0.0
     quality = int(rng.integers(30, 90)) if rng.random() < 0.35 else 0
-    done = []
+    frames = []
     for index, frame in enumerate((first, second)):
         if index and change:
-            gain, lift, gamma = gain * rng.uniform(0.9, 1.1), lift + rng.uniform(-0.05, 0.05), gamma
+            gain, lift = gain * rng.uniform(0.9, 1.1), lift + rng.uniform(-0.05, 0.05)
         if blur:
             frame = cv2.GaussianBlur(frame, (0, 0), blur)
         frame = np.clip((frame - 0.5) * gain + 0.5 + lift, 0, 1) ** gamma * tint
         if noise:
             frame = frame + rng.normal(0, noise, frame.shape)
         if quality:
-            packed = cv2.imencode(
+            encoded = cv2.imencode(
                 ".jpg", (np.clip(frame, 0, 1) * 255).astype(np.uint8), [cv2.IMWRITE_JPEG_QUALITY, quality]
             )[1]
-            frame = np.asarray(cv2.imdecode(packed, cv2.IMREAD_COLOR), np.float32) / 255
-        done.append(np.clip(frame, 0, 1).astype(np.float32))
-    first, second = done
-    if rng.random() < 0.15:  # something that is in one frame only: no flow can explain it
+            frame = np.asarray(cv2.imdecode(encoded, cv2.IMREAD_COLOR), np.float32) / 255
+        frames.append(np.clip(frame, 0, 1).astype(np.float32))
+    first, second = frames
+    if rng.random() < 0.15:  # an occluder in one frame only, which no flow can explain
         size = rng.integers(12, 50, 2)
         y = int(rng.integers(second.shape[0] - size[0]))
         x = int(rng.integers(second.shape[1] - size[1]))

@@ -23,7 +23,6 @@ from torchvision.models.optical_flow import raft_small
 from torchvision.utils import flow_to_image
 
 from scenivid.errors import CheckpointError, DataError
-from scenivid.machine.devices import resolve_device
 from scenivid.styles.checkpoint import ModelCard, write_tensors
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.data.images import decode, scan
@@ -38,7 +37,6 @@ from scenivid.weights.torch_file import read_state
 
 _log = logging.getLogger(__name__)
 _MAX_GRADIENT_NORM = 1.0
-"""Largest norm of the gradient."""
 
 
 @dataclass(frozen=True)
@@ -54,7 +52,7 @@ class Recipe:
     """A torchvision raft_small state dict to start from, .pt or .safetensors; none = from scratch."""
     batch: int = 6
     updates: int = 6
-    """RAFT's iterations a step."""
+    """RAFT's flow update iterations per step."""
     gamma: float = 0.8
     """Weight of each iteration relative to the next one."""
     learning_rate: float = 4e-4
@@ -62,10 +60,10 @@ class Recipe:
     """Steps of linear warm-up before the cosine decay."""
     weight_decay: float = 1e-5
     ema: float = 0.999
-    """Decay of the averaged network that is kept."""
+    """Decay of the exponential moving average of the weights, which is what is saved."""
     precision: Precision = "bf16"
     compile: bool = changeable(False)
-    """Let torch.compile make a program of the network."""
+    """Whether to apply torch.compile to the network."""
     workers: int = changeable(1)
 
 
@@ -77,7 +75,7 @@ def run(
     dry_run: bool = False,
     progress: Callable[[Progress], None] | None = None,
 ) -> Path:
-    """Train, or go on training, and write `out`/raft_small.safetensors (fp16, EMA weights).
+    """Train or resume, and write `out`/raft_small.safetensors (fp16, EMA weights).
 
     Raises:
         DataError: no usable photographs.
@@ -86,16 +84,11 @@ def run(
     images = load_photos(recipe.photos, recipe.motion)
     world = open_world()
     program = FlowProgram(replace(recipe, workers=0) if dry_run else recipe, images, world)
-    parameters = sum(parameter.numel() for parameter in program.net.parameters())
-    _log.info(
-        "raft_small: %s parameters, %d photographs, %d steps",
-        f"{parameters:,}",
-        len(images),
-        recipe.run.steps,
-    )
+    count = f"{sum(parameter.numel() for parameter in program.net.parameters()):,}"
+    _log.info("raft_small: %s parameters, %d photographs, %d steps", count, len(images), recipe.run.steps)
     weights = out / "raft_small.safetensors"
     if dry_run:
-        program.batch(0)
+        program.stream.batch(0)
         return weights
     outcome = train(program, recipe, out, recipe.run, minutes=minutes, progress=progress, world=world)
     if world.rank == 0:
@@ -122,12 +115,10 @@ def export(net: nn.Module, path: Path, steps: int, recipe: Recipe) -> None:
 
 
 class FlowProgram:
-    """raft_small, its optimiser and its average, as the training loop wants them."""
+    """The `Program` that trains raft_small."""
 
-    def __init__(
-        self, recipe: Recipe, images: Sequence[NDArray[np.uint8]], world: World | None = None
-    ) -> None:
-        self.recipe, self.world = recipe, world or World(resolve_device("auto"))
+    def __init__(self, recipe: Recipe, images: Sequence[NDArray[np.uint8]], world: World) -> None:
+        self.recipe, self.world = recipe, world
         torch.manual_seed(recipe.run.seed)
         self.device = self.world.device
         self.mixed = MixedPrecision(self.device, recipe.precision)
@@ -144,12 +135,11 @@ class FlowProgram:
             fused=self.device.type == "cuda" or None,
         )
         self._scenes = _SceneDataset(list(images), recipe.motion, recipe.run.seed)
-        self._stream = BatchStream(
+        self.stream = BatchStream(
             {"scene": self._scenes}, recipe.batch, recipe.workers, self.world.rank, self.world.size
         )
 
     def state(self) -> Mapping[str, Stateful]:
-        """Weights, average and optimiser."""
         return {"net": self.net, "ema": self.ema, "optimizer": self.optimizer, **self.mixed.state()}
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:
@@ -157,7 +147,8 @@ class FlowProgram:
         recipe = self.recipe
         rate = recipe.learning_rate * warmup_then_cosine(index, recipe.run.steps, recipe.warmup, floor=0.01)
         set_learning_rate(self.optimizer, rate)
-        first, second, flow = (part.to(self.device, non_blocking=True) for part in self.batch(index))
+        scenes = self.stream.batch(index)["scene"]
+        first, second, flow = (part.to(self.device, non_blocking=True) for part in scenes)
         with self.mixed.cast():
             estimates = self.net(first * 2 - 1, second * 2 - 1, num_flow_updates=recipe.updates)
         loss = sequence_loss([estimate.float() for estimate in estimates], flow, recipe.gamma)
@@ -170,13 +161,8 @@ class FlowProgram:
         metrics = {"loss": loss.detach(), "epe": error, "epe_zero": flow.norm(dim=1).mean()}
         return self.world.mean_metrics(metrics) | {"learning_rate": rate}
 
-    def batch(self, index: int) -> tuple[Tensor, Tensor, Tensor]:
-        """Batch `index`: two frames [N, 3, H, W] in [0, 1] and the flow [N, 2, H, W] in pixels."""
-        first, second, flow = self._stream.batch(index)["scene"]
-        return first, second, flow
-
     def samples(self) -> Tensor | None:
-        """Rows of frame 1, true flow, estimated flow."""
+        """Return a grid with rows of first frames, true flow and estimated flow."""
         held_out = _SceneDataset(self._scenes.images, self.recipe.motion, seed=-1 - self.recipe.run.seed)
         first, second, flow = (
             torch.stack(part) for part in zip(*(held_out[i] for i in range(4)), strict=True)
@@ -229,7 +215,7 @@ def load_photos(folder: Path, motion: MotionRecipe) -> list[NDArray[np.uint8]]:
 
 
 class _SceneDataset(Dataset[tuple[Tensor, Tensor, Tensor]]):
-    """Scene i is a function of (seed, i): order, workers and resuming don't matter."""
+    """Two frames [3, H, W] in [0, 1] and their flow [2, H, W] in pixels; item i depends on (seed, i)."""
 
     def __init__(self, images: list[NDArray[np.uint8]], motion: MotionRecipe, seed: int) -> None:
         self.images, self.motion, self.seed = images, motion, seed

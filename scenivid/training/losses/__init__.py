@@ -1,1 +1,1 @@
-"""Losses, as functions and as the small networks that learn to judge."""
+"""Loss functions, and the discriminators and projection heads that they use."""

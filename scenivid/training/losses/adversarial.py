@@ -19,24 +19,24 @@ def discriminator_loss(fake: Tensor, real: Tensor) -> Tensor:
     return 0.5 * (lsgan(fake, real=False) + lsgan(real, real=True))
 
 
-def score_frozen(critic: nn.Module, x: Tensor) -> Tensor:
-    """Scores of `critic` that give gradients to x and none to the critic's weights."""
-    held = {name: value.detach() for name, value in critic.named_parameters()}
-    scores: Tensor = functional_call(critic, held, (x,))
+def score_frozen(discriminator: nn.Module, x: Tensor) -> Tensor:
+    """Run a discriminator so that gradients reach `x` but not its weights."""
+    detached = {name: value.detach() for name, value in discriminator.named_parameters()}
+    scores: Tensor = functional_call(discriminator, detached, (x,))
     return scores
 
 
 def epoch_of(step: int, steps: int, epochs: int) -> int:
-    """Which of `epochs` equal parts of the run `step` (from 0) lies in; 1 … epochs."""
+    """Return the epoch, 1 … `epochs`, that contains `step` (from 0), with all epochs equally long."""
     return min(step * epochs // steps, epochs - 1) + 1
 
 
 def pair_weight(epoch: int, epochs: int, official: bool = False) -> float:
-    """λ_pair: the supervised branch fades along a quarter cosine, cos(π(e − 1) / 2N), e = 1 … N.
+    """λ_pair: the supervised branch decays along a quarter cosine, cos(π(e − 1) / 2N), e = 1 … N.
 
     Args:
         official: as the official code computes it, cos(π/2·N·(e − 1)), which is 1 in every epoch for
-            N = 20 (it never fades).
+            N = 20 (it never decays).
     """
     if official:
         return math.cos(math.pi / 2 * epochs * (epoch - 1))
@@ -44,12 +44,12 @@ def pair_weight(epoch: int, epochs: int, official: bool = False) -> float:
 
 
 def gamma_schedule(step: int, steps: int, start: float = 50.0, end: float = 10.0) -> float:
-    """γ of the hard-negative weights, falling linearly: the lower, the more the hard negatives weigh."""
+    """γ of the hard-negative weights, decaying linearly. A lower γ gives hard negatives more weight."""
     return start + (end - start) * min(1.0, step / max(steps - 1, 1))
 
 
 def masked_mean(values: Tensor, mask: Tensor) -> Tensor:
-    """Mean of [N, C, H, W] where mask [N, 1, H, W] is 1; 0 where it is nowhere."""
+    """Mean of `values` [N, C, H, W] where `mask` [N, 1, H, W] is 1, or 0 if the mask is empty."""
     weight = mask.expand_as(values)
     return (values * weight).sum() / weight.sum().clamp_min(torch.finfo(torch.float32).eps)
 

@@ -1,8 +1,8 @@
-"""Patch-wise contrast between an image and its translation, on features of the generator's own encoder.
+"""Patch-wise contrastive losses between an image and its translation, on the generator's encoder features.
 
-Everywhere: q = query and k = key features, [N, P, D], L2-normalised, of P places at the same positions in
-both images of a pair; keys get no gradient; the images of a batch don't see each other, and the loss of a
-batch is the mean of the losses of its images.
+The queries q and keys k are L2-normalised features, [N, P, D], taken at the same P positions in both images.
+Keys get no gradient. Negatives come from the same image only, and the loss of a batch is the mean over its
+images.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from scenivid.styles.translator.network import initialise
 from scenivid.training.run.random_state import generator
 
 _MASKED_COSINE = -10.0
-"""Takes the place of a cosine that must not count, in a softmax."""
+"""Replaces a cosine that must be excluded from a softmax."""
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,7 @@ class ContrastSettings:
     temperature: float = 0.07
     gamma_start: float = 50.0
     gamma_end: float = 10.0
-    """Curriculum of the hard negatives' weights (HDCE)."""
+    """γ of HDCE's hard-negative weights decays linearly from `gamma_start` to this."""
 
     def __post_init__(self) -> None:
         if self.places < 2 or self.width < 1 or min(self.temperature, self.gamma_start, self.gamma_end) <= 0:
@@ -42,7 +42,7 @@ class ContrastSettings:
 
 
 class ProjectionHeads(nn.Module):
-    """One MLP Linear(C, D)–ReLU–Linear(D, D) a layer, created from the known channel counts."""
+    """One MLP, Linear(C, D)–ReLU–Linear(D, D), for each feature layer with C `channels`."""
 
     def __init__(self, channels: Sequence[int], width: int = 256) -> None:
         super().__init__()
@@ -51,38 +51,38 @@ class ProjectionHeads(nn.Module):
         )
         initialise(self)
 
-    def forward(self, features: Sequence[Tensor], places: Sequence[Tensor]) -> list[Tensor]:
-        """Features [N, C, H, W] of each layer at its places [N, P] to [N, P, D], L2-normalised, float32.
+    def forward(self, features: Sequence[Tensor], positions: Sequence[Tensor]) -> list[Tensor]:
+        """Project each layer's features [N, C, H, W] at its positions [N, P] to unit vectors [N, P, D].
 
-        In float32 throughout: new heads give short vectors, and the gradient of their direction is as large
-        as they are short, more than float16 holds.
+        This runs in float32: untrained heads give short vectors, and the gradient of the normalisation, which
+        is inversely proportional to their length, overflows float16.
         """
         with torch.autocast(features[0].device.type, enabled=False):
             return [
-                F.normalize(head(gather(layer, place).float()), dim=2)
-                for head, layer, place in zip(self.heads, features, places, strict=True)
+                F.normalize(head(gather(layer, indices).float()), dim=2)
+                for head, layer, indices in zip(self.heads, features, positions, strict=True)
             ]
 
 
-def gather(features: Tensor, places: Tensor) -> Tensor:
+def gather(features: Tensor, positions: Tensor) -> Tensor:
     """Feature vectors at flat positions: [N, C, H, W], int64 [N, P] to [N, P, C]."""
     flat = features.flatten(2)
-    picked = flat.gather(2, places[:, None].expand(-1, flat.shape[1], -1))
+    picked = flat.gather(2, positions[:, None].expand(-1, flat.shape[1], -1))
     return picked.transpose(1, 2)
 
 
 def draw_positions(features: Sequence[Tensor], count: int, key: Sequence[int], first: int) -> list[Tensor]:
-    """Random positions in each layer, without repeats, the same whatever the batch and the processes.
+    """Draw distinct random positions in each layer, independently of the batch size and process count.
 
-    Drawn on the features' device: other positions on a GPU than on the CPU.
+    They are drawn on the features' device, so they differ between a GPU and the CPU.
 
     Args:
         features: [N, C, H, W] each; only their sizes and device matter.
-        key: of the random stream, such as (seed, step, branch).
-        first: number of the first image in the joint batch of all processes.
+        key: identifies the random stream, such as (seed, step, branch).
+        first: index of the first image in the global batch of all processes.
 
     Returns:
-        int64 [N, min(count, H·W)] each: row i depends on `key`, first + i and the layer only.
+        int64 [N, min(count, H·W)] each: row i depends only on `key`, first + i and the layer.
     """
     drawn = []
     for number, layer in enumerate(features):
@@ -98,17 +98,17 @@ def draw_positions(features: Sequence[Tensor], count: int, key: Sequence[int], f
 
 
 def patch_nce(q: Tensor, k: Tensor, temperature: float = 0.07) -> Tensor:
-    """PatchNCE (Park et al. 2020): −log of the softmax of cos/τ at the same place.
+    """PatchNCE (Park et al. 2020): −log of the softmax of cos/τ at the same position.
 
-    The negatives of a place are all other places of the same key image.
+    The negatives of a position are all other positions of the same key image.
     """
     logits = q @ k.detach().transpose(1, 2) / temperature
-    same = torch.arange(q.shape[1], device=q.device).expand(q.shape[0], -1)
-    return F.cross_entropy(logits.flatten(0, 1), same.flatten())
+    labels = torch.arange(q.shape[1], device=q.device).expand(q.shape[0], -1)
+    return F.cross_entropy(logits.flatten(0, 1), labels.flatten())
 
 
 def hard_weights(k: Tensor, gamma: float) -> Tensor:
-    """Weights of the negatives, [N, P, P] in (0, 1]: the more alike two key places, the heavier.
+    """Weights of the negatives, [N, P, P] in (0, 1]: higher for keys that are more similar.
 
     w = softmax over each row of (k·kᵀ with diagonal −10) / γ, divided by the row's maximum.
     """
@@ -129,7 +129,7 @@ def hdce(q: Tensor, k: Tensor, gamma: float, temperature: float = 0.07) -> Tenso
 
 
 def src(q: Tensor, k: Tensor) -> Tensor:
-    """Semantic relation consistency (Jung et al. 2022): translation keeps how places relate to each other.
+    """Semantic relation consistency (Jung et al. 2022): preserve the similarities between positions.
 
     Jensen–Shannon divergence of softmax over columns of q·qᵀ and of k·kᵀ, summed over the matrix.
     """
@@ -141,10 +141,10 @@ def src(q: Tensor, k: Tensor) -> Tensor:
 
 
 def mean_over_layers(losses: Sequence[Tensor]) -> Tensor:
-    """The mean over the layers."""
+    """Average the scalar losses of several feature layers."""
     return torch.stack(list(losses)).mean()
 
 
 def _mask_diagonal(matrix: Tensor) -> Tensor:
-    places = torch.eye(matrix.shape[1], dtype=torch.bool, device=matrix.device)
-    return matrix.masked_fill(places, _MASKED_COSINE)
+    diagonal = torch.eye(matrix.shape[1], dtype=torch.bool, device=matrix.device)
+    return matrix.masked_fill(diagonal, _MASKED_COSINE)

@@ -1,7 +1,7 @@
-"""A second discriminator, of images seen through the frozen EfficientNet-Lite0: for few images and steps.
+"""A second discriminator, on frozen EfficientNet-Lite0 features, for training with few images and steps.
 
-Sauer et al. 2021, "Projected GANs Converge Faster". Not in Scenimefy; an option of ours. FD-EffNet and the
-kernel distance are taken on the same network, so they fall more than pictures improve: look at samples too.
+Sauer et al. 2021, "Projected GANs Converge Faster". It is our option, not part of Scenimefy. FD-EffNet and
+the kernel distance use the same network, so they overstate the improvement: check the samples too.
 """
 
 from __future__ import annotations
@@ -20,41 +20,39 @@ EXAMPLES = 32
 
 
 class FeatureCritic(nn.Module):
-    """Heads on the maps of a frozen network, which isn't part of the module's state.
+    """Discriminator heads on the feature maps of a frozen backbone, which is not part of the state dict.
 
     Args:
-        eye: the frozen network.
         examples: real images, [N, 3, H, W] in [0, 1].
-        side: images are resized to this before they are looked at, in px; better not the size that they have,
-            or a generator hides a grid of its own in the network's strides.
+        side: images are resized to this, in px. It should differ from their own size, or the generator learns
+            to hide a grid pattern in the backbone's strides.
     """
 
-    def __init__(self, eye: EfficientNetLite0, examples: Tensor, side: int) -> None:
+    def __init__(self, backbone: EfficientNetLite0, examples: Tensor, side: int) -> None:
         super().__init__()
-        self._look = eye.forward_features  # a method, not a module: checkpoints needn't hold the eye
+        self._extract = backbone.forward_features  # a method, not a module: so checkpoints omit it
         self.side = side
         with torch.no_grad():
             self.heads = ProjectedDiscriminator(self._maps(examples), WIDTH)
 
     @classmethod
-    def unlearnt(cls, size: int, side: int) -> FeatureCritic:
+    def untrained(cls, size: int, side: int) -> FeatureCritic:
         """A critic with random weights for images of `size` px, to measure memory."""
-        eye = EfficientNetLite0().requires_grad_(False).eval()
-        return cls(eye, torch.empty(EXAMPLES, 3, size, size), side)
+        backbone = EfficientNetLite0().requires_grad_(False).eval()
+        return cls(backbone, torch.empty(EXAMPLES, 3, size, size), side)
 
     def forward(self, fake: Tensor, real: Tensor) -> Tensor:
-        """The heads' own loss; images in [0, 1], no gradient reaches them."""
+        """The discriminator's loss for images in [0, 1]. No gradient reaches the images."""
         with torch.no_grad():
-            made, true = self._maps(fake), self._maps(real)
-        return self.heads.loss(made, true)
+            fake_maps, real_maps = self._maps(fake), self._maps(real)
+        return self.heads.loss(fake_maps, real_maps)
 
     def generator_loss(self, fake: Tensor) -> Tensor:
-        """The generator's loss: how surely images are recognised as fake. Gradients reach the images
-        alone."""
+        """The generator's adversarial loss. Gradients reach only the images."""
         return self.heads.generator_loss(self._maps(fake))
 
     def _maps(self, images: Tensor) -> list[Tensor]:
         images = images.float()
         if images.shape[-1] != self.side:
             images = F.interpolate(images, size=(self.side, self.side), mode="bilinear", antialias=True)
-        return self._look(images)
+        return self._extract(images)

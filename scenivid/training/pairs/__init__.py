@@ -1,1 +1,1 @@
-"""Pairs of a photograph and its painting: where they come from, and which are kept."""
+"""Generating and selecting the pairs of a photograph and a painting that supervise the translator."""

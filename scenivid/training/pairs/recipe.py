@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
 import torch
 
 from scenivid.errors import ConfigError
+from scenivid.styles.stylizer import stylize_images
+from scenivid.styles.zoo import load_style
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import ImageSet
 from scenivid.training.data.images import scan
+from scenivid.training.painter.painter import paint_composed
+from scenivid.training.painter.styles import painter_style
 from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, models_of, open_pipeline
 from scenivid.training.pairs.segmenters import SegmenterName
 from scenivid.training.pairs.selection import SelectionSettings
@@ -19,10 +24,11 @@ from scenivid.training.pairs.sources import (
     FolderPairs,
     PairProvider,
     SourceName,
-    open_painter_pairs,
-    open_stylegan_pairs,
+    StyleGanPairs,
+    StylizedPairs,
 )
 from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.stylegan.network import load_generator
 
 
 @dataclass(frozen=True)
@@ -40,7 +46,7 @@ class StyleGanSettings:
 
 @dataclass(frozen=True)
 class PhotoSettings:
-    """Pairs made from photographs: by the painter, by a style that redraws them, or by a diffusion model."""
+    """Pairs made by stylizing photographs with the procedural painter, a style or a diffusion model."""
 
     photos: Path = Path("data/open/photos")
     size: int = 256
@@ -48,18 +54,18 @@ class PhotoSettings:
     zoom_min: float = 1.0
     zoom_max: float = 1.5
     style: str = "aozora"
-    """Which of the painter's looks, or which style redraws them."""
+    """The procedural painter's style for `pairs = "painter"`, or any style for `pairs = "redraw"`."""
 
 
 @dataclass(frozen=True)
 class Recipe:
-    """Settings of one set of pairs. `run.steps` is ignored: the candidates say how much there is to do."""
+    """Settings of one set of pairs. `run.steps` is ignored: `candidates` sets the amount of work."""
 
     program: Literal["pairs"] = "pairs"
     run: RunSettings = RunSettings(sample_every=0)
     pairs: SourceName = "stylegan"
     candidates: int = 50_000
-    """Pairs made; what is kept depends on the selection."""
+    """Number of pairs that are generated before selection."""
     batch: int = 16
     stylegan: StyleGanSettings = StyleGanSettings()
     photo: PhotoSettings = PhotoSettings()
@@ -79,27 +85,37 @@ class Recipe:
 
 
 def open_source(recipe: Recipe, device: torch.device) -> PairProvider:
-    """The source that the recipe names."""
-    photo, seed = recipe.photo, recipe.run.seed
+    """Open the provider that `recipe.pairs` names.
+
+    Raises:
+        ConfigError: `recipe.photo.style` is unknown.
+    """
+    photo, gan, seed = recipe.photo, recipe.stylegan, recipe.run.seed
     if recipe.pairs == "stylegan":
-        gan = recipe.stylegan
-        return open_stylegan_pairs(
-            gan.source, gan.target, device,
-            psi=gan.psi, share_noise=gan.share_noise, swap_below=gan.swap_below, seed=seed,
-        )  # fmt: skip
+        source, target = (
+            load_generator(p).to(device).requires_grad_(False) for p in (gan.source, gan.target)
+        )
+        return StyleGanPairs(
+            source, target, psi=gan.psi, share_noise=gan.share_noise, swap_below=gan.swap_below, seed=seed
+        )
     augment = Augment(photo.size, photo.zoom_min, photo.zoom_max)
-    if recipe.pairs in ("painter", "redraw"):
-        return open_painter_pairs(recipe.pairs, photo.photos, photo.style, augment, seed, device)
+    if recipe.pairs == "folder":
+        return FolderPairs(recipe.folder, photo.size)
     if recipe.pairs == "diffusers":
-        held = recipe.diffusion
-        photos = ImageSet(scan(photo.photos), replace(augment, size=held.side), seed)
-        pipeline = open_pipeline(held, device)  # the models are in the cache from here on
-        return DiffusionPairs(photos, pipeline, held, photo.size, seed, models_of(held))
-    return FolderPairs(recipe.folder, photo.size)
+        settings = recipe.diffusion
+        photos = ImageSet(scan(photo.photos), replace(augment, size=settings.side), seed)
+        pipeline = open_pipeline(settings, device)  # downloads the models, so `models_of` must follow it
+        return DiffusionPairs(photos, pipeline, settings, photo.size, seed, models_of(settings))
+    photos = ImageSet(scan(photo.photos), augment, seed)
+    if recipe.pairs == "painter":
+        stylize = partial(paint_composed, style=painter_style(photo.style))
+    else:
+        stylize = partial(stylize_images, load_style(photo.style, device))
+    return StylizedPairs(recipe.pairs, photos, stylize, device)
 
 
 def input_paths(recipe: Recipe) -> tuple[Path, ...]:
-    """What `open_source` reads."""
+    """The files and folders that `open_source` reads."""
     if recipe.pairs == "stylegan":
         return recipe.stylegan.source, recipe.stylegan.target
     return (recipe.folder if recipe.pairs == "folder" else recipe.photo.photos,)

@@ -2,10 +2,10 @@
 
     out/real/0000012.png  out/anime/0000012.png      kept pairs (and dropped ones, with save_dropped)
     out/manifest.jsonl                               {"source", "target", "kept", "agreement", "classes"}
-    out/calibration.json                             the threshold and what it was read from
+    out/calibration.json                             the threshold and the statistics behind it
     out/kept.jpg  out/dropped.jpg                    contact sheets
 
-`scenivid train translator` takes the folder as it is. Lines also name the "models" of diffusion, and weights
+`scenivid train translator` reads this folder directly. Lines also name the "models" of diffusion, and weights
 whose licences make the pairs "non_commercial".
 """
 
@@ -30,15 +30,13 @@ from scenivid.training.pairs.diffusion import (
     non_commercial_models,
     pin_revisions,
 )
-from scenivid.training.pairs.memory import CachedPairs
 from scenivid.training.pairs.program import PairsProgram, models_in
 from scenivid.training.pairs.recipe import Recipe, input_paths, open_source
 from scenivid.training.pairs.segmenters import PairSegmenter, open_segmenter
 from scenivid.training.pairs.segmenters import weights_of as segmenter_weights
 from scenivid.training.pairs.selection import Calibration, calibrate
-from scenivid.training.pairs.sources import FolderPairs, PairProvider
-from scenivid.training.recipe import RunSettings
-from scenivid.training.run.distributed import World, open_world
+from scenivid.training.pairs.sources import CachedPairs, FolderPairs, PairProvider
+from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.prerequisites import (
     NO_PENDING_OUTPUTS,
@@ -54,7 +52,7 @@ _log = logging.getLogger(__name__)
 
 __all__ = ["Recipe", "run"]
 CACHE_FOLDER = ".made"
-"""Folder, below the run's, of costly pairs that aren't judged yet."""
+"""Subfolder that caches the pairs from a diffusion model until the run finishes."""
 
 
 def run(
@@ -65,36 +63,32 @@ def run(
     dry_run: bool = False,
     progress: Callable[[Progress], None] | None = None,
 ) -> Path:
-    """Make the pairs, or go on making them; returns `out`, the folder that holds them.
+    """Generate the pairs, or resume, and return `out`, the folder that holds them.
 
     Raises:
-        CheckpointError, DependencyError: the source or the segmenter can't be had.
-        DataError: not one pair was kept; or the folder holds none.
+        CheckpointError, DependencyError: the source or the segmenter is unavailable.
+        DataError: no pair was kept, or the input folder has none.
     """
-    world = open_world() if not dry_run else World(resolve_device("auto"))
-    device = world.device
-
-    def segment() -> PairSegmenter | None:
-        if recipe.segmenter == "none":
-            return None
-        return open_segmenter(recipe.segmenter, device, recipe.segmenter_weights)
-
     if dry_run:
         plan(recipe)
         return out
+    world = open_world()
     fetch_weights(weights_of(recipe))
-    held = recipe
+    pinned = recipe
     if recipe.pairs == "diffusers":
-        held = replace(recipe, diffusion=pin_revisions(recipe.diffusion, models_in(out)))
-        check_diffusers(held.diffusion)
-    source, segmenter = open_source(held, device), segment()
+        pinned = replace(recipe, diffusion=pin_revisions(recipe.diffusion, models_in(out)))
+        check_diffusers(pinned.diffusion)
+    source = open_source(pinned, world.device)
+    segmenter = None
+    if recipe.segmenter != "none":
+        segmenter = open_segmenter(recipe.segmenter, world.device, recipe.segmenter_weights)
     models = getattr(source, "models", ())
     style = find_local(recipe.photo.style) if recipe.pairs == "redraw" else None
-    forbidden = non_commercial((one for one, _ in weights_of(recipe)), (*input_paths(recipe), style))
-    forbidden += non_commercial_models(models)
-    if forbidden:
-        _log.warning("no commercial use of these pairs: made with %s", ", ".join(forbidden))
-    facts = {"models": models, PAIRS_KEY: forbidden}
+    restricted = non_commercial((weights for weights, _ in weights_of(recipe)), (*input_paths(recipe), style))
+    restricted += non_commercial_models(models)
+    if restricted:
+        _log.warning("no commercial use of these pairs: made with %s", ", ".join(restricted))
+    provenance = {"models": models, PAIRS_KEY: restricted}
     if recipe.pairs == "diffusers":
         source = CachedPairs(source, out / CACHE_FOLDER)
     candidates = min(recipe.candidates, len(source)) if isinstance(source, FolderPairs) else recipe.candidates
@@ -107,14 +101,14 @@ def run(
             open_calibration(recipe, path, source, segmenter, candidates)
         world.wait()
         calibration = open_calibration(recipe, path, source, segmenter, candidates)
-    program = PairsProgram(recipe, source, segmenter, calibration, out, candidates, world, facts)
-    settings = _settings(recipe.run, program.steps)
+    program = PairsProgram(recipe, source, segmenter, calibration, out, candidates, world, provenance)
+    settings = replace(recipe.run, steps=program.steps, sample_every=0)
     outcome = train(program, recipe, out, settings, minutes=minutes, progress=progress, world=world)
     world.wait()
     if world.rank == 0:
         program.finish()
         if isinstance(source, CachedPairs) and outcome.finished:
-            source.forget()
+            source.clear()
     world.wait()
     return out
 
@@ -124,8 +118,8 @@ def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     return segmenter_weights(recipe.segmenter, recipe.segmenter_weights)
 
 
-def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
-    """What there is and what is missing; a diffusion model is never loaded for it."""
+def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+    """Dry run: check the inputs, and log what is missing. No diffusion model is loaded."""
     if recipe.pairs == "diffusers":
         images = open_if_present("photographs", partial(scan, recipe.photo.photos), recipe.photo.photos)
         if images is not None:
@@ -134,10 +128,10 @@ def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
             for model in missing_models(recipe.diffusion):
                 _log.warning("missing: %s would be downloaded from Hugging Face", model)
     else:
-        opened = partial(open_source, recipe, resolve_device("auto"))
-        found = open_if_present("source of pairs", opened, *input_paths(recipe), pending=coming)
-        if found is not None:
-            found.pairs(0, 1)
+        open_provider = partial(open_source, recipe, resolve_device("auto"))
+        provider = open_if_present("source of pairs", open_provider, *input_paths(recipe), pending=pending)
+        if provider is not None:
+            provider.pairs(0, 1)
     with report_missing_packages():
         report_missing_weights(weights_of(recipe))
     _log.info("%d candidates of %s, segmenter %s", recipe.candidates, recipe.pairs, recipe.segmenter)
@@ -146,7 +140,7 @@ def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
 def open_calibration(
     recipe: Recipe, path: Path, source: PairProvider, segmenter: PairSegmenter, candidates: int
 ) -> Calibration:
-    """The calibration that `path` holds, or a new one on the first pairs, written there."""
+    """Read the calibration from `path`, or compute it from the first pairs and write it there."""
     if path.exists():
         return Calibration(**json.loads(path.read_text(encoding="utf-8")))
     count, chunk = min(recipe.selection.calibration_pairs, candidates), recipe.batch
@@ -160,7 +154,3 @@ def open_calibration(
     )  # fmt: skip
     path.write_text(json.dumps(asdict(calibration), indent=2) + "\n", encoding="utf-8")
     return calibration
-
-
-def _settings(run: RunSettings, steps: int) -> RunSettings:
-    return RunSettings(steps, run.seed, run.checkpoint_minutes, run.log_every, 0, run.tensorboard)

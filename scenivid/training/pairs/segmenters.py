@@ -17,6 +17,7 @@ from scenivid.errors import CheckpointError, ConfigError, DependencyError
 from scenivid.imaging.tensors import resize_area
 from scenivid.perception.dino import DinoEncoder, load_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
+from scenivid.perception.vgg import IMAGENET_MEAN, IMAGENET_STD
 from scenivid.training.run.prerequisites import RequiredWeights
 from scenivid.training.run.random_state import generator
 from scenivid.weights.catalogue import DEEPLAB, DINO, MASK2FORMER
@@ -25,30 +26,28 @@ from scenivid.weights.torch_file import check_safe, read_state
 
 SegmenterName = Literal["clusters", "dino", "mask2former", "deeplab"]
 _DINO_SIDE = 168
-"""Side, in pixels, at which DINOv2 segments: 12 × 12 places."""
-_IMAGENET_MEAN = (0.485, 0.456, 0.406)
-_IMAGENET_STD = (0.229, 0.224, 0.225)
+"""Side, in pixels, at which DINOv2 segments: 12 × 12 patches."""
 
 
 class PairSegmenter(Protocol):
-    """Gives every place of an image a label that means the same in its partner."""
+    """Segments both images of a pair with labels that mean the same in each."""
 
     name: str
 
     def label_pairs(self, real: Tensor, anime: Tensor) -> tuple[Tensor, Tensor]:
-        """[N, 3, H, W] float in [0, 1] twice, to labels int64 [N, h, w] twice; h, w the segmenter's own."""
+        """Map two batches [N, 3, H, W] in [0, 1] to int64 labels [N, h, w], at the segmenter's resolution."""
 
 
 class ClusterSegmenter:
-    """k-means over a network's maps, colour and position, one clustering for both images of a pair.
+    """k-means on a network's features, colour and position, with one clustering for both images of a pair.
 
-    Features and colours are standardised over each image first, so that what changes
-    everywhere at once (a palette, the look of paint) doesn't move a place to another cluster.
+    Features and colours are standardised per image, so that global changes, such as the palette or a painted
+    texture, don't move a position to another cluster.
 
     Args:
-        clusters: labels a pair.
-        side: images are resized to this; labels come out at an eighth of it, or at a fourteenth for DINOv2.
-        position: weight of the coordinates; with 0, two pictures of the same materials in other places agree.
+        clusters: number of labels per pair.
+        side: images are resized to this. Labels have an eighth of it, or a fourteenth for DINOv2.
+        position: weight of the coordinates. With 0, images with the same materials in any layout agree.
     """
 
     name = "clusters"
@@ -71,7 +70,7 @@ class ClusterSegmenter:
         return sides[:, 0], sides[:, 1]
 
     def _features(self, images: Tensor) -> Tensor:
-        """[N, h, w, D]: three groups of about equal weight."""
+        """Concatenate deep features, colour and position, with about equal weight, as [N, h, w, D]."""
         resized = F.interpolate(images.float(), size=(self.side,) * 2, mode="bilinear", antialias=True)
         if isinstance(self.network, DinoEncoder):
             maps = self.network.maps(resized)
@@ -84,8 +83,8 @@ class ClusterSegmenter:
         y, x = torch.meshgrid(
             torch.linspace(-1.7, 1.7, height), torch.linspace(-1.7, 1.7, width), indexing="ij"
         )  # standard deviation 1
-        place = self.position * torch.stack([y, x]).to(images.device) / 2**0.5
-        groups.append(place.expand(len(images), -1, -1, -1))
+        coordinates = self.position * torch.stack([y, x]).to(images.device) / 2**0.5
+        groups.append(coordinates.expand(len(images), -1, -1, -1))
         return torch.cat(groups, dim=1).permute(0, 2, 3, 1)
 
 
@@ -125,8 +124,8 @@ class DeepLabSegmenter:
     @torch.no_grad()
     def _labels(self, images: Tensor) -> Tensor:
         resized = F.interpolate(images.float(), size=(self.side,) * 2, mode="bilinear", antialias=True)
-        mean = resized.new_tensor(_IMAGENET_MEAN)[:, None, None]
-        std = resized.new_tensor(_IMAGENET_STD)[:, None, None]
+        mean = resized.new_tensor(IMAGENET_MEAN)[:, None, None]
+        std = resized.new_tensor(IMAGENET_STD)[:, None, None]
         scores: Tensor = self.network((resized - mean) / std)["out"]
         return scores.argmax(dim=1)
 
@@ -142,7 +141,7 @@ def open_segmenter(
 
     Raises:
         DependencyError: the package it needs is missing.
-        CheckpointError: the weights can't be had; the message says what to put where.
+        CheckpointError: the weights are unavailable; the message says what to put where.
     """
     if name == "clusters":
         return ClusterSegmenter(load_efficientnet(device, weights))
@@ -155,8 +154,8 @@ def open_segmenter(
     raise ConfigError(f"unknown segmenter {name!r}; choose clusters, dino, mask2former or deeplab")
 
 
-def weights_of(name: SegmenterName | Literal["none"], own: Path | None = None) -> list[RequiredWeights]:
-    """Weights of others that a segmenter needs.
+def weights_of(name: SegmenterName | Literal["none"], user_file: Path | None = None) -> list[RequiredWeights]:
+    """List the published weights that a segmenter needs.
 
     Raises:
         DependencyError: the package that runs them is missing.
@@ -164,7 +163,7 @@ def weights_of(name: SegmenterName | Literal["none"], own: Path | None = None) -
     if name == "mask2former":
         _import_transformers()
     published = {"dino": DINO, "mask2former": MASK2FORMER, "deeplab": DEEPLAB}.get(name)
-    return [] if published is None else [(published, own)]
+    return [] if published is None else [(published, user_file)]
 
 
 def k_means(points: Tensor, clusters: int, rounds: int = 12, seed: int = 0) -> Tensor:
@@ -181,10 +180,10 @@ def k_means(points: Tensor, clusters: int, rounds: int = 12, seed: int = 0) -> T
         one_hot = F.one_hot(labels, clusters).to(points.dtype)
         counts = one_hot.sum(dim=0)[:, None]
         centre = torch.where(counts > 0, one_hot.T @ points / counts.clamp(min=1), centre)
-        moved = torch.cdist(points, centre).argmin(dim=1)
-        if torch.equal(moved, labels):
+        new_labels = torch.cdist(points, centre).argmin(dim=1)
+        if torch.equal(new_labels, labels):
             break
-        labels = moved
+        labels = new_labels
     return labels
 
 
@@ -204,17 +203,17 @@ def _import_transformers() -> Any:
 def _load_mask2former(device: torch.device | str, weights: Path | None) -> Mask2FormerSegmenter:
     library = _import_transformers()
     try:
-        place = str(weights or fetch_published(MASK2FORMER))
+        folder = str(weights or fetch_published(MASK2FORMER))
     except CheckpointError as exc:
         raise CheckpointError(f"{exc}; or use the segmenter clusters") from exc
-    if not (Path(place) / "model.safetensors").is_file():
-        check_safe(Path(place))
+    if not (Path(folder) / "model.safetensors").is_file():
+        check_safe(Path(folder))
     try:
-        processor = library.AutoImageProcessor.from_pretrained(place, local_files_only=True)
-        network = library.Mask2FormerForUniversalSegmentation.from_pretrained(place, local_files_only=True)
+        processor = library.AutoImageProcessor.from_pretrained(folder, local_files_only=True)
+        network = library.Mask2FormerForUniversalSegmentation.from_pretrained(folder, local_files_only=True)
     except (OSError, ValueError) as exc:
         reason = str(exc).splitlines()[0]
-        raise CheckpointError(f"{place} doesn't contain a Mask2Former ({reason})") from exc
+        raise CheckpointError(f"{folder} doesn't contain a Mask2Former ({reason})") from exc
     return Mask2FormerSegmenter(network, processor, device)
 
 

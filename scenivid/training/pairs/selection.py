@@ -1,4 +1,4 @@
-"""Keep the pairs whose two images show the same things in the same places.
+"""Selects the pairs whose two images have matching segmentations.
 
 The official filter compares a cross-entropy of probability-like scores with a threshold close to chance
 (docs/paper.md). Here a pair's score is the mean IoU of its two segmentations, and the threshold is
@@ -16,7 +16,7 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.training.pairs.segmenters import PairSegmenter
 
 _MIN_AREA = 0.02
-"""Share of an image from which a label counts: smaller areas are mostly noise of the segmentation."""
+"""Minimum fraction of an image that a label must cover. Smaller areas are mostly segmentation noise."""
 
 
 @dataclass(frozen=True)
@@ -24,12 +24,12 @@ class SelectionSettings:
     """Conditions that a pair must meet."""
 
     false_accept: float = 0.02
-    """Share of mismatched pairs that may pass the agreement threshold."""
+    """Fraction of mismatched pairs that may pass the agreement threshold."""
     min_classes: int = 2
     """Classes that must be in both images, each on at least 2 % of the area."""
     best_share: float = 1.0
-    """Largest share of the calibration pairs that passes: below 1 the threshold rises to drop the worst.
-    Among pairs that agree equally well, lots are drawn."""
+    """Maximum fraction of the calibration pairs that passes. Below 1, the threshold rises to drop the worst.
+    Ties are broken at random."""
     calibration_pairs: int = 192
 
     def __post_init__(self) -> None:
@@ -51,7 +51,7 @@ class PairScore:
 
 @dataclass(frozen=True)
 class Calibration:
-    """The threshold and what it was read from."""
+    """The agreement threshold, and the statistics from which it was derived."""
 
     threshold: float
     """Agreement a pair must reach."""
@@ -60,11 +60,11 @@ class Calibration:
     separation: float
     """Probability that a matched pair agrees better than a mismatched one (area under the ROC curve)."""
     matched_kept: float
-    """Share of the matched calibration pairs that passes."""
+    """Fraction of the matched calibration pairs that passes."""
     mismatched_kept: float
     pairs: int
     tied_kept: float = 1.0
-    """Share of the pairs exactly at the threshold that passes, see `best_share`."""
+    """Fraction of the pairs exactly at the threshold that passes, see `best_share`."""
 
 
 def score_labels(first: Tensor, second: Tensor) -> PairScore:
@@ -81,8 +81,8 @@ def score_labels(first: Tensor, second: Tensor) -> PairScore:
     b = torch.bincount(second.flatten(), minlength=count).double()
     both = torch.bincount(first[first == second].flatten(), minlength=count).double()
     area = float(first.numel())
-    seen = torch.maximum(a, b) >= _MIN_AREA * area
-    iou = both[seen] / (a + b - both)[seen]
+    present = torch.maximum(a, b) >= _MIN_AREA * area
+    iou = both[present] / (a + b - both)[present]
     shared = torch.minimum(a, b) >= _MIN_AREA * area
     return PairScore(float(iou.mean()), int(shared.sum()))
 
@@ -106,7 +106,7 @@ def calibrate(
     """
     if len(real) < 8:
         raise DataError(f"calibration needs at least 8 pairs, got {len(real)}")
-    other = anime.roll(len(anime) // 2, dims=0)
+    shifted = anime.roll(len(anime) // 2, dims=0)
     matched, mismatched = (
         torch.tensor(
             [
@@ -115,7 +115,7 @@ def calibrate(
                 for score in score_pairs(segmenter, real[i : i + chunk], partner[i : i + chunk])
             ]
         )
-        for partner in (anime, other)
+        for partner in (anime, shifted)
     )
     return calibration_of(matched, mismatched, settings)
 
@@ -124,9 +124,9 @@ def calibration_of(matched: Tensor, mismatched: Tensor, settings: SelectionSetti
     """The threshold from agreements [N] of matched and [M] of mismatched pairs."""
     threshold, tied_kept = float(mismatched.quantile(1 - settings.false_accept)), 1.0
     if settings.best_share < 1:
-        lowest, lot = _top_fraction_cutoff(matched, settings.best_share)
+        lowest, tie_break = _top_fraction_cutoff(matched, settings.best_share)
         if lowest >= threshold:
-            threshold, tied_kept = lowest, lot
+            threshold, tied_kept = lowest, tie_break
     above = (matched[:, None] > mismatched[None]).double().mean()
     equal = (matched[:, None] == mismatched[None]).double().mean()
     return Calibration(
@@ -141,13 +141,13 @@ def calibration_of(matched: Tensor, mismatched: Tensor, settings: SelectionSetti
     )
 
 
-def _top_fraction_cutoff(agreements: Tensor, share: float) -> tuple[float, float]:
-    """The lowest agreement among the best `share`, and the share of the pairs with it that belong there."""
+def _top_fraction_cutoff(agreements: Tensor, fraction: float) -> tuple[float, float]:
+    """Return the lowest agreement in the top `fraction`, and the fraction of its ties that is included."""
     values, counts = torch.unique(agreements, return_counts=True)
-    reach = counts.flip(0).cumsum(0).flip(0) / len(agreements)
-    last = int((reach >= share).sum()) - 1
-    above = float(reach[last + 1]) if last + 1 < len(values) else 0.0
-    return float(values[last]), (share - above) / (float(reach[last]) - above)
+    at_least = counts.flip(0).cumsum(0).flip(0) / len(agreements)
+    last = int((at_least >= fraction).sum()) - 1
+    above = float(at_least[last + 1]) if last + 1 < len(values) else 0.0
+    return float(values[last]), (fraction - above) / (float(at_least[last]) - above)
 
 
 def _kept_fraction(agreements: Tensor, threshold: float, tied_kept: float) -> float:
@@ -155,10 +155,11 @@ def _kept_fraction(agreements: Tensor, threshold: float, tied_kept: float) -> fl
     return float(above.double().mean() + tied_kept * tied.double().mean())
 
 
-def passes(score: PairScore, calibration: Calibration, settings: SelectionSettings, lot: float = 0.0) -> bool:
-    """Whether a pair is kept; the random number `lot` in [0, 1) decides for those exactly at the
-    threshold."""
+def passes(
+    score: PairScore, calibration: Calibration, settings: SelectionSettings, tie_break: float = 0.0
+) -> bool:
+    """Whether a pair is kept. The random number `tie_break`, in [0, 1), decides exactly at the threshold."""
     reaches = score.agreement > calibration.threshold or (
-        score.agreement == calibration.threshold and lot < calibration.tied_kept
+        score.agreement == calibration.threshold and tie_break < calibration.tied_kept
     )
     return reaches and score.classes >= settings.min_classes

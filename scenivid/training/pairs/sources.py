@@ -1,32 +1,34 @@
-"""Where (real, anime) pairs come from: two StyleGAN2s, a painter, a folder; see also `diffusion`."""
+"""Providers of (real, anime) pairs: two StyleGAN2s, stylized photographs, a folder, and a disk cache.
+
+`diffusion` has one more.
+"""
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from typing import Literal, Protocol
 
+import numpy as np
 import torch
 from torch import Tensor
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.pixels import to_float
-from scenivid.styles.stylizer import stylize_images
-from scenivid.styles.zoo import load_style
+from scenivid.machine.atomic import atomic_write
+from scenivid.pixels import from_signed, to_float
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs
-from scenivid.training.data.images import scan
-from scenivid.training.painter.painter import paint_composed
-from scenivid.training.painter.styles import painter_style
+from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs, stack_images
+from scenivid.training.data.images import ImageEntry, decode
+from scenivid.training.run.log import save_png
 from scenivid.training.run.random_state import generator
-from scenivid.training.stylegan.network import Generator, load_generator, mean_style, swap_layers, truncate
+from scenivid.training.stylegan.network import Generator, mean_style, swap_layers, truncate
 
 SourceName = Literal["stylegan", "painter", "redraw", "diffusers", "folder"]
 
 
 class PairProvider(Protocol):
-    """An endless row of pairs; pair i is a function of i alone, so that a run can be resumed."""
+    """A sequence of pairs in which pair i depends only on i, so that a run can be resumed."""
 
     name: str
 
@@ -35,13 +37,12 @@ class PairProvider(Protocol):
 
 
 class StyleGanPairs:
-    """The same w into both generators: z → w by the source's mapping, truncated towards the mean of 4,096 w.
+    """Feeds the same w to both generators. It comes from the source's mapping network, with truncation.
 
     Args:
         source, target: of equal shapes, the target fine-tuned from the source.
-        psi: truncation.
-        share_noise: give both the same noise planes (tighter pairs); else each its own, as the official
-            script does.
+        psi: truncation towards the mean of 4,096 w.
+        share_noise: give both the same noise, which aligns pairs better. The official script doesn't.
         swap_below: take the target's resolutions below this many px from the source; 0 = none.
     """
 
@@ -65,19 +66,14 @@ class StyleGanPairs:
 
     @torch.no_grad()
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
-        drawn = [self._draw(first + i) for i in range(count)]
-        z = torch.stack([z for z, _, _ in drawn]).to(self.mean.device)
-        w = truncate(self.source.style(z), self.mean, self.psi)
-        real, anime = (
-            net(w, [torch.cat(planes) for planes in zip(*(noise[side] for noise in noises), strict=True)])
-            for side, (net, noises) in enumerate(
-                (net, [sides for _, *sides in drawn]) for net in (self.source, self.target)
-            )
-        )
-        return (real / 2 + 0.5).clamp(0, 1), (anime / 2 + 0.5).clamp(0, 1)
+        z, source_noise, target_noise = zip(*(self._draw(first + i) for i in range(count)), strict=True)
+        w = truncate(self.source.style(torch.stack(z).to(self.mean.device)), self.mean, self.psi)
+        real = self.source(w, [torch.cat(planes) for planes in zip(*source_noise, strict=True)])
+        anime = self.target(w, [torch.cat(planes) for planes in zip(*target_noise, strict=True)])
+        return from_signed(real).clamp(0, 1), from_signed(anime).clamp(0, 1)
 
     def _draw(self, index: int) -> tuple[Tensor, list[Tensor], list[Tensor]]:
-        """z, and the noise of the source and of the target, of one pair."""
+        """Draw one pair's z, source noise and target noise."""
         rng = generator(self.seed, 12, index)
         z = torch.randn(self.source.params.style_dim, generator=rng)
         noise = self.source.make_noise(1, rng)
@@ -85,24 +81,24 @@ class StyleGanPairs:
 
 
 class StylizedPairs:
-    """Crops of photographs and what a painter makes of them: the procedural one, or a style."""
+    """Crops of photographs and their versions by the procedural painter or by a style."""
 
     def __init__(
-        self, name: str, photos: ImageSet, paint: Callable[[Tensor], Tensor], device: torch.device | str
+        self, name: str, photos: ImageSet, stylize: Callable[[Tensor], Tensor], device: torch.device | str
     ) -> None:
-        self.name, self.photos, self.paint, self.device = name, photos, paint, device
+        self.name, self.photos, self.stylize, self.device = name, photos, stylize, device
 
     @torch.no_grad()
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
-        real = _crops(self.photos, first, count).to(self.device)
-        return real, self.paint(real)
+        real = stack_images(self.photos, first, count).to(self.device)
+        return real, self.stylize(real)
 
 
 class FolderPairs:
-    """The user's own pairs (layouts of `data.find_pairs`), each cropped to its middle square.
+    """The user's own pairs (layouts of `find_pairs`), each cropped to a square.
 
     Raises:
-        DataError: no pairs in the folder; asking for more than there are.
+        DataError: the folder has no pairs, or fewer than are requested.
     """
 
     name = "folder"
@@ -124,38 +120,42 @@ class FolderPairs:
         return to_float(real), to_float(anime)
 
 
-def open_stylegan_pairs(
-    source: Path,
-    target: Path,
-    device: torch.device,
-    *,
-    psi: float,
-    share_noise: bool,
-    swap_below: int,
-    seed: int,
-) -> StyleGanPairs:
-    """Load both averages (`g_ema`) from files of the published layout."""
-    a, b = (load_generator(path).to(device).requires_grad_(False) for path in (source, target))
-    return StyleGanPairs(a, b, psi=psi, share_noise=share_noise, swap_below=swap_below, seed=seed)
+class CachedPairs:
+    """Caches a slow provider's pairs on disk, for calibration, steps, resumes and contact sheets to share.
+
+    Pairs are always read back from the cache, so they are always rounded to 8 bits.
+    """
+
+    def __init__(self, source: PairProvider, folder: Path) -> None:
+        self.source, self.folder, self.name = source, folder, source.name
+
+    def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
+        """Return cached pairs. Missing ones are generated first, with consecutive indices in one batch."""
+        numbers = range(first, first + count)
+        missing = [number for number in numbers if not self._path("anime", number).is_file()]  # written last
+        for begin, end in _consecutive_ranges(missing):
+            real, anime = self.source.pairs(begin, end - begin)
+            for number in range(begin, end):
+                for side, image in (("real", real[number - begin]), ("anime", anime[number - begin])):
+                    with atomic_write(self._path(side, number)) as part:
+                        save_png(image, part)
+        sides = [[self._read(side, number) for number in numbers] for side in ("real", "anime")]
+        return torch.stack(sides[0]), torch.stack(sides[1])
+
+    def clear(self) -> None:
+        """Delete the cache folder."""
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def _path(self, side: str, number: int) -> Path:
+        return self.folder / side / f"{number:07d}.png"
+
+    def _read(self, side: str, number: int) -> Tensor:
+        path = self._path(side, number)
+        return to_float(torch.from_numpy(np.array(decode(ImageEntry(path, path.name)))).permute(2, 0, 1))
 
 
-def open_painter_pairs(
-    name: Literal["painter", "redraw"],
-    photos: Path,
-    style: str,
-    augment: Augment,
-    seed: int,
-    device: torch.device,
-) -> StylizedPairs:
-    """Raises ConfigError for a look that the painter doesn't know, or no such style."""
-    images = ImageSet(scan(photos), augment, seed)
-    paint = (
-        partial(paint_composed, look=painter_style(style))
-        if name == "painter"
-        else partial(stylize_images, load_style(style, device))
-    )
-    return StylizedPairs(name, images, paint, device)
-
-
-def _crops(photos: ImageSet, first: int, count: int) -> Tensor:
-    return to_float(torch.stack([photos[i] for i in range(first, first + count)]))
+def _consecutive_ranges(numbers: list[int]) -> list[tuple[int, int]]:
+    """Group sorted integers into half-open ranges of consecutive ones."""
+    begins = [number for number in numbers if number - 1 not in numbers]
+    ends = [number + 1 for number in numbers if number + 1 not in numbers]
+    return list(zip(begins, ends, strict=True))

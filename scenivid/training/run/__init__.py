@@ -1,1 +1,1 @@
-"""What every training run has: the loop, checkpoints, logs, processes, speed."""
+"""Infrastructure shared by all training programs: the loop, checkpoints, logs and distributed training."""

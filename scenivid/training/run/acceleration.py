@@ -1,6 +1,6 @@
 """Faster steps on a GPU: mixed precision, fused optimisers, memory layouts, compilation.
 
-Each is the same code on the CPU, where tests run it. Nothing here waits for the device.
+The same code runs on the CPU, where it is tested. Nothing here synchronizes with the device.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from scenivid.machine.devices import has_native_bf16
 
 _log = logging.getLogger(__name__)
 Precision = Literal["fp32", "bf16", "fp16"]
-"""Numbers of the forward passes; weights and optimisers stay in float32."""
+"""Floating-point format of the forward passes. Weights and optimisers stay in float32."""
 _BACKEND = "inductor"
 _INITIAL_LOSS_SCALE = 2.0**16
 """Initial factor of the loss scaler. New projection heads have large gradients, so a translator's first
@@ -26,7 +26,7 @@ steps are skipped until it has fallen."""
 class MixedPrecision:
     """Casts forward passes and, for float16, scales losses so that small gradients don't vanish.
 
-    One scale for all losses of a program. Steps whose gradients aren't finite are left out, and it is halved:
+    All losses of a program share one scale. A step with non-finite gradients is skipped, and halves it:
 
         with mixed.cast():
             loss = …
@@ -47,7 +47,7 @@ class MixedPrecision:
         return torch.autocast(self.device.type, self.dtype if enabled else torch.bfloat16, enabled=enabled)
 
     def scale(self, loss: Tensor) -> Tensor:
-        """The loss, or for float16 a multiple of it."""
+        """Multiply a loss by the loss scale, which is 1 unless the precision is float16."""
         scaled: Tensor = self.scaler.scale(loss)
         return scaled
 
@@ -58,8 +58,8 @@ class MixedPrecision:
         """Take an optimiser's step on the gradients of a scaled loss.
 
         Args:
-            clip: longest gradient; 0 = no limit.
-            sync_gradients: averages gradients over processes first, so that all of them see the same.
+            clip: maximum gradient norm; 0 = no limit.
+            sync_gradients: averages gradients over processes first, so that all of them take the same step.
         """
         weights = [weight for group in optimizer.param_groups for weight in group["params"]]
         if sync_gradients is not None:
@@ -79,7 +79,7 @@ class MixedPrecision:
 
 
 def enable_cudnn_benchmark(device: torch.device) -> None:
-    """Let cuDNN try its algorithms once for each shape: crops have one size, so it pays."""
+    """Let cuDNN benchmark its algorithms for each shape, which pays off because crops have a fixed size."""
     if device.type == "cuda":
         torch.backends.cudnn.benchmark = True
 
@@ -87,22 +87,22 @@ def enable_cudnn_benchmark(device: torch.device) -> None:
 def adam(
     weights: Iterable[nn.Parameter], rate: float, betas: tuple[float, float], device: torch.device
 ) -> torch.optim.Adam:
-    """Adam in one kernel for all weights, on the GPU."""
+    """Create an Adam optimiser, fused on a GPU."""
     return torch.optim.Adam(weights, rate, betas, fused=device.type == "cuda" or None)
 
 
 def move_to_device(module: nn.Module, device: torch.device) -> nn.Module:
-    """Move a module to the device; on a GPU with channels last, which its matrix units need for speed."""
+    """Move a module to the device. On a GPU it becomes channels-last, which tensor cores need for speed."""
     moved = module.to(device)
     return moved.to(memory_format=torch.channels_last) if device.type == "cuda" else moved
 
 
-def compile_if(module: nn.Module, wanted: bool) -> None:
-    """Let torch.compile make one program of a network, in place: its weights keep their names.
+def compile_if(module: nn.Module, enabled: bool) -> None:
+    """Apply torch.compile in place if `enabled`, so that the state dict keys don't change.
 
-    Not for StyleGAN2: R1 and the path length differentiate twice, which compiled programs can't.
+    This can't be used for StyleGAN2, since R1 and the path length penalty need a double backward pass.
     """
-    if wanted:
+    if enabled:
         module.compile(backend=_BACKEND)
 
 

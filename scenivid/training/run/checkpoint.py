@@ -1,4 +1,4 @@
-"""Checkpoints of a run: written, read and resumed."""
+"""Saves, reads, rotates and resumes from the checkpoints of a training run."""
 
 from __future__ import annotations
 
@@ -19,75 +19,117 @@ from scenivid.weights.torch_file import read_torch
 _log = logging.getLogger(__name__)
 CHECKPOINT = "checkpoint.pt"
 VERSION = 1
-"""Version of a checkpoint's content; one without it has version 1."""
+"""Version of the checkpoint format. A checkpoint without a version has version 1."""
 
 
 def save_checkpoint(program: Program, recipe: Any, step: int, path: Path) -> None:
-    """Write everything needed to go on from `step`; the file appears whole or not at all."""
-    held = {
+    """Atomically write everything that is needed to resume from `step`."""
+    checkpoint = {
         "version": VERSION,
         "step": step,
         "recipe": to_dict(recipe),
         "state": {name: part.state_dict() for name, part in program.state().items()},
         "rng": rng_state(),
     }
-    with atomic_write(path) as part:
-        torch.save(held, part)
+    with atomic_write(path) as target:
+        torch.save(checkpoint, target)
 
 
 def read_checkpoint(path: Path, data: bytes | None = None) -> dict[str, Any]:
-    """The content of a checkpoint.pt: step, recipe (plain dict), state (name to state dict), rng.
+    """Read a checkpoint.pt: "step", "recipe" (a plain dict), "state" (state dicts by name) and "rng".
 
     Args:
-        data: its bytes, where another process has read them.
+        data: the file's bytes, if another process has read them.
 
     Raises:
-        CheckpointError: damaged, or not one of ours.
+        CheckpointError: the file is damaged, or is not a scenivid checkpoint.
     """
     try:
-        held = read_torch(path, data=data)
+        checkpoint = read_torch(path, data=data)
     except CheckpointError as exc:
         raise CheckpointError(f"{exc}; delete it to start again") from exc
-    if not isinstance(held, dict) or not {"step", "recipe", "state", "rng"} <= held.keys():
+    if not isinstance(checkpoint, dict) or not {"step", "recipe", "state", "rng"} <= checkpoint.keys():
         raise CheckpointError(f"{path} is not a checkpoint of a scenivid training run")
-    if held.get("version", 1) > VERSION:
+    if checkpoint.get("version", 1) > VERSION:
         raise CheckpointError(f"{path} was written by a newer scenivid: update scenivid")
-    return held
+    return checkpoint
 
 
 def resume(program: Program, recipe: Any, out: Path, world: World) -> int:
     """Load the checkpoint in `out`, if there is one, and return the next step.
 
-    Every process takes what process 0 has: other machines may not see its folder.
+    Rank 0 broadcasts the file, since other machines may not see its folder.
 
     Raises:
-        ConfigError: it is of a different recipe (the message says what differs).
-        CheckpointError: damaged, or of another program.
+        ConfigError: the checkpoint has a different recipe; the message lists the differences.
+        CheckpointError: it is damaged, or belongs to another program.
     """
     path = out / CHECKPOINT
     if world.size == 1:
-        held = read_checkpoint(path) if path.exists() else None
+        checkpoint = read_checkpoint(path) if path.exists() else None
     else:
-        data = world.share(path.read_bytes() if world.rank == 0 and path.exists() else None)
-        held = None if data is None else read_checkpoint(path, data)
-    if held is None:
+        data = world.broadcast(path.read_bytes() if world.rank == 0 and path.exists() else None)
+        checkpoint = None if data is None else read_checkpoint(path, data)
+    if checkpoint is None:
         return 0
-    changed = differences(recipe, held["recipe"])
+    changed = differences(recipe, checkpoint["recipe"])
     if changed:
         raise ConfigError(
             f"{out} contains a run with a different recipe ({'; '.join(changed)}); choose another --out"
         )
-    parts = program.state()
-    if parts.keys() != held["state"].keys():
-        raise CheckpointError(f"{path} holds {sorted(held['state'])}, this program has {sorted(parts)}")
-    for name, part in parts.items():
+    components = program.state()
+    if components.keys() != checkpoint["state"].keys():
+        raise CheckpointError(
+            f"{path} holds {sorted(checkpoint['state'])}, this program has {sorted(components)}"
+        )
+    for name, component in components.items():
         try:
-            part.load_state_dict(held["state"][name])
+            component.load_state_dict(checkpoint["state"][name])
         except (RuntimeError, ValueError, KeyError) as exc:
             raise CheckpointError(f"{path}: {name} doesn't fit ({exc})") from exc
     if world.rank == 0:
-        set_rng_state(held["rng"])
+        set_rng_state(checkpoint["rng"])
     else:
-        seed_all(held["step"] + 7919 * world.rank)
-    _log.info("resuming from step %d of %s", held["step"], path)
-    return int(held["step"])
+        seed_all(checkpoint["step"] + 7919 * world.rank)
+    _log.info("resuming from step %d of %s", checkpoint["step"], path)
+    return int(checkpoint["step"])
+
+
+_CONFIRM_INTERVALS = 2
+"""Healthy logged intervals after which a checkpoint is confirmed. A step's metrics are computed before it
+updates the weights, so one interval is not enough."""
+
+
+class CheckpointRotation:
+    """Keeps the newest checkpoint and, if the run is `monitored` for a collapse, the last confirmed one.
+
+    A collapse can take several logged intervals to show. A checkpoint is therefore confirmed only after
+    `_CONFIRM_INTERVALS` healthy intervals, and its predecessor is kept until then.
+    """
+
+    def __init__(self, path: Path, monitored: bool) -> None:
+        self.path, self.monitored = path, monitored
+        self.previous = path.with_name(f".{path.stem}-before{path.suffix}")
+        if self.previous.exists() and not path.exists():  # the process was killed between two renames
+            self.previous.replace(path)
+        self.healthy_intervals = _CONFIRM_INTERVALS  # the checkpoint that a run resumes from is trusted
+
+    @property
+    def confirmed(self) -> bool:
+        """Whether the newest checkpoint is known to be good, so that another may succeed it."""
+        return not self.monitored or self.healthy_intervals >= _CONFIRM_INTERVALS
+
+    def save(self, program: Program, recipe: Any, step: int) -> None:
+        """Write a new checkpoint, and keep its predecessor if that is confirmed."""
+        if self.monitored and self.confirmed and self.path.exists():
+            self.path.replace(self.previous)
+        save_checkpoint(program, recipe, step, self.path)
+        self.healthy_intervals = 0
+
+    def roll_back(self) -> None:
+        """Replace an unconfirmed checkpoint with the last confirmed one."""
+        if not self.confirmed and self.previous.exists():
+            self.previous.replace(self.path)
+
+    def remove_previous(self) -> None:
+        self.previous.unlink(missing_ok=True)

@@ -1,4 +1,4 @@
-"""The processes that train together: wrapped by Accelerate, or for a GAN with gradients averaged by hand.
+"""Data-parallel training: through Accelerate, or for a GAN with explicitly averaged gradients.
 
 DistributedDataParallel hooks into one backward pass of one forward; R1 and the path length differentiate
 twice and run parts of a network on their own. So each process draws its own batch, and gradients are averaged
@@ -21,31 +21,31 @@ from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.devices import resolve_device
 
 _EXIT_DELAY_S = 0.5
-"""Seconds that gloo's threads get to release the last exchange on a busy machine."""
+"""Seconds that gloo's threads get to release the last collective's tensors on a busy machine."""
 
 
 @dataclass(frozen=True)
 class World:
-    """This process and how many there are; the default is one alone."""
+    """This process's device and rank among the training processes. The default is a single CPU process."""
 
     device: torch.device = torch.device("cpu")
     rank: int = 0
-    """Number of this process; only 0 writes."""
+    """Index of this process. Only rank 0 writes files."""
     size: int = 1
     local_rank: int = 0
-    """Number among the processes of this machine."""
+    """Index among the processes of this machine."""
     local_size: int = 1
 
     def mean(self, value: Tensor) -> Tensor:
         """The mean of a detached tensor over all processes."""
         if self.size == 1:
             return value
-        joint = value.detach().clone().contiguous()
-        torch.distributed.all_reduce(joint)
-        return joint / self.size
+        total = value.detach().clone().contiguous()
+        torch.distributed.all_reduce(total)
+        return total / self.size
 
     def average_gradients(self, weights: Sequence[nn.Parameter]) -> None:
-        """Replace each gradient by its mean over all processes, in one exchange."""
+        """Replace each gradient by its mean over all processes, in one all-reduce."""
         gradients = [weight.grad for weight in weights if weight.grad is not None]
         if self.size == 1 or not gradients:
             return
@@ -55,16 +55,16 @@ class World:
             gradient.copy_(part.view_as(gradient))
 
     @property
-    def every(self) -> int:
-        """Steps between two calls of `any`: they cost a round trip."""
+    def poll_interval(self) -> int:
+        """Steps between two calls of `any`, each of which costs a round trip."""
         return 1 if self.size == 1 else 10
 
-    def any(self, mine: bool) -> bool:
-        """True everywhere when it is true for one process; called by all at the same steps."""
-        return bool(self.mean(torch.tensor(float(mine), device=self.device)) > 0)
+    def any(self, flag: bool) -> bool:
+        """Whether `flag` is true in any process. All processes must call this at the same steps."""
+        return bool(self.mean(torch.tensor(float(flag), device=self.device)) > 0)
 
     def mean_metrics(self, values: Mapping[str, Tensor | float]) -> dict[str, Tensor | float]:
-        """The means of logged values over all processes, in one exchange."""
+        """The means of logged values over all processes, in one all-reduce."""
         if self.size == 1:
             return dict(values)
         numbers = [
@@ -72,8 +72,8 @@ class World:
         ]
         return dict(zip(values, self.mean(torch.stack(numbers)), strict=True))
 
-    def share(self, data: bytes | None) -> bytes | None:
-        """Send data from process 0 to all, such as a file that only its machine has; None if it has none."""
+    def broadcast(self, data: bytes | None) -> bytes | None:
+        """Send rank 0's `data`, such as a file that only its machine has, to all processes."""
         if self.size == 1:
             return data
         length = torch.tensor([-1 if data is None else len(data)], device=self.device)
@@ -82,20 +82,20 @@ class World:
         if count < 0:
             return None
         if self.rank == 0 and data is not None:
-            held = torch.frombuffer(bytearray(data), dtype=torch.uint8).to(self.device)
+            buffer = torch.frombuffer(bytearray(data), dtype=torch.uint8).to(self.device)
         else:
-            held = torch.empty(count, dtype=torch.uint8, device=self.device)
-        torch.distributed.broadcast(held, 0)
-        return held.cpu().numpy().tobytes()
+            buffer = torch.empty(count, dtype=torch.uint8, device=self.device)
+        torch.distributed.broadcast(buffer, 0)
+        return buffer.cpu().numpy().tobytes()
 
     def wait(self) -> None:
-        """Wait for all processes; what one has written, the others can read afterwards."""
+        """Wait at a barrier, after which each process can read what the others have written."""
         if self.size > 1:
             torch.distributed.barrier()
 
 
 def open_world() -> World:
-    """One process, or those that `accelerate launch` started.
+    """Describe this process, and join the process group if `accelerate launch` started several.
 
     Raises:
         DependencyError: started as several processes without accelerate.
@@ -115,10 +115,10 @@ def open_world() -> World:
 
 
 def open_accelerator(device: str) -> Any:
-    """Accelerate for a program whose gradients DistributedDataParallel averages.
+    """Create an Accelerator, for a program that uses DistributedDataParallel.
 
     Args:
-        device: "cpu" forbids others.
+        device: "cpu" forces the CPU.
 
     Raises:
         DependencyError: accelerate isn't installed.
@@ -132,11 +132,11 @@ def open_accelerator(device: str) -> Any:
     try:
         accelerator = Accelerator(
             cpu=device == "cpu",
-            mixed_precision="no",  # `speed.MixedPrecision` casts: Accelerate would copy every output to float32
+            mixed_precision="no",  # `MixedPrecision` casts: Accelerate would copy every output to float32
             # The only buffers are the blur's constants, and a network runs twice before one backward pass.
             kwargs_handlers=[DistributedDataParallelKwargs(broadcast_buffers=False)],
         )
-    except ValueError as exc:  # accelerate keeps one state a process
+    except ValueError as exc:  # accelerate keeps one state per process
         raise ConfigError(f"this process can't train with these settings any more: {exc}") from exc
     if accelerator.num_processes > 1:
         _delay_exit()
@@ -144,10 +144,10 @@ def open_accelerator(device: str) -> Any:
 
 
 def _delay_exit() -> None:
-    """Let gloo's threads finish before Python goes down.
+    """Give gloo's threads time to finish before the interpreter exits.
 
-    They own the tensors of the last exchange for a moment longer than the exchange lasts. Freeing one takes
-    the interpreter's lock, and a thread that asks for it while the interpreter ends aborts the process.
-    Ending the group wouldn't do: DistributedDataParallel keeps it, and its threads, alive.
+    They hold the tensors of the last collective slightly longer than it lasts. Freeing one takes the GIL, and
+    a thread that requests the GIL during shutdown aborts the process. Destroying the process group wouldn't
+    help, since DistributedDataParallel keeps it and its threads alive.
     """
     atexit.register(time.sleep, _EXIT_DELAY_S)

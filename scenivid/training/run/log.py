@@ -1,4 +1,4 @@
-"""What a run writes for people: log.jsonl, TensorBoard events, PNG sample grids."""
+"""The logs of a training run: log.jsonl, TensorBoard events and PNG sample grids."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Any
 
 import cv2
 import torch
+from numpy.typing import NDArray
 from torch import Tensor
 
 from scenivid.pixels import to_pixels
@@ -18,14 +19,14 @@ _log = logging.getLogger(__name__)
 
 
 class RunLog:
-    """Appends to `out`/log.jsonl and, where installed, to TensorBoard; a context manager.
+    """A context manager that appends to `out`/log.jsonl and to TensorBoard, if that is installed.
 
-    Lines of steps after `step` are cut off first: they belong to work that was lost with its process
-    and is about to be done again.
+    Lines after `step` are removed first: an interrupted process logged them, and their steps will be
+    repeated.
     """
 
     def __init__(self, out: Path, step: int, tensorboard: bool = True) -> None:
-        self.path, self.sheets = out / "log.jsonl", out / "samples"
+        self.path, self.samples_dir = out / "log.jsonl", out / "samples"
         _truncate_log(self.path, step)
         self._file = self.path.open("a", encoding="utf-8")
         self._board = _open_tensorboard(out / "tensorboard", step) if tensorboard else None
@@ -39,7 +40,7 @@ class RunLog:
             self._board.close()
 
     def scalars(self, step: int, values: Mapping[str, float]) -> None:
-        """One line: {"step": …, name: value, …}."""
+        """Append one line, {"step": …, name: value, …}."""
         self._file.write(json.dumps({"step": step, **values}) + "\n")
         self._file.flush()
         if self._board is not None:
@@ -47,14 +48,14 @@ class RunLog:
                 self._board.add_scalar(name, value, step)
 
     def samples(self, step: int, sheet: Tensor) -> None:
-        """A picture of how far the run is, [3, H, W] in [0, 1]: samples/STEP.png and TensorBoard."""
-        save_png(sheet, self.sheets / f"{step:07d}.png")
+        """Write a sample grid, [3, H, W] in [0, 1], to samples/STEP.png and to TensorBoard."""
+        save_png(sheet, self.samples_dir / f"{step:07d}.png")
         if self._board is not None:
             self._board.add_image("samples", to_pixels(sheet.detach().float().cpu()), step)
 
 
 def read_log(path: Path) -> list[dict[str, float]]:
-    """The lines of a log.jsonl; a last line that a crash left half-written is passed over."""
+    """Parse a log.jsonl, skipping any line that a crash left incomplete."""
     lines = []
     for line in path.read_text(encoding="utf-8").splitlines():
         try:
@@ -65,11 +66,11 @@ def read_log(path: Path) -> list[dict[str, float]]:
 
 
 def grid(rows: Sequence[Tensor], gap: int = 2) -> Tensor:
-    """Put pictures of one size on a white sheet, one tensor a row.
+    """Arrange images of equal size on a white background, one tensor per row.
 
     Args:
         rows: each [N, 3, H, W] float in [0, 1]; the rows may differ in N.
-        gap: white pixels between pictures.
+        gap: white pixels between images.
 
     Returns:
         [3, R·(H + gap) − gap, max N·(W + gap) − gap] float in [0, 1], on the CPU.
@@ -78,24 +79,28 @@ def grid(rows: Sequence[Tensor], gap: int = 2) -> Tensor:
     columns = max(len(row) for row in rows)
     sheet = torch.ones(3, len(rows) * (height + gap) - gap, columns * (width + gap) - gap)
     for i, row in enumerate(rows):
-        for j, picture in enumerate(row.detach().float().cpu().clamp(0, 1)):
+        for j, image in enumerate(row.detach().float().cpu().clamp(0, 1)):
             top, left = i * (height + gap), j * (width + gap)
-            sheet[:, top : top + height, left : left + width] = picture
+            sheet[:, top : top + height, left : left + width] = image
     return sheet
 
 
 def save_png(image: Tensor, path: Path) -> None:
-    """Write [3, H, W] float in [0, 1] as an 8-bit PNG; makes the folder."""
+    """Write [3, H, W] float in [0, 1] as an 8-bit PNG, creating its folder."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    bgr = to_pixels(image.detach().cpu()).flip(0).permute(1, 2, 0).contiguous().numpy()
-    path.write_bytes(cv2.imencode(".png", bgr)[1].tobytes())
+    path.write_bytes(cv2.imencode(".png", to_bgr(image))[1].tobytes())
+
+
+def to_bgr(image: Tensor) -> NDArray[Any]:
+    """Convert RGB [3, H, W] float in [0, 1] to OpenCV's uint8 BGR [H, W, 3]."""
+    return to_pixels(image.detach().cpu()).flip(0).permute(1, 2, 0).contiguous().numpy()
 
 
 def _truncate_log(path: Path, step: int) -> None:
     if not path.exists():
         return
-    kept = [line for line in read_log(path) if line["step"] <= step]
-    path.write_text("".join(json.dumps(line) + "\n" for line in kept), encoding="utf-8")
+    lines = [line for line in read_log(path) if line["step"] <= step]
+    path.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
 
 
 def _open_tensorboard(folder: Path, step: int) -> Any:

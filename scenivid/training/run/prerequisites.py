@@ -18,20 +18,20 @@ _log = logging.getLogger(__name__)
 RequiredWeights = tuple[PublishedWeights, Path | None]
 """Published weights, and the user's own file to use instead."""
 PendingOutputs = Mapping[Path, StyleGAN2Params | None]
-"""What earlier stages of a chain are going to make, and the size of networks among it."""
+"""Paths that earlier stages of a chain will write, with the network's parameters for StyleGAN2 files."""
 NO_PENDING_OUTPUTS: PendingOutputs = MappingProxyType({})
-T = TypeVar("Found")
+T = TypeVar("T")
 
 
 def open_if_present(
-    what: str, find: Callable[[], T], *paths: Path, pending: PendingOutputs = NO_PENDING_OUTPUTS
+    description: str, load: Callable[[], T], *paths: Path, pending: PendingOutputs = NO_PENDING_OUTPUTS
 ) -> T | None:
-    """The result of `find`; or None if one of `paths` is absent, with a line about what isn't coming."""
+    """Return `load()`, or None if one of `paths` is absent. Absent paths that aren't `pending` are logged."""
     absent = [path for path in paths if not path.exists()]
     if not absent:
-        return find()
+        return load()
     if missing := [path for path in absent if path not in pending]:
-        _log.warning("missing: %s: %s", what, ", ".join(map(str, missing)))
+        _log.warning("missing: %s: %s", description, ", ".join(map(str, missing)))
     return None
 
 
@@ -44,22 +44,25 @@ def report_missing_packages() -> Iterator[None]:
         _log.warning("missing package: %s", exc)
 
 
-def fetch_weights(needed: Iterable[RequiredWeights]) -> None:
+def fetch_weights(required: Iterable[RequiredWeights]) -> None:
     """Fetch missing published weights, before the first image is read.
 
     Raises:
-        CheckpointError: what can't be had, all of it in one line, with where to put it by hand.
+        CheckpointError: weights are unavailable. The message lists them all, and where to put them manually.
     """
-    wanted = list(needed)
-    gone = [str(own) for _, own in wanted if own is not None and not own.exists()]
-    if gone:
-        raise CheckpointError(f"no such weights: {', '.join(gone)}")
-    fetch_all(published for published, own in wanted if own is None)
+    weights = list(required)
+    absent = [str(user_file) for _, user_file in weights if user_file is not None and not user_file.exists()]
+    if absent:
+        raise CheckpointError(f"no such weights: {', '.join(absent)}")
+    fetch_all(published for published, user_file in weights if user_file is None)
 
 
-def report_missing_weights(needed: Iterable[RequiredWeights]) -> None:
+def report_missing_weights(required: Iterable[RequiredWeights]) -> None:
     """For a dry run: report the weights that are missing."""
-    for published, own in needed:
-        if not (own.exists() if own is not None else published.is_cached):
-            place = own or f"{published.path} (scenivid weights fetch {published.name}; {published.licence})"
-            _log.warning("missing: weights of %s: %s", published.name, place)
+    for published, user_file in required:
+        if not (user_file.exists() if user_file is not None else published.is_cached):
+            location = (
+                user_file
+                or f"{published.path} (scenivid weights fetch {published.name}; {published.licence})"
+            )
+            _log.warning("missing: weights of %s: %s", published.name, location)

@@ -1,4 +1,4 @@
-"""Random streams of a run: one of its own for each key, and the global ones, seeded, saved and put back."""
+"""Random numbers of a run: independent streams by key, and seeding, saving and restoring the global RNGs."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def rng_state() -> dict[str, Any]:
 
 
 def set_rng_state(state: Mapping[str, Any]) -> None:
-    """Put back what `rng_state` gave."""
+    """Restore the global RNG states that `rng_state` returned."""
     torch.set_rng_state(state["torch"])
     if torch.cuda.is_available() and len(state["cuda"]) == torch.cuda.device_count():
         torch.cuda.set_rng_state_all(state["cuda"])

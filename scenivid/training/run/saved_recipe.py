@@ -1,4 +1,4 @@
-"""What a run keeps of its recipe, as a plain dict and as TOML, and where it differs from an earlier run's."""
+"""Serializes a recipe as a plain dict or as TOML, and compares it with the recipe saved by an earlier run."""
 
 from __future__ import annotations
 
@@ -15,50 +15,52 @@ R = TypeVar("R")
 
 
 def to_dict(recipe: Any) -> dict[str, Any]:
-    """Plain nested dict of bool, int, float, str, list and None; what `load_recipe` would accept."""
+    """Convert a recipe to a nested dict of bool, int, float, str, list and None."""
     return {field.name: _to_plain(getattr(recipe, field.name)) for field in dataclasses.fields(recipe)}
 
 
 def to_toml(recipe: Any) -> str:
-    """TOML text that gives the same recipe when loaded again."""
-    lines: list[str] = []
-    _write_table(to_dict(recipe), "", lines)
-    return "\n".join(lines) + "\n"
+    """Serialize a recipe as TOML text that `load_recipe` reads back unchanged."""
+    return _toml_table(to_dict(recipe), "")
 
 
-def differences(recipe: Any, before: Mapping[str, Any]) -> list[str]:
-    """Settings of `recipe` that differ from an earlier run's `to_dict`, harmless ones left out.
+def differences(recipe: Any, saved: Mapping[str, Any]) -> list[str]:
+    """Compare `recipe` with an earlier run's `to_dict`, ignoring `changeable` fields.
 
     Returns:
-        Sentences such as "learning_rate was 0.0002, is 0.001"; empty when the run can go on.
+        Sentences such as "learning_rate was 0.0002, is now 0.001"; empty if the run can be resumed.
     """
-    now = _flatten(to_dict(recipe))
-    old = _flatten(before)
+    current = _flatten(to_dict(recipe))
+    old = _flatten(saved)
     for key, value in _flatten(to_dict(type(recipe)())).items():
-        # A setting younger than the run stood at its default; a table that may be none is no such setting.
-        if not any(f"{held}.".startswith(f"{key}.") or key.startswith(f"{held}.") for held in old):
+        # A key that the saved recipe lacks had its default, unless it is part of an optional table.
+        if not any(
+            f"{saved_key}.".startswith(f"{key}.") or key.startswith(f"{saved_key}.") for saved_key in old
+        ):
             old[key] = value
-    free = _keys(type(recipe), _is_changeable)
+    ignored = _keys(type(recipe), _is_changeable)
     return [
-        f"{key} was {old.get(key, 'not set')!r}, is now {now.get(key, 'not set')!r}"
-        for key in sorted(now.keys() | old.keys())
-        if key not in free and now.get(key, "not set") != old.get(key, "not set")
+        f"{key} was {old.get(key, 'not set')!r}, is now {current.get(key, 'not set')!r}"
+        for key in sorted(current.keys() | old.keys())
+        if key not in ignored and current.get(key, "not set") != old.get(key, "not set")
     ]
 
 
 def with_saved_settings(recipe: R, folder: Path) -> R:
-    """`recipe` with the settings of the run that `folder` holds, but for harmless ones and for places.
+    """Return the recipe saved in `folder`, if any, with the paths and `changeable` fields of `recipe`.
 
     Raises:
         ConfigError: the run's recipe.toml can't be read.
     """
-    if not (begun := folder / "recipe.toml").is_file():
+    if not (saved := folder / "recipe.toml").is_file():
         return recipe
-    now = _flatten(to_dict(recipe))
-    own = _keys(
+    current = _flatten(to_dict(recipe))
+    overridable = _keys(
         type(recipe), lambda field, hint: _is_changeable(field, hint) or Path in (hint, *get_args(hint))
     )
-    return load_recipe(type(recipe), begun, [f"{key}={_toml_value(now[key])}" for key in now if key in own])
+    return load_recipe(
+        type(recipe), saved, [f"{key}={_toml_value(current[key])}" for key in current if key in overridable]
+    )
 
 
 def _to_plain(value: Any) -> Any:
@@ -71,35 +73,35 @@ def _to_plain(value: Any) -> Any:
     return value
 
 
-def _flatten(values: Mapping[str, Any], where: str = "") -> dict[str, Any]:
+def _flatten(values: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     flat: dict[str, Any] = {}
     for key, value in values.items():
-        flat |= _flatten(value, f"{where}{key}.") if isinstance(value, Mapping) else {where + key: value}
+        flat |= _flatten(value, f"{prefix}{key}.") if isinstance(value, Mapping) else {prefix + key: value}
     return flat
 
 
 def _is_changeable(field: dataclasses.Field[Any], hint: Any) -> bool:
-    return bool(field.metadata.get("harmless"))
+    return bool(field.metadata.get("changeable"))
 
 
-def _keys(cls: Any, wanted: Callable[[dataclasses.Field[Any], Any], bool], where: str = "") -> set[str]:
-    """Dotted keys of the settings that `wanted` picks, by field and type."""
+def _keys(cls: Any, predicate: Callable[[dataclasses.Field[Any], Any], bool], prefix: str = "") -> set[str]:
+    """Return the dotted keys of the fields for which `predicate(field, type)` is true."""
     hints, keys = typing.get_type_hints(cls), set()
     for field in dataclasses.fields(cls):
         if dataclasses.is_dataclass(hint := hints[field.name]):
-            inner = (lambda *_: True) if wanted(field, hint) else wanted  # a table is picked as a whole
-            keys |= _keys(hint, inner, f"{where}{field.name}.")
-        elif wanted(field, hint):
-            keys.add(where + field.name)
+            inner = (lambda *_: True) if predicate(field, hint) else predicate  # selects the entire table
+            keys |= _keys(hint, inner, f"{prefix}{field.name}.")
+        elif predicate(field, hint):
+            keys.add(prefix + field.name)
     return keys
 
 
-def _write_table(values: Mapping[str, Any], where: str, lines: list[str]) -> None:
+def _toml_table(values: Mapping[str, Any], prefix: str) -> str:
     tables = {key: value for key, value in values.items() if isinstance(value, Mapping)}
-    lines += [f"{key} = {_toml_value(value)}" for key, value in values.items() if key not in tables]
-    for key, value in tables.items():
-        lines += ["", f"[{where}{key}]"]
-        _write_table(value, f"{where}{key}.", lines)
+    text = "".join(f"{key} = {_toml_value(value)}\n" for key, value in values.items() if key not in tables)
+    for key, table in tables.items():
+        text += f"\n[{prefix}{key}]\n" + _toml_table(table, f"{prefix}{key}.")
+    return text
 
 
 def _toml_value(value: Any) -> str:

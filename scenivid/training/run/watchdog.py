@@ -1,8 +1,8 @@
-"""Detects a collapsed training run, so that it is stopped and its weights are dropped.
+"""Detects a collapsed training run, so that it is stopped and its weights are discarded.
 
-A collapsed translator goes on without an error: its output is one flat colour, patches can't be told apart
-any more (HDCE at its ceiling, the logarithm of the number of places), or the picture jumps when its input
-moves by a pixel. A program names such signs; the loop looks at their means whenever it logs.
+A collapsed translator raises no error. Its output is one flat colour, its patches are indistinguishable (HDCE
+is at its ceiling, the logarithm of the number of positions), or its output jumps when the input moves by a
+pixel. A program defines such criteria, and the loop checks them whenever it logs.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from scenivid.errors import DivergedError
 
 @dataclass(frozen=True)
 class CollapseCriterion:
-    """One figure that a healthy run keeps on the good side of a limit."""
+    """A logged metric and the limit beyond which it indicates a collapse."""
 
     name: str
-    """Key in what `Program.step` hands back."""
+    """Key of the metric in the result of `Program.step`."""
     limit: float
     above: bool
-    """Whether values above the limit are bad; else those below it."""
+    """Whether values above the limit indicate a collapse, rather than those below it."""
     meaning: str
-    """What it says about the run, for people."""
+    """Explanation for the error message."""
 
     def bad(self, value: float) -> bool:
         """Whether a value is on the bad side of the limit, or NaN."""
@@ -33,56 +33,60 @@ class CollapseCriterion:
 
 @dataclass
 class Watchdog:
-    """Looks at the means of each logged interval.
+    """Checks the mean metrics of each logged interval against collapse criteria.
 
-    A sign counts once it has been good, or from step `grace` on: networks that begin at random look dead.
+    Randomly initialised networks look collapsed, so a criterion applies only after its metric has been good
+    once, or after `grace` steps.
     """
 
-    signs: Sequence[CollapseCriterion]
+    criteria: Sequence[CollapseCriterion]
     grace: int = 1000
-    """Steps after which a sign that was never good counts."""
     patience: int = 2
-    """Bad intervals in a row that make a run dead."""
+    """Consecutive bad intervals after which the run counts as collapsed."""
 
     def __post_init__(self) -> None:
         self._good: set[str] = set()
         self._bad_intervals = 0
 
     def healthy(self, step: int, means: Mapping[str, float], last: bool = False) -> bool:
-        """False while a sign is bad: such a moment isn't worth a checkpoint.
+        """Return False while a criterion is met, in which case no checkpoint should be saved.
 
         Args:
-            last: the run ends here, so there is no patience: what is kept for good must be alive.
+            last: whether this is the final step. The final weights must be healthy, so `patience` is ignored.
 
         Raises:
-            DivergedError: a sign was bad for `patience` intervals, or at the end.
+            DivergedError: a criterion was met for `patience` intervals, or at the final step.
         """
         bad = []
-        for sign in self.signs:
-            if sign.name not in means:
+        for criterion in self.criteria:
+            if criterion.name not in means:
                 continue
-            if not sign.bad(means[sign.name]):
-                self._good.add(sign.name)
-            elif sign.name in self._good or step > self.grace:
-                bad.append(sign)
+            if not criterion.bad(means[criterion.name]):
+                self._good.add(criterion.name)
+            elif criterion.name in self._good or step > self.grace:
+                bad.append(criterion)
         self._bad_intervals = self._bad_intervals + 1 if bad else 0
         if self._bad_intervals >= (1 if last else self.patience):
-            seen = "; ".join(f"{sign.name} {means[sign.name]:.3g}: {sign.meaning}" for sign in bad)
+            details = "; ".join(
+                f"{criterion.name} {means[criterion.name]:.3g}: {criterion.meaning}" for criterion in bad
+            )
             raise DivergedError(
-                f"the run has collapsed before step {step} ({seen}): the last good checkpoint is kept and "
+                f"the run has collapsed before step {step} ({details}): the last good checkpoint is kept and "
                 "no style is written; start again with a lower learning_rate or clip"
             )
         return not bad
 
 
-def translator_criteria(places: int) -> tuple[CollapseCriterion, ...]:
-    """Signs for programs that translate images and log temporal, hdce and contrast.
+def translator_criteria(positions: int) -> tuple[CollapseCriterion, ...]:
+    """Collapse criteria for programs that translate images and log "temporal", "hdce" and "contrast".
 
     Args:
-        places: patches that HDCE tells apart; features that are all alike give ln(places).
+        positions: the number of patch positions in HDCE. Identical features give a loss of ln(places).
     """
     return (
         CollapseCriterion("temporal", 0.5, True, "the output jumps when the input moves a little"),
-        CollapseCriterion("hdce", 0.95 * math.log(places), True, "patches of the output can't be told apart"),
+        CollapseCriterion(
+            "hdce", 0.95 * math.log(positions), True, "patches of the output are indistinguishable"
+        ),
         CollapseCriterion("contrast", 0.01, False, "the output is one flat colour"),
     )

@@ -14,7 +14,7 @@ from scenivid.training.stylegan.network import StyleGAN2Params, load_state, read
 from scenivid.training.stylegan.ops import BiasedLeakyReLU, Blur, EqualConv2d, EqualLinear
 
 _GROUP = 4
-"""Samples over which the deviation is taken, as in the official implementation."""
+"""Group size of the minibatch standard deviation, as in the official implementation."""
 
 
 def minibatch_deviation(x: Tensor, group: int = _GROUP) -> Tensor:
@@ -43,7 +43,7 @@ def _conv(inputs: int, outputs: int, size: int) -> nn.Sequential:
 
 
 class DiscriminatorBlock(nn.Module):
-    """Half the size: (conv3, blur + conv3 stride 2) added to (blur stride 2 + conv1), divided by √2."""
+    """A residual block that halves the size. The sum of its two branches is divided by √2."""
 
     def __init__(self, inputs: int, outputs: int) -> None:
         super().__init__()

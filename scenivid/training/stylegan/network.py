@@ -30,7 +30,7 @@ SIZES = (32, 64, 128, 256, 512, 1024)
 
 @dataclass(frozen=True)
 class StyleGAN2Params:
-    """What fixes the shapes of a generator and its discriminator."""
+    """The architecture parameters of a generator and its discriminator."""
 
     size: int = 256
     """Side of the image in pixels: 32, 64, 128, 256, 512 or 1024."""
@@ -49,12 +49,12 @@ class StyleGAN2Params:
 
     @property
     def resolutions(self) -> tuple[int, ...]:
-        """4, 8, … size."""
+        """The sides of the feature maps, in pixels: 4, 8, … `size`."""
         return tuple(2**i for i in range(2, self.size.bit_length()))
 
     @property
     def latents(self) -> int:
-        """How many w vectors one image takes: two a resolution."""
+        """Number of w vectors per image: two per resolution."""
         return 2 * len(self.resolutions)
 
     def channels(self, resolution: int) -> int:
@@ -65,7 +65,7 @@ class StyleGAN2Params:
 
 
 class ConstantInput(nn.Module):
-    """The learned 4×4 start of every image."""
+    """The learned 4×4 input of the synthesis network."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
@@ -104,7 +104,7 @@ class ToRGB(nn.Module):
 
 
 class Generator(nn.Module):
-    """z → w by `style`; w and noise → image by `forward`."""
+    """StyleGAN2's generator. `style` is the mapping network (z → w), and `forward` the synthesis network."""
 
     def __init__(self, params: StyleGAN2Params) -> None:
         super().__init__()
@@ -133,14 +133,14 @@ class Generator(nn.Module):
         return tuple(side for side in self.params.resolutions for _ in range(2))[1:]
 
     def make_noise(self, count: int, generator: torch.Generator | None = None) -> list[Tensor]:
-        """Fresh noise planes [count, 1, side, side] on the weights' device, drawn on the generator's.
+        """Draw noise planes [count, 1, side, side] on `generator`'s device, and move them to the weights'.
 
         Pass the same list to two networks to give them the same noise.
         """
         device = self.input.input.device
-        drawn = device if generator is None else generator.device
+        rng_device = device if generator is None else generator.device
         return [
-            torch.randn(count, 1, side, side, generator=generator, device=drawn).to(device)
+            torch.randn(count, 1, side, side, generator=generator, device=rng_device).to(device)
             for side in self.noise_sides
         ]
 
@@ -149,11 +149,11 @@ class Generator(nn.Module):
         return [self.noises.get_buffer(f"noise_{i}") for i in range(len(self.noise_sides))]
 
     def forward(self, w: Tensor, noise: Sequence[Tensor]) -> Tensor:
-        """Images from styles.
+        """Synthesize images from style vectors.
 
         Args:
-            w: [N, style_dim] for one style throughout, or [N, latents, style_dim] for one a layer.
-            noise: one plane a layer, from `make_noise` or `fixed_noise`.
+            w: [N, style_dim] for one style throughout, or [N, latents, style_dim] for one per layer.
+            noise: one plane per layer, from `make_noise` or `fixed_noise`.
 
         Returns:
             RGB, about [-1, 1] but unclamped, [N, 3, size, size].
@@ -170,7 +170,8 @@ class Generator(nn.Module):
         return image
 
     def blocks(self) -> Iterator[tuple[int, list[nn.Module]]]:
-        """(resolution, its modules), coarse to fine: what freezing and layer swapping count in."""
+        """Yield each resolution with its modules, coarse to fine. These are the units of freezing and
+        swapping."""
         yield 4, [self.input, self.conv1, self.to_rgb1]
         for i, resolution in enumerate(self.params.resolutions[1:]):
             yield resolution, [self.convs[2 * i], self.convs[2 * i + 1], self.to_rgbs[i]]
@@ -200,18 +201,18 @@ def swap_layers(target: Generator, source: Generator, below: int) -> Generator:
     swapped = Generator(target.params)
     swapped.load_state_dict(target.state_dict())
     swapped.style.load_state_dict(source.style.state_dict())
-    for (resolution, mine), (_, theirs) in zip(swapped.blocks(), source.blocks(), strict=True):
+    for (resolution, modules), (_, source_modules) in zip(swapped.blocks(), source.blocks(), strict=True):
         if resolution < below:
-            for a, b in zip(mine, theirs, strict=True):
+            for a, b in zip(modules, source_modules, strict=True):
                 a.load_state_dict(b.state_dict())
     return swapped.to(target.input.input.device).train(target.training)
 
 
 def params_of(state: Mapping[str, Tensor], name: str = "checkpoint") -> StyleGAN2Params:
-    """Read the shapes of a generator's state dict back into params.
+    """Infer the architecture parameters from the shapes in a generator's state dict.
 
     Raises:
-        CheckpointError: it is no StyleGAN2 generator of the rosinality layout.
+        CheckpointError: it is not a StyleGAN2 generator of the rosinality layout.
     """
     try:
         convs = 1 + max(int(key.split(".")[1]) for key in state if key.startswith("convs."))
@@ -226,23 +227,27 @@ def params_of(state: Mapping[str, Tensor], name: str = "checkpoint") -> StyleGAN
 
 
 def load_state(module: nn.Module, state: Mapping[str, Tensor], name: str = "checkpoint") -> None:
-    """Load strictly; noise planes that an older file lacks are the one exception.
+    """Load a state dict strictly, except that older files may lack the noise buffers.
 
     Raises:
-        CheckpointError: a key is missing or foreign, or a shape differs; the message names the first few.
+        CheckpointError: a key is missing or unexpected, or a shape differs; the message names the first few.
     """
-    own = module.state_dict()
-    state = {**{key: own[key] for key in own if key.startswith("noises.")}, **state}
-    missing = sorted(own.keys() - state.keys())
-    foreign = sorted(state.keys() - own.keys())
-    unlike = sorted(key for key in own.keys() & state.keys() if own[key].shape != state[key].shape)
+    expected = module.state_dict()
+    state = {**{key: expected[key] for key in expected if key.startswith("noises.")}, **state}
+    missing = sorted(expected.keys() - state.keys())
+    unexpected = sorted(state.keys() - expected.keys())
+    mismatched = sorted(
+        key for key in expected.keys() & state.keys() if expected[key].shape != state[key].shape
+    )
     problems = [
         f"{word} {', '.join(keys[:3])}{' …' if len(keys) > 3 else ''}"
-        for word, keys in (("missing", missing), ("unknown", foreign), ("wrong shape of", unlike))
+        for word, keys in (("missing", missing), ("unknown", unexpected), ("wrong shape of", mismatched))
         if keys
     ]
-    kernels = [key for key in own.keys() & state.keys() if key.endswith(".kernel") and key not in unlike]
-    if any(not torch.allclose(own[key].cpu(), state[key].float().cpu(), atol=1e-4) for key in kernels):
+    kernels = [
+        key for key in expected.keys() & state.keys() if key.endswith(".kernel") and key not in mismatched
+    ]
+    if any(not torch.allclose(expected[key].cpu(), state[key].float().cpu(), atol=1e-4) for key in kernels):
         problems.append("a blur kernel other than [1, 3, 3, 1]")
     if problems:
         raise CheckpointError(f"{name} does not fit {type(module).__name__}: {'; '.join(problems)}")
@@ -250,23 +255,23 @@ def load_state(module: nn.Module, state: Mapping[str, Tensor], name: str = "chec
 
 
 def read_checkpoint(path: Path) -> dict[str, dict[str, Tensor]]:
-    """The networks of a rosinality-format file: state dicts by `g_ema`, `g` and `d`, those that it holds.
+    """Read those of the state dicts `g_ema`, `g` and `d` that a rosinality-format file contains.
 
     The file is read without unpickling code (`weights_only`). Everything else in it is ignored.
 
     Raises:
-        CheckpointError: not there, not a torch file, or none of the three keys in it.
+        CheckpointError: the file is missing, is not a torch file, or has none of the three keys.
     """
-    # Published files keep the trainer's options beside the weights.
+    # Published files keep the trainer's options along with the weights.
     content = read_torch(path, allowed=[argparse.Namespace])
     if not isinstance(content, Mapping):
         raise CheckpointError(f"{path}: expected a dict with g_ema, g or d; got {type(content).__name__}")
-    found = {key: dict(content[key]) for key in ("g_ema", "g", "d") if isinstance(content.get(key), Mapping)}
-    if not found:
+    states = {key: dict(content[key]) for key in ("g_ema", "g", "d") if isinstance(content.get(key), Mapping)}
+    if not states:
         raise CheckpointError(
             f"{path}: expected g_ema, g or d; it holds {', '.join(map(str, content))[:200]}"
         )
-    return found
+    return states
 
 
 def load_generator(path: Path) -> Generator:

@@ -1,4 +1,4 @@
-"""The layers StyleGAN2 is made of, in plain PyTorch: nothing is compiled, every layer differentiates twice.
+"""StyleGAN2's layers in plain PyTorch, without custom kernels. All of them are twice differentiable.
 
 Parameter and buffer names are those of the widespread PyTorch port (rosinality), so that its checkpoints
 load strictly. Source of the formulas: Karras et al., "Analyzing and Improving the Image Quality of
@@ -30,20 +30,11 @@ def leaky_relu(x: Tensor) -> Tensor:
     return F.leaky_relu(x, _SLOPE) * math.sqrt(2)
 
 
-def normalise_pixels(x: Tensor) -> Tensor:
-    """Divide each vector along axis 1 by its root mean square."""
-    return x * torch.rsqrt(x.square().mean(dim=1, keepdim=True) + 1e-8)
-
-
-def _depthwise(kernel: Tensor, like: Tensor) -> Tensor:
-    return kernel.to(like.dtype)[None, None].expand(like.shape[1], 1, *kernel.shape)
-
-
 class PixelNorm(nn.Module):
-    """`normalise_pixels` as a layer of the mapping network."""
+    """Divides each vector along axis 1 by its root mean square."""
 
     def forward(self, x: Tensor) -> Tensor:
-        return normalise_pixels(x)
+        return x * torch.rsqrt(x.square().mean(dim=1, keepdim=True) + 1e-8)
 
 
 def blur(x: Tensor, padding: int, *, stride: int = 1, gain: float = 1.0) -> Tensor:
@@ -56,7 +47,7 @@ def blur(x: Tensor, padding: int, *, stride: int = 1, gain: float = 1.0) -> Tens
 
 
 class _Binomial(torch.autograd.Function):
-    """The filter, its own adjoint (the kernel is symmetric): fast to differentiate on a CPU."""
+    """The binomial filter. Its kernel is symmetric, so its backward pass is the same fast filter."""
 
     @staticmethod
     def forward(ctx: Any, x: Tensor, padding: int, gain: float) -> Tensor:
@@ -70,15 +61,15 @@ class _Binomial(torch.autograd.Function):
 
 
 def _filter(x: Tensor, padding: int, gain: float) -> Tensor:
-    """Sums of shifted slices, along rows and then along columns.
+    """Filter by summing shifted slices, along rows and then along columns.
 
     Depthwise convolutions are slow on CPUs, and cuDNN's took half of a step on an H200 (16-bit, 128 px).
     """
-    for axis, share in ((3, gain / 64), (2, 1.0)):
+    for axis, factor in ((3, gain / 64), (2, 1.0)):
         x = F.pad(x, (padding, padding, 0, 0) if axis == 3 else (0, 0, padding, padding))
         a, b, c, d = (x.narrow(axis, i, x.shape[axis] - 3) for i in range(4))
         x = torch.add(b, c).mul_(3).add_(a).add_(d)
-        x = x.mul_(share) if share != 1.0 else x
+        x = x.mul_(factor) if factor != 1.0 else x
     return x
 
 
@@ -99,7 +90,7 @@ class Blur(nn.Module):
 
 
 class Upsample(nn.Module):
-    """Twice the size: zero insertion, then the binomial filter with gain 4, as one transposed convolution."""
+    """Doubles the size by zero insertion and a binomial filter with gain 4, in one transposed convolution."""
 
     kernel: Tensor
 
@@ -108,7 +99,7 @@ class Upsample(nn.Module):
         self.register_buffer("kernel", binomial_kernel(4.0))
 
     def forward(self, x: Tensor) -> Tensor:
-        weight = _depthwise(self.kernel, x)
+        weight = self.kernel.to(x.dtype).expand(x.shape[1], 1, -1, -1)
         return F.conv_transpose2d(x, weight, stride=2, padding=1, groups=x.shape[1])
 
 

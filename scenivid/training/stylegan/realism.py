@@ -1,4 +1,4 @@
-"""How far generated images are from real ones while training: FD-EffNet, logged at intervals."""
+"""Monitors a generator during training: reproducible samples, and their FD-EffNet distance to real images."""
 
 from __future__ import annotations
 
@@ -12,20 +12,26 @@ from torch import Tensor
 from scenivid.errors import ConfigError
 from scenivid.perception.distances import frechet_distance
 from scenivid.perception.efficientnet import EfficientNetLite0
+from scenivid.pixels import from_signed
 from scenivid.training.recipe import changeable
+from scenivid.training.run.random_state import generator
+from scenivid.training.stylegan.network import Generator, mean_style, truncate
 
 CHUNK = 32
 """Images embedded at a time, which bounds memory."""
+_SAMPLE_CHUNK = 8
+"""Samples generated at a time, so that a preview needs no more memory than a training step."""
 
 
 @dataclass(frozen=True)
 class RealismSettings:
-    """When and on how many images FD-EffNet is taken."""
+    """How often FD-EffNet, the Fréchet distance of EfficientNet features, is measured, and on how many
+    images."""
 
     every: int = changeable(1000)
     """Steps between two measurements; 0 = never. The first is at step 0."""
     images: int = 512
-    """Images on each side. The distance depends on this number: compare equal ones only."""
+    """Number of real, and of generated, images. Distances are comparable only at equal numbers."""
     side: int = 128
     """Images are resized to this before EfficientNet, in px."""
 
@@ -55,10 +61,25 @@ class FrechetMonitor:
         self.network, self.settings = network, settings
         self.real = torch.cat([embed(batch, network, settings.side) for batch in real])
 
-    def distance(self, make: Callable[[int, int], Tensor]) -> float:
-        """Distance of `make(first, count)` images, [count, 3, H, W] in [0, 1], from the real ones."""
-        counts = range(0, len(self.real), CHUNK)
+    def distance(self, generate: Callable[[int, int], Tensor]) -> float:
+        """Distance to the real images of those from `generate(first, count)`, [count, 3, H, W] in [0, 1]."""
+        starts = range(0, len(self.real), CHUNK)
         parts = [
-            embed(make(i, min(CHUNK, len(self.real) - i)), self.network, self.settings.side) for i in counts
+            embed(generate(i, min(CHUNK, len(self.real) - i)), self.network, self.settings.side)
+            for i in starts
         ]
         return frechet_distance(torch.cat(parts), self.real)
+
+
+@torch.no_grad()
+def sample(g: Generator, seed: int, first: int, count: int, psi: float = 1.0) -> Tensor:
+    """Generate images [count, 3, H, W] in [0, 1] from index `first`; each depends on (seed, its index).
+
+    The generator's stored noise is used, so that samples from different steps can be compared.
+    """
+    z = [torch.randn(g.params.style_dim, generator=generator(seed, 5, first + i)) for i in range(count)]
+    w: Tensor = g.style(torch.stack(z).to(g.input.input.device))
+    if psi != 1.0:
+        w = truncate(w, mean_style(g, rng=generator(seed, 6)), psi)
+    noise = g.fixed_noise()
+    return from_signed(torch.cat([g(chunk, noise) for chunk in torch.split(w, _SAMPLE_CHUNK)])).clamp(0, 1)

@@ -1,8 +1,8 @@
-"""Affine warps without aliasing that can be differentiated twice, as R1 on augmented images needs.
+"""Anti-aliased affine warps that are twice differentiable, as R1 on augmented images requires.
 
-As in Karras et al. 2020 (ADA, appendix B): enlarged twofold by the wavelet filter sym6, fetched bilinearly,
-reduced by the same filter. The filter's even shifts are orthonormal, so that nothing moved means nothing
-changed. Beyond its border an image goes on mirrored.
+As in Karras et al. 2020 (ADA, appendix B), an image is upsampled 2× with the sym6 wavelet filter, sampled
+bilinearly, and downsampled with the same filter. The filter's even shifts are orthonormal, so the identity
+transform leaves an image unchanged. Borders are mirrored.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ _SYM6 = (
 )  # fmt: skip
 """Symlet of 12 taps: squares add up to 1, taps to √2."""
 _CENTRE_TAP = 5
-"""Taps before the largest, which is taken for the middle."""
+"""Index of the largest tap, which is treated as the filter's centre."""
 _MARGIN = 6
-"""Fine pixels that the reduction needs beyond each border; a multiple of 2."""
+"""Upsampled pixels that downsampling needs beyond each border; a multiple of 2."""
 
 
 def warp_affine(images: Tensor, matrix: Tensor) -> Tensor:
@@ -43,22 +43,22 @@ def warp_affine(images: Tensor, matrix: Tensor) -> Tensor:
     points = torch.stack([columns, rows, torch.ones_like(rows)], -1).view(-1, 3)
     x, y = (points @ matrix.transpose(1, 2) - 0.25).unbind(2)
     grid = torch.stack([x / (width / 2), y / (height / 2)], 2).view(len(images), *rows.shape, 2)
-    fetched: Tensor = _GridSample.apply(fine, grid)
-    return _downsample(fetched)
+    sampled: Tensor = _GridSample.apply(fine, grid)
+    return _downsample(sampled)
 
 
 def _upsample(images: Tensor) -> Tensor:
     """[N, C, H, W] to [N, C, 2H, 2W], mirrored at the borders."""
     for dim in (2, 3):
         size = images.shape[dim]
-        places = torch.arange(-3, size + 3, device=images.device)
-        mirrored = torch.minimum(places, 2 * size - 1 - places)
+        indices = torch.arange(-3, size + 3, device=images.device)
+        mirrored = torch.minimum(indices, 2 * size - 1 - indices)
         mirrored = torch.maximum(mirrored, -1 - mirrored)
         padded = images.index_select(dim, mirrored)
         weight = _filter(images, dim, 2**0.5)
         stride = (2, 1) if dim == 2 else (1, 2)
-        spread = F.conv_transpose2d(padded, weight, stride=stride, groups=images.shape[1])
-        images = spread.narrow(dim, 6 + _CENTRE_TAP, 2 * size)
+        upsampled = F.conv_transpose2d(padded, weight, stride=stride, groups=images.shape[1])
+        images = upsampled.narrow(dim, 6 + _CENTRE_TAP, 2 * size)
     return images
 
 
@@ -67,21 +67,21 @@ def _downsample(fine: Tensor) -> Tensor:
     for dim in (2, 3):
         weight = _filter(fine, dim, 2**-0.5)
         size = fine.shape[dim] - 2 * _MARGIN
-        kept = fine.narrow(dim, _MARGIN - _CENTRE_TAP, size + 10)
+        cropped = fine.narrow(dim, _MARGIN - _CENTRE_TAP, size + 10)
         stride = (2, 1) if dim == 2 else (1, 2)
-        fine = F.conv2d(kept, weight, stride=stride, groups=fine.shape[1])
+        fine = F.conv2d(cropped, weight, stride=stride, groups=fine.shape[1])
     return fine
 
 
 def _filter(like: Tensor, dim: int, gain: float) -> Tensor:
-    # Filled one by one: a copy from the host would wait for the device.
+    # The taps are filled one by one, since a copy from the host would synchronize the device.
     taps = torch.stack([torch.full((), tap * gain, device=like.device) for tap in _SYM6])
     shape = (1, 1, -1, 1) if dim == 2 else (1, 1, 1, -1)
     return taps.view(shape).repeat(like.shape[1], 1, 1, 1)
 
 
 class _GridSample(torch.autograd.Function):
-    """grid_sample for a grid that needs no gradient: linear in the image, so its derivative is `_GridSampleAdjoint`."""
+    """grid_sample with a constant grid. It is linear in the image, so its derivative is its adjoint."""
 
     @staticmethod
     def forward(ctx: Any, image: Tensor, grid: Tensor) -> Tensor:
@@ -92,25 +92,25 @@ class _GridSample(torch.autograd.Function):
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor, None]:
         (grid,) = ctx.saved_tensors
-        spread: Tensor = _GridSampleAdjoint.apply(gradients[0], grid, ctx.size)
-        return spread, None
+        image_grad: Tensor = _GridSampleAdjoint.apply(gradients[0], grid, ctx.size)
+        return image_grad, None
 
 
 class _GridSampleAdjoint(torch.autograd.Function):
-    """The transpose of `_GridSample`, whose own derivative is `_GridSample` again: torch has no second one."""
+    """The adjoint of `_GridSample`, which is in turn its derivative. Torch has no double backward for it."""
 
     @staticmethod
     def forward(ctx: Any, gradient: Tensor, grid: Tensor, size: torch.Size) -> Tensor:
         ctx.save_for_backward(grid)
         image = gradient.new_zeros(size)
         bilinear, reflection = 0, 2
-        spread: Tensor = torch.ops.aten.grid_sampler_2d_backward(
+        image_grad: Tensor = torch.ops.aten.grid_sampler_2d_backward(
             gradient, image, grid, bilinear, reflection, False, [True, False]
         )[0]
-        return spread
+        return image_grad
 
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor, None, None]:
         (grid,) = ctx.saved_tensors
-        fetched: Tensor = _GridSample.apply(gradients[0], grid)
-        return fetched, None, None
+        sampled: Tensor = _GridSample.apply(gradients[0], grid)
+        return sampled, None, None

@@ -12,36 +12,38 @@ from typing import Any, Literal
 import torch
 from torch import Tensor
 
+from scenivid.machine.atomic import atomic_write
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float, to_signed
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import BatchStream, ImageSet
+from scenivid.training.data.datasets import UNSEEN_INDEX, BatchStream, ImageSet, stack_images
 from scenivid.training.data.images import scan
 from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
-from scenivid.training.run.loop import Progress
+from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
 from scenivid.training.run.program import Stateful
+from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.constraints import Constraints
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
-from scenivid.training.stylegan.gan import Gan
+from scenivid.training.stylegan.gan import ExtraLosses, Gan, GanSettings
 from scenivid.training.stylegan.network import (
     Generator,
     StyleGAN2Params,
     load_generator,
     load_state,
+    mean_style,
     read_checkpoint,
 )
 from scenivid.training.stylegan.plan import describe
-from scenivid.training.stylegan.realism import CHUNK, FrechetMonitor, RealismSettings
-from scenivid.training.stylegan.results import NETWORKS_FILE, sample, train_and_save
-from scenivid.training.stylegan.settings import GanSettings
+from scenivid.training.stylegan.realism import CHUNK, FrechetMonitor, RealismSettings, sample
 
 _log = logging.getLogger(__name__)
-_FAR = 10**9  # item numbers that no training reaches
+NETWORKS_FILE = "stylegan2.pt"
+"""File in a run's folder that holds the networks in the published (rosinality) layout."""
 
 
 @dataclass(frozen=True)
@@ -62,11 +64,11 @@ class Recipe:
     start: Path | None = None
     """A checkpoint of the published layout (g, d) to start from; none = from scratch."""
     in_memory: bool = False
-    """Hold all images, reduced, in memory: fast for small sets and sizes."""
+    """Whether to hold all images in memory, downscaled. This is fast for small sets and sizes."""
     workers: int = changeable(2)
 
     def augment(self) -> Augment:
-        """The crops these settings ask for."""
+        """The crop and flip settings as an `Augment`."""
         return Augment(self.network.size, self.zoom_min, self.zoom_max, self.flip)
 
 
@@ -78,112 +80,117 @@ def run(
     dry_run: bool = False,
     progress: Callable[[Progress], None] | None = None,
 ) -> Path:
-    """Train, or go on training, and write `out`/stylegan2.pt: g, g_ema, d in the published layout.
+    """Train or resume, and write `out`/stylegan2.pt: g, g_ema, d in the published layout.
 
     Raises:
         DataError: no usable images.
         CheckpointError: `recipe.start` doesn't fit the network.
-        ConfigError: settings that don't fit together.
+        ConfigError: the settings are inconsistent.
     """
     if dry_run:
         plan(recipe)
         return out / NETWORKS_FILE
     images = open_images(recipe.images, recipe.augment(), recipe.run.seed, recipe.in_memory)
-    _log.info("%d images in %s", len(images), recipe.images)
     torch.manual_seed(recipe.run.seed)
-    program = StyleGanProgram(recipe, *_networks(recipe), images, open_world())
-    return train_and_save(program, program.gan, recipe, out, minutes, progress)
+    return StyleGanProgram(recipe, *_networks(recipe), images, open_world()).fit(out, minutes, progress)
 
 
 class StyleGanProgram:
-    """One GAN on one folder of images, as the training loop wants it."""
+    """The `Program` that trains a GAN on one set of images, for a `stylegan` or `finetune` recipe."""
 
     def __init__(
-        self,
-        recipe: Recipe,
-        g: Generator,
-        d: Discriminator,
-        images: ImageSet | InMemoryImageSet,
-        world: World,
+        self, recipe: Any, g: Generator, d: Discriminator, images: ImageSet | InMemoryImageSet, world: World
     ) -> None:
-        self.recipe, self.images, self.device = recipe, images, world.device
-        self.gan = Gan(g, d, recipe.gan, recipe.run.seed, world, open_critic(images, recipe.gan, world))
-        self.stream = open_stream(images, recipe.gan.batch, recipe.workers, world)
-        self.realism = open_realism(images, recipe.realism, world)
+        self.recipe, self.images, self.world = recipe, images, world
+        self.seed: int = recipe.run.seed
+        self.gan = Gan(g, d, recipe.gan, self.seed, world, self._open_critic())
+        self.stream = BatchStream({"image": images}, recipe.gan.batch, recipe.workers, world.rank, world.size)
+        self.realism = self._open_realism() if recipe.realism.every and world.rank == 0 else None
+
+    def fit(self, out: Path, minutes: float | None, progress: Callable[[Progress], None] | None) -> Path:
+        """Run the training loop and write `out`/stylegan2.pt, even after a time limit or Ctrl-C."""
+        recipe, path = self.recipe, out / NETWORKS_FILE
+        train(
+            self, recipe, out, recipe.run,
+            minutes=minutes, progress=progress, world=self.world, export=lambda _: self._export(path),
+        )  # fmt: skip
+        return path
 
     def state(self) -> Mapping[str, Stateful]:
-        """Networks, averages and optimisers."""
         return self.gan.state()
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:
-        """One step of D, one of G."""
-        logged: dict[str, Tensor | float] = {}
-        every = self.recipe.realism.every
-        if self.realism is not None and index % every == 0:
-            logged["fd_effnet"] = self.realism.distance(
-                lambda first, count: sample(self.gan.ema, self.recipe.run.seed, first, count)
-            )
-        real = to_signed(to_float(self.stream.batch(index)["image"].to(self.device, non_blocking=True)))
-        losses = self.gan.discriminator_step(real, index) | self.gan.generator_step(index)
-        return logged | self.gan.mean_metrics(losses)
+        """Take one step of D and one of G, and measure the quality of the samples at intervals."""
+        metrics: dict[str, float] = {}
+        if self.realism is not None and index % self.recipe.realism.every == 0:
+            metrics = self._measure(self.realism)
+        real = to_signed(to_float(self.stream.batch(index)["image"].to(self.world.device, non_blocking=True)))
+        losses = self.gan.discriminator_step(real, index)
+        losses |= self.gan.generator_step(index, self._extra_losses(index))
+        return {**metrics, **self.world.mean_metrics(losses)}
 
     def samples(self) -> Tensor:
-        """A row of real images, then rows of the average generator's, untruncated."""
-        real = torch.stack([to_float(self.images[i]) for i in range(8)])
-        fake = sample(self.gan.ema, self.recipe.run.seed, 0, 40).cpu()
-        return grid([real, *torch.split(fake, 8)])
+        """Return a row of real images above untruncated samples of the averaged generator."""
+        fake = sample(self.gan.ema, self.seed, 0, 40).cpu()
+        return grid([stack_images(self.images, 0, 8), *torch.split(fake, 8)])
+
+    def _measure(self, realism: FrechetMonitor) -> dict[str, float]:
+        return {"fd_effnet": realism.distance(partial(sample, self.gan.ema, self.seed))}
+
+    def _extra_losses(self, index: int) -> ExtraLosses | None:
+        return None
+
+    def _open_critic(self) -> FeatureCritic | None:
+        """Create the second discriminator, if any, normalised by crops that training doesn't draw."""
+        settings, device = self.recipe.gan, self.world.device
+        if not settings.features:
+            return None
+        examples = stack_images(self.images, UNSEEN_INDEX, EXAMPLES).to(device)
+        return FeatureCritic(load_efficientnet(device), examples, settings.features_side).to(device)
+
+    def _open_realism(self) -> FrechetMonitor:
+        """Set up FD-EffNet against crops that training doesn't draw."""
+        settings, device = self.recipe.realism, self.world.device
+        real = (
+            stack_images(self.images, UNSEEN_INDEX + i, min(CHUNK, settings.images - i)).to(device)
+            for i in range(0, settings.images, CHUNK)
+        )
+        return FrechetMonitor(real, load_efficientnet(device), settings)
+
+    def _export(self, path: Path) -> None:
+        """Atomically write g, g_ema, d and the mean style in the published layout."""
+        states: dict[str, object] = {
+            name: {key: value.cpu() for key, value in net.state_dict().items()}
+            for name, net in (("g", self.gan.g), ("g_ema", self.gan.ema), ("d", self.gan.d))
+        }
+        states["latent_avg"] = mean_style(self.gan.ema, rng=generator(self.seed, 4))[0].cpu()
+        with atomic_write(path) as target:
+            torch.save(states, target)
 
 
 def open_images(folder: Path, augment: Augment, seed: int, in_memory: bool) -> ImageSet | InMemoryImageSet:
-    """The crops of a folder, decoded as they are needed or held in memory."""
-    entries = scan(folder)
-    return (InMemoryImageSet if in_memory else ImageSet)(entries, augment, seed)
+    """Open a folder as a data set of crops, and log its size."""
+    images = (InMemoryImageSet if in_memory else ImageSet)(scan(folder), augment, seed)
+    _log.info("%d images in %s", len(images), folder)
+    return images
 
 
-def open_stream(images: ImageSet | InMemoryImageSet, batch: int, workers: int, world: World) -> BatchStream:
-    """Batches {"image": uint8 [batch, 3, size, size]}, different ones for each process."""
-    return BatchStream({"image": images}, batch, workers, rank=world.rank, world_size=world.size)
-
-
-def open_critic(
-    images: ImageSet | InMemoryImageSet, settings: GanSettings, world: World
-) -> FeatureCritic | None:
-    """The second discriminator, scaled by crops that training doesn't draw."""
-    if not settings.features:
-        return None
-    examples = torch.stack([to_float(images[_FAR + i]) for i in range(EXAMPLES)]).to(world.device)
-    critic = FeatureCritic(load_efficientnet(world.device), examples, settings.features_side)
-    return critic.to(world.device)
-
-
-def open_realism(
-    images: ImageSet | InMemoryImageSet, settings: RealismSettings, world: World
-) -> FrechetMonitor | None:
-    """FD-EffNet against crops of `images` that training doesn't draw; None where another process takes it."""
-    if not settings.every or world.rank:
-        return None
-    numbers = torch.split(torch.arange(_FAR, _FAR + settings.images), CHUNK)
-    real = (torch.stack([to_float(images[int(i)]) for i in some]).to(world.device) for some in numbers)
-    return FrechetMonitor(real, load_efficientnet(world.device), settings)
-
-
-def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
-    """What a dry run tells."""
+def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+    """Dry run: check the inputs, and log the network sizes and the estimated memory."""
     plan_gan(recipe, recipe.augment(), recipe.network)
     if recipe.start is not None:
-        open_if_present("start", partial(_networks, recipe), recipe.start, pending=coming)
+        open_if_present("start", partial(_networks, recipe), recipe.start, pending=pending)
 
 
 def plan_gan(
     recipe: Any, augment: Augment, params: StyleGAN2Params, constraints: Constraints | None = None
 ) -> None:
-    """What a dry run of a recipe with `images`, `gan`, `realism` and `run` tells."""
+    """Do the part of a dry run that `stylegan` and `finetune` recipes share."""
     images = open_if_present(
         "images", lambda: open_images(recipe.images, augment, recipe.run.seed, False), recipe.images
     )
     if images is not None:
-        images[0]
-        _log.info("%d images in %s", len(images), recipe.images)
+        images[0]  # checks that an image can be decoded
     _log.info("%s", describe(params, recipe.gan, recipe.realism, recipe.run.steps, constraints))
 
 

@@ -1,1 +1,1 @@
-"""The paper's translator: settings, the shared passes, losses, and its training step."""
+"""Training of the paper's translator: its settings, forward passes, losses and training step."""

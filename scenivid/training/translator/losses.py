@@ -1,8 +1,9 @@
-"""Both sides' losses of the semi-supervised objective, from the translations of one batch."""
+"""The generator's and discriminators' losses in the semi-supervised objective, for one batch."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 import torch
 import torch.nn.functional as F
@@ -31,65 +32,65 @@ from scenivid.training.translator.translation import (
 
 
 def discriminator_losses(
-    nets: TranslatorNetworks, batch: TranslatorBatch, made: Translations
+    nets: TranslatorNetworks, batch: TranslatorBatch, outputs: Translations
 ) -> dict[str, Tensor]:
-    """½ (fake + real) of D and the critic on unpaired images, of D_p on cat(photo, painting)."""
+    """The losses of D and the feature critic on unpaired images, and of D_p on cat(photo, painting)."""
     losses = {}
     if nets.d is not None:
-        losses["d"] = _critic_loss(nets.d, made.photo.detach(), batch.painting)
-    if nets.d_pair is not None and batch.pair is not None and made.pair is not None:
+        losses["d"] = _critic_loss(nets.d, outputs.photo.detach(), batch.painting)
+    if nets.d_pair is not None and batch.pair is not None and outputs.pair is not None:
         source, target = batch.pair
-        fake, real = torch.cat([source, made.pair.detach()], 1), torch.cat([source, target], 1)
+        fake, real = torch.cat([source, outputs.pair.detach()], 1), torch.cat([source, target], 1)
         losses["d_pair"] = _critic_loss(nets.d_pair, fake, real)
     if nets.critic is not None:
-        losses["critic"] = nets.critic(made.photo.detach(), batch.painting)
+        losses["critic"] = nets.critic(outputs.photo.detach(), batch.painting)
     return losses
 
 
 def generator_losses(
     nets: TranslatorNetworks,
     batch: TranslatorBatch,
-    made: Translations,
+    outputs: Translations,
     weights: TranslatorWeights,
     contrast: ContrastSettings,
-    moment: ScheduleValues,
+    schedule: ScheduleValues,
     perceptual: Distance | None = None,
-    critics: Callable[[nn.Module], nn.Module] = lambda module: module,
+    unwrap: Callable[[nn.Module], nn.Module] = lambda module: module,
 ) -> dict[str, Tensor]:
     """Every term of G's objective, unweighted, and their weighted sum as "g".
 
     Args:
-        critics: takes a discriminator out of its wrapper; its weights get no gradient here.
+        unwrap: removes a discriminator's distributed wrapper, since its weights get no gradient here.
     """
     losses: dict[str, Tensor] = {}
     if nets.d is not None:
-        losses["gan"] = lsgan(score_frozen(critics(nets.d), to_signed(made.photo)), real=True)
-    if nets.d_pair is not None and batch.pair is not None and made.pair is not None:
-        both = to_signed(torch.cat([batch.pair[0], made.pair], 1))
-        losses["pair_gan"] = lsgan(score_frozen(critics(nets.d_pair), both), real=True)
+        losses["gan"] = lsgan(score_frozen(unwrap(nets.d), to_signed(outputs.photo)), real=True)
+    if nets.d_pair is not None and batch.pair is not None and outputs.pair is not None:
+        both = to_signed(torch.cat([batch.pair[0], outputs.pair], 1))
+        losses["pair_gan"] = lsgan(score_frozen(unwrap(nets.d_pair), both), real=True)
     if nets.critic is not None:
-        critic = critics(nets.critic)
+        critic = unwrap(nets.critic)
         assert isinstance(critic, FeatureCritic)
-        losses["features"] = critic.generator_loss(made.photo)
-    losses |= _contrast_losses(nets, batch, made, weights, contrast, moment)
-    if batch.pair is not None and made.pair is not None:
-        losses |= pair_pixel_losses(made.pair, batch.pair[1], weights)
-    if made.painting is not None and weights.identity:
-        losses["identity"] = F.l1_loss(made.painting.float(), batch.painting)
+        losses["features"] = critic.generator_loss(outputs.photo)
+    losses |= _contrast_losses(nets, batch, outputs, weights, contrast, schedule)
+    if batch.pair is not None and outputs.pair is not None:
+        losses |= pair_pixel_losses(outputs.pair, batch.pair[1], weights)
+    if outputs.painting is not None and weights.identity:
+        losses["identity"] = F.l1_loss(outputs.painting.float(), batch.painting)
     if perceptual is not None and weights.perceptual:
-        losses["perceptual"] = perceptual(made.photo.float(), batch.photo)
-    if batch.motion is not None and made.moved is not None:
-        losses["temporal"] = temporal_loss(made.moved, made.photo, batch.motion)
+        losses["perceptual"] = perceptual(outputs.photo.float(), batch.photo)
+    if batch.motion is not None and outputs.moved is not None:
+        losses["temporal"] = temporal_loss(outputs.moved, outputs.photo, batch.motion)
     if weights.range:
-        losses["range"] = out_of_range_loss(made.photo)
-    factors = term_weights(weights, moment)
+        losses["range"] = out_of_range_loss(outputs.photo)
+    factors = term_weights(weights, schedule)
     losses["g"] = torch.stack([factors[name] * value for name, value in losses.items()]).sum()
     return losses
 
 
-def pair_pixel_losses(made: Tensor, target: Tensor, weights: TranslatorWeights) -> dict[str, Tensor]:
-    """How far the translation of a paired photo is from its painting, in colours and in slopes."""
-    losses, error = {}, made.float() - target
+def pair_pixel_losses(outputs: Tensor, target: Tensor, weights: TranslatorWeights) -> dict[str, Tensor]:
+    """L1 losses between a paired photo's translation and its painting, on colours and on image gradients."""
+    losses, error = {}, outputs.float() - target
     if weights.pair_l1:
         losses["pair_l1"] = error.abs().mean()
     if weights.pair_edges:
@@ -97,20 +98,20 @@ def pair_pixel_losses(made: Tensor, target: Tensor, weights: TranslatorWeights) 
     return losses
 
 
-def term_weights(weights: TranslatorWeights, moment: ScheduleValues) -> dict[str, float]:
+def term_weights(weights: TranslatorWeights, schedule: ScheduleValues) -> dict[str, float]:
     """Current weight of each term of `generator_losses` in G's loss."""
     half = 0.5 if weights.hdce_identity else 1.0
-    style = weights.style_nce**2 if moment.double_style_nce else weights.style_nce
+    style = weights.style_nce**2 if schedule.double_style_nce else weights.style_nce
     return {
         "gan": weights.gan,
         "features": weights.features,
         "hdce": half * weights.hdce,
         "hdce_identity": half * weights.hdce,
         "src": weights.src,
-        "pair_gan": moment.pair_weight * weights.pair_gan,
-        "style_nce": moment.pair_weight * style,
-        "pair_l1": moment.pair_weight * weights.pair_l1,
-        "pair_edges": moment.pair_weight * weights.pair_edges,
+        "pair_gan": schedule.pair_weight * weights.pair_gan,
+        "style_nce": schedule.pair_weight * style,
+        "pair_l1": schedule.pair_weight * weights.pair_l1,
+        "pair_edges": schedule.pair_weight * weights.pair_edges,
         "identity": weights.identity,
         "perceptual": weights.perceptual,
         "temporal": weights.temporal,
@@ -121,45 +122,43 @@ def term_weights(weights: TranslatorWeights, moment: ScheduleValues) -> dict[str
 def _contrast_losses(
     nets: TranslatorNetworks,
     batch: TranslatorBatch,
-    made: Translations,
+    outputs: Translations,
     weights: TranslatorWeights,
     contrast: ContrastSettings,
-    moment: ScheduleValues,
+    schedule: ScheduleValues,
 ) -> dict[str, Tensor]:
     """HDCE, SRC and StylePatchNCE, with one encoder pass over all translations.
 
-    Their sums of differences of near equal numbers need float32, whatever the networks run in.
+    They subtract nearly equal numbers, so they run in float32 whatever the networks' precision.
     """
-    styled = made.pair if nets.heads_pair is not None else None
-    photo = made.photo if nets.heads is not None else None
-    same = made.painting if nets.heads is not None and weights.hdce_painting else None
-    given = [image for image in (photo, same, styled) if image is not None]
-    if not given:
+    styled = outputs.pair if nets.heads_pair is not None else None
+    photo = outputs.photo if nets.heads is not None else None
+    painting = outputs.painting if nets.heads is not None and weights.hdce_painting else None
+    images = [image for image in (photo, painting, styled) if image is not None]
+    if not images:
         return {}
-    _, features = nets.g(torch.cat(given), translate=False)
-    queries = iter(zip(*(layer.split([len(image) for image in given]) for layer in features), strict=True))
+    _, features = nets.g(torch.cat(images), translate=False)
+    queries = iter(zip(*(layer.split([len(image) for image in images]) for layer in features), strict=True))
     losses: dict[str, Tensor] = {}
-
-    def hard(a: Tensor, b: Tensor) -> Tensor:
-        return hdce(a, b, moment.gamma, contrast.temperature)
-
-    def style(a: Tensor, b: Tensor) -> Tensor:
-        return patch_nce(a, b, contrast.temperature)
+    hdce_loss = partial(hdce, gamma=schedule.gamma, temperature=contrast.temperature)
+    style_loss = partial(patch_nce, temperature=contrast.temperature)
 
     if photo is not None and nets.heads is not None:
-        q, k = _project(nets.heads, next(queries), made.photo_features, contrast.places, batch, branch=0)
+        q, k = _project(nets.heads, next(queries), outputs.photo_features, contrast.places, batch, branch=0)
         if weights.hdce:
-            losses["hdce"] = _over_layers(hard, q, k)
+            losses["hdce"] = _over_layers(hdce_loss, q, k)
         if weights.src:
             losses["src"] = _over_layers(src, q, k)
-    if same is not None and nets.heads is not None and made.painting_features is not None:
-        q, k = _project(nets.heads, next(queries), made.painting_features, contrast.places, batch, branch=1)
-        losses["hdce_identity"] = _over_layers(hard, q, k)
+    if painting is not None and nets.heads is not None and outputs.painting_features is not None:
+        q, k = _project(
+            nets.heads, next(queries), outputs.painting_features, contrast.places, batch, branch=1
+        )
+        losses["hdce_identity"] = _over_layers(hdce_loss, q, k)
     if styled is not None and nets.heads_pair is not None and batch.pair is not None:
         with torch.no_grad():
             _, targets = nets.g(batch.pair[1], translate=False)
         q, k = _project(nets.heads_pair, next(queries), targets, contrast.places, batch, branch=2)
-        losses["style_nce"] = _over_layers(style, q, k)
+        losses["style_nce"] = _over_layers(style_loss, q, k)
     return losses
 
 
@@ -174,14 +173,14 @@ def _project(
     heads: nn.Module,
     queries: tuple[Tensor, ...],
     keys: list[Tensor],
-    places: int,
+    count: int,
     batch: TranslatorBatch,
     branch: int,
 ) -> tuple[list[Tensor], list[Tensor]]:
-    drawn = draw_positions(queries, places, (*batch.key, branch), batch.first)
+    positions = draw_positions(queries, count, (*batch.key, branch), batch.first)
     with torch.no_grad():
-        projected_keys = heads(keys, drawn)
-    return heads(queries, drawn), projected_keys
+        projected_keys = heads(keys, positions)
+    return heads(queries, positions), projected_keys
 
 
 def _critic_loss(critic: nn.Module, fake: Tensor, real: Tensor) -> Tensor:

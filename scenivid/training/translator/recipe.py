@@ -1,4 +1,4 @@
-"""Settings of the translator's training, and what follows from them: data sets, networks, schedules."""
+"""Settings of the translator's training, and the data sets, networks and schedules built from them."""
 
 from __future__ import annotations
 
@@ -37,11 +37,12 @@ class Recipe:
     photos: Path = Path("data/photos")
     """Unpaired photographs: a folder, a tree, or WebDataset shards (*.tar)."""
     paintings: Path = Path("data/paintings")
-    """Unpaired images of the style; likewise."""
+    """Unpaired images of the style; in the same layouts as `photos`."""
     pairs: Path | tuple[Path, ...] | None = None
-    """A folder of pairs, see `data.find_pairs`, or several; none = the unsupervised branch alone."""
+    """A folder of pairs, see `find_pairs`, or several; none = the unsupervised branch alone."""
     in_memory: bool = False
-    """Hold photographs and paintings, reduced, in memory: fast for small sets and crops."""
+    """Whether to hold photographs and paintings in memory, downscaled. This is fast for small sets and crops.
+    """
     augment: Augment = field(default_factory=Augment)
     pair_augment: Augment | None = None
     """Crops of pairs, if different: pairs of 64 px can't be cropped as closely as photographs."""
@@ -61,29 +62,29 @@ class Recipe:
     perceptual: DistanceName = "vgg19"
     """Network of the perceptual loss, where its weight isn't 0."""
     perceptual_weights: Path | None = None
-    """File of that network, where it can't be downloaded."""
+    """A local weights file for that network, instead of a download."""
     pairs_first: int = 0
-    """Steps on pairs alone before all else, with `weights.pair_l1` and `pair_edges` only: several times as
-    quick as others, and discriminators then begin with paintings instead of photographs. Ours."""
+    """Initial steps that use only `weights.pair_l1` and `pair_edges`. They are several times faster, and the
+    discriminators then start on painted outputs instead of near-photographs. Not in the paper."""
     epochs: int = 20
-    """Equal parts of the run, for the fading of the supervised branch."""
+    """Number of equal parts of the run; the weight of the supervised branch decays after each."""
     constant: float = 0.5
-    """Share of the run before the learning rate begins to fall linearly to 0."""
+    """Fraction of the run before the learning rate begins to fall linearly to 0."""
     learning_rate: float = 2e-4
     betas: tuple[float, ...] = (0.5, 0.999)
     clip: float = 1.0
-    """Longest gradient of each network; 0 = no limit."""
+    """Maximum gradient norm of each network; 0 = no limit."""
     batch: int = 1
-    """Images a device and pass."""
+    """Images per device and micro-batch."""
     accumulate: int = 1
-    """Passes a step."""
+    """Micro-batches per step, for gradient accumulation."""
     precision: Precision = "fp32"
     compile: bool = changeable(False)
-    """Let torch.compile make a program of G: slow to begin, then faster, on a GPU above all."""
+    """Whether to apply torch.compile to G. It starts slowly and then runs faster, especially on a GPU."""
     ema: float = 0.999
-    """Decay of the averaged generator that is kept; 0 keeps the last one itself."""
+    """Decay of the generator's moving average, which is what is saved; 0 saves the last weights."""
     official_compat: bool = False
-    """Repeat two defects of the official code: λ_pair never fades, λ of StylePatchNCE counts twice."""
+    """Repeat two defects of the official code: λ_pair never decays, λ of StylePatchNCE counts twice."""
     device: Literal["auto", "cpu"] = changeable("auto")
     workers: int = changeable(2)
     name: str = changeable("style")
@@ -91,7 +92,7 @@ class Recipe:
     licence: str = changeable("")
     """Licence of the style; empty = unknown, and the card says so."""
     commercial_use: bool = changeable(False)
-    """Whether the licences of all pictures allow it."""
+    """Whether the licences of all images allow it."""
     data: tuple[str, ...] = changeable(())
     """Sources of the training data with their licences, for the model card."""
 
@@ -104,7 +105,9 @@ class Recipe:
             raise ConfigError("pairs_first needs weights.pair_l1 or weights.pair_edges")
         if self.lite.dial:
             raise ConfigError("lite.dial: only `train lite` trains a strength input")
-        object.__setattr__(self, "lite", replace(self.lite, line=False))  # the paper's losses know no lines
+        object.__setattr__(
+            self, "lite", replace(self.lite, line=False)
+        )  # the paper's losses have no outline term
         multiple = Lite.multiple if self.generator == "lite" else Translator.multiple
         if self.augment.size % multiple:
             raise ConfigError(f"augment.size {self.augment.size} must be a multiple of {multiple}")
@@ -133,11 +136,11 @@ def open_sets(recipe: Recipe) -> dict[str, TrainingSet]:
     Raises:
         DataError: a folder is missing or holds nothing usable.
     """
-    return {name: opened() for name, opened in set_openers(recipe).items()}
+    return {name: open_set() for name, open_set in set_openers(recipe).items()}
 
 
 def set_openers(recipe: Recipe) -> dict[str, Callable[[], TrainingSet]]:
-    """How to open each of `open_sets`; each raises a DataError of its own."""
+    """Return a loader for each data set of `open_sets`, so that a dry run can check them separately."""
     if recipe.pairs_first and not recipe.pairs:
         raise ConfigError("pairs_first: there are no pairs; name their folder in `pairs`")
     seed, kind = recipe.run.seed, InMemoryImageSet if recipe.in_memory else ImageSet
@@ -146,8 +149,8 @@ def set_openers(recipe: Recipe) -> dict[str, Callable[[], TrainingSet]]:
         return kind(scan(folder, max(8, recipe.augment.size // 2)), recipe.augment, seed, salt=salt)
 
     def pairs() -> TrainingSet:
-        found = [pair for folder in recipe.pair_folders for pair in find_pairs(folder)]
-        return PairSet(found, recipe.pair_augment or recipe.augment, seed, salt=3)
+        entries = [pair for folder in recipe.pair_folders for pair in find_pairs(folder)]
+        return PairSet(entries, recipe.pair_augment or recipe.augment, seed, salt=3)
 
     openers: dict[str, Callable[[], TrainingSet]] = {
         "photo": partial(images, recipe.photos, 1),
@@ -178,20 +181,20 @@ def build_networks(recipe: Recipe, supervised: bool) -> dict[str, Any]:
     if supervised and weights.style_nce:
         parts["heads_pair"] = ProjectionHeads(channels, contrast.width)
     if recipe.start is not None:
-        held, start = load_checkpoint(recipe.start)
-        if isinstance(held, Lite):
-            held = held.with_strength(1.0)
-        if start.architecture != recipe.generator or held.params != net.params:
+        pretrained, start = load_checkpoint(recipe.start)
+        if isinstance(pretrained, Lite):
+            pretrained = pretrained.with_strength(1.0)
+        if start.architecture != recipe.generator or pretrained.params != net.params:
             raise CheckpointError(
-                f"{recipe.start} is a {start.architecture} with {held.params}; "
+                f"{recipe.start} is a {start.architecture} with {pretrained.params}; "
                 f"the recipe asks for a {recipe.generator} with {net.params}"
             )
-        net.load_state_dict(held.state_dict())
+        net.load_state_dict(pretrained.state_dict())
     return parts
 
 
 def schedule_at(recipe: Recipe, index: int) -> ScheduleValues:
-    """The schedules at step `index`."""
+    """Evaluate the schedules at step `index`."""
     steps, contrast = recipe.run.steps, recipe.contrast
     epoch = epoch_of(index, steps, recipe.epochs)
     return ScheduleValues(

@@ -46,57 +46,53 @@ from scenivid.training.translator.translation import TranslatorBatch, Translator
 from scenivid.weights.catalogue import VGG16, VGG19
 
 _log = logging.getLogger(__name__)
+STYLE_FILE = "style.safetensors"
 
 
 def describe(recipe: Recipe) -> str:
-    """Sizes, parameters, steps and the memory that a step needs; builds nothing of size."""
+    """Summarise the parameter counts, steps and peak memory of a step, without allocating the networks."""
     with torch.device("meta"):
         parts = build_networks(replace(recipe, start=None), supervised=bool(recipe.pairs))
-    joint = recipe.batch * recipe.accumulate
+    per_step = recipe.batch * recipe.accumulate
     return format_estimate(
         parts, peak_bytes(lambda: simulate_step(recipe), resolve_device(recipe.device))
     ) + (
-        f"\n{recipe.run.steps:,} steps of {joint} images per process at {recipe.augment.size} px, "
-        f"{recipe.run.steps * joint:,} images in total; supervised: {'yes' if recipe.pairs else 'no'}"
+        f"\n{recipe.run.steps:,} steps of {per_step} images per process at {recipe.augment.size} px, "
+        f"{recipe.run.steps * per_step:,} images in total; supervised: {'yes' if recipe.pairs else 'no'}"
     )
 
 
 def simulate_step(recipe: Recipe) -> None:
-    """A step with all that is kept in memory, for `memory.peak_bytes`."""
+    """Run one step with everything that training allocates, for `peak_bytes`."""
     parts = build_networks(replace(recipe, start=None), supervised=bool(recipe.pairs))
     if recipe.weights.features:
-        parts["critic"] = FeatureCritic.unlearnt(recipe.augment.size, recipe.features_side)
+        parts["critic"] = FeatureCritic.untrained(recipe.augment.size, recipe.features_side)
     images = [torch.empty(recipe.batch, 3, recipe.augment.size, recipe.augment.size) for _ in range(6)]
-    networks = TranslatorNetworks(
-        parts["g"], *map(parts.get, ("d", "d_pair", "heads", "heads_pair", "critic"))
-    )
-    kept = copy.deepcopy(parts["g"]) if recipe.ema else None
+    networks = TranslatorNetworks(**parts)
+    ema = copy.deepcopy(parts["g"]) if recipe.ema else None
     optimizers = [torch.optim.Adam(part.parameters(), recipe.learning_rate) for part in parts.values()]
     motion = (
         SyntheticMotion(images[0][:, :2], images[0][:, :1], images[0]) if recipe.weights.temporal else None
     )
     pair = (images[1], images[2]) if recipe.pairs else None
     batch = TranslatorBatch(images[3], images[4], pair, motion, images[5] if motion else None, (0,), 0)
-    weights, moment = recipe.weights, schedule_at(recipe, 0)
+    weights, schedule = recipe.weights, schedule_at(recipe, 0)
     perceptual = untrained_distance(recipe.perceptual) if weights.perceptual else None
     cast = MixedPrecision(torch.device("cpu"), recipe.precision).cast()
     allocate_optimizer_state(*optimizers)
     for optimizer in optimizers:
         optimizer.zero_grad(set_to_none=True)
     with cast:
-        made = translate(networks.g, batch, weights)
-        losses = discriminator_losses(networks, batch, made)
+        outputs = translate(networks.g, batch, weights)
+        losses = discriminator_losses(networks, batch, outputs)
     if losses:
         torch.autograd.backward(list(losses.values()))
     with cast:
-        losses = generator_losses(networks, batch, made, weights, recipe.contrast, moment, perceptual)
+        losses = generator_losses(networks, batch, outputs, weights, recipe.contrast, schedule, perceptual)
     torch.autograd.backward(losses["g"])
     for optimizer in optimizers:
         optimizer.step()
-    del kept
-
-
-STYLE_FILE = "style.safetensors"
+    del ema
 
 
 def run(
@@ -107,7 +103,7 @@ def run(
     dry_run: bool = False,
     progress: Callable[[Progress], None] | None = None,
 ) -> Path:
-    """Train, or go on training, and write `out`/style.safetensors: a style for `scenivid stylize`.
+    """Train or resume, and write `out`/style.safetensors: a style for `scenivid stylize`.
 
     Raises:
         DataError: a folder is missing or holds nothing usable.
@@ -130,22 +126,22 @@ def run(
             minutes=minutes,
             progress=progress,
             world=program.world,
-            signs=translator_criteria(recipe.contrast.places),
-            export=lambda step: save_checkpoint(style, program.kept, model_card(recipe, step, sources(sets))),
+            criteria=translator_criteria(recipe.contrast.places),
+            export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, sources(sets))),
         )
     return style
 
 
-def plan(recipe: Recipe, coming: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
-    """What a dry run tells."""
+def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+    """Dry run: check the inputs, and log missing weights, the network sizes and the estimated memory."""
     folders = {"photo": (recipe.photos,), "painting": (recipe.paintings,), "pair": recipe.pair_folders}
-    for name, opened in set_openers(replace(recipe, in_memory=False)).items():
-        items = open_if_present(f"{name}s", opened, *folders[name], pending=coming)
+    for name, open_set in set_openers(replace(recipe, in_memory=False)).items():
+        items = open_if_present(f"{name}s", open_set, *folders[name], pending=pending)
         if items is not None:
             items[0]
             _log.info("%s: %d", name, len(items))
     if recipe.start is not None:
-        open_if_present("start", partial(load_checkpoint, recipe.start), recipe.start, pending=coming)
+        open_if_present("start", partial(load_checkpoint, recipe.start), recipe.start, pending=pending)
     report_missing_weights(weights_of(recipe))
     _log.info("%s", describe(recipe))
 
@@ -159,19 +155,21 @@ def weights_of(recipe: Recipe) -> list[RequiredWeights]:
 
 
 def model_card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> ModelCard:
-    """What the style file says about itself.
+    """Build the model card of the trained style.
 
     Args:
         sources: the folders trained on, for recipes that don't name their data.
     """
     params = recipe.lite if recipe.generator == "lite" else recipe.translator
-    forbidden = non_commercial((one for one, _ in weights_of(recipe)), (*recipe.pair_folders, recipe.start))
+    restricted = non_commercial(
+        (weights for weights, _ in weights_of(recipe)), (*recipe.pair_folders, recipe.start)
+    )
     return ModelCard(
         name=recipe.name,
         architecture=recipe.generator,
         params=asdict(params),
         description="Photographs to painted scenes, trained semi-supervised as in Scenimefy (ICCV 2023).",
-        **licence_fields(recipe.licence, recipe.commercial_use, forbidden),
+        **licence_fields(recipe.licence, recipe.commercial_use, restricted),
         data=recipe.data or sources,
         recipe=f"scenivid train translator, {steps} of {recipe.run.steps} steps, "
         f"{recipe.augment.size} px, seed {recipe.run.seed}",
@@ -179,5 +177,5 @@ def model_card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> Mod
 
 
 def sources(sets: Mapping[str, TrainingSet]) -> tuple[str, ...]:
-    """Which folders a run learnt from, with counts, for a card whose recipe doesn't name its data."""
+    """Describe the data sets and their sizes, for the model card of a recipe without `data`."""
     return tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())

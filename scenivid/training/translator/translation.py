@@ -1,13 +1,13 @@
-"""The semi-supervised objective of Scenimefy: its weights, networks and batch, and the pass they share.
+"""The data types of Scenimefy's semi-supervised objective, and the generator pass that its losses share.
 
-G runs once on everything that must be translated (photos, paintings, paired photos, moved photos) and that
-pass gives the key features too; one more half pass encodes all translations for the queries, and one without
-gradients encodes the paired targets.
+G runs once on all inputs (photos, paintings, paired photos and warped photos), which also gives the key
+features. One encoder-only pass over the translations gives the queries, and another, without gradients,
+encodes the paired targets.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import torch
 from torch import Tensor, nn
@@ -16,12 +16,13 @@ from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed, to_signed
 from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.translator.network import Translator
-from scenivid.training.losses.temporal import SyntheticMotion, apply_motion
+from scenivid.training.losses.temporal import SyntheticMotion
 
 
 @dataclass(frozen=True)
 class TranslatorWeights:
-    """λ of every term; 0 leaves it out. The defaults are the paper's (published command)."""
+    """The weight λ of every loss term; 0 disables it. The defaults are those of the paper's published
+    command."""
 
     gan: float = 1.0
     hdce: float = 0.1
@@ -30,21 +31,21 @@ class TranslatorWeights:
     src: float = 0.05
     pair_gan: float = 1.0
     style_nce: float = 0.05
-    """StylePatchNCE; fades with `pair_gan` over training."""
+    """StylePatchNCE; decays with `pair_gan` over training."""
     pair_l1: float = 0.0
-    """Mean absolute difference of G(x_p) and y_p; fades too. Ours, for exact pairs."""
+    """Mean absolute difference of G(x_p) and y_p; decays too. Not in the paper; for aligned pairs."""
     pair_edges: float = 0.0
-    """The same of their slopes: how flat surfaces are, and how crisp their borders."""
+    """The same for their image gradients, which trains flat surfaces and crisp borders."""
     identity: float = 0.0
     """Mean absolute difference of G(y) and y."""
     perceptual: float = 0.0
     """Perceptual distance of G(x) to x; the paper: 0.2 where the anime data is poor."""
     temporal: float = 0.0
-    """Steadiness under synthetic motion. Ours."""
+    """Temporal consistency under synthetic motion. Not in the paper."""
     features: float = 0.0
-    """A second discriminator of unpaired images, on frozen features (Projected GAN). Ours."""
+    """A second discriminator of unpaired images, on frozen features (Projected GAN). Not in the paper."""
     range: float = 1.0
-    """How far outputs lie outside [0, 1]; the translator's never do. Ours."""
+    """Penalty for outputs outside [0, 1], which only the lite generator can produce. Not in the paper."""
 
     def __post_init__(self) -> None:
         negative = [name for name, value in vars(self).items() if value < 0]
@@ -58,12 +59,12 @@ class TranslatorWeights:
 
     @property
     def hdce_painting(self) -> bool:
-        """Whether HDCE(y, G(y)) counts."""
+        """Whether HDCE(y, G(y)) is part of the loss."""
         return self.hdce > 0 and self.hdce_identity
 
 
 class FeatureGenerator(nn.Module):
-    """G with its features, images in [0, 1] whatever the network takes inside."""
+    """Wraps G to return its encoder features too, with images in [0, 1] whatever the network's own range."""
 
     def __init__(self, net: Translator | Lite) -> None:
         super().__init__()
@@ -84,18 +85,18 @@ class TranslatorNetworks:
     """The trained networks; None for those whose loss has weight 0."""
 
     g: nn.Module
-    """A FeatureGenerator, perhaps wrapped for several processes; so are the others."""
-    d: nn.Module | None
-    d_pair: nn.Module | None
-    heads: nn.Module | None
-    heads_pair: nn.Module | None
+    """A `FeatureGenerator`. It and the others may be wrapped in DistributedDataParallel."""
+    d: nn.Module | None = None
+    d_pair: nn.Module | None = None
+    heads: nn.Module | None = None
+    heads_pair: nn.Module | None = None
     critic: nn.Module | None = None
-    """A FeatureCritic."""
+    """A `FeatureCritic`."""
 
 
 @dataclass(frozen=True, eq=False)
 class TranslatorBatch:
-    """One step's images, [N, 3, H, W] float in [0, 1], and what was drawn for them."""
+    """One micro-batch of images, [N, 3, H, W] float in [0, 1], with its random parameters."""
 
     photo: Tensor
     painting: Tensor
@@ -103,11 +104,11 @@ class TranslatorBatch:
     """A photo and its painting, or None without supervision."""
     motion: SyntheticMotion | None
     moved: Tensor | None
-    """The photo after `motion`."""
+    """The photo warped by `motion`."""
     key: tuple[int, ...]
-    """Random streams of this step, such as (seed, step)."""
+    """Key of this step's random streams, such as (seed, step)."""
     first: int
-    """Number of the first image in the joint batch of all processes."""
+    """Index of the first image in the global batch of all processes."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -124,34 +125,31 @@ class Translations:
 
 @dataclass(frozen=True)
 class ScheduleValues:
-    """Values of the schedules at one step."""
+    """The scheduled hyperparameters at one step."""
 
     gamma: float
     """Softness of the hard negatives' weights, see `hdce`."""
     pair_weight: float
     """λ_pair, 0..1."""
     double_style_nce: bool = False
-    """Multiply λ of StylePatchNCE in twice, as the official code does."""
-
-
-def with_motion(batch: TranslatorBatch, motion: SyntheticMotion | None) -> TranslatorBatch:
-    """The batch with its photos moved."""
-    if motion is None:
-        return batch
-    return replace(batch, motion=motion, moved=apply_motion(batch.photo, motion))
+    """Whether to apply the weight of StylePatchNCE twice, as the official code does."""
 
 
 def translate(g: nn.Module, batch: TranslatorBatch, weights: TranslatorWeights) -> Translations:
-    """One pass of G over all that must be translated."""
-    same = weights.identity > 0 or weights.hdce_painting
+    """Translate all of a batch's images that the losses need, in one pass of G."""
+    needs_identity = weights.identity > 0 or weights.hdce_painting
     source = None if batch.pair is None else batch.pair[0]
-    inputs = [batch.photo, batch.painting if same else None, source, batch.moved]
-    given = [image for image in inputs if image is not None]
-    output, features = g(torch.cat(given))
-    pieces = iter(output.split([len(image) for image in given]))
-    parts = [None if image is None else next(pieces) for image in inputs]
+    inputs = [batch.photo, batch.painting if needs_identity else None, source, batch.moved]
+    present = [image for image in inputs if image is not None]
+    output, features = g(torch.cat(present))
+    chunks = iter(output.split([len(image) for image in present]))
+    parts = [None if image is None else next(chunks) for image in inputs]
     assert parts[0] is not None
     count = len(batch.photo)
     keys = [layer[:count].detach() for layer in features]
-    painting = [layer[count : count + len(batch.painting)].detach() for layer in features] if same else None
+    painting = (
+        [layer[count : count + len(batch.painting)].detach() for layer in features]
+        if needs_identity
+        else None
+    )
     return Translations(parts[0], parts[1], parts[2], parts[3], keys, painting)

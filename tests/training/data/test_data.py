@@ -21,7 +21,7 @@ from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.random_state import generator
 
 
-def picture(seed: int, size: tuple[int, int] = (48, 40)) -> Image.Image:
+def make_image(seed: int, size: tuple[int, int] = (48, 40)) -> Image.Image:
     noise = np.random.default_rng(seed).integers(0, 256, (6, 8, 3), dtype=np.uint8)
     return Image.fromarray(noise).resize(size, Image.Resampling.BICUBIC)
 
@@ -30,8 +30,8 @@ def picture(seed: int, size: tuple[int, int] = (48, 40)) -> Image.Image:
 def folder(tmp_path: Path) -> Path:
     (tmp_path / "deep").mkdir()
     for number in range(4):
-        picture(number).save(tmp_path / f"{number}.png")
-    picture(4).save(tmp_path / "deep" / "4.jpg")
+        make_image(number).save(tmp_path / f"{number}.png")
+    make_image(4).save(tmp_path / "deep" / "4.jpg")
     return tmp_path
 
 
@@ -40,15 +40,15 @@ def spoil(folder: Path) -> None:
     (folder / "notes.txt").write_text("not an image")
     (folder / "lies.jpg").write_text("nor is this")
     Image.new("RGB", (1, 1)).save(folder / "pixel.png")
-    picture(0).convert("CMYK").save(folder / "cmyk.jpg")
+    make_image(0).convert("CMYK").save(folder / "cmyk.jpg")
     ramp = np.linspace(0, 65535, 48 * 40).reshape(40, 48).astype(np.uint16)
     Image.fromarray(ramp).save(folder / "deep16.png")
     Image.new("RGBA", (48, 40), (255, 0, 0, 0)).save(folder / "alpha.png")
-    frames = [picture(n).convert("P") for n in range(3)]
+    frames = [make_image(n).convert("P") for n in range(3)]
     frames[0].save(folder / "moves.gif", save_all=True, append_images=frames[1:])
 
 
-def test_bad_files_are_told_in_one_warning_that_counts_them(
+def test_bad_files_are_reported_in_one_warning_that_counts_them(
     folder: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     spoil(folder)
@@ -132,10 +132,10 @@ def make_pairs(folder: Path) -> None:
     for side in ("source", "target"):
         (folder / side).mkdir()
     for number in range(3):
-        image = picture(number, (60, 40))
+        image = make_image(number, (60, 40))
         image.save(folder / "source" / f"{number}.png")
         Image.eval(image, lambda value: 255 - value).save(folder / "target" / f"{number}.png")
-    picture(9).save(folder / "source" / "alone.png")
+    make_image(9).save(folder / "source" / "alone.png")
 
 
 def test_both_sides_of_a_pair_get_the_same_crop_and_flip(
@@ -176,9 +176,9 @@ def test_shards_give_what_a_folder_gives(folder: Path, tmp_path_factory: pytest.
     shards = tmp_path_factory.mktemp("shards")
     with tarfile.open(shards / "a.tar", "w") as shard:
         for entry in scan(folder):
-            held = tarfile.TarInfo(entry.name)
-            held.size = len(entry.read())
-            shard.addfile(held, io.BytesIO(entry.read()))
+            stored = tarfile.TarInfo(entry.name)
+            stored.size = len(entry.read())
+            shard.addfile(stored, io.BytesIO(entry.read()))
     loose, packed = scan(folder), scan(shards)
     first, second = (ImageSet(found, Augment(size=16), seed=0) for found in (loose, packed))
     assert all(torch.equal(first[index], second[index]) for index in range(7))
@@ -187,21 +187,21 @@ def test_shards_give_what_a_folder_gives(folder: Path, tmp_path_factory: pytest.
 def test_shards_written_by_webdataset_are_read(tmp_path: Path) -> None:
     import webdataset
 
-    held = {}
+    stored = {}
     for number in range(3):
-        held[number] = io.BytesIO()
-        picture(number).save(held[number], "png")
+        stored[number] = io.BytesIO()
+        make_image(number).save(stored[number], "png")
     with webdataset.TarWriter(str(tmp_path / "0.tar")) as shard:
-        for number, image in held.items():
+        for number, image in stored.items():
             sides = {f"{side}.png": image.getvalue() for side in ("source", "target")}
             shard.write({"__key__": f"{number:05d}", **sides})
     pairs = find_pairs(tmp_path)
     assert [source.name for source, _ in pairs] == [f"{number:05d}.source.png" for number in range(3)]
-    assert all(pairs[number][1].read() == held[number].getvalue() for number in range(3))
+    assert all(pairs[number][1].read() == stored[number].getvalue() for number in range(3))
 
 
-def test_a_placement_names_the_same_part_at_any_resolution() -> None:
-    image = picture(1, (96, 64))
+def test_crop_params_select_the_same_part_at_any_resolution() -> None:
+    image = make_image(1, (96, 64))
     where = CropParams(zoom=1.5, left=0.2, top=0.9, flip=True)
     large, small = (
         apply_crop(image, where, 32),
@@ -226,9 +226,11 @@ def test_an_entry_without_bytes_is_a_data_error(tmp_path: Path) -> None:
         decode(ImageEntry(tmp_path / "gone.png", "gone.png"))
 
 
-def test_colours_are_those_that_people_see(tmp_path: Path) -> None:
-    picture = Image.new("RGB", (8, 8), (40, 210, 60))
-    picture.save(tmp_path / "a.png", icc_profile=profile("display-p3"))
-    picture.save(tmp_path / "b.png")
-    seen, plain = (decode(ImageEntry(tmp_path / name, name)).getpixel((4, 4)) for name in ("a.png", "b.png"))
-    assert plain == (40, 210, 60) and seen == (0, 214, 0)
+def test_colour_profiles_are_converted_to_srgb(tmp_path: Path) -> None:
+    image = Image.new("RGB", (8, 8), (40, 210, 60))
+    image.save(tmp_path / "a.png", icc_profile=profile("display-p3"))
+    image.save(tmp_path / "b.png")
+    observed, plain = (
+        decode(ImageEntry(tmp_path / name, name)).getpixel((4, 4)) for name in ("a.png", "b.png")
+    )
+    assert plain == (40, 210, 60) and observed == (0, 214, 0)

@@ -11,7 +11,7 @@ from scenivid.training.flow.motion import MotionPair, MotionRecipe, motion_pair
 
 @pytest.fixture(scope="module")
 def images() -> list[np.ndarray]:
-    """Smooth colourful pictures: interpolation hardly changes them."""
+    """Smooth colourful images: interpolation hardly changes them."""
     rng = np.random.default_rng(0)
     noise = [cv2.resize(rng.random((12, 16, 3)), (400, 300), interpolation=cv2.INTER_CUBIC) for _ in range(4)]
     return [(np.clip(picture, 0, 1) * 255).astype(np.uint8) for picture in noise]
@@ -28,7 +28,7 @@ def _unexplained(pair: MotionPair) -> np.ndarray:
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_the_flow_carries_the_second_frame_onto_the_first(images: list[np.ndarray], seed: int) -> None:
+def test_the_flow_warps_the_second_frame_onto_the_first(images: list[np.ndarray], seed: int) -> None:
     recipe = MotionRecipe(height=64, width=96, layers=0, effects=False)
     errors = _unexplained(motion_pair(images, recipe, np.random.default_rng(seed)))
     assert errors.size == 0 or errors.mean() < 0.01

@@ -13,11 +13,11 @@ from PIL import Image
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.training.finetune import run as finetune
 from scenivid.training.finetune.run import Recipe, run
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.log import read_log
-from scenivid.training.stylegan import constraints
-from scenivid.training.stylegan.constraints import Constraints, Judges, semantic_losses
+from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, read_checkpoint
 
@@ -66,8 +66,8 @@ class Encoder:
         return F.normalize(x.mean(dim=(2, 3)))
 
     def patch_embeddings(self, x: Tensor, boxes: Tensor) -> Tensor:
-        places = [x[..., i, -1 - i] for i in range(len(boxes))]
-        return F.normalize(torch.stack(places, dim=1), dim=2)
+        positions = [x[..., i, -1 - i] for i in range(len(boxes))]
+        return F.normalize(torch.stack(positions, dim=1), dim=2)
 
     def distance(self, x: Tensor, reference: Tensor) -> Tensor:
         return (x - reference).abs().mean()
@@ -87,44 +87,49 @@ def test_the_paper_s_recipe_freezes_and_averages_as_it_says() -> None:
 
 def test_the_paper_s_recipe_has_the_paper_s_losses_and_no_other() -> None:
     recipe = load_recipe(Recipe, RECIPES / "paper-finetune.toml")
-    held = recipe.constraints
-    assert (held.encoder, held.perceptual_network, held.directional, held.embedding) == (
+    stored = recipe.constraints
+    assert (stored.encoder, stored.perceptual_network, stored.directional, stored.embedding) == (
         "clip",
         "lpips",
         0,
         1,
     )
-    assert min(held.semantic, held.perceptual, held.patch) > 0
+    assert min(stored.semantic, stored.perceptual, stored.patch) > 0
     assert recipe.gan.augment == "ada" and recipe.gan.ada_images == 500_000
-    assert held == Recipe().constraints
+    assert stored == Recipe().constraints
 
 
-def test_lpips_is_taken_where_it_is_asked_for_and_its_absence_is_said_first(
+def test_lpips_is_used_if_requested_and_missing_weights_fail_early(
     source: Path, paintings: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     vgg = tmp_path / "vgg16"
     sets = ["perceptual_network=lpips", "directional=0.0", f"lpips_weights={vgg.as_posix()}"]
-    asked = toy_recipe(source, paintings, *(f"constraints.{entry}" for entry in sets))
+    requested = toy_recipe(source, paintings, *(f"constraints.{entry}" for entry in sets))
     with pytest.raises(CheckpointError, match="vgg16"):
-        run(replace(asked, images=tmp_path / "none"), tmp_path / "out")
+        run(replace(requested, images=tmp_path / "none"), tmp_path / "out")
     opened = []
 
     def lpips(name: str, *_: object) -> object:
         opened.append(name)
         return lambda y, x: 0.25 + 0 * y.mean()
 
-    monkeypatch.setattr(constraints, "open_distance", lpips)
+    monkeypatch.setattr(finetune, "open_distance", lpips)
     vgg.touch()
-    run(replace(asked, run=replace(asked.run, steps=1)), tmp_path / "out")
+    run(replace(requested, run=replace(requested.run, steps=1)), tmp_path / "out")
     assert opened == ["lpips"]
     assert read_log(tmp_path / "out" / "log.jsonl")[0]["perceptual"] == pytest.approx(0.5 * 0.25)
+
+
+def constraint_losses(settings: Constraints, direction: torch.Tensor | None) -> ConstraintLosses:
+    return ConstraintLosses(
+        Generator(StyleGAN2Params(32, 1 / 64, 8, 1)), Encoder(), None, settings, direction
+    )
 
 
 def test_losses_are_weighted_and_equal_images_have_none_but_the_contrast() -> None:
     x, boxes = torch.rand(2, 3, 8, 8), torch.zeros(2, 4)
     settings = Constraints(encoder="efficientnet", semantic=2.0, embedding=0.5, perceptual=3.0, patch=0.25)
-    judges = Judges(Encoder(), Encoder().distance)
-    same = semantic_losses(judges, settings, x, x, boxes, None)
+    same = constraint_losses(settings, None).compare(x, x, boxes)
     assert set(same) == {"embedding", "perceptual", "patch"}
     assert float(same["embedding"]) == pytest.approx(0, abs=1e-6) and float(same["perceptual"]) == 0
     keys = Encoder().patch_embeddings(x, boxes).numpy()
@@ -132,7 +137,7 @@ def test_losses_are_weighted_and_equal_images_have_none_but_the_contrast() -> No
     nce = np.mean([np.log(np.exp(m[i]).sum()) - m[i, i] for m in logits for i in range(2)])
     assert float(same["patch"]) == pytest.approx(0.25 * nce, rel=1e-4)
     settings = replace(settings, directional=1.0)
-    other = semantic_losses(judges, settings, x, 1 - x, boxes, torch.tensor([1.0, 0.0, 0.0]))
+    other = constraint_losses(settings, torch.tensor([1.0, 0.0, 0.0])).compare(x, 1 - x, boxes)
     assert float(other["perceptual"]) == pytest.approx(6 * float((x - (1 - x)).abs().mean()), rel=1e-5)
     assert float(other["embedding"]) > 0 and 0 <= float(other["directional"]) <= 4
 
@@ -142,8 +147,7 @@ def test_no_gradient_reaches_the_source_s_image() -> None:
     y = torch.rand(2, 3, 8, 8, requires_grad=True)
     direction = torch.tensor([1.0, 0.0, 0.0])
     settings = Constraints(directional=1.0)
-    judges = Judges(Encoder(), Encoder().distance)
-    losses = semantic_losses(judges, settings, x, y, torch.zeros(2, 4), direction)
+    losses = constraint_losses(settings, direction).compare(x, y, torch.zeros(2, 4))
     assert set(losses) == {"directional", "embedding", "perceptual", "patch"}
     torch.stack(list(losses.values())).sum().backward()
     assert x.grad is None and y.grad is not None and float(y.grad.abs().sum()) > 0
@@ -164,12 +168,12 @@ def test_a_run_trains_the_fine_blocks_and_keeps_the_mapping(
 def test_a_stopped_and_continued_run_ends_with_the_same_weights(
     source: Path, paintings: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(constraints, "open_encoder", lambda *_: Encoder())
-    whole = read_checkpoint(run(toy_recipe(source, paintings), tmp_path / "whole"))
+    monkeypatch.setattr(finetune, "open_encoder", lambda *_: Encoder())
+    uninterrupted = read_checkpoint(run(toy_recipe(source, paintings), tmp_path / "whole"))
     run(toy_recipe(source, paintings, "run.steps=1"), tmp_path / "parts")
     parts = read_checkpoint(run(toy_recipe(source, paintings), tmp_path / "parts"))
-    for net in whole:
-        assert all(torch.equal(value, parts[net][key]) for key, value in whole[net].items()), net
+    for net in uninterrupted:
+        assert all(torch.equal(value, parts[net][key]) for key, value in uninterrupted[net].items()), net
 
 
 def test_without_constraints_no_encoder_is_needed(source: Path, paintings: Path, tmp_path: Path) -> None:
@@ -187,7 +191,7 @@ def test_without_constraints_no_encoder_is_needed(source: Path, paintings: Path,
 def test_distance_and_agreement_are_logged_and_start_at_full_agreement(
     source: Path, paintings: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(constraints, "open_encoder", lambda *_: Encoder())
+    monkeypatch.setattr(finetune, "open_encoder", lambda *_: Encoder())
     sets = ["realism.every=2", "realism.images=8", "realism.side=32", "run.steps=1", "run.sample_every=1"]
     run(toy_recipe(source, paintings, *sets), tmp_path / "out")
     first = read_log(tmp_path / "out" / "log.jsonl")[0]

@@ -17,19 +17,20 @@ from scenivid.styles.checkpoint import read_card
 from scenivid.training.flow.motion import MotionRecipe
 from scenivid.training.flow.run import FlowProgram, Recipe, load_photos, run, sequence_loss
 from scenivid.training.recipe import RunSettings
+from scenivid.training.run.distributed import World
 
 SMALL = MotionRecipe(height=128, width=128, scales_px=(1.0,), odds=(1.0,), layers=1)
 
 
 @pytest.fixture
 def photos(tmp_path: Path) -> Path:
-    """Two pictures and a text file that calls itself one."""
+    """Two images and a text file that calls itself one."""
     folder = tmp_path / "photos"
     folder.mkdir()
     rng = np.random.default_rng(0)
     for name in ("a", "b"):
-        picture = cv2.resize(rng.random((20, 26, 3)) * 255, (260, 200), interpolation=cv2.INTER_CUBIC)
-        cv2.imwrite(str(folder / f"{name}.png"), np.clip(picture, 0, 255).astype(np.uint8))
+        image = cv2.resize(rng.random((20, 26, 3)) * 255, (260, 200), interpolation=cv2.INTER_CUBIC)
+        cv2.imwrite(str(folder / f"{name}.png"), np.clip(image, 0, 255).astype(np.uint8))
     (folder / "c.jpg").write_text("not a picture")
     return folder
 
@@ -57,7 +58,7 @@ def test_a_run_writes_weights_that_the_estimator_loads(photos: Path, tmp_path: P
         torch.rand(1, 3, 128, 128), torch.rand(1, 3, 128, 128)
     )
     assert flow.shape == (1, 2, 128, 128) and bool(flow.isfinite().all())
-    again = FlowProgram(replace(recipe, start=path), load_photos(photos, SMALL))
+    again = FlowProgram(replace(recipe, start=path), load_photos(photos, SMALL), World())
     written = load_file(path)["feature_encoder.convnormrelu.0.weight"]
     torch.testing.assert_close(again.net.feature_encoder.convnormrelu[0].weight.detach(), written.float())
 
@@ -66,9 +67,11 @@ def test_batches_depend_on_their_index_only(photos: Path) -> None:
     recipe = Recipe(photos=photos, motion=SMALL, batch=2, workers=0)
     images = load_photos(photos, SMALL)
     assert len(images) == 2
-    whole, resumed = FlowProgram(recipe, images), FlowProgram(recipe, images)
-    whole.batch(0)
-    for one, two in zip(whole.batch(1), resumed.batch(1), strict=True):
+    uninterrupted, resumed = FlowProgram(recipe, images, World()), FlowProgram(recipe, images, World())
+    uninterrupted.stream.batch(0)
+    for one, two in zip(
+        uninterrupted.stream.batch(1)["scene"], resumed.stream.batch(1)["scene"], strict=True
+    ):
         torch.testing.assert_close(one, two, rtol=0, atol=0)
 
 
@@ -84,4 +87,4 @@ def test_foreign_start_weights_are_refused(photos: Path, tmp_path: Path, suffix:
     save({"weight": torch.zeros(1)}, path)
     recipe = Recipe(photos=photos, motion=SMALL, start=path)
     with pytest.raises(CheckpointError, match="raft_small"):
-        FlowProgram(recipe, load_photos(photos, SMALL))
+        FlowProgram(recipe, load_photos(photos, SMALL), World())

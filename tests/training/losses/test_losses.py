@@ -37,9 +37,9 @@ Array = NDArray[np.float64]
 TAU = 0.07
 
 
-def features(seed: int, count: int = 3, places: int = 7, width: int = 5) -> Tensor:
+def features(seed: int, count: int = 3, positions: int = 7, width: int = 5) -> Tensor:
     torch.manual_seed(seed)
-    return F.normalize(torch.randn(count, places, width, dtype=torch.float64), dim=2)
+    return F.normalize(torch.randn(count, positions, width, dtype=torch.float64), dim=2)
 
 
 def softmax(row: Array) -> Array:
@@ -130,21 +130,21 @@ def test_a_lower_gamma_sharpens_the_weights() -> None:
     assert spread == sorted(spread, reverse=True) and float(hard_weights(k, 10.0).amax()) == 1
 
 
-def test_heads_exist_before_the_first_pass_and_see_the_same_places() -> None:
+def test_heads_exist_before_the_first_pass_and_use_the_same_positions() -> None:
     heads = ProjectionHeads((3, 8), width=6)
     assert sum(p.numel() for p in heads.parameters()) == (3 * 6 + 6 + 6 * 6 + 6) + (8 * 6 + 6 + 6 * 6 + 6)
     layers = [torch.rand(2, 3, 9, 9), torch.rand(2, 8, 3, 4)]
-    places = draw_positions(layers, 10, (0, 5), first=0)
-    assert [tuple(p.shape) for p in places] == [(2, 10), (2, 10)]
-    projected = heads(layers, places)
+    positions = draw_positions(layers, 10, (0, 5), first=0)
+    assert [tuple(p.shape) for p in positions] == [(2, 10), (2, 10)]
+    projected = heads(layers, positions)
     assert [tuple(p.shape) for p in projected] == [(2, 10, 6)] * 2
     torch.testing.assert_close(projected[1].norm(dim=2), torch.ones(2, 10))
-    picked = gather(layers[0], places[0])
-    row, column = int(places[0][1, 4]) // 9, int(places[0][1, 4]) % 9
+    picked = gather(layers[0], positions[0])
+    row, column = int(positions[0][1, 4]) // 9, int(positions[0][1, 4]) % 9
     assert torch.equal(picked[1, 4], layers[0][1, :, row, column])
 
 
-def test_places_depend_on_the_image_number_and_not_on_the_batch() -> None:
+def test_positions_depend_on_the_image_number_and_not_on_the_batch() -> None:
     layer = torch.rand(4, 3, 8, 8)
     joint = draw_positions([layer], 16, (1, 2), first=0)[0]
     second = draw_positions([layer[2:]], 16, (1, 2), first=2)[0]
@@ -161,14 +161,14 @@ def test_lsgan_is_the_formula() -> None:
     assert float(discriminator_loss(fake, real)) == pytest.approx(float(expected), abs=1e-6)
 
 
-def test_judging_leaves_the_critic_alone() -> None:
+def test_frozen_scoring_gives_the_discriminator_no_gradient() -> None:
     critic, x = nn.Conv2d(3, 1, 3), torch.rand(1, 3, 5, 5, requires_grad=True)
     lsgan(score_frozen(critic, x), True).backward()
     assert x.grad is not None and all(p.grad is None for p in critic.parameters())
     torch.testing.assert_close(score_frozen(critic, x), critic(x))
 
 
-def test_the_supervised_branch_fades_and_the_official_one_does_not() -> None:  # defect 1
+def test_the_supervised_branch_decays_and_the_official_one_does_not() -> None:  # defect 1
     ours = [pair_weight(epoch, 20) for epoch in range(1, 21)]
     assert ours[0] == 1 and ours == sorted(ours, reverse=True)
     assert ours[10] == pytest.approx(math.cos(math.pi / 4)) and 0 < ours[-1] < 0.08

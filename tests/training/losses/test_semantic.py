@@ -1,4 +1,4 @@
-"""Semantic encoders: normalised, aware of places, differentiable to the image and not to the keys."""
+"""Semantic encoders: normalised, sensitive to position, differentiable to the image and not to the keys."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.perceptual import unit_distance
 from scenivid.perception.semantic import EfficientNetEncoder, SemanticEncoder, VggEncoder
 from scenivid.perception.vgg import TAPS, Vgg19, load_vgg19
-from scenivid.training.losses.semantic import (
+from scenivid.training.run.random_state import generator
+from scenivid.training.stylegan.constraints import (
     directional_loss,
     draw_boxes,
     embedding_distance,
     image_direction,
     patch_contrast,
 )
-from scenivid.training.run.random_state import generator
 
 
 def tiny_clip() -> ClipEncoder:
@@ -52,8 +52,8 @@ MAKERS = {
 def encoder(request: pytest.FixtureRequest) -> SemanticEncoder:
     """Untrained networks: their shapes and gradients are what is tested."""
     torch.manual_seed(0)
-    made: SemanticEncoder = MAKERS[request.param]()
-    return made
+    outputs: SemanticEncoder = MAKERS[request.param]()
+    return outputs
 
 
 def images(seed: int, count: int = 2) -> Tensor:
@@ -63,9 +63,9 @@ def images(seed: int, count: int = 2) -> Tensor:
 
 def test_embeddings_have_length_one_and_belong_to_their_image(encoder: SemanticEncoder) -> None:
     x, boxes = images(0), draw_boxes(5, generator(1))
-    whole, parts = encoder.global_embedding(x), encoder.patch_embeddings(x, boxes)
-    assert whole.shape[0] == 2 and parts.shape[:2] == (2, 5)
-    torch.testing.assert_close(whole.norm(dim=1), torch.ones(2))
+    uninterrupted, parts = encoder.global_embedding(x), encoder.patch_embeddings(x, boxes)
+    assert uninterrupted.shape[0] == 2 and parts.shape[:2] == (2, 5)
+    torch.testing.assert_close(uninterrupted.norm(dim=1), torch.ones(2))
     torch.testing.assert_close(parts.norm(dim=2), torch.ones(2, 5))
     torch.testing.assert_close(encoder.patch_embeddings(x[1:], boxes), parts[1:], atol=1e-5, rtol=0)
 

@@ -1,4 +1,4 @@
-"""The steadiness loss: nothing for what moves with the picture, something for what doesn't."""
+"""The temporal loss is zero for output that moves with its input, and positive otherwise."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from scenivid.training.run.random_state import generator
 STILL = MotionSettings(shift=0, turn=0, scale=0, bend=0, noise=0)
 
 
-def picture(count: int = 2) -> Tensor:
+def make_image(count: int = 2) -> Tensor:
     coarse = torch.rand(count, 3, 5, 6, generator=generator(0))
     return F.interpolate(coarse, size=(40, 48), mode="bicubic", align_corners=False).clamp(0, 1)
 
 
-def test_a_still_picture_and_a_pointwise_style_cost_nothing() -> None:
-    x = picture()
+def test_a_static_image_and_a_pointwise_style_cost_nothing() -> None:
+    x = make_image()
     motion = sample_motion(x.shape, STILL, (0,), 0)
     assert motion.flow.abs().max() < 1e-5 and bool(motion.visible.all())
     torch.testing.assert_close(apply_motion(x, motion), x, atol=1e-4, rtol=0)
@@ -34,7 +34,7 @@ def test_a_still_picture_and_a_pointwise_style_cost_nothing() -> None:
 
 
 def test_what_moves_along_costs_little_and_what_stays_costs_much() -> None:
-    x = picture()
+    x = make_image()
     motion = sample_motion(x.shape, MotionSettings(noise=0), (1,), 0)
     moved = apply_motion(x, motion)
     screen = torch.rand(1, 3, 40, 48) * 0.2  # a pattern glued to the screen
@@ -44,7 +44,7 @@ def test_what_moves_along_costs_little_and_what_stays_costs_much() -> None:
 
 
 def test_gradients_reach_both_sides() -> None:
-    x = picture(1)
+    x = make_image(1)
     motion = sample_motion(x.shape, MotionSettings(), (1,), 0)
     a, b = x.clone().requires_grad_(), x.clone().requires_grad_()
     temporal_loss(a, b, motion).backward()
@@ -56,7 +56,7 @@ def test_what_comes_from_outside_or_is_folded_is_not_compared() -> None:
     right[:, 0] = 3.0
     assert torch.equal(visibility(right)[0, 0, 0], torch.tensor([1.0] * 7 + [0.0] * 3))
     fold = torch.zeros(1, 2, 10, 10)
-    fold[:, 0] = -1.5 * torch.arange(10.0)  # the picture runs backwards
+    fold[:, 0] = -1.5 * torch.arange(10.0)  # the image runs backwards
     assert float(visibility(fold).sum()) == 0
 
 

@@ -52,12 +52,12 @@ class Pipeline:
 @pytest.fixture
 def pipeline(monkeypatch: pytest.MonkeyPatch) -> Pipeline:
     """In place of diffusers: its loaders give this pipeline, and every model is in the cache."""
-    made = Pipeline()
+    outputs = Pipeline()
 
     def load(name: str, **how: Any) -> Any:
         assert how["use_safetensors"] is True
-        made.loaded.append(f"{name}@{how['revision']}")
-        return made
+        outputs.loaded.append(f"{name}@{how['revision']}")
+        return outputs
 
     loader = SimpleNamespace(from_pretrained=load)
     fake = SimpleNamespace(
@@ -70,7 +70,7 @@ def pipeline(monkeypatch: pytest.MonkeyPatch) -> Pipeline:
     )
     for name, module in (("diffusers", fake), ("transformers", SimpleNamespace()), ("huggingface_hub", hub)):
         monkeypatch.setitem(sys.modules, name, module)  # type: ignore[arg-type]
-    return made
+    return outputs
 
 
 def toy(photos: Path, *sets: str) -> Recipe:
@@ -80,24 +80,24 @@ def toy(photos: Path, *sets: str) -> Recipe:
 
 
 def numbers(pipeline: Pipeline) -> int:
-    return sum(len(asked["image"]) for asked in pipeline.asked)
+    return sum(len(requested["image"]) for requested in pipeline.asked)
 
 
 def test_pairs_are_made_at_the_models_size_with_a_seed_each(
     photos: Path, pipeline: Pipeline, tmp_path: Path
 ) -> None:
     out = run(toy(photos, "diffusion.strength=0.3", "diffusion.prompt=a meadow"), tmp_path / "out")
-    asked = pipeline.asked[0]
-    assert asked["prompt"] == ["a meadow"] * 4 and asked["strength"] == 0.3
-    assert asked["image"].shape == asked["control_image"].shape == (4, 3, 48, 48)
-    assert set(np.unique(asked["control_image"].numpy())) <= {0.0, 1.0}
-    seeds = [made.initial_seed() for one in pipeline.asked for made in one["generator"]]
+    requested = pipeline.asked[0]
+    assert requested["prompt"] == ["a meadow"] * 4 and requested["strength"] == 0.3
+    assert requested["image"].shape == requested["control_image"].shape == (4, 3, 48, 48)
+    assert set(np.unique(requested["control_image"].numpy())) <= {0.0, 1.0}
+    seeds = [outputs.initial_seed() for one in pipeline.asked for outputs in one["generator"]]
     assert len(set(seeds)) == len(seeds) == 10
     assert len(find_pairs(out)) == 10 and not (out / ".made").exists()
     assert cv2.imread(str(out / "anime" / "0000000.png")).shape == (32, 32, 3)
 
 
-def test_a_run_keeps_to_the_revision_that_it_began_with(
+def test_a_run_keeps_its_initial_model_revision(
     photos: Path, pipeline: Pipeline, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recipe = toy(photos, "diffusion.model=some/model", "diffusion.controlnet=some/guide@bbb")
@@ -142,20 +142,20 @@ def test_pairs_name_models_whose_cards_forbid_commercial_use(
     assert licence_fields("CC0", True, named)["commercial_use"] is not forbidden
 
 
-def test_cards_that_emulate_bfloat16_take_float16(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(torch.cuda, "is_bf16_supported", lambda *_: True)  # what torch says of a card of 2018
+def test_gpus_that_emulate_bfloat16_take_float16(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(torch.cuda, "is_bf16_supported", lambda *_: True)  # what torch says of a GPU of 2018
     for capability, dtype in (((7, 5), torch.float16), ((8, 0), torch.bfloat16)):
-        monkeypatch.setattr(torch.cuda, "get_device_capability", lambda *_, found=capability: found)
+        monkeypatch.setattr(torch.cuda, "get_device_capability", lambda *_, actual=capability: actual)
         assert diffusion._dtype("auto", torch.device("cuda")) is dtype
 
 
-def test_an_edit_model_gets_one_picture_at_a_time(photos: Path, pipeline: Pipeline, tmp_path: Path) -> None:
+def test_an_edit_model_gets_one_image_at_a_time(photos: Path, pipeline: Pipeline, tmp_path: Path) -> None:
     run(toy(photos, "diffusion.kind=edit", "candidates=3"), tmp_path / "out")
-    assert [len(asked["image"]) for asked in pipeline.asked] == [1, 1, 1]
+    assert [len(requested["image"]) for requested in pipeline.asked] == [1, 1, 1]
     assert isinstance(pipeline.asked[0]["prompt"], str) and "control_image" not in pipeline.asked[0]
 
 
-def test_what_a_pipeline_doesnt_know_isnt_handed_over(photos: Path) -> None:
+def test_a_pipeline_gets_only_the_arguments_it_accepts(photos: Path) -> None:
     class Editor:
         def __call__(self, image: Tensor, prompt: str, generator: torch.Generator) -> SimpleNamespace:
             return SimpleNamespace(images=image)
@@ -174,8 +174,8 @@ def test_a_pair_is_made_once_over_calibration_stops_and_sheets(
 ) -> None:
     sets = ["segmenter=clusters", "selection.calibration_pairs=8", "selection.min_classes=1",
             "selection.best_share=0.7", "save_dropped=true"]  # fmt: skip
-    whole = run(toy(photos, *sets), tmp_path / "whole")
-    assert numbers(pipeline) == 10 and (whole / "kept.jpg").exists()
+    uninterrupted = run(toy(photos, *sets), tmp_path / "whole")
+    assert numbers(pipeline) == 10 and (uninterrupted / "kept.jpg").exists()
     call, calls = Pipeline.__call__, []
 
     def die(self: Pipeline, **options: Any) -> SimpleNamespace:
@@ -192,14 +192,14 @@ def test_a_pair_is_made_once_over_calibration_stops_and_sheets(
         except KeyboardInterrupt:
             continue
     assert numbers(pipeline) == 20  # ten more, none twice
-    assert read_manifest(parts) == read_manifest(whole)
-    for path in (whole / "anime").iterdir():
+    assert read_manifest(parts) == read_manifest(uninterrupted)
+    for path in (uninterrupted / "anime").iterdir():
         assert path.read_bytes() == (parts / "anime" / path.name).read_bytes()
     run(toy(photos, *sets), parts)
     assert numbers(pipeline) == 20  # finished: nothing is painted for the sheets either
 
 
-def test_blank_pictures_are_dropped(
+def test_blank_images_are_dropped(
     photos: Path, pipeline: Pipeline, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def filtered(self: Pipeline, **options: Any) -> SimpleNamespace:
@@ -246,11 +246,11 @@ def test_settings_without_sense_are_refused() -> None:
             DiffusionSettings(**wrong)  # type: ignore[arg-type]
 
 
-def test_edges_are_where_the_picture_changes() -> None:
+def test_edges_are_where_the_image_changes() -> None:
     image = torch.zeros(1, 3, 32, 32)
     image[..., 16:] = 1
-    found = canny_edges(image)
-    assert found.shape == image.shape and float(found[..., 10:22].sum()) == float(found.sum()) > 0
+    actual = canny_edges(image)
+    assert actual.shape == image.shape and float(actual[..., 10:22].sum()) == float(actual.sum()) > 0
 
 
 def test_one_command_makes_pairs(

@@ -114,17 +114,19 @@ def test_pairs_of_networks_without_commercial_use_say_so_and_so_does_their_style
     out = run(toy_recipe(*sets), tmp_path / "out")
     assert [row["non_commercial"] for row in read_manifest(out)] == [["stylegan2-lhq"]] * 4
     assert "no commercial use of these pairs" in caplog.text
-    told = model_card(
+    reported = model_card(
         load_recipe(Style, None, [f"pairs={out.as_posix()}", "commercial_use=true", "licence=mine"]), 1
     )
-    assert not told.commercial_use and told.licence == "mine; no commercial use: made with stylegan2-lhq"
+    assert (
+        not reported.commercial_use and reported.licence == "mine; no commercial use: made with stylegan2-lhq"
+    )
 
 
-def test_a_killed_run_goes_on_without_doubling_or_losing_a_pair(
+def test_a_killed_run_resumes_without_doubling_or_losing_a_pair(
     networks: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recipe = toy_recipe(*networks, "segmenter=none")
-    whole = run(recipe, tmp_path / "whole")
+    uninterrupted = run(recipe, tmp_path / "whole")
     from scenivid.training.pairs import sources
 
     make, calls = sources.StyleGanPairs.pairs, []
@@ -142,10 +144,10 @@ def test_a_killed_run_goes_on_without_doubling_or_losing_a_pair(
         file.write('{"index": 16, "sou')  # the line a crash left half-written
     monkeypatch.undo()
     parts = run(recipe, tmp_path / "parts")
-    assert read_manifest(parts) == read_manifest(whole)
-    for row in read_manifest(whole):
+    assert read_manifest(parts) == read_manifest(uninterrupted)
+    for row in read_manifest(uninterrupted):
         name = str(row["target"])
-        assert (whole / name).read_bytes() == (parts / name).read_bytes()
+        assert (uninterrupted / name).read_bytes() == (parts / name).read_bytes()
 
 
 def test_dropped_pairs_are_kept_on_disk_when_asked(networks: list[str], tmp_path: Path) -> None:

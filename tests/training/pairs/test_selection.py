@@ -93,18 +93,18 @@ def test_calibration_puts_the_threshold_above_nearly_all_mismatched_pairs() -> N
 )
 def test_the_best_share_passes_where_agreements_tie(matched: list[float]) -> None:
     settings = SelectionSettings(false_accept=0.05, min_classes=1, best_share=0.7)
-    found = calibration_of(torch.tensor(matched), torch.zeros(10), settings)
-    assert found.matched_kept == pytest.approx(0.7)
+    actual = calibration_of(torch.tensor(matched), torch.zeros(10), settings)
+    assert actual.matched_kept == pytest.approx(0.7)
     lots = [(i + 0.5) / 100 for i in range(100)]
     scores = [PairScore(agreement, 1) for agreement in torch.tensor(matched).tolist()]
-    kept = [passes(score, found, settings, lot) for score in scores for lot in lots]
+    kept = [passes(score, actual, settings, lot) for score in scores for lot in lots]
     assert sum(kept) / len(kept) == pytest.approx(0.7, abs=0.01)
 
 
 def test_false_matches_can_ask_for_more_than_the_best_share_does() -> None:
     settings = SelectionSettings(false_accept=0.0, best_share=0.7)
-    found = calibration_of(torch.tensor(5 * [0.5] + 5 * [0.9]), torch.full((10,), 0.8), settings)
-    assert (found.threshold, found.tied_kept, found.matched_kept) == (pytest.approx(0.8), 1.0, 0.5)
+    actual = calibration_of(torch.tensor(5 * [0.5] + 5 * [0.9]), torch.full((10,), 0.8), settings)
+    assert (actual.threshold, actual.tied_kept, actual.matched_kept) == (pytest.approx(0.8), 1.0, 0.5)
 
 
 def test_matched_pairs_are_kept_and_mismatched_ones_dropped() -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import torch
 from torch import nn
-from toy_translator import apart, tiny
+from toy_translator import max_difference, tiny
 
 from scenivid.training.losses.temporal import MotionSettings, sample_motion
 from scenivid.training.run import acceleration
@@ -48,7 +48,7 @@ def test_a_step_that_overflows_is_left_out_and_the_scale_halved() -> None:
     assert MixedPrecision(CPU, "bf16").state() == {}
 
 
-def test_gradients_are_joined_before_they_are_judged() -> None:
+def test_gradients_are_averaged_before_the_overflow_check() -> None:
     net, mixed = nn.Linear(2, 1, bias=False), MixedPrecision(CPU, "fp16")
     optimizer = torch.optim.SGD(net.parameters(), 1.0)
 
@@ -62,12 +62,12 @@ def test_gradients_are_joined_before_they_are_judged() -> None:
     assert torch.equal(net.weight, before)
 
 
-def old_card(monkeypatch: pytest.MonkeyPatch) -> None:
+def old_gpu(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: (7, 5))
 
 
-def test_cards_without_bfloat16_take_float16(monkeypatch: pytest.MonkeyPatch) -> None:
-    old_card(monkeypatch)
+def test_gpus_without_bfloat16_take_float16(monkeypatch: pytest.MonkeyPatch) -> None:
+    old_gpu(monkeypatch)
     assert acceleration._resolve_dtype(torch.device("cuda"), "bf16") is torch.float16
     assert acceleration._resolve_dtype(torch.device("cuda"), "fp32") is torch.float32
 
@@ -90,11 +90,11 @@ def test_the_translator_learns_about_the_same_in_16_bits(
     def losses(recipe: Recipe) -> dict[str, float]:
         with TranslatorProgram(recipe, open_sets(recipe)) as program:
             before = [weight.detach().clone() for weight in program.net.parameters()]
-            told = program.step(0)
+            reported = program.step(0)
             moved = list(program.net.parameters())
             assert all(bool(weight.isfinite().all()) for weight in moved)
             assert any(not torch.equal(a, b) for a, b in zip(before, moved, strict=True))
-            return {name: float(value) for name, value in told.items()}
+            return {name: float(value) for name, value in reported.items()}
 
     exact, coarse = losses(tiny(data)), losses(tiny(data, f"precision={precision}"))
     assert coarse.keys() == exact.keys()
@@ -112,12 +112,12 @@ def test_a_compiled_network_keeps_its_names_and_its_learning(
             program.step(0)
             return program.parts["g"].state_dict()
 
-    plain, made = (weights(tiny(data, "pairs=none", f"compile={way}")) for way in ("false", "true"))
-    assert plain.keys() == made.keys()
-    assert apart(plain.values(), made.values()) < 1e-3
+    plain, outputs = (weights(tiny(data, "pairs=none", f"compile={way}")) for way in ("false", "true"))
+    assert plain.keys() == outputs.keys()
+    assert max_difference(plain.values(), outputs.values()) < 1e-3
 
 
-def test_on_the_cpu_nothing_is_laid_out_fused_or_compiled() -> None:
+def test_on_the_cpu_nothing_is_channels_last_fused_or_compiled() -> None:
     net = move_to_device(nn.Conv2d(4, 4, 3), CPU)
     assert net.weight.is_contiguous()
     assert not adam(net.parameters(), 1e-3, (0.5, 0.9), CPU).defaults["fused"]

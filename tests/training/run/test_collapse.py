@@ -44,11 +44,11 @@ def run(recipe: Recipe, out: Path, signs: tuple[CollapseCriterion, ...]) -> list
     with OneWildBatch(recipe, open_sets(recipe)) as program:
         for weight in program.net.parameters():
             weight.register_hook(lambda gradient: gradient * (1e6 if program.wild else 1.0))
-        train(program, recipe, out, recipe.run, world=program.world, signs=signs, export=exported.append)
+        train(program, recipe, out, recipe.run, world=program.world, criteria=signs, export=exported.append)
     return exported
 
 
-def test_unguarded_it_dies_in_silence_and_a_style_is_written(data: Path, tmp_path: Path) -> None:
+def test_unguarded_it_collapses_silently_and_a_style_is_written(data: Path, tmp_path: Path) -> None:
     assert run(toy(data, *UNGUARDED), tmp_path, ()) == [STEPS]
     log = read_log(tmp_path / "log.jsonl")
     assert all(line["temporal"] < 0.5 for line in log[:WILD])
@@ -63,7 +63,7 @@ def test_the_watchdog_stops_it_and_keeps_the_last_good_state(data: Path, tmp_pat
     assert read_checkpoint(tmp_path / "checkpoint.pt")["step"] <= WILD
 
 
-def test_by_default_it_lives_on(data: Path, tmp_path: Path) -> None:
+def test_by_default_it_survives(data: Path, tmp_path: Path) -> None:
     recipe = toy(data)
     assert run(recipe, tmp_path, translator_criteria(recipe.contrast.places)) == [STEPS]
     assert read_log(tmp_path / "log.jsonl")[-1]["temporal"] < 0.2

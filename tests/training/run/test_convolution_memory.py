@@ -14,10 +14,10 @@ LAST = torch.channels_last
 
 
 def conv(*, last: bool = False, **settings: int) -> nn.Module:
-    made = nn.Conv2d(**({"in_channels": 32, "out_channels": 48, "kernel_size": 3} | settings))
+    outputs = nn.Conv2d(**({"in_channels": 32, "out_channels": 48, "kernel_size": 3} | settings))
     if last:
-        made.weight = nn.Parameter(made.weight.detach().contiguous(memory_format=LAST))
-    return made
+        outputs.weight = nn.Parameter(outputs.weight.detach().contiguous(memory_format=LAST))
+    return outputs
 
 
 LAYERS = {
@@ -46,9 +46,9 @@ def test_the_copies_of_a_convolution_are_counted(layer: str, last: bool, count: 
             image = torch.zeros(count, channels, size, size)
             if last:
                 image = image.contiguous(memory_format=LAST)
-            made = net(image.requires_grad_(learns))
+            outputs = net(image.requires_grad_(learns))
             if learns:
-                made.mean().backward()
+                outputs.mean().backward()
 
     run()  # what is made once and kept
     assert peak_bytes(run, torch.device("cpu")) == pytest.approx(measured(run), rel=0.15)
@@ -59,5 +59,5 @@ def test_kernels_of_a_gpu_are_left_out() -> None:
         with torch.no_grad():
             conv()(torch.zeros(4, 32, 40, 40))
 
-    held = 4 * (4 * 32 * 40**2 + 4 * 48 * 38**2 + 48 * (32 * 9 + 1))
-    assert peak_bytes(run, torch.device("cuda")) == held < peak_bytes(run, torch.device("cpu"))
+    stored = 4 * (4 * 32 * 40**2 + 4 * 48 * 38**2 + 48 * (32 * 9 + 1))
+    assert peak_bytes(run, torch.device("cuda")) == stored < peak_bytes(run, torch.device("cpu"))

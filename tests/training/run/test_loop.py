@@ -83,12 +83,12 @@ def same(a: dict[str, Tensor], b: dict[str, Tensor]) -> bool:
     return a.keys() == b.keys() and all(torch.equal(a[key], b[key]) for key in a)
 
 
-def test_the_docstring_of_the_loop_is_what_runs(tmp_path: Path) -> None:
+def test_a_toy_program_is_trained(tmp_path: Path) -> None:
     recipe = Recipe()
-    seen: list[Progress] = []
-    outcome = train(Toy(recipe), recipe, tmp_path, recipe.run, progress=seen.append)
+    observed: list[Progress] = []
+    outcome = train(Toy(recipe), recipe, tmp_path, recipe.run, progress=observed.append)
     assert outcome.finished and outcome.step == 12
-    assert [p.step for p in seen] == list(range(1, 13)) and seen[-1].eta_seconds == 0
+    assert [p.step for p in observed] == list(range(1, 13)) and observed[-1].eta_seconds == 0
     lines = read_log(tmp_path / "log.jsonl")
     assert [line["step"] for line in lines] == [3, 6, 9, 12]
     assert [line["index"] for line in lines] == [1, 4, 7, 10]  # means of the interval
@@ -96,7 +96,7 @@ def test_the_docstring_of_the_loop_is_what_runs(tmp_path: Path) -> None:
     assert load_recipe(Recipe, tmp_path / "recipe.toml") == recipe
 
 
-def test_a_run_in_pieces_equals_a_run_in_one(tmp_path: Path) -> None:
+def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     recipe = Recipe()
     train(Toy(recipe), recipe, tmp_path / "one", recipe.run)
     toy = Toy(recipe)

@@ -33,10 +33,9 @@ from scenivid.training.run.memory import peak_bytes
 from scenivid.training.stylegan import plan as gan
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.discriminator import Discriminator
-from scenivid.training.stylegan.gan import Gan
+from scenivid.training.stylegan.gan import Gan, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
 from scenivid.training.stylegan.realism import RealismSettings
-from scenivid.training.stylegan.settings import GanSettings
 from scenivid.training.translator import program
 from scenivid.training.translator import run as translator_plan
 from scenivid.training.translator.program import TranslatorProgram
@@ -47,7 +46,7 @@ CPU = torch.device("cpu")
 logger = logging.getLogger("scenivid.test")
 
 
-def unlearnt(device: torch.device, weights: Path | None = None) -> EfficientNetLite0:
+def untrained(device: torch.device, weights: Path | None = None) -> EfficientNetLite0:
     return EfficientNetLite0().requires_grad_(False).eval().to(device)
 
 
@@ -111,7 +110,7 @@ LITE = lite.Recipe(
     ],
     ids=["translator", "stylegan", "lite"],
 )
-def test_a_dry_run_tells_the_estimate(
+def test_a_dry_run_logs_the_estimate(
     module: ModuleType, dry_run: Callable[[Path], object], data: Path,
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture,
 ) -> None:  # fmt: skip
@@ -130,14 +129,19 @@ def test_a_dry_run_tells_the_estimate(
 
 @pytest.mark.parametrize(
     ("size", "precision", "within"), [(64, "fp32", 0.1), (32, "bf16", 0.2)]
-)  # processors without bf16 take fifty times as long for it: small pictures
+)  # processors without bf16 take fifty times as long for it: small images
 def test_a_translator_s_step_takes_what_was_estimated(
     data: Path, size: int, precision: str, within: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for module in (program, perceptual):  # reading weights takes more than a toy step
-        monkeypatch.setattr(module, "load_efficientnet", unlearnt)
-    judged = ["weights.features=1", "features_side=48", "weights.perceptual=1", "perceptual=efficientnet"]
-    recipe = translator(data, *judged, f"augment.size={size}", f"precision={precision}")
+        monkeypatch.setattr(module, "load_efficientnet", untrained)
+    critic_settings = [
+        "weights.features=1",
+        "features_side=48",
+        "weights.perceptual=1",
+        "perceptual=efficientnet",
+    ]
+    recipe = translator(data, *critic_settings, f"augment.size={size}", f"precision={precision}")
 
     def run() -> None:
         with TranslatorProgram(recipe, open_sets(recipe)) as program:
@@ -164,7 +168,7 @@ def test_a_stylegan_s_step_takes_what_was_estimated() -> None:
 
 def test_a_fine_tuning_takes_what_was_estimated(data: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for module in (stylegan, semantic, segmenters):
-        monkeypatch.setattr(module, "load_efficientnet", unlearnt)
+        monkeypatch.setattr(module, "load_efficientnet", untrained)
     settings = ["gan.batch=2", "gan.trained_blocks=2", "gan.frozen_d_layers=1", "workers=0"]
     settings += ["gan.augment=diffaugment", "constraints.directional=1"]
     settings += [f"images={data / 'paintings'}", "gan.features=1", "gan.features_side=48"]

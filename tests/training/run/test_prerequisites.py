@@ -39,7 +39,7 @@ CASES = [
 
 
 @pytest.mark.parametrize("program, sets, names", CASES, ids=lambda value: str(value)[-20:])
-def test_weights_are_refused_before_the_data_is_looked_at(
+def test_missing_weights_fail_before_the_data_is_read(
     program: Any, sets: list[str], names: list[str], tmp_path: Path
 ) -> None:
     recipe = load_recipe(program.Recipe, None, sets)
@@ -51,7 +51,7 @@ def test_weights_are_refused_before_the_data_is_looked_at(
     assert not (tmp_path / "out").exists()
 
 
-def test_the_users_own_file_is_enough_and_a_wrong_name_is_told(tmp_path: Path) -> None:
+def test_the_users_own_file_is_enough_and_a_wrong_name_is_reported(tmp_path: Path) -> None:
     recipe = load_recipe(
         translator.Recipe, None, [NOWHERE, "weights.perceptual=1", "perceptual_weights=gone.pth"]
     )
@@ -59,7 +59,7 @@ def test_the_users_own_file_is_enough_and_a_wrong_name_is_told(tmp_path: Path) -
         translator.run(recipe, tmp_path / "out")
 
 
-def test_nothing_is_asked_for_that_isnt_used() -> None:
+def test_unused_weights_are_not_fetched() -> None:
     assert translator.weights_of(load_recipe(translator.Recipe, None, ["weights.perceptual=0"])) == []
     assert pairs.weights_of(load_recipe(pairs.Recipe, None, ["segmenter=clusters"])) == []
     sets = ["constraints.encoder=efficientnet", "constraints.perceptual=0"]
@@ -74,7 +74,7 @@ def test_a_dry_run_names_them(caplog: pytest.LogCaptureFixture, tmp_path: Path) 
     assert "missing: weights of vgg19" in caplog.text and "scenivid weights fetch vgg19" in caplog.text
 
 
-def test_the_chain_asks_for_all_its_stages_before_the_first(tmp_path: Path) -> None:
+def test_the_chain_fetches_the_weights_of_all_stages_before_the_first(tmp_path: Path) -> None:
     recipe = load_recipe(chain.Recipe, chain.preset("tiny"), ["pairs.segmenter=deeplab"])
     with pytest.raises(CheckpointError, match="deeplab: no connection"):
         chain.run(recipe, tmp_path / "out")
@@ -82,7 +82,7 @@ def test_the_chain_asks_for_all_its_stages_before_the_first(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("sets", [["segmenter=mask2former"], ["pairs=diffusers", "photo.photos=nowhere"]])
-def test_a_dry_run_names_a_missing_package_and_goes_on(
+def test_a_dry_run_names_a_missing_package_and_continues(
     sets: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     for name in ("transformers", "diffusers"):

@@ -26,9 +26,8 @@ from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.loop import train
 from scenivid.training.stylegan.discriminator import Discriminator
-from scenivid.training.stylegan.gan import Gan
+from scenivid.training.stylegan.gan import Gan, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
-from scenivid.training.stylegan.settings import GanSettings
 
 RUN = RunSettings(steps=2, log_every=1, sample_every=0, tensorboard=False, checkpoint_minutes=0)
 
@@ -65,7 +64,7 @@ def gan_of(world: World) -> dict[str, torch.Tensor]:
     rng = torch.Generator().manual_seed(world.rank)
     for index in range(2):
         losses = gan.discriminator_step(torch.rand(4, 3, 32, 32, generator=rng) * 2 - 1, index)
-        losses = gan.mean_metrics(losses | gan.generator_step(index))
+        losses = gan.world.mean_metrics(losses | gan.generator_step(index))
     networks = {f"{name}.{key}": value for name in ("g", "d", "g_ema")
                 for key, value in gan.state()[name].state_dict().items()}  # fmt: skip
     return networks | {"losses": torch.stack(list(losses.values()))}
@@ -93,21 +92,21 @@ def main(folder: str) -> None:
     """One of two processes."""
     torch.set_num_threads(1)
     here, world = Path(folder), open_world()
-    told: dict[str, object] = {}
+    reported: dict[str, object] = {}
     program = lite.LiteProgram  # its weights at the end of a run, in every process
-    held: list[lite.LiteProgram] = []
+    stored: list[lite.LiteProgram] = []
 
     class Kept(program):  # type: ignore[misc,valid-type]
         def __init__(self, *given: object) -> None:
             super().__init__(*given)
-            held.append(self)
+            stored.append(self)
 
     lite.LiteProgram = Kept  # type: ignore[misc]
     lite.run(lite_of(here), here / "lite")
-    assert held[0].contrast is not None
-    told["lite"] = [
+    assert stored[0].contrast is not None
+    reported["lite"] = [
         float(value.double().abs().sum())
-        for module in (held[0].net, held[0].contrast.heads)
+        for module in (stored[0].net, stored[0].contrast.heads)
         for value in module.state_dict().values()
     ]
     flow.run(flow_of(here), here / "flow")
@@ -117,9 +116,9 @@ def main(folder: str) -> None:
     counts, recipe = Counts(), lite_of(here)
     for steps in (2, 3):
         done = train(counts, recipe, own, replace(RUN, steps=steps), world=world)
-    told["steps"] = done.step
-    told["first"] = float(counts.net.weight)
-    (here / f"{world.rank}.json").write_text(json.dumps(told))
+    reported["steps"] = done.step
+    reported["first"] = float(counts.net.weight)
+    (here / f"{world.rank}.json").write_text(json.dumps(reported))
 
 
 @pytest.fixture(scope="module")
@@ -155,7 +154,7 @@ def test_lite_networks_stay_equal_and_are_written_once(together: Path) -> None:
 
 
 @pytest.mark.slow
-def test_lite_s_pairs_are_painted_by_both_and_whole(together: Path) -> None:
+def test_lite_s_pairs_are_generated_completely_by_both_processes(together: Path) -> None:
     (store,) = lite.open_stores(lite_of(together), together / "lite")
     assert len(store.pairs()) == len(store.jobs) == 40
 
@@ -181,10 +180,10 @@ def test_every_pair_is_made_once_and_listed_in_order(together: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_process_without_the_checkpoint_goes_on_from_the_other_s(together: Path) -> None:
+def test_a_process_without_the_checkpoint_resumes_from_the_other_s(together: Path) -> None:
     for rank in "01":
-        told = json.loads((together / f"{rank}.json").read_text())
-        assert told["steps"] == 3 and told["first"] == 2.0
+        reported = json.loads((together / f"{rank}.json").read_text())
+        assert reported["steps"] == 3 and reported["first"] == 2.0
     assert (together / "own0" / "checkpoint.pt").exists() and not (
         together / "own1" / "checkpoint.pt"
     ).exists()

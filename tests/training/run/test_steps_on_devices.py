@@ -10,9 +10,8 @@ from scenivid.training.losses.temporal import MotionSettings, apply_motion, samp
 from scenivid.training.run.acceleration import Precision
 from scenivid.training.run.distributed import World
 from scenivid.training.stylegan.discriminator import Discriminator
-from scenivid.training.stylegan.gan import Gan
+from scenivid.training.stylegan.gan import Gan, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
-from scenivid.training.stylegan.settings import GanSettings
 
 TOY = StyleGAN2Params(size=32, channel_multiplier=1 / 64, style_dim=8, mapping_layers=2)
 
@@ -28,13 +27,13 @@ def test_a_gan_takes_steps(device: torch.device, precision: Precision, augment: 
     gan = toy(device, precision, augment)
     real = torch.rand(4, 3, 32, 32, device=device) * 2 - 1
     for index in range(2):
-        told = gan.discriminator_step(real, index) | gan.generator_step(index)
-    assert {"r1", "path", "d_loss", "g_loss"} <= told.keys()
-    assert all(bool(value.isfinite()) for value in told.values())
+        reported = gan.discriminator_step(real, index) | gan.generator_step(index)
+    assert {"r1", "path", "d_loss", "g_loss"} <= reported.keys()
+    assert all(bool(value.isfinite()) for value in reported.values())
     assert all(bool(weight.isfinite().all()) for weight in (*gan.g.parameters(), *gan.d.parameters()))
 
 
-def test_places_and_motion_are_drawn_where_they_are_used(device: torch.device) -> None:
+def test_positions_and_motion_are_drawn_where_they_are_used(device: torch.device) -> None:
     (places,) = draw_positions([torch.zeros(2, 4, 8, 8, device=device)], 16, (0, 1), 0)
     assert places.device.type == device.type and places.shape == (2, 16)
     assert all(len(row.unique()) == 16 for row in places)

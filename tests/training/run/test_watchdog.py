@@ -20,30 +20,30 @@ from scenivid.training.run.watchdog import CollapseCriterion, Watchdog, translat
 HIGH = CollapseCriterion("error", 1.0, True, "too much")
 
 
-def test_a_sign_counts_only_after_it_was_good_or_after_the_grace() -> None:
-    dog = Watchdog([HIGH], grace=10)
-    assert all(dog.healthy(step, {"error": 5.0}) for step in range(1, 11))
-    assert not dog.healthy(11, {"error": 5.0})
-    dog = Watchdog([HIGH], grace=10)
-    assert dog.healthy(1, {"error": 0.5}) and not dog.healthy(2, {"error": 5.0})
+def test_a_criterion_applies_only_after_it_was_good_or_after_the_grace() -> None:
+    watchdog = Watchdog([HIGH], grace=10)
+    assert all(watchdog.healthy(step, {"error": 5.0}) for step in range(1, 11))
+    assert not watchdog.healthy(11, {"error": 5.0})
+    watchdog = Watchdog([HIGH], grace=10)
+    assert watchdog.healthy(1, {"error": 0.5}) and not watchdog.healthy(2, {"error": 5.0})
 
 
 def test_one_bad_interval_is_forgiven_two_are_not() -> None:
-    dog = Watchdog([HIGH])
-    assert dog.healthy(1, {"error": 0.5}) and not dog.healthy(2, {"error": 2.0})
-    assert dog.healthy(3, {"error": 0.5}) and not dog.healthy(4, {"error": 2.0})
+    watchdog = Watchdog([HIGH])
+    assert watchdog.healthy(1, {"error": 0.5}) and not watchdog.healthy(2, {"error": 2.0})
+    assert watchdog.healthy(3, {"error": 0.5}) and not watchdog.healthy(4, {"error": 2.0})
     with pytest.raises(DivergedError, match=r"collapsed before step 5 \(error 2: too much\)"):
-        dog.healthy(5, {"error": 2.0})
+        watchdog.healthy(5, {"error": 2.0})
 
 
 def test_the_end_has_no_patience_and_nan_is_bad() -> None:
-    dog = Watchdog([HIGH])
-    dog.healthy(1, {"error": 0.5})
+    watchdog = Watchdog([HIGH])
+    watchdog.healthy(1, {"error": 0.5})
     with pytest.raises(DivergedError):
-        dog.healthy(2, {"error": float("nan")}, last=True)
+        watchdog.healthy(2, {"error": float("nan")}, last=True)
 
 
-def test_what_isnt_logged_is_no_sign() -> None:
+def test_a_metric_that_is_not_logged_is_ignored() -> None:
     assert Watchdog([HIGH]).healthy(5000, {"other": 9.0})
 
 
@@ -56,9 +56,9 @@ def test_what_isnt_logged_is_no_sign() -> None:
         ({"temporal": 0.02, "hdce": 1.1, "contrast": 0.001}, True),
     ],
 )
-def test_the_signs_tell_a_collapsed_translator(means: Mapping[str, float], dead: bool) -> None:
-    dog = Watchdog(translator_criteria(places=256))
-    assert dog.healthy(2000, means) is not dead
+def test_the_criteria_detect_a_collapsed_translator(means: Mapping[str, float], dead: bool) -> None:
+    watchdog = Watchdog(translator_criteria(positions=256))
+    assert watchdog.healthy(2000, means) is not dead
 
 
 @dataclass(frozen=True)
@@ -90,21 +90,21 @@ class Collapses:
 
 def run(out: Path, signs: Sequence[CollapseCriterion], exported: list[int]) -> None:
     recipe = Recipe()
-    train(Collapses(), recipe, out, recipe.run, signs=signs, export=exported.append)
+    train(Collapses(), recipe, out, recipe.run, criteria=signs, export=exported.append)
 
 
-def test_a_dead_run_keeps_its_last_good_checkpoint_and_exports_nothing(tmp_path: Path) -> None:
+def test_a_collapsed_run_keeps_its_last_good_checkpoint_and_exports_nothing(tmp_path: Path) -> None:
     exported: list[int] = []
     with pytest.raises(DivergedError, match="error 100: too much"):
         run(tmp_path, [HIGH], exported)
-    held = read_checkpoint(tmp_path / "checkpoint.pt")
+    stored = read_checkpoint(tmp_path / "checkpoint.pt")
     # That of step 9 was healthy, too, but for one interval only: not long enough to be sure of it.
-    assert held["step"] == 7 and float(held["state"]["net"]["weight"]) == 6.0
+    assert stored["step"] == 7 and float(stored["state"]["net"]["weight"]) == 6.0
     assert [path.name for path in tmp_path.glob("*checkpoint*")] == ["checkpoint.pt"]
     assert exported == []
 
 
-def test_without_the_sign_the_same_run_ends_and_is_exported(tmp_path: Path) -> None:
+def test_without_the_criterion_the_same_run_ends_and_is_exported(tmp_path: Path) -> None:
     exported: list[int] = []
     run(tmp_path, [], exported)
     assert exported == [30]

@@ -11,7 +11,7 @@ from PIL import Image
 
 @pytest.fixture
 def photos(tmp_path: Path) -> Path:
-    """Six small pictures of two colours."""
+    """Six small images of two colours."""
     folder, rng = tmp_path / "photos", np.random.default_rng(0)
     folder.mkdir()
     for i in range(6):

@@ -7,9 +7,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.training.stylegan.ada import AdaptiveProbability, augment
+from scenivid.training.stylegan.augmentation import AdaptiveProbability, augment
 from scenivid.training.stylegan.discriminator import Discriminator
-from scenivid.training.stylegan.losses import r1_penalty
+from scenivid.training.stylegan.gan import r1_penalty
 from scenivid.training.stylegan.network import StyleGAN2Params
 from scenivid.training.stylegan.resample import warp_affine
 
@@ -24,7 +24,7 @@ def inside(image: Tensor) -> Tensor:
     return image[..., 8:-8, 8:-8]
 
 
-def test_nothing_moved_changes_nothing_and_whole_pixels_move_exactly() -> None:
+def test_the_identity_and_integer_shifts_are_exact() -> None:
     noise = torch.rand(1, 3, 32, 40)
     still = warp_affine(noise, matrix(1, 0, 0, 0, 1, 0))
     torch.testing.assert_close(inside(still), inside(noise), atol=1e-5, rtol=0)
@@ -57,7 +57,7 @@ def test_probability_zero_changes_nothing_and_each_image_has_its_own_draws() -> 
     assert torch.equal(changed, again)
 
 
-def test_a_share_of_the_images_near_the_probability_is_changed() -> None:
+def test_a_fraction_of_the_images_near_the_probability_is_changed() -> None:
     grey = torch.full((2000, 3, 8, 8), 0.5)
     out = augment(grey, torch.tensor(0.3), torch.Generator().manual_seed(0))
     changed = ((out - 0.5).abs().amax((1, 2, 3)) > 1e-3).double().mean()
@@ -98,7 +98,7 @@ def test_ada_rises_when_the_discriminator_is_sure_and_falls_when_not() -> None:
     assert float(ada.value) == 0.0
 
 
-def test_ada_looks_at_four_batches_at_a_time() -> None:
+def test_ada_averages_four_batches_at_a_time() -> None:
     ada = AdaptiveProbability()
     moves = []
     for sign in (1.0, 1.0, 1.0, 0.0, -1.0):

@@ -1,4 +1,4 @@
-"""The discriminator on frozen features: it learns, it pulls, it is kept, and its eye isn't."""
+"""The discriminator on frozen features: it trains the generator, and is saved without its backbone."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import torch
 from toy_stylegan import toy_recipe
-from toy_translator import TINY, apart, tiny, weights, write_data
+from toy_translator import TINY, max_difference, tiny, weights, write_data
 
 from scenivid.errors import ConfigError
 from scenivid.perception.efficientnet import EfficientNetLite0
@@ -21,20 +21,20 @@ from scenivid.training.translator import run as translator
 
 
 @pytest.fixture
-def eye(monkeypatch: pytest.MonkeyPatch) -> EfficientNetLite0:
+def backbone(monkeypatch: pytest.MonkeyPatch) -> EfficientNetLite0:
     """With random weights, for the programs too."""
     torch.manual_seed(0)
-    made = EfficientNetLite0().requires_grad_(False)
+    outputs = EfficientNetLite0().requires_grad_(False)
     for module in (stylegan, program):
-        monkeypatch.setattr(module, "load_efficientnet", lambda _: made)
-    return made
+        monkeypatch.setattr(module, "load_efficientnet", lambda _: outputs)
+    return outputs
 
 
-def test_it_learns_to_tell_real_from_fake_and_its_blame_reaches_the_fake_alone(
-    eye: EfficientNetLite0,
+def test_it_learns_to_tell_real_from_fake_and_its_generator_loss_reaches_the_fake_alone(
+    backbone: EfficientNetLite0,
 ) -> None:
     real, fake = torch.rand(4, 3, 32, 32) * 0.3, torch.rand(4, 3, 32, 32) * 0.3 + 0.7
-    critic = FeatureCritic(eye, real, side=32)
+    critic = FeatureCritic(backbone, real, side=32)
     optimizer = torch.optim.Adam(critic.parameters(), 1e-2)
     losses = []
     for _ in range(12):
@@ -45,20 +45,20 @@ def test_it_learns_to_tell_real_from_fake_and_its_blame_reaches_the_fake_alone(
         losses.append(loss.item())
     assert losses[-1] < 0.5 * losses[0]
     optimizer.zero_grad()
-    asked = fake.clone().requires_grad_(True)
-    critic.generator_loss(asked).backward()
-    assert asked.grad is not None and asked.grad.abs().sum() > 0
+    requested = fake.clone().requires_grad_(True)
+    critic.generator_loss(requested).backward()
+    assert requested.grad is not None and requested.grad.abs().sum() > 0
     assert all(weight.grad is None for weight in critic.parameters())
     assert all(weight.requires_grad for weight in critic.parameters())
 
 
-def test_it_holds_its_heads_and_not_the_eye(eye: EfficientNetLite0) -> None:
-    critic = FeatureCritic(eye, torch.rand(2, 3, 32, 32), side=48)
+def test_it_holds_its_heads_and_not_the_backbone(backbone: EfficientNetLite0) -> None:
+    critic = FeatureCritic(backbone, torch.rand(2, 3, 32, 32), side=48)
     assert all(key.startswith("heads.") for key in critic.state_dict())
 
 
-def test_a_stopped_stylegan_goes_on_with_its_critic_as_if_it_had_not_been(
-    eye: EfficientNetLite0, photos: Path, tmp_path: Path
+def test_a_stopped_stylegan_resumes_exactly_with_its_critic(
+    backbone: EfficientNetLite0, photos: Path, tmp_path: Path
 ) -> None:
     def recipe(*more: str) -> stylegan.Recipe:
         return toy_recipe(photos, "gan.features=0.5", "gan.features_side=32", "gan.batch=2", *more)
@@ -70,10 +70,10 @@ def test_a_stopped_stylegan_goes_on_with_its_critic_as_if_it_had_not_been(
     assert any(
         "heads" in key for key in read_checkpoint(tmp_path / "whole" / "checkpoint.pt")["state"]["critic"]
     )
-    assert apart(weights(tmp_path / "parts").values(), weights(tmp_path / "whole").values()) == 0
+    assert max_difference(weights(tmp_path / "parts").values(), weights(tmp_path / "whole").values()) == 0
 
 
-def test_a_translator_learns_with_it(eye: EfficientNetLite0, tmp_path: Path) -> None:
+def test_a_translator_learns_with_it(backbone: EfficientNetLite0, tmp_path: Path) -> None:
     write_data(tmp_path)
     recipe = tiny(tmp_path, "weights.features=0.5", "features_side=32", "run.steps=2")
     translator.run(recipe, tmp_path / "out")

@@ -10,9 +10,9 @@ from torch import Tensor
 
 from scenivid.errors import DataError
 from scenivid.perception.distances import frechet_distance
-from scenivid.training.stylegan.diffaugment import diff_augment
+from scenivid.training.stylegan.augmentation import diff_augment
 from scenivid.training.stylegan.discriminator import Discriminator
-from scenivid.training.stylegan.losses import (
+from scenivid.training.stylegan.gan import (
     discriminator_loss,
     generator_loss,
     mix_styles,

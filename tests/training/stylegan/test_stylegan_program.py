@@ -20,12 +20,10 @@ from scenivid.training.run.distributed import World
 from scenivid.training.run.log import read_log
 from scenivid.training.run.loop import Progress
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
-from scenivid.training.stylegan.gan import Gan
+from scenivid.training.stylegan.gan import Gan, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, load_generator, read_checkpoint
-from scenivid.training.stylegan.realism import FrechetMonitor, RealismSettings
-from scenivid.training.stylegan.results import NETWORKS_FILE, sample
-from scenivid.training.stylegan.run import Recipe, run
-from scenivid.training.stylegan.settings import GanSettings
+from scenivid.training.stylegan.realism import FrechetMonitor, RealismSettings, sample
+from scenivid.training.stylegan.run import NETWORKS_FILE, Recipe, run
 
 RECIPES = Path(__file__).resolve().parents[3] / "train" / "recipes"
 TOY = StyleGAN2Params(size=32, channel_multiplier=1 / 64, style_dim=8, mapping_layers=2)
@@ -55,11 +53,11 @@ def test_a_run_writes_networks_that_load_and_logs_every_loss(photos: Path, tmp_p
 
 
 def test_a_stopped_and_continued_run_ends_with_the_same_weights(photos: Path, tmp_path: Path) -> None:
-    whole = read_checkpoint(run(toy_recipe(photos), tmp_path / "whole"))
+    uninterrupted = read_checkpoint(run(toy_recipe(photos), tmp_path / "whole"))
     run(toy_recipe(photos, "run.steps=2"), tmp_path / "parts")
     parts = read_checkpoint(run(toy_recipe(photos), tmp_path / "parts"))
-    for net in whole:
-        for key, value in whole[net].items():
+    for net in uninterrupted:
+        for key, value in uninterrupted[net].items():
             assert torch.equal(value, parts[net][key]), (net, key)
 
 
@@ -153,7 +151,7 @@ def test_images_in_memory_are_crops_that_depend_on_seed_and_number(photos: Path)
     assert images[7].shape == (3, 32, 32) and images[7].dtype == torch.uint8
     assert all(torch.equal(images[i], again[i]) for i in range(12))
     assert any(not torch.equal(images[i], other[i]) for i in range(12))
-    # One epoch shows every picture once: six different top colours.
+    # One epoch shows every image once: six different top colours.
     assert len({tuple(images[i][:, 2, 16].tolist()) for i in range(6)}) == 6
 
 

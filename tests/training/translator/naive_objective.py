@@ -53,15 +53,15 @@ def naive_losses(
     """`generator_losses` as one would write it down: each loss encodes what it needs, on both sides."""
 
     def features(x: Tensor) -> list[Tensor]:
-        found: list[Tensor] = nets.g(x, translate=False)[1]
-        return found
+        actual: list[Tensor] = nets.g(x, translate=False)[1]
+        return actual
 
     def projected(query: Tensor, key: Tensor, branch: int) -> list[tuple[Tensor, Tensor]]:
         heads = nets.heads_pair if branch == 2 else nets.heads
         assert heads is not None
         q, k = features(query), features(key)
-        places = draw_positions(q, contrast.places, (*batch.key, branch), batch.first)
-        return list(zip(heads(q, places), heads(k, places), strict=True))
+        positions = draw_positions(q, contrast.places, (*batch.key, branch), batch.first)
+        return list(zip(heads(q, positions), heads(k, positions), strict=True))
 
     losses: dict[str, Tensor] = {}
     if nets.d is not None:

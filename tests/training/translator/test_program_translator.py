@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import torch
 from PIL import Image
-from toy_translator import apart, tiny, weights
+from toy_translator import max_difference, tiny, weights
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
@@ -51,7 +51,7 @@ def test_every_network_learns(data: Path) -> None:
             assert sum(moved) >= 0.5 * len(moved), name
 
 
-def test_a_run_in_pieces_equals_a_run_in_one(data: Path, tmp_path: Path) -> None:
+def test_a_resumed_run_equals_an_uninterrupted_one(data: Path, tmp_path: Path) -> None:
     recipe = tiny(data)
     run(recipe, tmp_path / "one")
     for _ in range(4):
@@ -73,7 +73,7 @@ def test_accumulated_passes_equal_one_large_batch(data: Path) -> None:
         states.append((losses, gradients))
     for name in states[0][0]:
         assert float(states[0][0][name]) == pytest.approx(float(states[1][0][name]), abs=1e-4), name
-    assert apart(states[0][1], states[1][1]) < 1e-3
+    assert max_difference(states[0][1], states[1][1]) < 1e-3
 
 
 def test_it_starts_from_a_style_file(data: Path, tmp_path: Path) -> None:
@@ -95,7 +95,7 @@ def test_bf16_and_the_perceptual_loss_run(data: Path) -> None:
         assert np.isfinite(float(program.step(0)["g"]))
 
 
-def test_a_dry_run_tells_and_writes_nothing(
+def test_a_dry_run_logs_and_writes_nothing(
     data: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture, unweighed: None
 ) -> None:
     with caplog.at_level("INFO"):
@@ -121,9 +121,9 @@ def test_its_checkpoint_can_be_imported_as_a_style(
 
 
 def test_the_paper_at_its_size_on_paper(unweighed: None) -> None:
-    told = describe(load_recipe(Recipe, None, ["pairs=somewhere"]))
-    assert "g: 11,378,179 parameters" in told
-    assert "1,800,000 steps of 1 images per process at 256 px" in told
+    reported = describe(load_recipe(Recipe, None, ["pairs=somewhere"]))
+    assert "g: 11,378,179 parameters" in reported
+    assert "1,800,000 steps of 1 images per process at 256 px" in reported
 
 
 def test_settings_that_cannot_work_are_refused() -> None:

@@ -11,7 +11,7 @@ import pytest
 import torch
 from naive_objective import naive_losses, naive_translate
 from torch import Tensor
-from toy_translator import apart, tiny
+from toy_translator import max_difference, tiny
 
 from scenivid.errors import ConfigError
 from scenivid.training.recipe import load_recipe
@@ -26,17 +26,19 @@ def test_shared_passes_give_the_losses_and_gradients_of_naive_ones(data: Path, g
     recipe = tiny(data, f"generator={generator}", "weights.pair_l1=0.3", "weights.pair_edges=0.2")
     with TranslatorProgram(recipe, open_sets(recipe)) as program:
         batch = next(iter(program._batches(0)))
-        moment = schedule_at(recipe, 1)
+        schedule = schedule_at(recipe, 1)
         results = []
         for naive in (False, True):
             parameters = list(program.parts["g"].parameters())
             if naive:
-                made = naive_translate(program.networks, batch, recipe.weights)
-                losses = naive_losses(program.networks, batch, made, recipe.weights, recipe.contrast, moment)
+                outputs = naive_translate(program.networks, batch, recipe.weights)
+                losses = naive_losses(
+                    program.networks, batch, outputs, recipe.weights, recipe.contrast, schedule
+                )
             else:
-                made = translate(program.networks.g, batch, recipe.weights)
+                outputs = translate(program.networks.g, batch, recipe.weights)
                 losses = generator_losses(
-                    program.networks, batch, made, recipe.weights, recipe.contrast, moment
+                    program.networks, batch, outputs, recipe.weights, recipe.contrast, schedule
                 )
             gradients = torch.autograd.grad(losses["g"], parameters)
             results.append(({name: value.detach() for name, value in losses.items()}, gradients))
@@ -44,16 +46,16 @@ def test_shared_passes_give_the_losses_and_gradients_of_naive_ones(data: Path, g
         assert shared.keys() == plain.keys()
         for name in shared:
             assert float(shared[name]) == pytest.approx(float(plain[name]), abs=1e-5), name
-        assert apart(ours, theirs) < 1e-3
+        assert max_difference(ours, theirs) < 1e-3
 
 
 def test_the_objective_is_the_weighted_sum_of_the_paper(data: Path) -> None:
     recipe = tiny(data, "weights.temporal=0", "weights.identity=0")
     with TranslatorProgram(recipe, open_sets(recipe)) as program:
-        batch, moment = next(iter(program._batches(0))), schedule_at(recipe, 3)
-        made = translate(program.networks.g, batch, recipe.weights)
-        found = generator_losses(program.networks, batch, made, recipe.weights, recipe.contrast, moment)
-        losses = {name: value.detach() for name, value in found.items()}
+        batch, schedule = next(iter(program._batches(0))), schedule_at(recipe, 3)
+        outputs = translate(program.networks.g, batch, recipe.weights)
+        actual = generator_losses(program.networks, batch, outputs, recipe.weights, recipe.contrast, schedule)
+        losses = {name: value.detach() for name, value in actual.items()}
     fade = np.cos(np.pi / 4)  # second of two epochs
     expected = (
         losses["gan"]
@@ -75,10 +77,10 @@ def test_official_compat_repeats_its_two_defects_and_nothing_else_does(data: Pat
 
 
 def test_the_perceptual_network_sees_images_between_0_and_1(data: Path) -> None:  # defect 3
-    recipe, seen = tiny(data, "weights.perceptual=1.0"), []
+    recipe, observed = tiny(data, "weights.perceptual=1.0"), []
 
     def distance(image: Tensor, reference: Tensor) -> Tensor:
-        seen.extend([image.detach(), reference])
+        observed.extend([image.detach(), reference])
         return (image - reference).abs().mean()
 
     parts = build_networks(recipe, supervised=False)
@@ -87,23 +89,23 @@ def test_the_perceptual_network_sees_images_between_0_and_1(data: Path) -> None:
         nets = TranslatorNetworks(parts["g"], parts["d"], None, parts["heads"], None)
         black = torch.zeros(1, 3, 32, 32)
         batch = TranslatorBatch(black, black, None, None, None, key=(0, 0), first=0)
-        made = translate(nets.g, batch, recipe.weights)
-        moment = schedule_at(recipe, 0)
-        found = generator_losses(nets, batch, made, recipe.weights, recipe.contrast, moment, distance)
-    torch.testing.assert_close(seen[0], torch.ones_like(black), atol=1e-3, rtol=0)
-    assert torch.equal(seen[1], black) and float(found["perceptual"]) == pytest.approx(1, abs=1e-3)
+        outputs = translate(nets.g, batch, recipe.weights)
+        schedule = schedule_at(recipe, 0)
+        actual = generator_losses(nets, batch, outputs, recipe.weights, recipe.contrast, schedule, distance)
+    torch.testing.assert_close(observed[0], torch.ones_like(black), atol=1e-3, rtol=0)
+    assert torch.equal(observed[1], black) and float(actual["perceptual"]) == pytest.approx(1, abs=1e-3)
 
 
 def test_every_switch_goes_both_ways() -> None:  # defect 4
     switches = ("weights.hdce_identity", "augment.flip", "official_compat", "run.tensorboard")
     for switch in switches:
-        found = []
+        actual = []
         for value in ("true", "false"):
-            held: Any = load_recipe(Recipe, None, [f"{switch}={value}"])
+            stored: Any = load_recipe(Recipe, None, [f"{switch}={value}"])
             for name in switch.split("."):
-                held = getattr(held, name)
-            found.append(held)
-        assert found == [True, False], switch
+                stored = getattr(stored, name)
+            actual.append(stored)
+        assert actual == [True, False], switch
 
 
 def test_the_first_steps_learn_exact_pairs_alone(data: Path) -> None:

@@ -1,4 +1,4 @@
-"""The translator in several processes, and killed in the middle: the weights of one whole run."""
+"""The translator in several processes, and killed in the middle: the weights of an uninterrupted run."""
 
 from __future__ import annotations
 
@@ -69,11 +69,11 @@ def test_two_processes_equal_one_with_the_joint_batch(data: Path, tmp_path: Path
         process.join(300)
     assert [process.exitcode for process in processes] == [0, 0]
     for rank in "01":
-        told = json.loads((tmp_path / f"{rank}.json").read_text())
-        assert told[0] == pytest.approx(alone[0], rel=1e-4, abs=1e-5)
+        reported = json.loads((tmp_path / f"{rank}.json").read_text())
+        assert reported[0] == pytest.approx(alone[0], rel=1e-4, abs=1e-5)
         # Adam's first step is the sign of the gradient, noise included: the biases before an InstanceNorm
-        assert told[1] == pytest.approx(alone[1], rel=2e-2, abs=1e-3)
-        assert told[2] == pytest.approx(alone[2], rel=1e-3)
+        assert reported[1] == pytest.approx(alone[1], rel=2e-2, abs=1e-3)
+        assert reported[2] == pytest.approx(alone[2], rel=1e-3)
 
 
 @pytest.mark.slow
@@ -81,7 +81,7 @@ def test_killed_and_run_again_gives_the_weights_of_an_uninterrupted_run(
     data: Path, tmp_path: Path, one_thread: None
 ) -> None:
     common = ["run.steps=6", "run.checkpoint_minutes=0.001"]
-    # A loader of its pictures would outlive it.
+    # A loader of its images would outlive it.
     process = start(main, str(data), str(tmp_path / "two"), *common, "workers=0")
     checkpoint = tmp_path / "two" / "checkpoint.pt"
     limit = time.monotonic() + 300
