@@ -176,8 +176,7 @@ class ColourTags:
 def output_tags(color: ColorInfo, pix_fmt: str, full_range: bool = True) -> ColourTags:
     """Choose the output's tags: those of the source if it has usable ones, or else limited-range BT.709.
 
-    ffv1 and gif store RGB. A source in RGB or HDR (tone-mapped before it is written) and one without
-    tags become BT.709.
+    RGB pixel formats get the identity matrix. A source that is RGB, tone-mapped or untagged becomes BT.709.
 
     Args:
         pix_fmt: the output's pixel format.

@@ -1,4 +1,4 @@
-"""Pictures one after the other, in and out of a pipe."""
+"""Concatenated images, in and out of a pipe."""
 
 from __future__ import annotations
 
@@ -18,30 +18,30 @@ from scenivid.engine import stylize
 from scenivid.video.open import open_video
 
 
-def pictures(clip: Path, suffix: str) -> bytes:
+def images(clip: Path, suffix: str) -> bytes:
     pixels, _ = read(clip)
     encoded = [cv2.imencode(suffix, frame.permute(1, 2, 0).numpy()[..., ::-1])[1] for frame in pixels]
     return b"".join(each.tobytes() for each in encoded)
 
 
 @pytest.mark.parametrize("suffix", [".png", ".ppm", ".jpg", ".bmp"])
-def test_pictures_one_after_the_other_are_frames_of_24_a_second(
+def test_concatenated_images_are_frames_of_24_a_second(
     clip: Path, suffix: str, feed: Feed, taken: io.BytesIO
 ) -> None:
-    feed(pictures(clip, suffix))
+    feed(images(clip, suffix))
     with open_video(PIPE) as reader:
         got = list(reader.clips(100))
     assert got[0].pts == tuple(Fraction(index, 24) for index in range(11))
     pixels, _ = read(clip)
     if suffix != ".jpg":
         assert torch.equal(got[0].pixels, pixels)
-    feed(pictures(clip, suffix))
+    feed(images(clip, suffix))
     report = stylize(PIPE, PIPE, replace(SETTINGS, fps=Fraction(30)))
     assert report.frames == 11 and b" F30:1 " in taken.getvalue()[:100]
 
 
 @pytest.mark.parametrize("kind", ["png", "ppm", "jpeg"])
-def test_pictures_go_out_as_they_came_in(clip: Path, kind: str, feed: Feed, taken: io.BytesIO) -> None:
+def test_images_go_out_as_they_came_in(clip: Path, kind: str, feed: Feed, taken: io.BytesIO) -> None:
     stylize(clip, PIPE, replace(SETTINGS, stream=kind))
     written = taken.getvalue()
     feed(written)
@@ -52,7 +52,7 @@ def test_pictures_go_out_as_they_came_in(clip: Path, kind: str, feed: Feed, take
     assert (got.pixels.int() - pixels.int()).abs().float().mean() <= (4 if kind == "jpeg" else 0)
 
 
-def test_pictures_of_16_bits_with_transparency_pass_through(feed: Feed, taken: io.BytesIO) -> None:
+def test_images_of_16_bits_with_transparency_pass_through(feed: Feed, taken: io.BytesIO) -> None:
     deep = np.random.default_rng(0).integers(1, 65535, (2, 20, 30, 4), dtype=np.uint16)
     feed(b"".join(cv2.imencode(".png", frame)[1].tobytes() for frame in deep))
     stylize(PIPE, PIPE, replace(SETTINGS, stream="png"))
@@ -63,8 +63,8 @@ def test_pictures_of_16_bits_with_transparency_pass_through(feed: Feed, taken: i
         assert (out == frame).all()
 
 
-def test_one_picture_in_a_pipe_is_one_picture(tmp_path: Path, feed: Feed) -> None:
-    picture = np.full((20, 30, 3), 90, np.uint8)
-    feed(cv2.imencode(".png", picture)[1].tobytes())
+def test_one_image_in_a_pipe_is_one_image(tmp_path: Path, feed: Feed) -> None:
+    image = np.full((20, 30, 3), 90, np.uint8)
+    feed(cv2.imencode(".png", image)[1].tobytes())
     stylize(PIPE, tmp_path / "out.png", SETTINGS)
-    assert (cv2.imread(str(tmp_path / "out.png")) == picture).all()
+    assert (cv2.imread(str(tmp_path / "out.png")) == image).all()

@@ -97,7 +97,7 @@ def test_a_part_that_a_pipe_never_reaches_is_an_error(tmp_path: Path, y4m: Path,
     assert [path.name for path in tmp_path.iterdir()] == ["in.y4m"]
 
 
-def test_a_frame_rate_is_for_pictures(y4m: Path, feed: Feed) -> None:
+def test_a_frame_rate_is_for_images(y4m: Path, feed: Feed) -> None:
     feed(y4m.read_bytes())
     with pytest.raises(ConfigError, match="its own timestamps"):
         stylize(PIPE, Path("out.mp4"), replace(SETTINGS, fps=Fraction(30)))
@@ -128,9 +128,9 @@ def test_ffmpeg_reads_what_the_header_says(
         writer.write(Clip(pixels, (Fraction(0), Fraction(1001, 30000))))
     head = (tmp_path / "out.y4m").read_bytes().split(b"\n")[0].decode().split()
     assert f"C{tag}" in head and "F30000:1001" in head and "A4:3" in head and "XCOLORRANGE=FULL" in head
-    found = probe(tmp_path / "out.y4m")
-    assert (found.width, found.height, found.bit_depth) == (width, height, depth)
-    assert found.color.full_range and found.sample_aspect == Fraction(4, 3)
+    actual = probe(tmp_path / "out.y4m")
+    assert (actual.width, actual.height, actual.bit_depth) == (width, height, depth)
+    assert actual.color.full_range and actual.sample_aspect == Fraction(4, 3)
     with av.open(str(tmp_path / "out.y4m")) as file:
         assert sum(1 for _ in file.decode(video=0)) == 2
 

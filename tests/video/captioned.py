@@ -1,4 +1,4 @@
-"""Clips with closed captions inside the picture's stream, as broadcasts and DVDs have them."""
+"""Clips with closed captions inside the video stream, as broadcasts and DVDs have them."""
 
 from __future__ import annotations
 

@@ -9,7 +9,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-class Shelf:
+class ClipCache:
     """Makes a clip on first demand and keeps it."""
 
     def __init__(self, folder: Path) -> None:
@@ -17,7 +17,7 @@ class Shelf:
         self._made: dict[str, object] = {}
 
     def take(self, maker: Callable[..., T], suffix: str = ".mp4", **arguments: object) -> T:
-        """`maker(path, **arguments)`, from the shelf where it was made before."""
+        """`maker(path, **arguments)`, reusing an earlier result."""
         name = (
             "-".join([maker.__name__, *(f"{key}{value}" for key, value in sorted(arguments.items()))])
             + suffix

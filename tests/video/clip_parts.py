@@ -1,4 +1,4 @@
-"""What the clips are made of: pictures that tell which frame they are, sound, subtitles."""
+"""What the clips are made of: images that tell which frame they are, audio, subtitles."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ CORNERS = {"red": (175, 105, 95), "green": (105, 155, 110), "blue": (100, 110, 1
 
 
 @dataclass(frozen=True)
-class Sound:
+class AudioSpec:
     """An audio track."""
 
     codec: str = "aac"
@@ -30,7 +30,7 @@ def level(index: int) -> int:
     return 40 + 14 * (index % 14)
 
 
-def picture(index: int, width: int = SIZE[0], height: int = SIZE[1]) -> npt.NDArray[np.uint8]:
+def fingerprint_image(index: int, width: int = SIZE[0], height: int = SIZE[1]) -> npt.NDArray[np.uint8]:
     """RGB [H, W, 3] of frame `index`."""
     image = np.empty((height, width, 3), np.uint8)
     top, left = height // 2, width // 2
@@ -42,29 +42,29 @@ def picture(index: int, width: int = SIZE[0], height: int = SIZE[1]) -> npt.NDAr
 
 
 def index_of(image: npt.NDArray[np.generic]) -> int:
-    """Which frame (below 14) an upright [3, H, W] 8-bit picture is."""
+    """Which frame (below 14) an upright [3, H, W] 8-bit image is."""
     _, height, width = image.shape
     patch = image[:, height * 5 // 8 : height * 7 // 8, width * 5 // 8 : width * 7 // 8]
     return round((float(patch.mean()) - 40) / 14)
 
 
-def add_sound(container: av.container.OutputContainer, sound: Sound) -> av.AudioStream:
-    stream = container.add_stream(sound.codec, rate=sound.rate_hz, layout=sound.layout)
-    if sound.language is not None:
-        stream.metadata["language"] = sound.language
+def add_audio(container: av.container.OutputContainer, audio: AudioSpec) -> av.AudioStream:
+    stream = container.add_stream(audio.codec, rate=audio.rate_hz, layout=audio.layout)
+    if audio.language is not None:
+        stream.metadata["language"] = audio.language
     return stream
 
 
-def write_sound(
-    container: av.container.OutputContainer, stream: av.AudioStream, sound: Sound, seconds: float
+def write_audio(
+    container: av.container.OutputContainer, stream: av.AudioStream, audio: AudioSpec, seconds: float
 ) -> None:
     channels = stream.codec_context.layout.nb_channels
     step = 1024
-    for start in range(0, max(step, int(seconds * sound.rate_hz)), step):
-        times = (np.arange(start, start + step) / sound.rate_hz).astype(np.float32)
+    for start in range(0, max(step, int(seconds * audio.rate_hz)), step):
+        times = (np.arange(start, start + step) / audio.rate_hz).astype(np.float32)
         wave_form = 0.1 * np.sin(2 * np.pi * 440 * times).astype(np.float32)
-        frame = av.AudioFrame.from_ndarray(np.tile(wave_form, (channels, 1)), "fltp", sound.layout)
-        frame.sample_rate, frame.pts, frame.time_base = sound.rate_hz, start, Fraction(1, sound.rate_hz)
+        frame = av.AudioFrame.from_ndarray(np.tile(wave_form, (channels, 1)), "fltp", audio.layout)
+        frame.sample_rate, frame.pts, frame.time_base = audio.rate_hz, start, Fraction(1, audio.rate_hz)
         container.mux(stream.encode(frame))
     container.mux(stream.encode())
 

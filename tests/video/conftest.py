@@ -7,15 +7,15 @@ from collections.abc import Iterator
 from types import TracebackType
 
 import pytest
-from clip_cache import Shelf
+from clip_cache import ClipCache
 
 from scenivid.video.reading import decord_reader
 
 
 @pytest.fixture(scope="session")
-def shelf(tmp_path_factory: pytest.TempPathFactory) -> Shelf:
+def clip_cache(tmp_path_factory: pytest.TempPathFactory) -> ClipCache:
     """Fingerprint clips, to be read only."""
-    return Shelf(tmp_path_factory.mktemp("clips"))
+    return ClipCache(tmp_path_factory.mktemp("clips"))
 
 
 class Lasting(decord_reader._Decord):

@@ -1,6 +1,6 @@
-"""Stand-ins for what people bring: generated here, with the structure that each device or program writes.
+"""Typical files of cameras and programs, generated with the structure that each of them writes.
 
-The picture is the same in all: red and green above, blue and white below, upright for whoever looks at it.
+The image is the same in all: red and green above, blue and white below, upright for whoever looks at it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from PIL import Image
 from scenivid.video.container import TEXT_ERRORS
 
 CORNERS = ((255, 0, 0), (0, 255, 0), (0, 0, 255), (255, 255, 255))
-"""Of the picture, row by row."""
+"""Of the image, row by row."""
 _H264 = ("-c:v", "libx264", "-preset", "ultrafast", "-g", "15")
 _HEVC = ("-c:v", "libx265", "-preset", "ultrafast", "-tag:v", "hvc1")
 _QUIET = ("-x265-params", "log-level=none:pools=1")
@@ -28,7 +28,7 @@ _BT709 = ("-color_primaries", "bt709", "-color_trc", "bt709", "-colorspace", "bt
 
 
 @dataclass(frozen=True)
-class Brought:
+class DeviceFile:
     """One kind of file, and what must come out of it."""
 
     name: str
@@ -37,12 +37,12 @@ class Brought:
     frames: int = 24
     seconds: float = 0.8
     """From the first frame to the end of the last."""
-    sound: tuple[str, ...] = ("aac",)
+    audio: tuple[str, ...] = ("aac",)
     """Codec of each track of the result."""
     size: tuple[int, int] = (160, 96)
     """As it is seen."""
     late: float = 0.0
-    """Seconds by which sound begins after the picture."""
+    """Seconds by which audio begins after the video."""
     notes: tuple[str, ...] = ()
     """A part of each note there must be; no others."""
     hdr: bool = False
@@ -51,7 +51,7 @@ class Brought:
 
 
 def scene(size: str = "160x96", rate: str = "30", frames: int = 24, sideways: str = "") -> tuple[str, ...]:
-    """The picture as ffmpeg's input; `sideways` lays it down as a sensor sees it."""
+    """The image as ffmpeg's input; `sideways` lays it down as a sensor sees it."""
     boxes = "".join(
         f",drawbox={x}:{y}:iw/2:ih/2:{colour}:fill"
         for x, y, colour in (("0", "0", "red"), ("iw/2", "0", "lime"), ("0", "ih/2", "blue"))
@@ -61,11 +61,11 @@ def scene(size: str = "160x96", rate: str = "30", frames: int = 24, sideways: st
 
 
 def tone(rate_hz: int = 48_000, seconds: float = 0.8) -> tuple[str, ...]:
-    """A sound as ffmpeg's input."""
+    """An audio as ffmpeg's input."""
     return "-f", "lavfi", "-i", f"sine=r={rate_hz}:d={seconds}"
 
 
-def turned(path: Path, clockwise: int, *words: str, sound: tuple[str, ...] = ("-c:a", "aac")) -> None:
+def turned(path: Path, clockwise: int, *words: str, audio: tuple[str, ...] = ("-c:a", "aac")) -> None:
     """A phone held upright: the sensor lies on its side, a matrix says how to turn it."""
     sideways = {90: "transpose=2", 180: "hflip,vflip", 270: "transpose=1"}[clockwise]
     plain = path.with_name(f"plain{path.suffix}")
@@ -73,7 +73,7 @@ def turned(path: Path, clockwise: int, *words: str, sound: tuple[str, ...] = ("-
         *scene("96x160" if clockwise != 180 else "160x96", sideways=sideways),
         *tone(),
         *words,
-        *sound,
+        *audio,
         str(plain),
     )
     ffmpeg("-display_rotation", str(-clockwise), "-i", str(plain), "-map", "0", "-c", "copy", str(path))
@@ -125,7 +125,7 @@ def gopro(path: Path) -> None:
 
 
 def dji(path: Path) -> None:
-    """No sound, telemetry as subtitles, a small picture as a second video track."""
+    """No audio, telemetry as subtitles, a small image as a second video track."""
     text = path.with_suffix(".srt")
     text.write_text("1\n00:00:00,000 --> 00:00:00,400\n[iso: 100] [shutter: 1/500.0]\n")
     words = ("-map", "0", "-map", "1", "-map", "2", "-c:v:0", "libx264", "-c:s", "mov_text")
@@ -142,13 +142,13 @@ def avchd(path: Path) -> None:
 
 
 def dv(path: Path) -> None:
-    """A tape: 720x576, oblong pixels, two fields, uncompressed sound."""
+    """A tape: 720x576, oblong pixels, two fields, uncompressed audio."""
     ffmpeg(*scene("720x576", "25", 20), *tone(), "-c:v", "dvvideo", "-pix_fmt", "yuv420p", "-aspect", "4:3",
            "-c:a", "pcm_s16le", "-ac", "2", "-flags", "+ildct", "-f", "dv", str(path))  # fmt: skip
 
 
 def obs(path: Path) -> None:
-    """Several sound tracks; never finished, as after a crash."""
+    """Several audio tracks; never finished, as after a crash."""
     whole = path.with_name("whole.mkv")
     maps = ("-map", "0", "-map", "1", "-map", "1", "-c:a", "aac")
     ffmpeg(*scene(), *tone(), *_H264, *_BT709, *maps, "-live", "1", str(whole))
@@ -156,7 +156,7 @@ def obs(path: Path) -> None:
 
 
 def zoom(path: Path) -> None:
-    """25 frames a second that become fewer, sound of one channel at 32 kHz."""
+    """25 frames a second that become fewer, audio of one channel at 32 kHz."""
     fewer = ("-vf", "select='not(mod(n,3))+lt(n,6)'", "-fps_mode", "vfr")
     ffmpeg(
         *scene("160x96", "25", 20),
@@ -193,7 +193,7 @@ def whatsapp(path: Path) -> None:
 
 
 def dvd(path: Path) -> None:
-    """A program stream with oblong pixels whose sound begins later."""
+    """A program stream with oblong pixels whose audio begins later."""
     late = ("-itsoffset", "7.5", *tone(seconds=0.5))
     words = ("-map", "0", "-map", "1", "-c:v", "mpeg2video", "-b:v", "300k", "-aspect", "16:9", "-c:a", "ac3")
     ffmpeg("-v", "fatal", *scene("120x96", "25", 200), *late, *words, "-f", "vob", str(path))
@@ -202,15 +202,15 @@ def dvd(path: Path) -> None:
 def web_gif(path: Path) -> None:
     """Frames that ask for 10 ms."""
     half = np.repeat(np.array(CORNERS, np.uint8).reshape(2, 2, 3), 48, 0)
-    picture = Image.fromarray(np.repeat(half, 80, 1))
-    others = [picture.copy() for _ in range(4)]
+    image = Image.fromarray(np.repeat(half, 80, 1))
+    others = [image.copy() for _ in range(4)]
     for number, other in enumerate(others):
         other.putpixel((number, 0), (250, 0, 0))
-    picture.save(path, save_all=True, append_images=others, duration=10, loop=0)
+    image.save(path, save_all=True, append_images=others, duration=10, loop=0)
 
 
 def old_avi(path: Path) -> None:
-    """A webcam's: Motion JPEG, uncompressed sound, a title in an older code."""
+    """A webcam's: Motion JPEG, uncompressed audio, a title in an older code."""
     with av.open(str(path), "w", format="avi", **TEXT_ERRORS) as file:
         plain = path.with_name("plain.avi")
         ffmpeg(
@@ -236,22 +236,22 @@ def old_avi(path: Path) -> None:
 
 
 FILES = (
-    Brought("iPhone, HDR.mov", iphone_hdr, size=(96, 160), hdr=True, notes=("tone-mapped",)),
-    Brought("iPhone, HDR kept.mov", iphone_hdr, size=(96, 160), hdr=True, options={"hdr": "keep"}),
-    Brought("iPhone, SDR.mov", partial(turned, clockwise=270), size=(96, 160)),
-    Brought("iPhone, photograph.heic", iphone_photo, ".png", 1, 0, ()),
-    Brought("Pixel.mp4", varying),
-    Brought("Samsung.mp4", lambda path: turned(path, 180, *_HEVC, *_QUIET, *_BT709)),
-    Brought("GoPro.MP4", gopro),
-    Brought("DJI.MP4", dji, sound=()),
-    Brought("AVCHD.MTS", avchd, frames=20, size=(120, 96), sound=("ac3",), notes=("interlaced",)),
-    Brought("DV tape.dv", dv, frames=20, size=(720, 576), sound=("pcm_s16le",), notes=("interlaced",)),
-    Brought("OBS.mkv", obs, sound=("aac", "aac")),
-    Brought("Zoom.mp4", zoom, frames=11, seconds=0.84),
-    Brought("browser.webm", browser, sound=("opus",)),
-    Brought("WhatsApp.mp4", whatsapp, size=(96, 160)),
-    Brought("DVD.VOB", dvd, frames=200, seconds=8, size=(120, 96), sound=("ac3",), late=7.5),
-    Brought("web.gif", web_gif, frames=5, seconds=0.5, sound=()),
-    Brought("webcam.avi", old_avi, sound=("pcm_s16le",)),
+    DeviceFile("iPhone, HDR.mov", iphone_hdr, size=(96, 160), hdr=True, notes=("tone-mapped",)),
+    DeviceFile("iPhone, HDR kept.mov", iphone_hdr, size=(96, 160), hdr=True, options={"hdr": "keep"}),
+    DeviceFile("iPhone, SDR.mov", partial(turned, clockwise=270), size=(96, 160)),
+    DeviceFile("iPhone, photograph.heic", iphone_photo, ".png", 1, 0, ()),
+    DeviceFile("Pixel.mp4", varying),
+    DeviceFile("Samsung.mp4", lambda path: turned(path, 180, *_HEVC, *_QUIET, *_BT709)),
+    DeviceFile("GoPro.MP4", gopro),
+    DeviceFile("DJI.MP4", dji, audio=()),
+    DeviceFile("AVCHD.MTS", avchd, frames=20, size=(120, 96), audio=("ac3",), notes=("interlaced",)),
+    DeviceFile("DV tape.dv", dv, frames=20, size=(720, 576), audio=("pcm_s16le",), notes=("interlaced",)),
+    DeviceFile("OBS.mkv", obs, audio=("aac", "aac")),
+    DeviceFile("Zoom.mp4", zoom, frames=11, seconds=0.84),
+    DeviceFile("browser.webm", browser, audio=("opus",)),
+    DeviceFile("WhatsApp.mp4", whatsapp, size=(96, 160)),
+    DeviceFile("DVD.VOB", dvd, frames=200, seconds=8, size=(120, 96), audio=("ac3",), late=7.5),
+    DeviceFile("web.gif", web_gif, frames=5, seconds=0.5, audio=()),
+    DeviceFile("webcam.avi", old_avi, audio=("pcm_s16le",)),
 )
 """Sixteen devices and programs, and what their files must become."""

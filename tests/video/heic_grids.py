@@ -13,11 +13,11 @@ TILE = 64
 Picture = npt.NDArray[np.uint8]
 
 
-def heic_grid(path: Path, picture: Picture, *properties: bytes) -> Path:
-    """Write a picture [H, W, 3]; `properties` (`irot`, `imir`) say how it is shown."""
-    height, width = picture.shape[:2]
+def heic_grid(path: Path, image: Picture, *properties: bytes) -> Path:
+    """Write an image [H, W, 3]; `properties` (`irot`, `imir`) say how it is shown."""
+    height, width = image.shape[:2]
     rows, columns = -(-height // TILE), -(-width // TILE)
-    padded = np.pad(picture, ((0, rows * TILE - height), (0, columns * TILE - width), (0, 0)), "edge")
+    padded = np.pad(image, ((0, rows * TILE - height), (0, columns * TILE - width), (0, 0)), "edge")
     corners = [(y, x) for y in range(0, rows * TILE, TILE) for x in range(0, columns * TILE, TILE)]
     tiles = [_tile(np.ascontiguousarray(padded[y : y + TILE, x : x + TILE])) for y, x in corners]
     numbers = range(2, 2 + len(tiles))
@@ -65,7 +65,7 @@ def mirrored(axis: int) -> bytes:
     return _box(b"imir", bytes([axis]))
 
 
-def _tile(picture: Picture) -> tuple[bytes, bytes]:
+def _tile(image: Picture) -> tuple[bytes, bytes]:
     """The decoder's configuration, and the data, of one tile."""
     made = io.BytesIO()
     options = {"x265-params": "log-level=none:lossless=1:keyint=1", "preset": "ultrafast"}
@@ -73,7 +73,7 @@ def _tile(picture: Picture) -> tuple[bytes, bytes]:
         stream = file.add_stream("libx265", rate=1, options=options)
         context = stream.codec_context
         context.width = context.height = TILE
-        file.mux(stream.encode(av.VideoFrame.from_ndarray(picture, "rgb24")))
+        file.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
         file.mux(stream.encode())
     data = made.getvalue()
     at = data.index(b"hvcC") - 4

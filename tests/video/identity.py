@@ -60,21 +60,21 @@ def difference(one: Clip, other: Clip) -> float:
 def packets(path: Path, kind: str) -> list[list[tuple[bytes, Fraction, Fraction]]]:
     """For each 'audio' or 'subtitle' track: data, pts and duration (seconds) of its packets."""
     with av.open(str(path)) as container:
-        wanted = [stream.index for stream in container.streams if stream.type == kind]
-        found: dict[int, list[tuple[bytes, Fraction, Fraction]]] = {index: [] for index in wanted}
+        expected = [stream.index for stream in container.streams if stream.type == kind]
+        actual: dict[int, list[tuple[bytes, Fraction, Fraction]]] = {index: [] for index in expected}
         for packet in container.demux():
-            if packet.size and packet.stream.index in found:
+            if packet.size and packet.stream.index in actual:
                 unit = packet.time_base
-                found[packet.stream.index].append(
+                actual[packet.stream.index].append(
                     (bytes(packet), packet.pts * unit, (packet.duration or 0) * unit)
                 )
-    return list(found.values())
+    return list(actual.values())
 
 
 def smooth(
     frames: int = 6, height: int = 72, width: int = 96, dtype: torch.dtype = torch.uint8
 ) -> torch.Tensor:
-    """A moving picture with gradients and soft edges, as films have, [T, 3, H, W]."""
+    """An animation with gradients and soft edges, as videos have, [T, 3, H, W]."""
     y, x = torch.meshgrid(torch.linspace(0, 1, height), torch.linspace(0, 1, width), indexing="ij")
     shots = []
     for index in range(frames):

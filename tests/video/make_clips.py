@@ -1,6 +1,6 @@
 """Awkward little clips, made with PyAV, whose contents are known: shared by readers' and writer's tests.
 
-Every picture has four quadrants: red, green, blue, and a grey whose level counts the frames, so that
+Every image has four quadrants: red, green, blue, and a grey whose level counts the frames, so that
 order and orientation can be told from decoded pixels (`index_of`, `CORNERS`).
 """
 
@@ -14,7 +14,16 @@ from pathlib import Path
 
 import av
 from clip_parts import CORNERS as CORNERS
-from clip_parts import FRAMES, SIZE, Sound, add_sound, add_subtitles, mov_text, picture, write_sound
+from clip_parts import (
+    FRAMES,
+    SIZE,
+    AudioSpec,
+    add_audio,
+    add_subtitles,
+    fingerprint_image,
+    mov_text,
+    write_audio,
+)
 from clip_parts import index_of as index_of
 from clip_parts import level as level
 
@@ -51,7 +60,7 @@ def write_clip(
     aspect: Fraction | None = None,
     clockwise: int = 0,
     mirrored: bool = False,
-    sounds: Sequence[Sound] = (),
+    audio_tracks: Sequence[AudioSpec] = (),
     subtitles: str | None = None,
     chapters: bool = False,
     title: str | None = None,
@@ -81,7 +90,7 @@ def write_clip(
             stream.codec_context.sample_aspect_ratio = aspect
         if clockwise or mirrored:
             stream.set_display_rotation(-clockwise, hflip=mirrored)
-        tracks = [add_sound(container, sound) for sound in sounds]
+        tracks = [add_audio(container, audio) for audio in audio_tracks]
         text = add_subtitles(container, subtitles) if subtitles else None
         if chapters:
             container.set_chapters(
@@ -93,8 +102,8 @@ def write_clip(
             )
         container.start_encoding()
         length = float((ticks[-1] - ticks[0] + 1) * time_base) if ticks else 0.4
-        for track, sound in zip(tracks, sounds, strict=True):
-            write_sound(container, track, sound, length)
+        for track, audio in zip(tracks, audio_tracks, strict=True):
+            write_audio(container, track, audio, length)
         if text is not None:
             for number in range(2):
                 packet = av.Packet(f"Line {number}".encode() if subtitles != "mov_text" else mov_text(number))
@@ -122,7 +131,7 @@ def variable_rate(path: Path) -> Fingerprint:
 
 
 def b_frames(path: Path) -> Fingerprint:
-    """B-frames in pyramids and two groups of pictures: dts begin below zero."""
+    """B-frames in pyramids and two GOPs: dts begin below zero."""
     options = {"bf": "3", "b-pyramid": "normal", "g": "6", "x264-params": "b-adapt=0:scenecut=0"}
     return write_clip(path, options=options, matrix=_BT709)
 
@@ -212,10 +221,12 @@ def lossless_rgb(path: Path) -> Fingerprint:
 
 
 def many_tracks(path: Path) -> Fingerprint:
-    """5.1 sound, a second track in French, subtitles (the container's own kind), chapters, a title."""
+    """5.1 audio, a second track in French, subtitles (the container's own kind), chapters, a title."""
     kind = "srt" if path.suffix == ".mkv" else "mov_text"
-    sounds = (Sound(layout="5.1", language="eng"), Sound(layout="mono", language="fra"))
-    return write_clip(path, sounds=sounds, subtitles=kind, chapters=True, title="Many tracks", matrix=_BT709)
+    audio_tracks = (AudioSpec(layout="5.1", language="eng"), AudioSpec(layout="mono", language="fra"))
+    return write_clip(
+        path, audio_tracks=audio_tracks, subtitles=kind, chapters=True, title="Many tracks", matrix=_BT709
+    )
 
 
 def one_frame(path: Path) -> Fingerprint:
@@ -224,11 +235,11 @@ def one_frame(path: Path) -> Fingerprint:
 
 
 def no_frames(path: Path) -> Fingerprint:
-    """A video track without a single frame, beside a sound track."""
-    return write_clip(path, ticks=(), sounds=(Sound(),))
+    """A video track without a single frame, beside an audio track."""
+    return write_clip(path, ticks=(), audio_tracks=(AudioSpec(),))
 
 
-def sound_only(path: Path) -> Path:
+def audio_only(path: Path) -> Path:
     """A WAV file of 0.1 s."""
     with wave.open(str(path), "wb") as file:
         file.setnchannels(1)
@@ -270,7 +281,7 @@ def damaged(path: Path) -> Fingerprint:
 def _frame(
     index: int, width: int, height: int, pix_fmt: str, matrix: int | None, full: bool
 ) -> av.VideoFrame:
-    rgb = av.VideoFrame.from_ndarray(picture(index, width, height), "rgb24")
+    rgb = av.VideoFrame.from_ndarray(fingerprint_image(index, width, height), "rgb24")
     if not pix_fmt.startswith("yuv"):
         return rgb.reformat(format=pix_fmt)
     assumed = _BT709 if width >= 1280 or height >= 720 else _BT601

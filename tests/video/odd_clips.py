@@ -104,7 +104,7 @@ def flv_without_offsets(path: Path) -> Path:
 
 
 def without_its_beginning(path: Path, codec: str, parameters: tuple[str, ...] = ()) -> Path:
-    """A transport stream cut at its second key frame, whose leading pictures are still there."""
+    """A transport stream cut at its second key frame, whose leading frames are still there."""
     scene = (*SCENE[:3], "testsrc2=s=112x64:r=25:d=2.8") if codec == "libvvenc" else SCENE
     whole = encoded(path.with_name("whole.ts"), "-c:v", codec, *parameters, scene=scene)
     with av.open(str(whole)) as source, av.open(str(path), "w") as target:
@@ -119,14 +119,14 @@ def without_its_beginning(path: Path, codec: str, parameters: tuple[str, ...] = 
 
 
 def hevc_radl(path: Path) -> Path:
-    """HEVC whose leading pictures can be decoded."""
+    """HEVC whose leading frames can be decoded."""
     return without_its_beginning(
         path, "libx265", ("-x265-params", "log-level=none:keyint=12:radl=2:open-gop=0")
     )
 
 
 def hevc_rasl(path: Path) -> Path:
-    """HEVC whose leading pictures can't."""
+    """HEVC whose leading frames can't."""
     return without_its_beginning(path, "libx265", ("-x265-params", "log-level=none:keyint=12:open-gop=1"))
 
 
@@ -143,9 +143,9 @@ def h264_open(path: Path) -> Path:
     return without_its_beginning(path, "libx264", parameters)
 
 
-def joined(path: Path, sound: bool = True) -> Path:
+def joined(path: Path, audio: bool = True) -> Path:
     """Two transport streams end to end: the clock starts again."""
-    tone = ("-f", "lavfi", "-i", "sine=d=1.2", "-c:a", "aac", "-b:a", "32k") if sound else ()
+    tone = ("-f", "lavfi", "-i", "sine=d=1.2", "-c:a", "aac", "-b:a", "32k") if audio else ()
     part = path.with_name("part.ts")
     ffmpeg(*SCENE, *tone[:4], *H264, *tone[4:], str(part))
     path.write_bytes(part.read_bytes() * 2)
@@ -174,7 +174,7 @@ def interlaced(path: Path, codec: str = "libx264") -> Path:
 
 
 def telecined(path: Path) -> Path:
-    """Film on video: 3:2 pulldown."""
+    """Telecine: 3:2 pulldown."""
     scene = ("-f", "lavfi", "-i", "testsrc2=s=112x64:r=24000/1001:d=2,telecine=first_field=top")
     return encoded(path, "-c:v", "mpeg2video", "-q:v", "2", "-flags", "+ildct+ilme", scene=scene)
 
@@ -188,13 +188,13 @@ def field_pairs(path: Path, frames: int = 6) -> Path:
 
 
 def _paff(frames: int) -> list[tuple[int, str]]:
-    # Main profile, level 1; picture order by type 0; 1 x 1 map units; fields allowed; no cropping, no VUI.
+    # Main profile, level 1; POC by type 0; 1 x 1 map units; fields allowed; no cropping, no VUI.
     parameters = _bits(77, 8) + _bits(0, 8) + _bits(10, 8) + _ue(0) + _ue(0) + _ue(0) + _ue(0) + _ue(1) + "0"
     parameters += _ue(0) + _ue(0) + "0" + "0" + "1" + "0" + "0"
-    picture = (
+    image = (
         _ue(0) + _ue(0) + "0" + "0" + _ue(0) + _ue(0) + _ue(0) + "0" + "00" + _ue(0) + _ue(0) + _ue(0) + "000"
     )
-    units = [(0x67, parameters), (0x68, picture)]
+    units = [(0x67, parameters), (0x68, image)]
     for number in range(frames):
         for bottom in (0, 1):
             # first_mb, I slice, pps, frame_num, field_pic, bottom; idr_pic_id, poc lsb, marking, qp delta
@@ -266,7 +266,7 @@ TIMES: dict[str, Maker] = {
     "cut_vvc.ts": vvc,
     "cut_h264.ts": h264_open,
     "joined.ts": joined,
-    "joined_silent.ts": lambda path: joined(path, sound=False),
+    "joined_silent.ts": lambda path: joined(path, audio=False),
     "wrapped.ts": wrapped,
     "wrapped_at_once.ts": lambda path: wrapped(path, 95443.0),
     "interlaced.mp4": interlaced,
@@ -276,7 +276,7 @@ TIMES: dict[str, Maker] = {
 """Kinds whose times are hard to tell."""
 
 
-def with_sound(path: Path, codec: str, *words: str) -> Path:
+def with_audio(path: Path, codec: str, *words: str) -> Path:
     """The scene with a tone in this codec."""
     tone = ("-f", "lavfi", "-i", "sine=440:r=44100:d=1.2")
     return encoded(path, *H264, "-c:a", codec, "-strict", "-2", *words, scene=(*SCENE, *tone))
@@ -284,16 +284,16 @@ def with_sound(path: Path, codec: str, *words: str) -> Path:
 
 def with_timecode(path: Path) -> Path:
     """A timecode track, as cameras and editors write it."""
-    return with_sound(path, "pcm_s16le", "-timecode", "10:00:00:00")
+    return with_audio(path, "pcm_s16le", "-timecode", "10:00:00:00")
 
 
 def with_cover(path: Path) -> Path:
-    """A cover beside the picture, as music players show it."""
-    picture = path.with_name("cover.png")
-    ffmpeg("-f", "lavfi", "-i", "color=red:s=16x16", "-frames:v", "1", str(picture))
-    plain = with_sound(path.with_name(f"plain{path.suffix}"), "aac")
+    """A cover beside the image, as music players show it."""
+    image = path.with_name("cover.png")
+    ffmpeg("-f", "lavfi", "-i", "color=red:s=16x16", "-frames:v", "1", str(image))
+    plain = with_audio(path.with_name(f"plain{path.suffix}"), "aac")
     words = ("-map", "0", "-map", "1", "-c", "copy", "-disposition:v:1", "attached_pic")
-    ffmpeg("-i", str(plain), "-i", str(picture), *words, str(path))
+    ffmpeg("-i", str(plain), "-i", str(image), *words, str(path))
     return path
 
 

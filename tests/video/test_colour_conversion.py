@@ -1,4 +1,4 @@
-"""HDR that stays HDR, and log footage through a table."""
+"""HDR that stays HDR, and log footage through a LUT."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SETTINGS = StylizeSettings(style="none", device="cpu", hdr="keep")
 
 
 def swapped(path: Path, begin: str = "") -> Path:
-    """A table that exchanges red and blue."""
+    """A LUT that exchanges red and blue."""
     rows = "".join(f"{b} {g} {r}\n" for b in (0, 1) for g in (0, 1) for r in (0, 1))
     path.write_bytes((begin + "LUT_3D_SIZE 2\r\n" + rows.replace("\n", "\r\n")).encode("utf-8"))
     return path
@@ -41,7 +41,7 @@ def make_levels(folder: Path) -> Path:
 
 
 @pytest.mark.parametrize("maker", [make_clips.hdr10, make_clips.hlg])
-def test_an_unpainted_picture_gets_its_light_back(tmp_path: Path, maker) -> None:  # type: ignore[no-untyped-def]
+def test_an_unstylized_frame_is_restored_to_hdr(tmp_path: Path, maker) -> None:  # type: ignore[no-untyped-def]
     info = probe(maker(tmp_path / "in.mp4").path)
     scene = (smooth(2, dtype=torch.uint16).to(torch.int32) * 3 // 4).to(torch.uint16)
     clip = Clip(scene, read(tmp_path / "in.mp4").pts[:2])
@@ -51,13 +51,13 @@ def test_an_unpainted_picture_gets_its_light_back(tmp_path: Path, maker) -> None
     assert float(codes.mean()) < 0.5 and float(codes.quantile(0.99)) < 3
 
 
-def test_white_paint_is_no_lamp(tmp_path: Path) -> None:
+def test_stylized_white_does_not_glow(tmp_path: Path) -> None:
     """Where the source has no highlight, nothing becomes brighter than paper."""
     info = probe(make_clips.hdr10(tmp_path / "in.mp4").path)
     grey = torch.full((1, 3, 64, 64), 28000, dtype=torch.int32).to(torch.uint16)  # 50 cd/m²
     mapped, lights = tonemap_reversibly(Clip(grey, (info.start,)), info)
-    painted = Clip(torch.full_like(mapped.pixels.int(), 65535).to(torch.uint16), mapped.pts)
-    assert int(restore_hdr(painted, lights, info).pixels.int().max()) / 65535 < 0.585  # 203 cd/m² in PQ
+    stylized = Clip(torch.full_like(mapped.pixels.int(), 65535).to(torch.uint16), mapped.pts)
+    assert int(restore_hdr(stylized, lights, info).pixels.int().max()) / 65535 < 0.585  # 203 cd/m² in PQ
 
 
 @pytest.mark.parametrize(("output", "codec"), [("out.mp4", "hevc"), ("out.webm", "av1")])
@@ -72,7 +72,7 @@ def test_hdr_stays_hdr_if_it_is_asked_for(tmp_path: Path, output: str, codec: st
 
 
 @pytest.mark.parametrize("output", ["out.mp4", "out.mov", "out.mkv", "out.webm"])
-def test_levels_of_hdr10_stay_where_nothing_is_painted(tmp_path: Path, output: str) -> None:
+def test_levels_of_hdr10_stay_where_nothing_is_stylized(tmp_path: Path, output: str) -> None:
     stylize(make_levels(tmp_path), tmp_path / output, SETTINGS)
     levels = probe(tmp_path / output).side_data.levels
     assert levels is not None and levels.content == (3900, 640)
@@ -80,7 +80,7 @@ def test_levels_of_hdr10_stay_where_nothing_is_painted(tmp_path: Path, output: s
     assert levels.primaries == pytest.approx((0.68, 0.32, 0.265, 0.69, 0.15, 0.06, 0.3127, 0.329), abs=1e-4)
 
 
-def test_painted_hdr_has_levels_that_hold_for_it(tmp_path: Path) -> None:
+def test_stylized_hdr_has_levels_that_hold_for_it(tmp_path: Path) -> None:
     Image.new("RGB", (64, 64), (90, 60, 40)).save(tmp_path / "like.png")
     stylize(make_levels(tmp_path), tmp_path / "out.mp4", replace(SETTINGS, like=tmp_path / "like.png"))
     levels = probe(tmp_path / "out.mp4").side_data.levels
@@ -110,7 +110,7 @@ def test_sdr_doesnt_mind(tmp_path: Path, clip: Path) -> None:
 
 
 @pytest.mark.parametrize("begin", ["", "\ufeff", 'TITLE "Grün"\r\n'])
-def test_a_table_is_applied_before_painting(tmp_path: Path, clip: Path, begin: str) -> None:
+def test_a_lut_is_applied_before_stylization(tmp_path: Path, clip: Path, begin: str) -> None:
     lut = swapped(tmp_path / "it's [a] look: 1.cube", begin)
     stylize(clip, tmp_path / "out.mkv", replace(SETTINGS, hdr="sdr", codec="ffv1", lut=lut))
     before, after = read(clip).pixels.int(), read(tmp_path / "out.mkv").pixels.int()
@@ -119,8 +119,8 @@ def test_a_table_is_applied_before_painting(tmp_path: Path, clip: Path, begin: s
 
 def test_frames_for_programs_are_graded_too(tmp_path: Path, clip: Path) -> None:
     settings = replace(SETTINGS, hdr="sdr", lut=swapped(tmp_path / "a.cube"))
-    found = next(iter(frames(clip, settings))).pixels
-    assert np.abs(found[..., ::-1].astype(int) - read(clip).pixels[0].permute(1, 2, 0).numpy()).max() <= 1
+    actual = next(iter(frames(clip, settings))).pixels
+    assert np.abs(actual[..., ::-1].astype(int) - read(clip).pixels[0].permute(1, 2, 0).numpy()).max() <= 1
 
 
 def test_a_reader_shows_hdr_as_a_screen_does(tmp_path: Path) -> None:
@@ -130,14 +130,14 @@ def test_a_reader_shows_hdr_as_a_screen_does(tmp_path: Path) -> None:
         assert shown.array.dtype == np.uint8 and read_.array.dtype == np.uint16
 
 
-def test_a_table_makes_sdr_of_log_footage_tagged_as_hdr(tmp_path: Path) -> None:
+def test_a_lut_makes_sdr_of_log_footage_tagged_as_hdr(tmp_path: Path) -> None:
     source = make_clips.hlg(tmp_path / "in.mp4").path
     stylize(source, tmp_path / "out.mp4", replace(SETTINGS, hdr="sdr", lut=swapped(tmp_path / "a.cube")))
     assert probe(tmp_path / "out.mp4").color.transfer == "bt709"
 
 
 @pytest.mark.parametrize("text", ["", "words", "LUT_3D_SIZE 4\n0 0 0\n", "LUT_3D_SIZE 100000\n0 0 0\n"])
-def test_what_is_no_table_is_refused_in_one_line(tmp_path: Path, clip: Path, text: str) -> None:
+def test_an_invalid_lut_is_refused_in_one_line(tmp_path: Path, clip: Path, text: str) -> None:
     (tmp_path / "bad.cube").write_text(text)
     with open_video(clip) as reader, pytest.raises(InputError, match=r"bad\.cube") as caught:
         ColourConversion(reader.info, lut=tmp_path / "bad.cube")
@@ -150,8 +150,8 @@ def test_lights_of_frames_that_are_passed_over_are_forgotten(tmp_path: Path) -> 
     info = probe(make_clips.hlg(tmp_path / "in.mp4").path)
     clips = [read(tmp_path / "in.mp4").part(index, index + 1) for index in range(4)]
     grade = ColourConversion(info, "keep")
-    painted = [grade.before(clip) for clip in clips]
-    grade.forget(painted[1])
-    assert isinstance(after := grade.after(painted[3]), Clip) and after.pixels.dtype is torch.uint16
-    assert not grade._taken
+    stylized = [grade.before(clip) for clip in clips]
+    grade.forget(stylized[1])
+    assert isinstance(after := grade.after(stylized[3]), Clip) and after.pixels.dtype is torch.uint16
+    assert not grade._residuals
     assert np.asarray(after.pixels).shape == np.asarray(clips[3].pixels).shape

@@ -1,4 +1,4 @@
-"""`compare`: both pictures whole, in their places, every frame of the shorter one, with A's sound."""
+"""`compare`: both images whole, in their places, every frame of the shorter one, with A's audio."""
 
 from __future__ import annotations
 
@@ -20,13 +20,15 @@ from scenivid.video.tonemap import tonemap
 RED, BLUE = (200, 30, 30), (30, 30, 200)
 
 
-def _clip(path: Path, colour: tuple[int, int, int], frames: int, size: tuple[int, int], sound: bool) -> Path:
+def _clip(
+    path: Path, colour: tuple[int, int, int], frames: int, size: tuple[int, int], with_audio: bool
+) -> Path:
     """A flat video at 25 frames a second; `size` is width and height."""
     with av.open(str(path), "w") as file:
         video = file.add_stream("libx264", rate=25, options={"crf": "10"})
         context = video.codec_context
         context.width, context.height, context.pix_fmt = *size, "yuv420p"
-        if sound:
+        if with_audio:
             audio = file.add_stream("aac", rate=16000)
         for index in range(frames):
             pixels = np.full((size[1], size[0], 3), colour, np.uint8)
@@ -34,7 +36,7 @@ def _clip(path: Path, colour: tuple[int, int, int], frames: int, size: tuple[int
             frame.pts, frame.time_base = index, Fraction(1, 25)
             file.mux(video.encode(frame))
         file.mux(video.encode())
-        if sound:
+        if with_audio:
             heard = av.AudioFrame.from_ndarray(np.zeros((1, 640 * frames), np.float32), "flt", "mono")
             heard.sample_rate = 16000
             file.mux(audio.encode(heard))
@@ -44,10 +46,10 @@ def _clip(path: Path, colour: tuple[int, int, int], frames: int, size: tuple[int
 
 @pytest.fixture
 def clips(tmp_path: Path) -> tuple[Path, Path]:
-    """Red with sound, 12 frames of 64×48; blue, 9 frames of 128×96."""
+    """Red with audio, 12 frames of 64×48; blue, 9 frames of 128×96."""
     return (
-        _clip(tmp_path / "a.mp4", RED, 12, (64, 48), sound=True),
-        _clip(tmp_path / "b.mp4", BLUE, 9, (128, 96), sound=False),
+        _clip(tmp_path / "a.mp4", RED, 12, (64, 48), with_audio=True),
+        _clip(tmp_path / "b.mp4", BLUE, 9, (128, 96), with_audio=False),
     )
 
 
@@ -61,11 +63,11 @@ def test_the_command_puts_b_beside_or_below_a(
     assert stopped.value.code == 0 and str(output) in capsys.readouterr().out
     with av.open(str(output)) as file:
         assert [stream.codec_context.name for stream in file.streams.audio] == ["aac"]
-        pictures = [frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)]
-    assert len(pictures) == 9
-    assert {picture.shape for picture in pictures} == {(96, 64, 3) if stacked else (48, 128, 3)}
-    for picture in pictures:
-        one, other = np.array_split(picture.astype(int), 2, axis=0 if stacked else 1)
+        images = [frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)]
+    assert len(images) == 9
+    assert {image.shape for image in images} == {(96, 64, 3) if stacked else (48, 128, 3)}
+    for image in images:
+        one, other = np.array_split(image.astype(int), 2, axis=0 if stacked else 1)
         if not stacked:  # 4:2:0 chroma of the seam is of both
             one, other = one[:, :-2], other[:, 2:]
         assert np.abs(one - RED).max() < 12 and np.abs(other - BLUE).max() < 12
@@ -144,10 +146,10 @@ def test_hdr_is_tone_mapped_as_for_styles(tmp_path: Path) -> None:
     assert any("tone-mapped" in note for note in notes)
     with open_video(made, "pyav") as reader, open_video(tmp_path / "out.mkv", "pyav") as joined:
         (source,), (shown,) = reader.clips(100), joined.clips(100)
-        wanted = to_float(tonemap(source, reader.info).pixels)
-        found = to_float(shown.pixels)[..., : reader.info.width]
-        assert found.shape == wanted.shape
-        assert float((found - wanted).abs().mean()) * 255 <= 3
+        expected = to_float(tonemap(source, reader.info).pixels)
+        actual = to_float(shown.pixels)[..., : reader.info.width]
+        assert actual.shape == expected.shape
+        assert float((actual - expected).abs().mean()) * 255 <= 3
 
 
 def test_folders_of_frames_can_be_compared(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from av.container import InputContainer
 from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
-from clip_cache import Shelf
+from clip_cache import ClipCache
 from make_clips import Fingerprint
 
 from scenivid.video import describe as first
@@ -39,26 +39,26 @@ def _pixels(frame: VideoFrame) -> np.ndarray:
 @pytest.mark.parametrize("make", [make_clips.b_frames, make_clips.open_groups, make_clips.ten_bit])
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
 def test_it_is_the_one_that_decoding_all_gives_first(
-    shelf: Shelf, make: Callable[[Path], Fingerprint], suffix: str
+    clip_cache: ClipCache, make: Callable[[Path], Fingerprint], suffix: str
 ) -> None:
-    path = shelf.take(make, suffix).path
+    path = clip_cache.take(make, suffix).path
     frame, following = _taken(path)
     with av.open(str(path)) as container:
-        wanted = next(container.decode(video=0))
-    assert np.array_equal(_pixels(frame), _pixels(wanted))
+        expected = next(container.decode(video=0))
+    assert np.array_equal(_pixels(frame), _pixels(expected))
     assert (frame.pts, frame.color_range, frame.colorspace) == (
-        wanted.pts,
-        wanted.color_range,
-        wanted.colorspace,
+        expected.pts,
+        expected.color_range,
+        expected.colorspace,
     )
     if suffix != ".ts" and frame.format.name == "yuv420p":
         assert following.dts == _second(path).dts  # frames that are shown later were not waited for
 
 
 def test_a_decoder_that_gives_none_at_once_is_asked_with_more_packets(
-    shelf: Shelf, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    path = shelf.take(make_clips.b_frames).path
+    path = clip_cache.take(make_clips.b_frames).path
     frame, _ = _taken(path)
 
     class Late:
@@ -82,16 +82,16 @@ def test_a_decoder_that_gives_none_at_once_is_asked_with_more_packets(
     "make", [make_clips.b_frames, make_clips.rotated, make_clips.anamorphic, make_clips.hdr10]
 )
 def test_what_an_mp4_says_of_itself_needs_no_decoding_on_opening(
-    shelf: Shelf, monkeypatch: pytest.MonkeyPatch, make: Callable[..., Fingerprint]
+    clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch, make: Callable[..., Fingerprint]
 ) -> None:
     from scenivid.video import open as opening
 
     more = {"clockwise": 90} if make is make_clips.rotated else {}
-    path = shelf.take(make, **more).path
-    found = opening.probe(path)
+    path = clip_cache.take(make, **more).path
+    actual = opening.probe(path)
 
     def decoding(path: Path, **how: object) -> InputContainer:
         return open_container(path, skip_decode=False)
 
     monkeypatch.setattr(opening, "open_container", decoding)
-    assert opening.probe(path) == found
+    assert opening.probe(path) == actual

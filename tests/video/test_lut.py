@@ -1,4 +1,4 @@
-"""Colour tables as editors and cameras' makers write them."""
+"""LUTs as editors and cameras' makers write them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SQUARED = np.stack([(COLOURS[:, 0] / 255) ** 2 * 255, COLOURS[:, 1], COLOURS[:, 
 
 
 def through(path: Path, text: str | bytes, depth: Depth = np.uint8) -> npt.NDArray[np.float64]:
-    """`COLOURS` through a table, in 255ths."""
+    """`COLOURS` through a LUT, in 255ths."""
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     made = Lut(path)(Clip(convert_depth(COLOURS.T[None, :, None, :], depth), (Fraction(0),))).array
     assert made.dtype == depth
@@ -50,7 +50,7 @@ def test_every_dialect_gives_the_same_colours(
     assert np.abs(through(tmp_path / "a.cube", text, depth) - expected).max() <= 1
 
 
-def test_a_table_is_stretched_over_the_range_it_is_made_for(tmp_path: Path) -> None:
+def test_a_lut_is_stretched_over_the_range_it_is_made_for(tmp_path: Path) -> None:
     expected = np.clip((COLOURS / 255 - 0.25) / 0.5, 0, 1) * 255
     identity = CUBE.replace("0.5", "1")
     for text in (
@@ -62,7 +62,7 @@ def test_a_table_is_stretched_over_the_range_it_is_made_for(tmp_path: Path) -> N
         assert np.abs(through(tmp_path / "a.cube", text) - expected).max() <= 1
 
 
-def test_tables_for_video_range_get_it(tmp_path: Path) -> None:
+def test_luts_for_video_range_get_it(tmp_path: Path) -> None:
     """Resolve's specification: black is 64 and white 940 of 1023."""
     low, high = 64 / 1023, 940 / 1023
     stored = low + COLOURS / 255 * (high - low)
@@ -74,7 +74,7 @@ def test_tables_for_video_range_get_it(tmp_path: Path) -> None:
 
 
 def test_a_curve_before_a_cube_loses_no_levels(tmp_path: Path) -> None:
-    """Log footage has its picture in few levels, which a rounding between the two would take apart."""
+    """Log footage has its image in few levels, which a rounding between the two would take apart."""
     steep = "LUT_1D_SIZE 2\nLUT_3D_SIZE 2\n0 0 0\n0.1 0.1 0.1\n"
     back = "".join(
         f"{10 * red} {10 * green} {10 * blue}\n" for blue in (0, 1) for green in (0, 1) for red in (0, 1)
@@ -96,7 +96,7 @@ def test_a_curve_before_a_cube_loses_no_levels(tmp_path: Path) -> None:
         ("LUT_3D_SIZE 2\nDOMAIN_MIN 0 0\n" + CUBE, "is not numeric"),
     ],
 )
-def test_what_is_wrong_with_a_table_is_said(tmp_path: Path, text: str, said: str) -> None:
+def test_what_is_wrong_with_a_lut_is_reported(tmp_path: Path, text: str, said: str) -> None:
     with pytest.raises(InputError, match=said) as caught:
         through(tmp_path / "bad.cube", text)
     assert "bad.cube" in str(caught.value) and "\n" not in str(caught.value)

@@ -88,7 +88,7 @@ def test_too_many_pixels_are_refused_and_leave_nothing(clip):
         (lambda path: make_clips.rotated(path, 90), "70%"),
     ],
 )
-def test_a_resized_video_shows_the_same_picture_at_the_same_times(tmp_path, make, size, codec):
+def test_a_resized_video_shows_the_same_image_at_the_same_times(tmp_path, make, size, codec):
     make(source := tmp_path / "in.mp4")
     settings = replace(IDENTITY, codec=codec, duration=Fraction(1, 5))
     stylize(source, tmp_path / "whole.mkv", settings)
@@ -168,19 +168,19 @@ def test_the_summary_says_that_a_draft_is_smaller(clip, monkeypatch, capsys):
 def test_large_frames_in_slices_give_the_same_bytes_in_any_number_of_runs(tmp_path, monkeypatch):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(8, 4))
     monkeypatch.setattr(encoders, "_LARGE", 0)
-    film = make_film(tmp_path / "in.mp4", size=(96, 160), shots=4)
-    check_ways(film, StylizeSettings("none"))
+    video = make_film(tmp_path / "in.mp4", size=(96, 160), shots=4)
+    check_ways(video, StylizeSettings("none"))
     assert b"sliced_threads=1" in (tmp_path / "whole.mp4").read_bytes()
     assert (
-        np.abs(_read(tmp_path / "whole.mp4")[1] - _read(film)[1].astype(int)).mean() < 5
+        np.abs(_read(tmp_path / "whole.mp4")[1] - _read(video)[1].astype(int)).mean() < 5
     )  # coding noise is 3
 
 
-def test_the_options_for_large_frames_keep_the_header_that_earlier_pieces_need(tmp_path, monkeypatch):
-    film, headers = make_film(tmp_path / "in.mp4", size=(96, 160), shots=1), []
+def test_the_options_for_large_frames_keep_the_header_that_earlier_segments_need(tmp_path, monkeypatch):
+    video, headers = make_film(tmp_path / "in.mp4", size=(96, 160), shots=1), []
     for large in (0, 10**9):
         monkeypatch.setattr(encoders, "_LARGE", large)
-        stylize(film, tmp_path / "out.mp4", StylizeSettings("none", overwrite=True))
+        stylize(video, tmp_path / "out.mp4", StylizeSettings("none", overwrite=True))
         with av.open(str(tmp_path / "out.mp4")) as container:
             headers.append(container.streams.video[0].codec_context.extradata)
     assert headers[0] and headers[0] == headers[1]

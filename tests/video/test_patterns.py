@@ -19,7 +19,7 @@ SETTINGS = StylizeSettings(style="none", device="cpu")
 
 @pytest.fixture
 def frames(tmp_path: Path) -> Path:
-    """Three numbered frames, a picture that is none of them, and an older sequence."""
+    """Three numbered frames, an image that is none of them, and an older sequence."""
     folder = tmp_path / "frames"
     folder.mkdir()
     for value, name in enumerate(["0001.png", "0002.png", "0010.png", "poster.png", "7.png", "b01.jpg"]):

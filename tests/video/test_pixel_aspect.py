@@ -39,9 +39,9 @@ def test_where_there_is_no_place_for_it_a_note_says_so(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("suffix", [".png", ".jpg", ".tif", ".bmp"])
 def test_the_resolution_of_a_scan_gives_the_shape(tmp_path: Path, suffix: str) -> None:
-    picture = Image.fromarray(np.zeros((8, 8, 3), np.uint8))
+    image = Image.fromarray(np.zeros((8, 8, 3), np.uint8))
     for dpi, shape in (((300, 300), 1), ((72, 72.1), 1), ((0, 72), 1), ((300, 600), 2), ((1, 9999), 1)):
-        picture.save(tmp_path / f"in{suffix}", dpi=dpi)
+        image.save(tmp_path / f"in{suffix}", dpi=dpi)
         assert read_pixel_aspect(tmp_path / f"in{suffix}") == shape
 
 

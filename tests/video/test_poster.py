@@ -26,10 +26,10 @@ def test_blank_beginnings_are_passed_over(tmp_path: Path, begins: str, suffix: s
     assert Fraction(3, 4) < poster_time(encoded(tmp_path / f"in{suffix}", scene=scene)) <= 1
 
 
-def test_a_folder_of_frames_has_one_too_and_a_blank_film_its_first(tmp_path: Path) -> None:
-    picture = cv2.resize(np.random.default_rng(0).integers(0, 255, (9, 16, 3), np.uint8), (160, 90))
+def test_a_folder_of_frames_has_one_too_and_a_blank_video_its_first(tmp_path: Path) -> None:
+    image = cv2.resize(np.random.default_rng(0).integers(0, 255, (9, 16, 3), np.uint8), (160, 90))
     for number in range(10):
-        cv2.imwrite(str(tmp_path / f"{number}.png"), picture * (number > 5))
+        cv2.imwrite(str(tmp_path / f"{number}.png"), image * (number > 5))
     assert poster_time(tmp_path) == Fraction(6, 24)
     assert poster_time(tmp_path / "1.png") == 0
     assert poster_time(make_clips.one_frame(tmp_path / "one.mp4").path) == 0

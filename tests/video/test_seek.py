@@ -1,4 +1,4 @@
-"""A look at one frame shows what reading the film would, or says that it can't."""
+"""Seeking to one frame shows what reading the video would, or says that it can't."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 import make_clips
 import odd_clips
 import pytest
-from clip_cache import Shelf
+from clip_cache import ClipCache
 
 from scenivid.errors import InputError
 from scenivid.video.info import VideoInfo
@@ -25,8 +25,8 @@ LOOKED_INTO = [
 ]  # fmt: skip
 
 
-def _path(shelf: Shelf, maker: Callable[..., object], suffix: str) -> Path:
-    made = shelf.take(maker, suffix)
+def _path(clip_cache: ClipCache, maker: Callable[..., object], suffix: str) -> Path:
+    made = clip_cache.take(maker, suffix)
     return made if isinstance(made, Path) else made.path
 
 
@@ -36,9 +36,11 @@ def _length(info: VideoInfo) -> Fraction:
 
 @pytest.mark.parametrize("maker", LOOKED_INTO)
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
-def test_it_is_the_frame_that_reading_gives(shelf: Shelf, maker: Callable[..., object], suffix: str) -> None:
-    info = probe(_path(shelf, maker, suffix))
-    found = 0
+def test_it_is_the_frame_that_reading_gives(
+    clip_cache: ClipCache, maker: Callable[..., object], suffix: str
+) -> None:
+    info = probe(_path(clip_cache, maker, suffix))
+    actual = 0
     for at in (place * _length(info) for place in PLACES):
         clip = seek_frame(info, at)
         try:
@@ -48,22 +50,22 @@ def test_it_is_the_frame_that_reading_gives(shelf: Shelf, maker: Callable[..., o
             assert clip is None
             continue
         if clip is not None:
-            found += 1
+            actual += 1
             assert clip.pts == expected.pts
             assert (clip.pixels == expected.pixels).all()
-    assert found >= len(PLACES) - 2
+    assert actual >= len(PLACES) - 2
 
 
 @pytest.mark.parametrize(
     ("maker", "suffix"),
     [(odd_clips.interlaced, ".mp4"), (odd_clips.hevc_radl, ".ts"), (odd_clips.avi, ".avi")],
 )
-def test_what_takes_more_than_a_look_is_left_to_reading(
-    shelf: Shelf, maker: Callable[..., object], suffix: str
+def test_what_takes_more_than_a_seek_returns_none(
+    clip_cache: ClipCache, maker: Callable[..., object], suffix: str
 ) -> None:
-    info = probe(_path(shelf, maker, suffix))
+    info = probe(_path(clip_cache, maker, suffix))
     assert seek_frame(info, Fraction(0)) is None
 
 
-def test_beyond_the_end_there_is_nothing(shelf: Shelf) -> None:
-    assert seek_frame(probe(_path(shelf, make_clips.plain, ".mp4")), Fraction(99)) is None
+def test_beyond_the_end_there_is_nothing(clip_cache: ClipCache) -> None:
+    assert seek_frame(probe(_path(clip_cache, make_clips.plain, ".mp4")), Fraction(99)) is None

@@ -55,18 +55,18 @@ def test_roll_off_keeps_the_dark_rises_and_ends_flat_at_white() -> None:
 
 @pytest.mark.parametrize(("transfer", "white"), [(PQ, float(light_to_pq(np.array(203.0)))), (HLG, 0.75)])
 def test_reference_white_is_bright_but_leaves_room_for_highlights(transfer: str, white: float) -> None:
-    found = _mapped(torch.full((3, 1), white), transfer)
-    assert bool(((found >= 220) & (found <= 240)).all())
+    actual = _mapped(torch.full((3, 1), white), transfer)
+    assert bool(((actual >= 220) & (actual <= 240)).all())
 
 
 @pytest.mark.parametrize("transfer", [PQ, HLG])
 def test_greys_stay_neutral_and_in_order(transfer: str) -> None:
     ramp = torch.linspace(0, 1, 500).expand(3, 500)
-    found = _mapped(ramp, transfer).int()
-    assert bool((found.amax(0) - found.amin(0) <= 1).all())
-    assert bool((found[0].diff() >= 0).all())
-    assert int(found[0, 0]) == 0 and int(found[0, -1]) == 255
-    assert len(found[0].unique()) > 150
+    actual = _mapped(ramp, transfer).int()
+    assert bool((actual.amax(0) - actual.amin(0) <= 1).all())
+    assert bool((actual[0].diff() >= 0).all())
+    assert int(actual[0, 0]) == 0 and int(actual[0, -1]) == 255
+    assert len(actual[0].unique()) > 150
 
 
 def test_both_curves_agree_on_the_same_light() -> None:
@@ -80,26 +80,26 @@ def test_both_curves_agree_on_the_same_light() -> None:
 def test_colours_outside_bt709_lose_saturation_not_hue(transfer: str) -> None:
     level = 0.4
     primaries = torch.eye(3) * level
-    found = _mapped(primaries, transfer).int()
-    assert found.argmax(0).tolist() == [0, 1, 2]
-    assert bool((found.amin(0) <= 1).all())  # on the edge of the gamut, not clipped flat
+    actual = _mapped(primaries, transfer).int()
+    assert actual.argmax(0).tolist() == [0, 1, 2]
+    assert bool((actual.amin(0) <= 1).all())  # on the edge of the gamut, not clipped flat
 
 
 def test_bt709_colours_sent_as_hdr_come_back() -> None:
     """A colour inside BT.709 and below the knee is only re-encoded: known light in, known code out."""
     linear = torch.tensor([[0.30], [0.05], [0.10]], dtype=torch.float64)  # of 203 cd/m²
-    found = _mapped(torch.from_numpy(light_to_pq(linear.numpy() * 203)), PQ, "bt709")
-    assert found.view(-1).tolist() == (255 * linear ** (1 / 2.4)).round().view(-1).int().tolist()
+    actual = _mapped(torch.from_numpy(light_to_pq(linear.numpy() * 203)), PQ, "bt709")
+    assert actual.view(-1).tolist() == (255 * linear ** (1 / 2.4)).round().view(-1).int().tolist()
 
 
 @pytest.mark.parametrize("maker", [make_clips.hdr10, make_clips.hlg])
 def test_a_made_clip_keeps_times_size_and_colours_apart(tmp_path: Path, maker) -> None:  # type: ignore[no-untyped-def]
     made = maker(tmp_path / "in.mp4")
     clip = read(made.path)
-    found = tonemap(clip, probe(made.path))
-    assert found.pts == clip.pts and found.durations == clip.durations
-    assert found.pixels.shape == clip.pixels.shape and found.pixels.dtype is torch.uint8
-    red, green, blue = found.pixels[0, :, 8, 8], found.pixels[0, :, 8, -8], found.pixels[0, :, -8, 8]
+    actual = tonemap(clip, probe(made.path))
+    assert actual.pts == clip.pts and actual.durations == clip.durations
+    assert actual.pixels.shape == clip.pixels.shape and actual.pixels.dtype is torch.uint8
+    red, green, blue = actual.pixels[0, :, 8, 8], actual.pixels[0, :, 8, -8], actual.pixels[0, :, -8, 8]
     assert [int(corner.argmax()) for corner in (red, green, blue)] == [0, 1, 2]
 
 

@@ -16,7 +16,7 @@ AnyClip = TypeVar("AnyClip", Clip, StoredClip)
 
 
 class Resizer:
-    """Bicubic scaling with a low-pass filter, by swscale: OpenCV's aliases, and its area filter is slow."""
+    """Scales clips with swscale's low-pass bicubic filter; OpenCV's bicubic aliases, and its area is slow."""
 
     def __init__(self, size: tuple[int, int]) -> None:
         """`size` is (height, width), and must be even for a `StoredClip`."""

@@ -40,7 +40,7 @@ def read_while(reader: VideoReader, change: object) -> int:
     return frames
 
 
-def test_a_recording_that_goes_on_is_said_to_have_grown(tmp_path: Path) -> None:
+def test_a_recording_that_goes_on_is_reported_to_have_grown(tmp_path: Path) -> None:
     path, rest = recording(tmp_path / "a.mkv")
 
     def grow() -> None:
@@ -76,7 +76,7 @@ def test_a_recorder_that_writes_seldom_is_waited_for(tmp_path: Path, monkeypatch
     assert frames + reader.frames_lost == 30 > frames
 
 
-def test_a_file_that_is_replaced_is_said_to_be(tmp_path: Path) -> None:
+def test_a_file_that_is_replaced_is_reported_to_be(tmp_path: Path) -> None:
     path, other = tmp_path / "a.mp4", tmp_path / "b.mp4"
     odd_clips.encoded(path, *odd_clips.H264)
     shutil.copy(path, other)

@@ -1,4 +1,4 @@
-"""No frame is lost without a word, whatever part of a file is damaged."""
+"""No frame is lost without a note, whatever part of a file is damaged."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def test_a_frame_that_cant_be_decoded_is_an_error_or_passed_over(tmp_path: Path)
         read(path, ReadSettings(on_error="skip", strict=True))
 
 
-def test_a_frame_lost_before_the_decoder_gave_any_is_told(tmp_path: Path) -> None:
+def test_a_frame_lost_before_the_decoder_gave_any_is_reported(tmp_path: Path) -> None:
     path = encoded(tmp_path / "a.mkv", *H264)
     with av.open(str(path)) as file:
         second = bytes(next(itertools.islice(file.demux(video=0), 1, None)))
@@ -120,7 +120,7 @@ def test_a_frame_lost_before_the_decoder_gave_any_is_told(tmp_path: Path) -> Non
     assert (count, lost) == (FRAMES - 1, 1)
 
 
-def test_a_first_picture_that_cant_be_decoded_is_told_where_each_stands_for_itself(tmp_path: Path) -> None:
+def test_a_first_image_that_cant_be_decoded_is_reported_where_each_stands_for_itself(tmp_path: Path) -> None:
     path = encoded(tmp_path / "a.avi", *KINDS["mjpeg.avi"])
     data = bytearray(path.read_bytes())
     at = data.index(b"\xff\xc4") + 4  # a table of how long its words are
@@ -132,7 +132,7 @@ def test_a_first_picture_that_cant_be_decoded_is_told_where_each_stands_for_itse
     assert (count, lost) == (FRAMES - 1, 1)
 
 
-def test_a_program_stream_that_ends_between_two_frames_of_a_packet_is_told(tmp_path: Path) -> None:
+def test_a_program_stream_that_ends_between_two_frames_of_a_packet_is_reported(tmp_path: Path) -> None:
     path = encoded(tmp_path / "a.mpg", *KINDS["mpeg2.mpg"], "-b:v", "100k")
     data = path.read_bytes()
     path.write_bytes(data[: data.rindex(b"\0\0\1\0")])  # where a frame begins
@@ -150,7 +150,7 @@ def test_a_file_cut_short_can_be_used_as_far_as_it_goes(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["h264.mkv", "plain.gif", "h264.flv", "theora.ogv", "moving.apng"])
-def test_a_skeleton_tells_whole_from_broken(tmp_path: Path, name: str) -> None:
+def test_the_integrity_check_detects_damage(tmp_path: Path, name: str) -> None:
     path = encoded(tmp_path / name, *KINDS[name])
     integrity = check_integrity(path)
     assert (integrity.intact, integrity.complete, integrity.closed) == (True, True, True)

@@ -12,7 +12,7 @@ import make_clips
 import odd_clips
 import pytest
 import torch
-from clip_cache import Shelf
+from clip_cache import ClipCache
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
@@ -47,9 +47,9 @@ def child(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, text: str) -> None:
 
 
 def test_a_child_that_dies_midway_is_an_error_after_the_frames_before(
-    shelf: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made, real = shelf.take(make_clips.plain), decord_child.__file__
+    made, real = clip_cache.take(make_clips.plain), decord_child.__file__
     with open_video(made.path, "decord") as reader:
         dying = f"import os, signal\nexec(open({real!r}).read().replace('pixels = np', "
         dying += "'command[\"read\"][0] < 4 or os.kill(os.getpid(), signal.SIGABRT); pixels = np'))\n"
@@ -61,30 +61,30 @@ def test_a_child_that_dies_midway_is_an_error_after_the_frames_before(
 
 
 def test_a_child_that_keeps_silent_is_given_up(
-    shelf: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     child(tmp_path, monkeypatch, "import sys\nfor line in sys.stdin: pass\n")
     monkeypatch.setattr(decord_reader, "TIMEOUT_S", 0.2)
     with (
-        open_video(shelf.take(make_clips.plain).path, "decord") as reader,
+        open_video(clip_cache.take(make_clips.plain).path, "decord") as reader,
         pytest.raises(InputError, match="decord crashed"),
     ):
         next(reader.clips(2))
 
 
 def test_where_decord_cant_be_loaded_pyav_reads_with_a_note(
-    shelf: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     broken = f"import sys\nsys.modules['decord'] = None\n__file__ = {decord_child.__file__!r}\n"
     child(tmp_path, monkeypatch, broken + f"exec(open({decord_child.__file__!r}).read())\n")
-    with open_video(shelf.take(make_clips.plain).path, "decord") as reader:
+    with open_video(clip_cache.take(make_clips.plain).path, "decord") as reader:
         assert sum(map(len, reader.clips(5))) == make_clips.FRAMES
         assert "decord can't be loaded" in reader.notes[0]
 
 
-def test_no_process_is_left(shelf: Shelf) -> None:
+def test_no_process_is_left(clip_cache: ClipCache) -> None:
     threads = threading.active_count()
-    with open_video(shelf.take(make_clips.plain).path, "decord") as reader:
+    with open_video(clip_cache.take(make_clips.plain).path, "decord") as reader:
         next(reader.clips(2))
     assert threading.active_count() == threads
     if sys.platform == "linux":
@@ -105,16 +105,16 @@ def test_importing_the_reader_doesnt_load_decord() -> None:
 
 
 def test_for_a_gpu_decord_reads_what_it_reads_as_pyav_does(
-    shelf: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    path = shelf.take(make_clips.plain).path
+    path = clip_cache.take(make_clips.plain).path
     with open_video(path) as reader:
         exact = torch.cat([clip.pixels for clip in reader.clips(4)])
     with open_video(path, batches=True) as reader:
         clips = list(reader.clips(4))
-    found = torch.cat([clip.pixels for clip in clips])
-    assert reader.decoder == "decord (auto)" and not torch.equal(found, exact)
-    assert (found.float() - exact.float()).abs().mean() < 2
+    actual = torch.cat([clip.pixels for clip in clips])
+    assert reader.decoder == "decord (auto)" and not torch.equal(actual, exact)
+    assert (actual.float() - exact.float()).abs().mean() < 2
     real = decord_child.__file__
     swapped = "answers.write(pixels[..., ::-1].tobytes())"
     turned = f"exec(open({real!r}).read().replace('answers.write(pixels.data)', '{swapped}'))"
@@ -133,15 +133,15 @@ def test_interlaced_frames_are_made_whole_for_a_gpu_too(tmp_path: Path) -> None:
 
 
 def test_a_crash_midway_leaves_the_rest_to_pyav(
-    shelf: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made, real = shelf.take(make_clips.plain), decord_child.__file__
+    made, real = clip_cache.take(make_clips.plain), decord_child.__file__
     dying = f"import os, signal\nexec(open({real!r}).read().replace('pixels = np', "
     child(tmp_path, monkeypatch, dying + "'command[\"read\"][0] < 4 or os._exit(1); pixels = np'))\n")
     with open_video(made.path, batches=True) as reader:
         assert sum(map(len, reader.clips(2))) == make_clips.FRAMES
 
 
-def test_what_decord_loses_is_pyavs_for_a_gpu_too(shelf: Shelf) -> None:
-    with open_video(shelf.take(make_clips.ten_bit).path, batches=True) as reader:
+def test_what_decord_loses_is_pyavs_for_a_gpu_too(clip_cache: ClipCache) -> None:
+    with open_video(clip_cache.take(make_clips.ten_bit).path, batches=True) as reader:
         assert reader.decoder == "pyav (auto)"

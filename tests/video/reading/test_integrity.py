@@ -1,4 +1,4 @@
-"""What FFmpeg passes over in silence shows in the skeleton of a file, or in times that can't be true."""
+"""Damage that FFmpeg skips silently is found in the container structure or in implausible timestamps."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def block_in_pieces(path: Path) -> None:
 
 
 def index_entry_gone(path: Path) -> None:
-    """An index of an AVI in which a frame and a piece of sound are far too large."""
+    """An index of an AVI in which a frame and a piece of audio are far too large."""
     begin = path.read_bytes().rindex(b"idx1") + 8
     at = path.read_bytes().index(b"00dc", begin + 16 * 12)
     spoil(path, at + 12, b"\xff\xff\xff\x7f")
@@ -113,7 +113,7 @@ def key_frame_far_away(path: Path) -> None:
 
 
 def picture_lost_in_its_neighbour(path: Path) -> None:
-    """A picture of a transport stream without its start code: it counts as the end of the one before."""
+    """An image of a transport stream without its start code: it counts as the end of the one before."""
     data = path.read_bytes()
     at = 0
     for _ in range(20):
@@ -122,7 +122,7 @@ def picture_lost_in_its_neighbour(path: Path) -> None:
 
 
 def picture_of_no_kind(path: Path) -> None:
-    """The header of a picture of MPEG-4, made senseless: the decoder says nothing and gives nothing."""
+    """The header of an image of MPEG-4, made senseless: the decoder says nothing and gives nothing."""
     data, at = path.read_bytes(), 0
     for _ in range(9):
         at = data.index(b"\0\0\1\xb6", at + 1)
@@ -141,11 +141,11 @@ def no_media_header(path: Path) -> None:
 
 def no_start(path: Path) -> None:
     """A frame of a transport stream whose start code has become something else."""
-    data, found = path.read_bytes(), 0
+    data, actual = path.read_bytes(), 0
     for at in range(0, len(data), 188):
         begins, pid = data[at + 1] & 0x40, (data[at + 1] & 0x1F) << 8 | data[at + 2]
-        found += begins > 0 and pid == 256
-        if found == 20:
+        actual += begins > 0 and pid == 256
+        if actual == 20:
             spoil(path, data.index(b"\0\0\1\xe0", at), b"\x99\x88\x77")
             return
 
@@ -156,7 +156,7 @@ def unmarked(path: Path) -> None:
 
 
 def first_frame_spoilt(path: Path) -> None:
-    """The header of the first picture of an MPEG program stream, made senseless."""
+    """The header of the first image of an MPEG program stream, made senseless."""
     at = path.read_bytes().index(b"\0\0\1\0")
     spoil(path, at, b"\xff" * 12)
 
@@ -167,11 +167,11 @@ def last_packets_zeroed(path: Path) -> None:
     spoil(path, path.stat().st_size - 4 * size, bytes(2 * size))
 
 
-SOUND = ("-f", "lavfi", "-i", "sine=440:d=1.2")
+AUDIO = ("-f", "lavfi", "-i", "sine=440:d=1.2")
 SPOILT = {
     "track.mkv": (("-c:v", "ffv1"), block_of_no_track),
     "pieces.mkv": (H264, block_in_pieces),
-    "index.avi": ((*SOUND, *MPEG4), index_entry_gone),
+    "index.avi": ((*AUDIO, *MPEG4), index_entry_gone),
     "chunk.avi": (MPEG4, chunk_renamed),
     "end.avi": (MPEG4, chunk_without_end),
     "stsc.mp4": (H264, sample_of_no_chunk),
@@ -194,7 +194,7 @@ SPOILT = {
 
 
 @pytest.mark.parametrize("name", SPOILT)
-def test_what_the_skeleton_lost_is_said(tmp_path: Path, name: str) -> None:
+def test_structural_damage_is_reported(tmp_path: Path, name: str) -> None:
     words, spoilt = SPOILT[name]
     path = encoded(tmp_path / name, *words)
     assert read(path, strict=True) == (FRAMES, (), 0)
@@ -207,8 +207,8 @@ def test_what_the_skeleton_lost_is_said(tmp_path: Path, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["a.avi", "a.mp4", "a.mov", "a.ts", "a.m2ts", "a.wmv", "a.mkv", "a.mpg"])
-def test_a_sound_file_with_sound_has_a_sound_skeleton(tmp_path: Path, name: str) -> None:
-    integrity = check_integrity(encoded(tmp_path / name, *SOUND, *MPEG4))
+def test_an_undamaged_file_with_audio_is_intact(tmp_path: Path, name: str) -> None:
+    integrity = check_integrity(encoded(tmp_path / name, *AUDIO, *MPEG4))
     assert (integrity.intact, integrity.complete, integrity.closed, integrity.indexed_frames) == (
         True,
         True,
@@ -223,7 +223,7 @@ def test_frames_of_a_codec_that_is_not_described_are_damage(tmp_path: Path) -> N
     assert not check_integrity(path).intact
 
 
-def test_pieces_and_edits_of_an_mp4_are_no_damage(tmp_path: Path) -> None:
+def test_fragments_and_edit_lists_of_an_mp4_are_no_damage(tmp_path: Path) -> None:
     pieces = encoded(tmp_path / "a.mp4", *H264, "-movflags", "frag_keyframe+empty_moov")
     assert read(pieces, strict=True) == (FRAMES, (), 0)
     intact = encoded(tmp_path / "b.mp4", *H264)

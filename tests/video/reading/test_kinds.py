@@ -1,4 +1,4 @@
-"""Kinds of pictures: interlaced, transparent, huge, tiny, moving, tiled, in colours that need a word."""
+"""Kinds of images: interlaced, transparent, huge, tiny, moving, tiled, in colours that need a note."""
 
 from __future__ import annotations
 
@@ -139,7 +139,7 @@ def huge_png(path: Path, side: int = 30000) -> Path:
 
 
 @pytest.mark.parametrize("side", [15000, 30000, 70000])
-def test_a_huge_picture_is_refused_by_its_header(tmp_path: Path, side: int) -> None:
+def test_a_huge_image_is_refused_by_its_header(tmp_path: Path, side: int) -> None:
     path = huge_png(tmp_path / "bomb.png", side)
     for source in (path, tmp_path):
         with pytest.raises(InputError, match="million pixels, more than the 200 million allowed; raise"):
@@ -240,7 +240,7 @@ def test_side_data_that_pyav_doesnt_know_doesnt_matter() -> None:
         assert orientation(Frame(rotation=counterclockwise), Path("a.mov"), "h264") == (clockwise, False)  # type: ignore[arg-type]
 
 
-def test_colours_that_need_a_word_get_one(tmp_path: Path) -> None:
+def test_colours_that_are_doubtful_get_a_note(tmp_path: Path) -> None:
     deep, flat = av.VideoFormat("yuv420p10le"), av.VideoFormat("yuv420p")
 
     def remarks(layout: av.VideoFormat, width: int, matrix: int, primaries: int, transfer: int) -> str:
@@ -253,7 +253,7 @@ def test_colours_that_need_a_word_get_one(tmp_path: Path) -> None:
     assert remarks(deep, 3840, 9, 9, 16) == remarks(flat, 3840, 2, 2, 2) == remarks(flat, 640, 1, 1, 1) == ""
 
 
-def test_dolby_vision_without_another_picture_gets_a_word(tmp_path: Path) -> None:
+def test_dolby_vision_without_a_base_layer_gets_a_note(tmp_path: Path) -> None:
     words = ("-c:v", "libx265", "-x265-params", "log-level=none", "-pix_fmt", "yuv420p10le", "-tag:v", "dvh1")
     path = encoded(tmp_path / "a.mp4", *words, "-strict", "unofficial")
     assert any("Dolby Vision profile 5" in note for note in read(path)[1])

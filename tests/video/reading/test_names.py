@@ -9,7 +9,7 @@ from pathlib import Path
 
 import make_clips
 import pytest
-from clip_cache import Shelf
+from clip_cache import ClipCache
 from identity import copy
 
 from scenivid.errors import InputError
@@ -33,21 +33,23 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize(("name", "decoder"), [*((name, "auto") for name in NAMES), (NAMES[0], "decord")])
-def test_a_special_name_is_read_like_any_other(shelf: Shelf, here: Path, name: str, decoder: str) -> None:
-    Path(name).write_bytes(shelf.take(make_clips.plain).path.read_bytes())
+def test_a_special_name_is_read_like_any_other(
+    clip_cache: ClipCache, here: Path, name: str, decoder: str
+) -> None:
+    Path(name).write_bytes(clip_cache.take(make_clips.plain).path.read_bytes())
     with open_video(Path(name), decoder) as reader:
         assert sum(map(len, reader.clips(5))) == make_clips.FRAMES
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_special_name_is_written_like_any_other(shelf: Shelf, here: Path, name: str) -> None:
-    copy(shelf.take(make_clips.plain).path, Path(name))
+def test_a_special_name_is_written_like_any_other(clip_cache: ClipCache, here: Path, name: str) -> None:
+    copy(clip_cache.take(make_clips.plain).path, Path(name))
     assert [path.name for path in here.iterdir()] == [name]
 
 
-def test_a_name_that_is_no_utf_8_is_read(shelf: Shelf, here: Path) -> None:
+def test_a_name_that_is_no_utf_8_is_read(clip_cache: ClipCache, here: Path) -> None:
     path = Path(os.fsdecode(b"caf\xe9.mp4"))
-    path.write_bytes(shelf.take(make_clips.plain).path.read_bytes())
+    path.write_bytes(clip_cache.take(make_clips.plain).path.read_bytes())
     with open_video(path) as reader:
         assert sum(map(len, reader.clips(5))) == make_clips.FRAMES
 
@@ -71,8 +73,8 @@ def playlists(folder: Path, port: int) -> dict[str, str]:
     }
 
 
-def test_a_playlist_is_no_video_and_nothing_it_names_is_touched(shelf: Shelf, here: Path) -> None:
-    (here / "clip.mp4").write_bytes(shelf.take(make_clips.plain).path.read_bytes())
+def test_a_playlist_is_no_video_and_nothing_it_names_is_touched(clip_cache: ClipCache, here: Path) -> None:
+    (here / "clip.mp4").write_bytes(clip_cache.take(make_clips.plain).path.read_bytes())
     (here / "notes.txt").write_text("private\n" * 100)
     os.mkfifo(here / "pipe")
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -95,8 +97,8 @@ def test_a_pipe_into_which_nobody_writes_is_given_up(here: Path, monkeypatch: py
         probe(here / "x.mp4")
 
 
-def test_a_pipe_into_which_somebody_writes_is_read(shelf: Shelf, here: Path) -> None:
-    data = shelf.take(make_clips.plain, ".mkv").path.read_bytes()
+def test_a_pipe_into_which_somebody_writes_is_read(clip_cache: ClipCache, here: Path) -> None:
+    data = clip_cache.take(make_clips.plain, ".mkv").path.read_bytes()
     os.mkfifo(here / "x.mkv")
     writer = threading.Thread(target=(here / "x.mkv").write_bytes, args=(data,), daemon=True)
     writer.start()

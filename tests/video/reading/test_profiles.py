@@ -1,4 +1,4 @@
-"""Colour profiles of pictures: kept where the result is a picture too, else the same colours in sRGB."""
+"""Colour profiles of images: kept where the result is an image too, else the same colours in sRGB."""
 
 from __future__ import annotations
 
@@ -50,20 +50,20 @@ def test_colours_of_stills_look_the_same_whatever_they_become(tmp_path: Path, na
     for number in (1, 2, 3):
         Image.fromarray(picture()).save(frames / f"{number}.png", icc_profile=profile(name))
     Image.fromarray(picture()).save(tmp_path / "one.webp", icc_profile=profile(name), lossless=True)
-    wanted = shown(frames / "1.png")
-    assert np.abs(wanted - COLOURS).max() > 15
+    expected = shown(frames / "1.png")
+    assert np.abs(expected - COLOURS).max() > 15
     stylize(frames, tmp_path / "out", SETTINGS)
     stylize(tmp_path / "one.webp", tmp_path / "kept.png", SETTINGS)
     stylize(tmp_path / "one.webp", tmp_path / "converted.tif", SETTINGS)
     for made in (tmp_path / "out" / "2.png", tmp_path / "kept.png", tmp_path / "converted.tif"):
-        assert np.abs(shown(made) - wanted).max() <= 1, made
+        assert np.abs(shown(made) - expected).max() <= 1, made
     with Image.open(tmp_path / "out" / "2.png") as file:
         assert file.info["icc_profile"] == profile(name)
     stylize(frames, tmp_path / "out.mp4", SETTINGS)
     stylize(tmp_path / "one.webp", tmp_path / "one.mp4", SETTINGS)
     for made in (tmp_path / "out.mp4", tmp_path / "one.mp4"):
-        assert np.abs(shown(made) - wanted).max() <= 4, made
-    assert np.abs(read_image(frames / "1.png")[32, 8::16] - wanted).max() <= 1
+        assert np.abs(shown(made) - expected).max() <= 4, made
+    assert np.abs(read_image(frames / "1.png")[32, 8::16] - expected).max() <= 1
 
 
 def test_sixteen_bits_are_converted_as_finely() -> None:

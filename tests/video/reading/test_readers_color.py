@@ -83,7 +83,7 @@ def test_black_is_zero_and_white_the_largest_number(layout: str, full_range: boo
     convert = RgbConverter(tags(layout, "bt709", full_range))
     neutral = tuple(top if part.is_alpha else 128 * unit for part in shape.components[1:])
     for luma, expected in ((0 if full_range else 16 * unit, 0), (top if full_range else 235 * unit, 1)):
-        for plane in convert.planes(frame_of(layout, (luma, *neutral))):
+        for plane in convert.planes(frame_of(layout, (luma, *neutral)))[:3]:
             assert (plane == expected * (255 if depth == 8 else 65535)).all()
 
 
@@ -164,8 +164,8 @@ def test_chroma_without_a_tag_lies_on_even_columns(
     with open_video(path) as reader:
         (clip,) = reader.clips(1)
     red = clip.pixels[0, 0, 8].numpy().astype(float)
-    wanted = 255 * (110 / 219 + 1.402 * (80 + 1.5 * columns - 128) / 224)
-    assert abs((red - wanted)[8:-8].mean()) <= 0.3
+    expected = 255 * (110 / 219 + 1.402 * (80 + 1.5 * columns - 128) / 224)
+    assert abs((red - expected)[8:-8].mean()) <= 0.3
 
 
 def test_motion_jpeg_is_not_passed_on_as_stored(tmp_path: Path) -> None:

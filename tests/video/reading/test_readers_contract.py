@@ -16,8 +16,8 @@ import cv2
 import make_clips
 import pytest
 import torch
-from clip_cache import Shelf
-from make_clips import FRAMES, Fingerprint, index_of, picture
+from clip_cache import ClipCache
+from make_clips import FRAMES, Fingerprint, fingerprint_image, index_of
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip
@@ -30,7 +30,7 @@ def png_folder(path: Path, sixteen_bits: bool = False) -> Fingerprint:
     """The usual frames as numbered PNG files."""
     path.mkdir()
     for index in range(FRAMES):
-        image = cv2.cvtColor(picture(index), cv2.COLOR_RGB2BGR)
+        image = cv2.cvtColor(fingerprint_image(index), cv2.COLOR_RGB2BGR)
         cv2.imwrite(
             str(path / f"frame{index + 1}.png"), image.astype("uint16") * 257 if sixteen_bits else image
         )
@@ -89,15 +89,15 @@ SOURCES |= {
 
 
 @pytest.fixture(params=SOURCES)
-def source(request: pytest.FixtureRequest, shelf: Shelf) -> Source:
+def source(request: pytest.FixtureRequest, clip_cache: ClipCache) -> Source:
     maker, suffix, arguments, decoder = SOURCES[request.param]
-    return Source(shelf.take(maker, suffix, **arguments), decoder)
+    return Source(clip_cache.take(maker, suffix, **arguments), decoder)
 
 
 @pytest.fixture(params=["decord-plain.mp4", "pyav-plain.mp4", "images-8"])
-def one_of_each(request: pytest.FixtureRequest, shelf: Shelf) -> Source:
+def one_of_each(request: pytest.FixtureRequest, clip_cache: ClipCache) -> Source:
     maker, suffix, arguments, decoder = SOURCES[request.param]
-    return Source(shelf.take(maker, suffix, **arguments), decoder)
+    return Source(clip_cache.take(maker, suffix, **arguments), decoder)
 
 
 def eight_bits(pixels: torch.Tensor) -> torch.Tensor:
@@ -217,9 +217,9 @@ def stalled(made: Callable[[], int]) -> int:
 
 @pytest.mark.parametrize("decoder", ["decord", "pyav"])
 def test_reads_no_further_ahead_than_a_few_clips(
-    decoder: str, shelf: Shelf, monkeypatch: pytest.MonkeyPatch
+    decoder: str, clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = shelf.take(long_clip)
+    made = clip_cache.take(long_clip)
     frame_bytes = 3 * made.width * made.height
     monkeypatch.setattr(decord_reader, "GROUP_BYTES", 12 * frame_bytes)
     clips: list[int] = []
@@ -245,10 +245,12 @@ def long_clip(path: Path) -> Fingerprint:
 
 
 @pytest.mark.slow
-def test_decord_reads_in_groups_without_a_seam(shelf: Shelf, monkeypatch: pytest.MonkeyPatch) -> None:
-    made = shelf.take(long_clip)
+def test_decord_reads_in_groups_without_a_seam(
+    clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    made = clip_cache.take(long_clip)
     whole = Source(made, "decord").read(60)
-    for frames, batch in ((20, 7), (6, 1), (4, 7)):  # several groups of pictures, one, and less than one
+    for frames, batch in ((20, 7), (6, 1), (4, 7)):  # several GOPs, one, and less than one
         monkeypatch.setattr(decord_reader, "GROUP_BYTES", frames * 3 * made.width * made.height)
         parts = Source(made, "decord").read(batch)
         assert parts.pts == whole.pts
@@ -257,8 +259,8 @@ def test_decord_reads_in_groups_without_a_seam(shelf: Shelf, monkeypatch: pytest
         assert torch.equal(part.pixels, whole.pixels[31:51])
 
 
-def test_an_error_comes_after_the_frames_before_it(shelf: Shelf) -> None:
-    made = shelf.take(make_clips.damaged)
+def test_an_error_comes_after_the_frames_before_it(clip_cache: ClipCache) -> None:
+    made = clip_cache.take(make_clips.damaged)
     with open_video(made.path, "pyav") as reader:
         got: list[Fraction] = []
         with pytest.raises(InputError, match=r"frame 7 of 12 \(at 0.240 s\)"):
@@ -271,9 +273,9 @@ def test_an_error_comes_after_the_frames_before_it(shelf: Shelf) -> None:
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
 @pytest.mark.parametrize("maker", [make_clips.b_frames, make_clips.open_groups], ids=["closed", "open"])
 def test_pyav_reads_any_part_of_groups_of_b_frames(
-    shelf: Shelf, maker: Callable[..., Fingerprint], suffix: str
+    clip_cache: ClipCache, maker: Callable[..., Fingerprint], suffix: str
 ) -> None:
-    made = shelf.take(maker, suffix)
+    made = clip_cache.take(maker, suffix)
     whole = Source(made, "pyav").read(5)
     assert [index_of(frame.numpy()) for frame in whole.pixels] == list(range(FRAMES))
     for first in range(FRAMES):
@@ -282,8 +284,8 @@ def test_pyav_reads_any_part_of_groups_of_b_frames(
         assert torch.equal(part.pixels, whole.pixels[first:])
 
 
-def test_decord_reads_open_groups_only_from_their_beginning(shelf: Shelf) -> None:
-    made = shelf.take(make_clips.open_groups)
+def test_decord_reads_open_groups_only_from_their_beginning(clip_cache: ClipCache) -> None:
+    made = clip_cache.take(make_clips.open_groups)
     assert [index_of(frame.numpy()) for frame in Source(made, "decord").read(5).pixels] == list(range(FRAMES))
     with pytest.raises(InputError, match="open GOPs"):
         Source(made, "decord").read(5, made.pts[6])
@@ -291,8 +293,8 @@ def test_decord_reads_open_groups_only_from_their_beginning(shelf: Shelf) -> Non
         assert reader.decoder == "pyav (auto)"
 
 
-def test_pyav_frames_are_freed_without_the_garbage_collector(shelf: Shelf) -> None:
-    made = shelf.take(long_clip)
+def test_pyav_frames_are_freed_without_the_garbage_collector(clip_cache: ClipCache) -> None:
+    made = clip_cache.take(long_clip)
     gc.collect()
     gc.disable()
     try:

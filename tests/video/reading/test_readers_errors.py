@@ -13,7 +13,7 @@ from typing import Any
 import av
 import make_clips
 import pytest
-from clip_cache import Shelf
+from clip_cache import ClipCache
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.video.container import packets_of
@@ -56,7 +56,7 @@ def made(maker: Callable[..., make_clips.Fingerprint], **arguments: object) -> C
         ("words.mp4", words, "not a video file"),
         ("empty.mp4", nothing, "an empty file"),
         ("folder", empty_folder, "contains no frames"),
-        ("sound.wav", make_clips.sound_only, r"contains no video stream \(only audio\)"),
+        ("audio.wav", make_clips.audio_only, r"contains no video stream \(only audio\)"),
         ("none.mkv", made(make_clips.no_frames), "contains no frames"),
         ("none.mp4", made(make_clips.no_frames), "no video stream|contains no frames"),
         ("half.mp4", make_clips.without_index, "its index .* is missing"),
@@ -88,9 +88,9 @@ def test_an_unreadable_source_is_refused_when_it_is_opened(
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 @pytest.mark.parametrize("decoder", ["auto", "pyav"])
 def test_what_there_is_of_an_incomplete_file_can_be_asked_for(
-    shelf: Shelf, suffix: str, decoder: str
+    clip_cache: ClipCache, suffix: str, decoder: str
 ) -> None:
-    path = shelf.take(make_clips.truncated, suffix).path
+    path = clip_cache.take(make_clips.truncated, suffix).path
     with pytest.raises(InputError) as caught:
         open_video(path, decoder)
     advised = Fraction(str(caught.value).partition("--duration ")[2].split()[0])
@@ -101,9 +101,9 @@ def test_what_there_is_of_an_incomplete_file_can_be_asked_for(
 
 @pytest.mark.parametrize("decoder", ["auto", "pyav"])
 def test_a_damaged_file_names_the_first_bad_frame(
-    shelf: Shelf, capfd: pytest.CaptureFixture[str], decoder: str
+    clip_cache: ClipCache, capfd: pytest.CaptureFixture[str], decoder: str
 ) -> None:
-    path = shelf.take(make_clips.damaged).path
+    path = clip_cache.take(make_clips.damaged).path
     with pytest.raises(InputError, match=r"frame 7 of 12 \(at 0.240 s\).*add --duration 0.240"):
         read_all(path, decoder)
     with open_video(path, decoder, duration=Fraction("0.240")) as reader:
@@ -111,15 +111,15 @@ def test_a_damaged_file_names_the_first_bad_frame(
     assert capfd.readouterr().err == ""
 
 
-def test_decord_makes_no_frame_up(shelf: Shelf, capfd: pytest.CaptureFixture[str]) -> None:
+def test_decord_makes_no_frame_up(clip_cache: ClipCache, capfd: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(InputError, match="decord can't decode"):
-        read_all(shelf.take(make_clips.damaged).path, "decord")
+        read_all(clip_cache.take(make_clips.damaged).path, "decord")
     assert capfd.readouterr().err == ""
 
 
-def test_an_unknown_decoder_is_refused(shelf: Shelf) -> None:
+def test_an_unknown_decoder_is_refused(clip_cache: ClipCache) -> None:
     with pytest.raises(ConfigError, match="auto, decord, pyav"):
-        open_video(shelf.take(make_clips.plain).path, "ffmpeg")
+        open_video(clip_cache.take(make_clips.plain).path, "ffmpeg")
 
 
 @pytest.mark.skipif(os.geteuid() == 0, reason="root may read everything")
@@ -130,13 +130,15 @@ def test_a_forbidden_file_is_named(tmp_path: Path) -> None:
         open_video(path)
 
 
-def test_permission_is_told_from_absence(shelf: Shelf, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_permission_is_distinguished_from_absence(
+    clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def refuse(*args: object, **kwargs: object) -> None:
         raise PermissionError(13, "Permission denied")
 
     monkeypatch.setattr("scenivid.video.container.av.open", refuse)
     with pytest.raises(InputError, match="no permission to read it"):
-        open_video(shelf.take(make_clips.plain).path)
+        open_video(clip_cache.take(make_clips.plain).path)
 
 
 def feed(fifo: Path, data: bytes) -> threading.Thread:
@@ -150,8 +152,8 @@ def feed(fifo: Path, data: bytes) -> threading.Thread:
 
 
 @pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="no named pipes here")
-def test_a_pipe_is_read_once_by_pyav(shelf: Shelf, tmp_path: Path) -> None:
-    made = shelf.take(make_clips.variable_rate, ".mkv")
+def test_a_pipe_is_read_once_by_pyav(clip_cache: ClipCache, tmp_path: Path) -> None:
+    made = clip_cache.take(make_clips.variable_rate, ".mkv")
     fifo = tmp_path / "pipe.mkv"
     os.mkfifo(fifo)
     thread = feed(fifo, made.path.read_bytes())
@@ -169,16 +171,16 @@ def test_a_pipe_is_read_once_by_pyav(shelf: Shelf, tmp_path: Path) -> None:
         probe(fifo)
 
 
-def test_the_standard_input_is_a_pipe_too(shelf: Shelf, monkeypatch: pytest.MonkeyPatch) -> None:
-    made = shelf.take(make_clips.variable_rate, ".mkv")
+def test_the_standard_input_is_a_pipe_too(clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch) -> None:
+    made = clip_cache.take(make_clips.variable_rate, ".mkv")
     with made.path.open("rb") as file:
         monkeypatch.setattr(sys, "stdin", type("Stdin", (), {"buffer": file}))
         assert read_all(Path("-")) == len(made.pts)
 
 
 @pytest.mark.parametrize("suffix", [".h264"])
-def test_a_stream_without_times_is_read_at_its_rate(shelf: Shelf, suffix: str) -> None:
-    made = shelf.take(make_clips.write_clip, suffix, matrix=1)
+def test_a_stream_without_times_is_read_at_its_rate(clip_cache: ClipCache, suffix: str) -> None:
+    made = clip_cache.take(make_clips.write_clip, suffix, matrix=1)
     with open_video(made.path) as reader:
         assert reader.decoder == "pyav (auto)"
         times = [time for clip in reader.clips(5) for time in clip.pts]
@@ -187,10 +189,10 @@ def test_a_stream_without_times_is_read_at_its_rate(shelf: Shelf, suffix: str) -
 
 @pytest.mark.parametrize("decoder", ["auto", "pyav"])
 def test_a_recording_that_begins_inside_a_group_begins_with_its_first_key_frame(
-    shelf: Shelf, tmp_path: Path, decoder: str
+    clip_cache: ClipCache, tmp_path: Path, decoder: str
 ) -> None:
     options = {"g": "6", "bf": "2", "x264-params": "scenecut=0"}
-    made = shelf.take(make_clips.write_clip, ".ts", options=options, ticks=tuple(range(20)), matrix=1)
+    made = clip_cache.take(make_clips.write_clip, ".ts", options=options, ticks=tuple(range(20)), matrix=1)
     with av.open(str(made.path)) as container:
         places = [packet.pos for packet in container.demux(video=0) if packet.size]
     path = tmp_path / "cut.ts"

@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 import pytest
 import torch
-from clip_cache import Shelf
+from clip_cache import ClipCache
 from make_clips import CORNERS, FRAMES, Fingerprint, index_of, level
 
 from scenivid.video.container import open_container
@@ -30,12 +30,12 @@ def quadrants(image: npt.NDArray[np.uint8]) -> dict[str, str]:
     """Which colour each quadrant has."""
     _, height, width = image.shape
     known = {**CORNERS, "grey": (level(0),) * 3}
-    found = {}
+    actual = {}
     for place, y, x in (("tl", 1, 1), ("tr", 1, 3), ("bl", 3, 1), ("br", 3, 3)):
         colour = image[:, height * y // 4, width * x // 4].astype(int)
-        found[place] = min(known, key=lambda name: int(np.abs(colour - known[name]).sum()))
-        assert np.abs(colour - known[found[place]]).max() <= 4
-    return found
+        actual[place] = min(known, key=lambda name: int(np.abs(colour - known[name]).sum()))
+        assert np.abs(colour - known[actual[place]]).max() <= 4
+    return actual
 
 
 UPRIGHT = {"tl": "red", "tr": "green", "bl": "blue", "br": "grey"}
@@ -51,10 +51,10 @@ UPRIGHT = {"tl": "red", "tr": "green", "bl": "blue", "br": "grey"}
         (270, {"tl": "green", "tr": "grey", "bl": "red", "br": "blue"}),
     ],
 )
-def test_pictures_are_turned_upright(
-    shelf: Shelf, decoder: str, suffix: str, clockwise: int, shown: dict[str, str]
+def test_images_are_turned_upright(
+    clip_cache: ClipCache, decoder: str, suffix: str, clockwise: int, shown: dict[str, str]
 ) -> None:
-    made = shelf.take(make_clips.rotated, suffix, clockwise=clockwise)
+    made = clip_cache.take(make_clips.rotated, suffix, clockwise=clockwise)
     assert quadrants(first(made.path, decoder)) == shown
     info = probe(made.path)
     turned = clockwise in (90, 270)
@@ -63,17 +63,17 @@ def test_pictures_are_turned_upright(
     assert info.sample_aspect == (Fraction(3, 4) if turned else Fraction(4, 3))
 
 
-def test_a_mirrored_picture_is_mirrored_by_pyav(shelf: Shelf) -> None:
-    made = shelf.take(make_clips.rotated, clockwise=0, mirrored=True)
+def test_a_mirrored_image_is_mirrored_by_pyav(clip_cache: ClipCache) -> None:
+    made = clip_cache.take(make_clips.rotated, clockwise=0, mirrored=True)
     assert quadrants(first(made.path)) == {"tl": "green", "tr": "red", "bl": "grey", "br": "blue"}
 
 
-def test_a_mirrored_and_turned_picture_is_both(shelf: Shelf) -> None:
-    made = shelf.take(make_clips.rotated, clockwise=90, mirrored=True)
+def test_a_mirrored_and_turned_image_is_both(clip_cache: ClipCache) -> None:
+    made = clip_cache.take(make_clips.rotated, clockwise=90, mirrored=True)
     with av.open(str(made.path)) as container:
         matrix = next(container.decode(video=0)).side_data.get(av.sidedata.sidedata.Type.DISPLAYMATRIX)
     a, b, _, c, d = np.frombuffer(bytes(matrix), np.int32)[:5] / 65536
-    image = make_clips.picture(0)
+    image = make_clips.fingerprint_image(0)
     height, width = image.shape[:2]
     shown = {}
     names = {(0, 0): "red", (0, 1): "green", (1, 0): "blue", (1, 1): "grey"}
@@ -101,7 +101,7 @@ def test_a_mirrored_and_turned_picture_is_both(shelf: Shelf) -> None:
     ],
 )
 def test_colour_tags_are_known_and_followed(
-    shelf: Shelf,
+    clip_cache: ClipCache,
     maker: Callable[..., Fingerprint],
     suffix: str,
     matrix: str,
@@ -111,7 +111,7 @@ def test_colour_tags_are_known_and_followed(
     depth: int,
     chroma: str,
 ) -> None:
-    made = shelf.take(maker, suffix)
+    made = clip_cache.take(maker, suffix)
     info = probe(made.path)
     color = info.color
     assert (color.matrix, color.full_range, color.transfer, color.tagged) == (matrix, full, transfer, tagged)
@@ -121,8 +121,8 @@ def test_colour_tags_are_known_and_followed(
         assert quadrants(first(made.path)) == UPRIGHT
 
 
-def test_an_untagged_large_picture_is_taken_for_bt709(shelf: Shelf) -> None:
-    made = shelf.take(make_clips.write_clip, ticks=(0, 1), size=(1280, 64))
+def test_an_untagged_large_image_is_taken_for_bt709(clip_cache: ClipCache) -> None:
+    made = clip_cache.take(make_clips.write_clip, ticks=(0, 1), size=(1280, 64))
     info = probe(made.path)
     assert info.color.matrix == "bt709"
     assert not info.color.tagged
@@ -130,8 +130,8 @@ def test_an_untagged_large_picture_is_taken_for_bt709(shelf: Shelf) -> None:
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
-def test_other_tracks_are_known(shelf: Shelf, suffix: str) -> None:
-    info = probe(shelf.take(make_clips.many_tracks, suffix).path)
+def test_other_tracks_are_known(clip_cache: ClipCache, suffix: str) -> None:
+    info = probe(clip_cache.take(make_clips.many_tracks, suffix).path)
     assert [(track.codec, track.channels, track.language) for track in info.audio] == [
         ("aac", 6, "eng"),
         ("aac", 1, "fra"),
@@ -142,8 +142,8 @@ def test_other_tracks_are_known(shelf: Shelf, suffix: str) -> None:
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
-def test_the_start_the_length_and_the_rate_come_from_the_packets(shelf: Shelf, suffix: str) -> None:
-    with open_video(shelf.take(make_clips.start_offset, suffix).path) as reader:
+def test_the_start_the_length_and_the_rate_come_from_the_packets(clip_cache: ClipCache, suffix: str) -> None:
+    with open_video(clip_cache.take(make_clips.start_offset, suffix).path) as reader:
         info = reader.info
     assert info.start == Fraction(203, 25)
     assert info.duration == Fraction(FRAMES, 25)
@@ -152,14 +152,14 @@ def test_the_start_the_length_and_the_rate_come_from_the_packets(shelf: Shelf, s
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
-def test_a_variable_rate_is_averaged(shelf: Shelf, suffix: str) -> None:
-    with open_video(shelf.take(make_clips.variable_rate, suffix).path) as reader:
+def test_a_variable_rate_is_averaged(clip_cache: ClipCache, suffix: str) -> None:
+    with open_video(clip_cache.take(make_clips.variable_rate, suffix).path) as reader:
         assert float(reader.info.rate_hz) == pytest.approx(11 / 1.033, rel=0.001)
 
 
 @pytest.mark.parametrize("decoder", ["auto", "pyav"])
-def test_frames_hidden_by_an_edit_list_are_decoded_but_not_given(shelf: Shelf, decoder: str) -> None:
-    made = shelf.take(make_clips.edit_list)
+def test_frames_hidden_by_an_edit_list_are_decoded_but_not_given(clip_cache: ClipCache, decoder: str) -> None:
+    made = clip_cache.take(make_clips.edit_list)
     with open_video(made.path, decoder) as reader:
         assert reader.decoder.startswith("pyav")
         assert reader.frames == FRAMES - 3
@@ -169,13 +169,13 @@ def test_frames_hidden_by_an_edit_list_are_decoded_but_not_given(shelf: Shelf, d
 
 
 @pytest.mark.parametrize("decoder", ["decord", "pyav"])
-def test_a_single_frame_is_a_video(shelf: Shelf, decoder: str) -> None:
-    with open_video(shelf.take(make_clips.one_frame).path, decoder) as reader:
+def test_a_single_frame_is_a_video(clip_cache: ClipCache, decoder: str) -> None:
+    with open_video(clip_cache.take(make_clips.one_frame).path, decoder) as reader:
         assert [len(clip) for clip in reader.clips(8)] == [1]
 
 
-def test_cover_art_is_not_the_video(tmp_path: Path, shelf: Shelf) -> None:
-    made = shelf.take(make_clips.plain)
+def test_cover_art_is_not_the_video(tmp_path: Path, clip_cache: ClipCache) -> None:
+    made = clip_cache.take(make_clips.plain)
     path = tmp_path / "covered.mp4"
     with av.open(str(made.path)) as source, av.open(str(path), "w") as target:
         cover = target.add_stream("png", rate=1)
@@ -212,9 +212,9 @@ def test_cover_art_is_not_the_video(tmp_path: Path, shelf: Shelf) -> None:
     ],
 )
 def test_codecs_and_containers_of_every_kind_are_read(
-    shelf: Shelf, suffix: str, codec: str, pix_fmt: str, options: dict[str, str]
+    clip_cache: ClipCache, suffix: str, codec: str, pix_fmt: str, options: dict[str, str]
 ) -> None:
-    made = shelf.take(
+    made = clip_cache.take(
         make_clips.write_clip,
         suffix,
         codec=codec,
@@ -247,12 +247,12 @@ def test_a_moving_png_is_a_video_whatever_its_name(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("make", [make_clips.b_frames, make_clips.edit_list, make_clips.many_tracks])
 def test_an_mp4_that_is_known_gives_the_same_packets_though_nothing_is_decoded_on_opening(
-    shelf: Shelf, make: Callable[[Path], Fingerprint]
+    clip_cache: ClipCache, make: Callable[[Path], Fingerprint]
 ) -> None:
-    path = shelf.take(make, ".mp4").path
-    found = []
+    path = clip_cache.take(make, ".mp4").path
+    actual = []
     for known in (False, True):
         with open_container(path, skip_decode=known) as container:
             assert (container.streams.video[0].codec_context.pix_fmt is None) == known
-            found.append([(p.pts, p.dts, p.duration, p.is_keyframe, bytes(p)) for p in container.demux()])
-    assert found[0] == found[1]
+            actual.append([(p.pts, p.dts, p.duration, p.is_keyframe, bytes(p)) for p in container.demux()])
+    assert actual[0] == actual[1]

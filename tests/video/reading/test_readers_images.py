@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 import torch
-from make_clips import FRAMES, index_of, picture
+from make_clips import FRAMES, fingerprint_image, index_of
 from PIL import Image
 
 from scenivid.errors import InputError
@@ -27,7 +27,7 @@ def save(path: Path, image: np.ndarray) -> Path:
 
 def test_names_are_read_in_natural_order(tmp_path: Path) -> None:
     for index in range(FRAMES):
-        save(tmp_path / f"shot-{index}.png", picture(index))
+        save(tmp_path / f"shot-{index}.png", fingerprint_image(index))
     (tmp_path / ".hidden.png").write_bytes(b"")
     (tmp_path / "notes.txt").write_text("")
     with open_video(tmp_path) as reader:
@@ -46,14 +46,16 @@ def test_numbers_count_as_numbers_and_the_rest_as_text() -> None:
 
 @pytest.mark.parametrize("suffix", [".png", ".jpg", ".JPEG", ".webp", ".tif", ".tiff", ".bmp"])
 def test_every_format_is_read(tmp_path: Path, suffix: str) -> None:
-    save(tmp_path / f"0{suffix}", picture(3))
+    save(tmp_path / f"0{suffix}", fingerprint_image(3))
     info = probe(tmp_path)
     assert (info.width, info.height, info.bit_depth, info.container) == (112, 64, 8, "frames")
     assert info.color.full_range
     with open_video(tmp_path) as reader:
         (clip,) = reader.clips(4)
     assert index_of(clip.pixels[0].numpy()) == 3
-    difference = (clip.pixels[0].permute(1, 2, 0).int() - torch.from_numpy(picture(3)).int()).abs().float()
+    difference = (
+        (clip.pixels[0].permute(1, 2, 0).int() - torch.from_numpy(fingerprint_image(3)).int()).abs().float()
+    )
     assert difference.mean() < (3 if suffix.lower() in (".jpg", ".jpeg", ".webp") else 1e-6)
 
 
@@ -95,7 +97,7 @@ def test_a_tiff_without_opacity_gets_none(tmp_path: Path, mode: str) -> None:
 
 
 def test_a_photograph_is_turned_as_its_exif_data_say(tmp_path: Path) -> None:
-    path = save(tmp_path / "photo.jpg", picture(0))
+    path = save(tmp_path / "photo.jpg", fingerprint_image(0))
     data = path.read_bytes()
     orientation_6 = (
         b"\xff\xe1\x00\x22Exif\x00\x00MM\x00\x2a\x00\x00\x00\x08\x00\x01"
@@ -106,8 +108,8 @@ def test_a_photograph_is_turned_as_its_exif_data_say(tmp_path: Path) -> None:
 
 
 def test_a_single_still_is_a_video_of_one_frame(tmp_path: Path) -> None:
-    path = save(tmp_path / "still.png", picture(5))
-    save(tmp_path / "other.png", picture(6))
+    path = save(tmp_path / "still.png", fingerprint_image(5))
+    save(tmp_path / "other.png", fingerprint_image(6))
     with open_video(path) as reader:
         assert (reader.frames, reader.info.names) == (1, ("still.png",))
         (clip,) = reader.clips(4)
@@ -115,8 +117,8 @@ def test_a_single_still_is_a_video_of_one_frame(tmp_path: Path) -> None:
 
 
 def test_an_odd_size_names_the_file(tmp_path: Path) -> None:
-    save(tmp_path / "1.png", picture(0))
-    save(tmp_path / "2.png", picture(1, 100, 60))
+    save(tmp_path / "1.png", fingerprint_image(0))
+    save(tmp_path / "2.png", fingerprint_image(1, 100, 60))
     with (
         open_video(tmp_path) as reader,
         pytest.raises(InputError, match=r"2\.png: 100x60, while 1\.png is 112x64"),
@@ -125,8 +127,8 @@ def test_an_odd_size_names_the_file(tmp_path: Path) -> None:
 
 
 def test_an_odd_depth_names_the_file(tmp_path: Path) -> None:
-    save(tmp_path / "1.png", picture(0))
-    save(tmp_path / "2.png", picture(1).astype(np.uint16))
+    save(tmp_path / "1.png", fingerprint_image(0))
+    save(tmp_path / "2.png", fingerprint_image(1).astype(np.uint16))
     with (
         open_video(tmp_path) as reader,
         pytest.raises(InputError, match=r"2\.png: uint16 samples, while 1\.png"),
@@ -139,7 +141,7 @@ def test_a_damaged_image_is_named_without_noise(
     tmp_path: Path, suffix: str, capfd: pytest.CaptureFixture[str]
 ) -> None:
     rng = np.random.default_rng(0)
-    save(tmp_path / f"1{suffix}", picture(0))
+    save(tmp_path / f"1{suffix}", fingerprint_image(0))
     path = save(tmp_path / f"2{suffix}", rng.integers(0, 256, (64, 112, 3), dtype=np.uint8))
     path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
     with (
@@ -151,8 +153,8 @@ def test_a_damaged_image_is_named_without_noise(
 
 
 def test_an_image_that_vanishes_is_named(tmp_path: Path) -> None:
-    save(tmp_path / "1.png", picture(0))
-    second = save(tmp_path / "2.png", picture(1))
+    save(tmp_path / "1.png", fingerprint_image(0))
+    second = save(tmp_path / "2.png", fingerprint_image(1))
     with open_video(tmp_path) as reader:
         second.unlink()
         with pytest.raises(InputError, match=r"2\.png: no such file"):

@@ -37,7 +37,7 @@ DECORD = [
     and name not in {"h264_10bits.mp4", "testsrc2_hdr.mp4", "test_non_zero_start.mp4"}
     and "vp9" not in name  # whose chroma decord takes to lie half a pixel further to the right
 ]
-"""Of which decord makes the same pictures."""
+"""Of which decord makes the same images."""
 
 
 def packet_times(path: Path, stream_index: int) -> list[Fraction]:

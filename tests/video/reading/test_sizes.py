@@ -1,4 +1,4 @@
-"""Streams whose pictures change their size on the way: calls, browsers' recordings."""
+"""Streams whose images change their size on the way: calls, browsers' recordings."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ def test_a_phone_turned_during_a_call_shows_no_squashed_faces(tmp_path: Path, st
         track = file.add_stream("mjpeg", rate=10, width=160, height=90, pix_fmt="yuv420p")
         track.codec_context.color_range = 2
         for number, (width, height) in enumerate(shapes):
-            picture = np.full((height, width, 3), 90, np.uint8)
-            picture[height // 2 - 20 : height // 2 + 20, width // 2 - 20 : width // 2 + 20] = 250
-            data = cv2.imencode(".jpg", picture, [cv2.IMWRITE_JPEG_QUALITY, 98])[1].tobytes()
+            image = np.full((height, width, 3), 90, np.uint8)
+            image[height // 2 - 20 : height // 2 + 20, width // 2 - 20 : width // 2 + 20] = 250
+            data = cv2.imencode(".jpg", image, [cv2.IMWRITE_JPEG_QUALITY, 98])[1].tobytes()
             packet = av.Packet(data)
             packet.stream, packet.time_base, packet.pts, packet.dts = track, Fraction(1, 10), number, number
             packet.is_keyframe = True
@@ -36,9 +36,9 @@ def test_a_phone_turned_during_a_call_shows_no_squashed_faces(tmp_path: Path, st
         if stored:
             info = replace(reader.info, codec="h264", color=replace(reader.info.color, full_range=True))
             with av.open(str(path)) as file:
-                found = ReadDiagnostics(path)
-                (clip,) = frames_to_stored_clips(file.decode(video=0), info, 9, found)
-            frames, notes = clip.luma, found.notes
+                actual = ReadDiagnostics(path)
+                (clip,) = frames_to_stored_clips(file.decode(video=0), info, 9, actual)
+            frames, notes = clip.luma, actual.notes
         else:
             (rgb,) = reader.clips(9)
             frames, notes = rgb.pixels.numpy()[:, 1], reader.notes

@@ -52,11 +52,11 @@ def test_no_length_of_packed_b_frames_loses_its_last_frame(tmp_path: Path, frame
     assert {after - before for before, after in pairwise(times)} == {Fraction(1, 25)}
 
 
-def test_sound_follows_the_clock_of_the_picture_over_a_join(tmp_path: Path) -> None:
+def test_audio_follows_the_clock_of_the_video_over_a_join(tmp_path: Path) -> None:
     path = joined(tmp_path / "joined.ts")
     with av.open(str(path)) as container:
         clock = scan_clock(container, 0)
-    assert len(clock.breaks) == 1
+    assert len(clock.discontinuities) == 1
     with av.open(str(path)) as container:
         both = container.streams.get(audio=0, video=0)
         times: dict[str, list[Fraction]] = {"audio": [], "video": []}
@@ -73,7 +73,7 @@ def test_sound_follows_the_clock_of_the_picture_over_a_join(tmp_path: Path) -> N
 def test_an_unbroken_stream_has_one_clock(tmp_path: Path) -> None:
     path = joined(tmp_path / "joined.ts")
     with av.open(str(tmp_path / "part.ts")) as container:
-        assert scan_clock(container, 0).breaks == ()
+        assert scan_clock(container, 0).discontinuities == ()
     assert path.exists()
 
 

@@ -1,4 +1,4 @@
-"""Transparency comes out as it went in where the output can hold it; elsewhere the picture lies on black."""
+"""Alpha is preserved where the output supports it; elsewhere the image is composited over black."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ COUNT, HEIGHT, WIDTH = 4, 48, 64
 
 def _info(**changes: Any) -> VideoInfo:
     color = ColorInfo("gbr", True, "bt709", "iec61966-2-1", True)
-    picture = {"width": WIDTH, "height": HEIGHT, "frames": COUNT, "chroma": "rgb", "codec": "png"}
-    return video_info(**(picture | {"color": color, "alpha": True} | changes))
+    image = {"width": WIDTH, "height": HEIGHT, "frames": COUNT, "chroma": "rgb", "codec": "png"}
+    return video_info(**(image | {"color": color, "alpha": True} | changes))
 
 
 def _clip(count: int = COUNT, dtype: torch.dtype = torch.uint8) -> Clip:
-    """A moving picture in a soft disc; black where nothing is to be seen."""
+    """An animation in a soft disc; black where nothing is to be seen."""
     pixels = smooth(count, HEIGHT, WIDTH, dtype)
     y, x = torch.meshgrid(torch.linspace(-1, 1, HEIGHT), torch.linspace(-1, 1, WIDTH), indexing="ij")
     disc = (1.3 - 1.5 * (x * x + y * y).sqrt()).clamp(0, 1)
@@ -64,19 +64,19 @@ def test_a_folder_of_pngs_keeps_transparency_exactly(tmp_path: Path, dtype: torc
     info = _info(bit_depth=8 if dtype is torch.uint8 else 16)
     assert _written(clip, tmp_path / "out", info) == []
     for index, path in enumerate(sorted((tmp_path / "out").iterdir())):
-        found = cv2.imread(str(path), cv2.IMREAD_UNCHANGED)
-        assert (found[..., 2::-1] == clip.pixels[index].permute(1, 2, 0).numpy()).all()
-        assert (found[..., 3] == clip.alpha[index, 0].numpy()).all()
+        actual = cv2.imread(str(path), cv2.IMREAD_UNCHANGED)
+        assert (actual[..., 2::-1] == clip.pixels[index].permute(1, 2, 0).numpy()).all()
+        assert (actual[..., 3] == clip.alpha[index, 0].numpy()).all()
 
 
 @pytest.mark.parametrize("suffix", [".png", ".tif", ".webp"])
 def test_a_still_keeps_transparency(tmp_path: Path, suffix: str) -> None:
     clip = _clip(1)
     assert _written(clip, tmp_path / f"out{suffix}", _info(frames=1)) == []
-    found = cv2.imread(str(tmp_path / f"out{suffix}"), cv2.IMREAD_UNCHANGED)
-    assert (found[..., 3] == clip.alpha[0, 0].numpy()).all()
-    seen = found[..., 3] > 0
-    wrong = np.abs(found[..., 2::-1].astype(int) - clip.pixels[0].permute(1, 2, 0).numpy())[seen]
+    actual = cv2.imread(str(tmp_path / f"out{suffix}"), cv2.IMREAD_UNCHANGED)
+    assert (actual[..., 3] == clip.alpha[0, 0].numpy()).all()
+    seen = actual[..., 3] > 0
+    wrong = np.abs(actual[..., 2::-1].astype(int) - clip.pixels[0].permute(1, 2, 0).numpy())[seen]
     assert wrong.mean() <= (0 if suffix != ".webp" else 3)
 
 
@@ -107,30 +107,34 @@ def test_a_codec_with_transparency_keeps_it(
     top = 65535 if deep else 255
     for index, frame in enumerate(frames):
         alpha = clip.alpha[index, 0].numpy().astype(float) / top
-        found = frame[..., 3].astype(float) / top
+        actual = frame[..., 3].astype(float) / top
         exact = codec == "ffv1" or name == "a.apng"
-        assert np.abs(found - alpha).max() <= (0 if exact else 0.03)
+        assert np.abs(actual - alpha).max() <= (0 if exact else 0.03)
         wrong = np.abs(frame[..., :3] / top - clip.pixels[index].permute(1, 2, 0).numpy() / top)
         assert (wrong * alpha[..., None]).mean() <= (0 if exact else 0.02)
 
 
 @pytest.mark.parametrize(("codec", "name"), [("h264", "a.mp4"), ("hevc", "a.mkv"), ("av1", "a.webm")])
-def test_elsewhere_the_picture_lies_on_black_with_a_note(tmp_path: Path, codec: str, name: str) -> None:
+def test_elsewhere_the_image_is_composited_over_black_with_a_note(
+    tmp_path: Path, codec: str, name: str
+) -> None:
     clip = _clip()
     notes = _written(clip, tmp_path / name, _info(), codec)
     assert any("can't store transparency: the frames were composited over black" in note for note in notes)
-    wanted = clip.pixels[0].permute(1, 2, 0).numpy() * (clip.alpha[0].permute(1, 2, 0).numpy() / 255)
-    found = _decoded(tmp_path / name, "rgb24")[0]
-    assert np.abs(found - wanted).mean() <= 4
+    expected = clip.pixels[0].permute(1, 2, 0).numpy() * (clip.alpha[0].permute(1, 2, 0).numpy() / 255)
+    actual = _decoded(tmp_path / name, "rgb24")[0]
+    assert np.abs(actual - expected).mean() <= 4
 
 
 @pytest.mark.parametrize("suffix", [".jpg", ".bmp"])
-def test_a_still_without_transparency_lies_on_black_with_a_note(tmp_path: Path, suffix: str) -> None:
+def test_a_still_without_transparency_is_composited_over_black_with_a_note(
+    tmp_path: Path, suffix: str
+) -> None:
     clip = _clip(1)
     notes = _written(clip, tmp_path / f"out{suffix}", _info(frames=1))
     assert any("can't store transparency" in note for note in notes)
-    found = cv2.imread(str(tmp_path / f"out{suffix}"))
-    assert (found[0, 0] <= 4).all() and found[HEIGHT // 2, WIDTH // 2].max() > 60
+    actual = cv2.imread(str(tmp_path / f"out{suffix}"))
+    assert (actual[0, 0] <= 4).all() and actual[HEIGHT // 2, WIDTH // 2].max() > 60
 
 
 def test_an_opaque_clip_of_a_transparent_source_stays_opaque(tmp_path: Path) -> None:
@@ -154,8 +158,8 @@ def test_an_apng_keeps_uneven_times_and_plays_for_ever(tmp_path: Path) -> None:
     times = tuple(Fraction(n, 1000) for n in (0, 40, 90, 340))
     _written(replace(_clip(), pts=times), tmp_path / "a.apng", _info(time_base=Fraction(1, 1000)))
     with av.open(str(tmp_path / "a.apng")) as container:
-        found = [packet.pts * packet.time_base for packet in container.demux(video=0) if packet.size]
-    assert tuple(found) == times
+        actual = [packet.pts * packet.time_base for packet in container.demux(video=0) if packet.size]
+    assert tuple(actual) == times
     data = (tmp_path / "a.apng").read_bytes()
     at = data.index(b"acTL")
     assert (data[at + 4 : at + 8], data[at + 8 : at + 12]) == ((4).to_bytes(4, "big"), bytes(4))

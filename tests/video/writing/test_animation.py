@@ -28,11 +28,11 @@ def test_frames_are_dropped_only_where_they_would_be_too_short(tmp_path, suffix,
     notes = scenivid.stylize(
         tmp_path, output, scenivid.StylizeSettings(style="none", fps=Fraction(rate_hz))
     ).notes
-    told = any("frames omitted" in note for note in notes)
-    assert told == (rate_hz > (50 if suffix == ".gif" else 90))
+    reported = any("frames omitted" in note for note in notes)
+    assert reported == (rate_hz > (50 if suffix == ".gif" else 90))
     if rate_hz == 1000:  # shorter than any frame can be
         assert scenivid.probe(output).width == 16
         return
     shown = _shown_ms(output)
-    assert (len(shown) < frames) == told
+    assert (len(shown) < frames) == reported
     assert sum(shown) == pytest.approx(1000 * frames / rate_hz, abs=5 if suffix == ".gif" else 0.5)

@@ -1,4 +1,4 @@
-"""Captions inside the picture's stream become subtitles."""
+"""Captions inside the video stream become subtitles."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ SAID = "closed captions embedded in the video stream were converted to a subtitl
 
 def _tracks(path: Path) -> list[list[tuple[str, float, float]]]:
     """Of each subtitle track: text, begin and end in seconds after the first frame."""
-    found = []
+    actual = []
     with av.open(str(path)) as container:
         count = len(container.streams.subtitles)
     for index in range(count):
         with av.open(str(path)) as container:
             start = (container.streams.video[0].start_time or 0) * container.streams.video[0].time_base
-            found.append([
+            actual.append([
                 (
                     "".join(rect.dialogue.decode() for rect in packet.decode()),
                     round(float(packet.pts * packet.time_base - start), 2),
@@ -31,7 +31,7 @@ def _tracks(path: Path) -> list[list[tuple[str, float, float]]]:
                 for packet in container.demux(container.streams.subtitles[index])
                 if packet.size > 2
             ])  # fmt: skip
-    return found
+    return actual
 
 
 @pytest.mark.parametrize("output", ["out.mp4", "out.mkv", "out.webm"])
@@ -52,8 +52,8 @@ def test_captions_are_subtitles_in_every_container(
     assert SAID in copy(source, tmp_path / output)
     (lines,) = _tracks(tmp_path / output)
     assert [text for text, *_ in lines] == ["HELLO", "BYE"]
-    for (_, *times), wanted in zip(lines, [(0.4, 1.2), (1.8, 2.2)], strict=True):
-        assert times == pytest.approx(wanted, abs=0.05 if not disc else 0.1)
+    for (_, *times), expected in zip(lines, [(0.4, 1.2), (1.8, 2.2)], strict=True):
+        assert times == pytest.approx(expected, abs=0.05 if not disc else 0.1)
 
 
 def test_each_field_is_a_track(tmp_path: Path) -> None:
@@ -71,13 +71,13 @@ def test_a_part_gets_its_own_captions(tmp_path: Path) -> None:
     ]
 
 
-def test_a_caption_that_nothing_takes_away_ends_with_the_film(tmp_path: Path) -> None:
+def test_a_caption_that_nothing_takes_away_ends_with_the_video(tmp_path: Path) -> None:
     source = captioned(tmp_path / "in.mp4", [[*words((30, 59, "STAY"))[:-1], PADDING]])
     copy(source, tmp_path / "out.mp4")
     assert _tracks(tmp_path / "out.mp4") == [[("STAY", 1.2, 2.4)]]
 
 
-def test_room_without_captions_is_no_track(tmp_path: Path) -> None:
+def test_empty_caption_data_is_no_track(tmp_path: Path) -> None:
     source = captioned(tmp_path / "in.mp4", [words()])
     assert copy(source, tmp_path / "out.mp4") == [] and _tracks(tmp_path / "out.mp4") == []
 

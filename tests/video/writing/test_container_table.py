@@ -27,7 +27,7 @@ from scenivid.video.open import open_video, probe
 from scenivid.video.tonemap import tonemap
 
 A_SECOND = Fraction(1)
-"""So much of a film is compared pixel by pixel; frames, times and sound as a whole."""
+"""So much of a video is compared pixel by pixel; frames, times and audio as a whole."""
 A_MOMENT = Fraction(1, 4)
 """So much is stored without loss too, by a codec to which every frame is the first."""
 BT709 = ColorInfo("bt709", False, "bt709", "bt709", True)
@@ -40,7 +40,7 @@ KINDS |= {
     if make not in {known for _, known in KINDS.values()}
 }
 """Files that people have, and to what they are copied: what can't go along as it is, is changed and said."""
-BAD = {"corrupted.mp4", "zero_frames.mp4", "truncated.mp4", "no_index.mp4", "damaged.mp4", "sound_only.wav"}
+BAD = {"corrupted.mp4", "zero_frames.mp4", "truncated.mp4", "no_index.mp4", "damaged.mp4", "audio_only.wav"}
 """Sources for which one clear line is the right result."""
 REAL = [
     "bt601_full_range.mp4",
@@ -139,8 +139,8 @@ def _copied(source: Path, folder: Path) -> Row:
     assert made.sample_aspect == info.sample_aspect
     assert made.bit_depth == (8 if info.color.hdr else min(info.bit_depth, 8))
     known = info.color.tagged and not info.color.hdr and info.color.matrix != "gbr"
-    wanted = info.color if known else BT709
-    assert replace(made.color, tagged=True) == wanted
+    expected = info.color if known else BT709
+    assert replace(made.color, tagged=True) == expected
 
     copy(source, exact, codec="ffv1", duration=A_MOMENT)
     assert _difference(source, exact, A_MOMENT, cv2.NORM_INF) == 0
@@ -213,13 +213,13 @@ def _tracks(path: Path, kind: str) -> list[tuple[str, list[bytes], Fraction, Fra
     with av.open(str(path)) as container:
         codecs = [s.codec_context.codec.canonical_name for s in container.streams if s.type == kind]
         units = [s.codec_context.sample_rate for s in container.streams if s.type == kind]
-    found = []
+    actual = []
     for codec, data, rate in zip(codecs, packets(path, kind), units, strict=True):
         with av.open(str(path)) as container:
-            frames = list(container.decode(audio=len(found)))
+            frames = list(container.decode(audio=len(actual)))
         length = Fraction(sum(frame.samples for frame in frames), rate)
-        found.append((codec, [each for each, _, _ in data], frames[0].pts * frames[0].time_base, length))
-    return found
+        actual.append((codec, [each for each, _, _ in data], frames[0].pts * frames[0].time_base, length))
+    return actual
 
 
 def _lines(path: Path) -> list[tuple[str, Fraction]]:
@@ -260,7 +260,7 @@ def _times(path: Path, stream: int) -> list[Fraction]:
 
 def _difference(source: Path, output: Path, duration: Fraction, norm: int) -> float:
     """Of the decoded pixels, in 1/255: the largest (`NORM_INF`) or the mean absolute one (`NORM_L1`)."""
-    found = []
+    actual = []
     with (
         open_video(source, "pyav", duration=duration) as one,
         open_video(output, "pyav", duration=duration) as other,
@@ -273,8 +273,8 @@ def _difference(source: Path, output: Path, duration: Fraction, norm: int) -> fl
             else:
                 ours, theirs, unit = to_float(shown.pixels).numpy(), to_float(b.pixels).numpy(), 1 / 255
             apart = cv2.norm(ours.reshape(-1), theirs.reshape(-1), norm) / unit
-            found.append(apart / (ours.size if norm == cv2.NORM_L1 else 1))
-    return max(found) if norm == cv2.NORM_INF else sum(found) / len(found)
+            actual.append(apart / (ours.size if norm == cv2.NORM_L1 else 1))
+    return max(actual) if norm == cv2.NORM_INF else sum(actual) / len(actual)
 
 
 def _markdown(rows: list[Row]) -> str:

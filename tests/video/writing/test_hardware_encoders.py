@@ -1,4 +1,4 @@
-"""Encoders of graphics cards, with a card that is only pretended: what they are told, and what replaces
+"""Hardware encoders, with a simulated GPU: the options that they get, and what replaces
 them."""
 
 from __future__ import annotations
@@ -25,25 +25,25 @@ def info(tmp_path: Path) -> VideoInfo:
     return probe(make_clips.plain(tmp_path / "in.mp4").path)
 
 
-def card(monkeypatch: pytest.MonkeyPatch, room: int, kind: str = "") -> None:
+def fake_gpu(monkeypatch: pytest.MonkeyPatch, sessions: int, kind: str = "") -> None:
     """One that takes so many encoders at once, of one kind only if that is named."""
     opened = []
 
     def take(name: str, *_: object) -> str:
         if not name.endswith(kind):
             raise av.error.PermissionError(1, "Operation not permitted")
-        if len(opened) >= room:
+        if len(opened) >= sessions:
             raise av.error.ExternalError(12, "out of memory")
         opened.append(name)
         return name
 
-    monkeypatch.setattr(hardware, "_opened", take)
+    monkeypatch.setattr(hardware, "_open_encoder", take)
 
 
-def test_crf_0_is_the_best_and_cuda_1_is_the_second_card(
+def test_crf_0_is_the_best_and_cuda_1_is_the_second_gpu(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    card(monkeypatch, room=9)
+    fake_gpu(monkeypatch, sessions=9)
     best = choose_encoding("h264", info, 0, "cuda:1")
     assert best.encoder == "h264_nvenc" and best.notes == ()
     assert (best.options["cq"], best.options["gpu"]) == ("1", "1")  # cq 0 would be its own choice
@@ -54,23 +54,23 @@ def test_crf_0_is_the_best_and_cuda_1_is_the_second_card(
 
 
 @pytest.mark.parametrize("kind", ["nvenc", "qsv", "amf", "videotoolbox"])
-def test_gpu_takes_the_encoder_that_opens_here_whatever_paints(
+def test_gpu_takes_the_encoder_that_opens_here_whatever_the_device(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch, kind: str
 ) -> None:
-    card(monkeypatch, room=9, kind=kind)
+    fake_gpu(monkeypatch, sessions=9, kind=kind)
     encoding = choose_encoding("hevc", info, None, "cpu", encoder="gpu")
     assert (encoding.encoder, encoding.notes) == (f"hevc_{kind}", ())
 
 
-def test_gpu_prefers_the_card_that_paints(info: VideoInfo, monkeypatch: pytest.MonkeyPatch) -> None:
-    card(monkeypatch, room=9)
+def test_gpu_prefers_the_device_of_the_model(info: VideoInfo, monkeypatch: pytest.MonkeyPatch) -> None:
+    fake_gpu(monkeypatch, sessions=9)
     assert choose_encoding("h264", info, None, "xpu:1", encoder="gpu").encoder == "h264_qsv"
     assert choose_encoding("h264", info, None, "xpu:1").encoder == "h264_qsv"
     assert choose_encoding("h264", info, None, "cpu", encoder="gpu").encoder == "h264_nvenc"
 
 
 def test_auto_on_a_cpu_and_cpu_on_a_card_try_none(info: VideoInfo, monkeypatch: pytest.MonkeyPatch) -> None:
-    card(monkeypatch, room=9)
+    fake_gpu(monkeypatch, sessions=9)
     for device, encoder in (("cpu", "auto"), ("cuda", "cpu")):
         encoding = choose_encoding("h264", info, None, device, encoder=encoder)
         assert (encoding.encoder, encoding.notes) == ("libx264", ())
@@ -79,7 +79,7 @@ def test_auto_on_a_cpu_and_cpu_on_a_card_try_none(info: VideoInfo, monkeypatch: 
 def test_one_note_says_which_encoders_were_tried_and_why_none_is_used(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    card(monkeypatch, room=9, kind="no such kind")
+    fake_gpu(monkeypatch, sessions=9, kind="no such kind")
     encoding = choose_encoding("av1", info, None, "cpu", encoder="gpu")
     (note,) = encoding.notes
     assert encoding.encoder == "libsvtav1" and note.endswith("encoding on the CPU")
@@ -104,7 +104,7 @@ def test_one_note_says_which_encoders_were_tried_and_why_none_is_used(
 def test_the_quality_is_constant_and_counted_as_each_encoder_does(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch, codec: str, crf: int, kind: str, options: dict[str, str]
 ) -> None:
-    card(monkeypatch, room=9, kind=kind)
+    fake_gpu(monkeypatch, sessions=9, kind=kind)
     assert choose_encoding(codec, info, crf, "cpu", encoder="gpu").options == options
 
 
@@ -116,7 +116,7 @@ def test_presets_are_translated(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch, preset: str, intel: str, amd: str
 ) -> None:
     for kind, option, name in (("qsv", "preset", intel), ("amf", "quality", amd)):
-        card(monkeypatch, room=9, kind=kind)
+        fake_gpu(monkeypatch, sessions=9, kind=kind)
         encoding = choose_encoding("hevc", info, None, "cpu", preset=preset, encoder="gpu")
         assert encoding.options[option] == name
 
@@ -124,7 +124,7 @@ def test_presets_are_translated(
 def test_quick_sync_is_passed_over_where_it_would_round_times(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    card(monkeypatch, room=9, kind="qsv")
+    fake_gpu(monkeypatch, sessions=9, kind="qsv")
     encoding = choose_encoding(
         "h264", replace(info, time_base=Fraction(1, 120_000)), None, "cpu", encoder="gpu"
     )
@@ -132,10 +132,10 @@ def test_quick_sync_is_passed_over_where_it_would_round_times(
 
 
 @pytest.mark.parametrize("stored", [False, True])
-def test_an_encoder_that_takes_nv12_gets_the_same_pictures(
+def test_an_encoder_that_takes_nv12_gets_the_same_images(
     info: VideoInfo, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stored: bool
 ) -> None:
-    found = []
+    actual = []
     for pix_fmt in ("yuv420p", "nv12"):
         pretended = hardware.HardwareEncoder("libx264", pix_fmt, {"qp": "0", "preset": "ultrafast"})
         monkeypatch.setattr(hardware, "first_usable_encoder", lambda *_, it=pretended: (it, []))
@@ -146,14 +146,14 @@ def test_an_encoder_that_takes_nv12_gets_the_same_pictures(
         ):
             for clip in reader.stored_clips(4) if stored else reader.clips(4):
                 writer.write(clip)
-        found.append(read(output).array)
-    np.testing.assert_array_equal(*found)
+        actual.append(read(output).array)
+    np.testing.assert_array_equal(*actual)
 
 
-def test_a_card_with_room_for_one_encoder_leaves_it_to_the_cpu(
+def test_a_gpu_with_one_free_session_falls_back_to_the_cpu(
     info: VideoInfo, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    card(monkeypatch, room=1)
+    fake_gpu(monkeypatch, sessions=1)
     encoding = choose_encoding("h264", info, None, "cuda")
     assert encoding.encoder == "libx264" and "no free encoder session" in encoding.notes[0]
 
@@ -162,7 +162,7 @@ def test_a_card_with_room_for_one_encoder_leaves_it_to_the_cpu(
 def test_an_encoder_refused_after_all_is_replaced_with_a_note(
     info: VideoInfo, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, settings: WriterSettings
 ) -> None:
-    card(monkeypatch, room=9)  # says yes, but there is none when the writer opens it
+    fake_gpu(monkeypatch, sessions=9)  # says yes, but there is none when the writer opens it
     output = tmp_path / "out.mp4"
     with open_video(info.path) as reader, open_writer(output, info, settings) as writer:
         for clip in reader.clips(4):

@@ -1,4 +1,4 @@
-"""Tracks that begin long after the picture, in files without a list of them, or with one that says little."""
+"""Tracks that begin long after the video, in files without a list of them, or with one that says little."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from identity import copy
 from scenivid.video.open import probe
 
 
-def late(path: Path, *sound: str, seconds: int = 9, rate: str = "300k") -> Path:
-    """A picture of `seconds` s; a tone begins 1 s before its end."""
+def late(path: Path, *audio: str, seconds: int = 9, rate: str = "300k") -> Path:
+    """An image of `seconds` s; a tone begins 1 s before its end."""
     scene = ("-f", "lavfi", "-i", f"testsrc2=s=96x64:r=25:d={seconds}")
     tone = ("-itsoffset", str(seconds - 1), "-f", "lavfi", "-i", "sine=d=1:r=44100")
     words = ("-map", "0", "-map", "1", "-b:v", rate, "-maxrate", rate, "-minrate", rate, "-bufsize", "1M")
-    odd_clips.ffmpeg("-v", "fatal", *scene, *tone, *words, *sound, str(path))
+    odd_clips.ffmpeg("-v", "fatal", *scene, *tone, *words, *audio, str(path))
     return path
 
 
 @pytest.mark.parametrize(
-    ("name", "sound", "output"),
+    ("name", "audio", "output"),
     [
         ("aac.ts", ("-c:v", "libx264", "-preset", "ultrafast", "-c:a", "aac"), "out.mp4"),
         ("ac3.vob", ("-c:v", "mpeg2video", "-c:a", "ac3"), "out.mkv"),
@@ -30,10 +30,10 @@ def late(path: Path, *sound: str, seconds: int = 9, rate: str = "300k") -> Path:
         ("ac3_as_opus.vob", ("-c:v", "mpeg2video", "-c:a", "ac3"), "out.webm"),
     ],
 )
-def test_sound_that_begins_late_is_kept_where_it_was(
-    tmp_path: Path, name: str, sound: tuple[str, ...], output: str
+def test_audio_that_begins_late_is_kept_where_it_was(
+    tmp_path: Path, name: str, audio: tuple[str, ...], output: str
 ) -> None:
-    source = late(tmp_path / name, *sound)
+    source = late(tmp_path / name, *audio)
     notes = copy(source, tmp_path / output)
     assert not any("omitted" in note for note in notes), notes
     assert [track.sample_rate_hz for track in probe(source).audio] == [44100]
@@ -43,7 +43,7 @@ def test_sound_that_begins_late_is_kept_where_it_was(
 
 
 def test_a_track_is_found_however_much_comes_before_it(tmp_path: Path) -> None:
-    """FFmpeg looks at 5 MB; subtitles of discs begin later in every film."""
+    """FFmpeg looks at 5 MB; subtitles of discs begin later in every video."""
     source = late(tmp_path / "large.vob", "-c:v", "mpeg2video", "-c:a", "ac3", seconds=12, rate="6M")
     assert source.stat().st_size > 7_000_000
     with av.open(str(source)) as file:

@@ -41,9 +41,9 @@ def _video(path, tags=(), track_tags=(), subtitle=None, attachment=None, data=No
     plain = write_clip(path.with_name("plain.mp4")).path
     options = {"movflags": "+use_metadata_tags"} if path.suffix == ".mov" else {}
     with av.open(str(plain)) as source, av.open(str(path), "w", container_options=options) as output:
-        picture = output.add_stream_from_template(source.streams.video[0])
+        image = output.add_stream_from_template(source.streams.video[0])
         output.metadata.update({"title": "Holiday", **dict(tags)})
-        picture.metadata.update(track_tags)
+        image.metadata.update(track_tags)
         if attachment:
             output.add_attachment(*attachment)
         if subtitle:
@@ -58,7 +58,7 @@ def _video(path, tags=(), track_tags=(), subtitle=None, attachment=None, data=No
             output.mux(packet)
         for packet in source.demux():
             if packet.size:
-                packet.stream = picture
+                packet.stream = image
                 output.mux(packet)
     return path
 

@@ -1,4 +1,4 @@
-"""Whatever a film carries beside its pictures is in the result, or a note says that it isn't.
+"""Whatever a video carries besides its frames is in the result, or a note says that it isn't.
 
 This goes through all containers; docs/formats.md has the same table.
 """
@@ -17,7 +17,7 @@ import numpy as np
 import pytest
 from av.stream import Disposition
 from captioned import captioned, words
-from clip_parts import Sound, add_sound, write_sound
+from clip_parts import AudioSpec, add_audio, write_audio
 from identity import copy
 
 from scenivid.video.formats import CONTAINERS, container_for
@@ -35,11 +35,11 @@ MARKS = SideData(
 
 
 def _streams(kind: str, count: int = 1) -> Callable[[Path], bool]:
-    def found(path: Path) -> bool:
+    def actual(path: Path) -> bool:
         with av.open(str(path)) as file:
             return sum(stream.type == kind for stream in file.streams) >= count
 
-    return found
+    return actual
 
 
 def _covered(path: Path) -> bool:
@@ -58,7 +58,7 @@ def _chapters(path: Path) -> bool:
 
 
 THINGS: dict[str, tuple[Callable[[Path], bool], str]] = {
-    "sound": (_streams("audio"), "audio track"),
+    "audio": (_streams("audio"), "audio track"),
     "subtitles": (_streams("subtitle", 2), "subtitle track"),
     "closed captions": (_streams("subtitle", 2), "closed caption"),
     "chapters": (_chapters, "chapter"),
@@ -74,19 +74,19 @@ THINGS: dict[str, tuple[Callable[[Path], bool], str]] = {
 
 @pytest.fixture(scope="module")
 def loaded(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A film that carries all of them."""
+    """A video that carries all of them."""
     folder = tmp_path_factory.mktemp("loaded")
-    film, path = captioned(folder / "film.mp4", [words((10, 30, "HELLO"))]), folder / "in.mkv"
+    video, path = captioned(folder / "film.mp4", [words((10, 30, "HELLO"))]), folder / "in.mkv"
     cover = cv2.imencode(".jpg", np.zeros((8, 8, 3), np.uint8))[1].tobytes()
-    with av.open(str(film)) as source, av.open(str(path), "w") as output:
-        picture = add_stream_with_side_data(
+    with av.open(str(video)) as source, av.open(str(path), "w") as output:
+        image = add_stream_with_side_data(
             output,
             lambda other: other.add_stream_from_template(source.streams.video[0]),
             CODECS["h264"],
             MARKS,
         )
-        picture.metadata["timecode"] = "10:00:00:00"
-        sound = add_sound(output, Sound(codec="pcm_s16le"))
+        image.metadata["timecode"] = "10:00:00:00"
+        audio = add_audio(output, AudioSpec(codec="pcm_s16le"))
         text = output.add_mux_stream("srt", time_base=Fraction(1, 1000))
         output.add_attachment("cover.jpg", "image/jpeg", cover)
         output.add_attachment("f.ttf", "font/ttf", bytes(16))
@@ -96,10 +96,10 @@ def loaded(tmp_path_factory: pytest.TempPathFactory) -> Path:
         line: av.Packet[Any] = av.Packet(b"A line")
         line.stream, line.pts, line.dts, line.duration = text, 100, 100, 500
         output.mux(line)
-        write_sound(output, sound, Sound(codec="pcm_s16le"), 2.4)
+        write_audio(output, audio, AudioSpec(codec="pcm_s16le"), 2.4)
         for packet in source.demux():
             if packet.size:
-                packet.stream = picture
+                packet.stream = image
                 output.mux(packet)
     return path
 
@@ -124,17 +124,17 @@ def _documented(suffix: str) -> dict[str, bool]:
     ]
     head = next(row for row in rows if row[0] == "Preserved")
     column = next(n for n, cell in enumerate(head) if suffix in re.findall(r"\.?\w+", cell))
-    told = {row[0]: row[column] for row in rows if len(row) == len(head)}
-    names = {"sound": "audio", "levels of HDR10": "HDR10 metadata"}
-    return {thing: told[names.get(thing, thing)] != "–" for thing in THINGS}
+    reported = {row[0]: row[column] for row in rows if len(row) == len(head)}
+    names = {"levels of HDR10": "HDR10 metadata"}
+    return {thing: reported[names.get(thing, thing)] != "–" for thing in THINGS}
 
 
 @pytest.mark.parametrize("suffix", [*(known.suffix for known in CONTAINERS), ".webp", ".y4m", "folder"])
 def test_everything_is_kept_or_a_note_says_that_it_is_not(tmp_path: Path, loaded: Path, suffix: str) -> None:
     output = tmp_path / ("frames" if suffix == "folder" else f"out{suffix}")
     notes = copy(loaded, output)
-    pictures = suffix not in {known.suffix for known in CONTAINERS} or container_for(output).from_zero
-    kept = {thing: not pictures and found(output) for thing, (found, _) in THINGS.items()}
+    images = suffix not in {known.suffix for known in CONTAINERS} or container_for(output).from_zero
+    kept = {thing: not images and actual(output) for thing, (actual, _) in THINGS.items()}
     left_out = {
         thing: any(name in note and "omitted" in note for note in notes)
         for thing, (_, name) in THINGS.items()

@@ -1,4 +1,4 @@
-"""Sound, subtitles, chapters, attachments and metadata come along as they are."""
+"""Audio, subtitles, chapters, attachments and metadata come along as they are."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 import torch
 from av.stream import Disposition
 from identity import copy, packets, read
-from make_clips import Sound, write_clip
+from make_clips import AudioSpec, write_clip
 
 from scenivid.pixels import Clip
 from scenivid.video.open import probe
@@ -27,9 +27,9 @@ def _data(path: Path, kind: str) -> list[list[bytes]]:
 
 
 def _with_extras(path: Path) -> Path:
-    """Matroska with ASS subtitles, a font, a cover and two sound tracks, the second the default."""
+    """Matroska with ASS subtitles, a font, a cover and two audio tracks, the second the default."""
     made = write_clip(
-        path.with_stem("plain"), sounds=(Sound(), Sound(codec="flac", language="jpn")), matrix=1
+        path.with_stem("plain"), audio_tracks=(AudioSpec(), AudioSpec(codec="flac", language="jpn")), matrix=1
     )
     cover = cv2.imencode(".png", np.full((8, 8, 3), 90, np.uint8))[1].tobytes()
     with av.open(str(made.path)) as source, av.open(str(path), "w") as container:
@@ -90,10 +90,10 @@ def test_many_tracks_survive(tmp_path: Path, suffix: str) -> None:
         ("pcm_s16le", ".mkv", ".mp4"),
     ],
 )
-def test_sound_is_the_same_bytes_at_the_same_times(
+def test_audio_is_the_same_bytes_at_the_same_times(
     tmp_path: Path, codec: str, source: str, output: str
 ) -> None:
-    made = write_clip(tmp_path / f"in{source}", sounds=(Sound(codec=codec),), matrix=1)
+    made = write_clip(tmp_path / f"in{source}", audio_tracks=(AudioSpec(codec=codec),), matrix=1)
     copy(made.path, tmp_path / f"out{output}")
     (before,), (after,) = packets(made.path, "audio"), packets(tmp_path / f"out{output}", "audio")
     assert len(before) > 2
@@ -104,11 +104,11 @@ def test_sound_is_the_same_bytes_at_the_same_times(
     assert [data for data, _, _ in after] == [data for data, _, _ in before]
     for one, other in zip(before, after, strict=True):
         assert abs(one[1] - other[1]) <= Fraction(1, 1000)
-    assert read(tmp_path / f"out{output}").pts == made.pts  # early sound has not pushed the picture
+    assert read(tmp_path / f"out{output}").pts == made.pts  # early audio has not pushed the video
 
 
-def test_sound_that_starts_late_still_does(tmp_path: Path) -> None:
-    made = write_clip(tmp_path / "plain.mp4", sounds=(Sound(),), matrix=1)
+def test_audio_that_starts_late_still_does(tmp_path: Path) -> None:
+    made = write_clip(tmp_path / "plain.mp4", audio_tracks=(AudioSpec(),), matrix=1)
     late = tmp_path / "late.mp4"
     options = {"movie_timescale": "48000"}
     with av.open(str(made.path)) as source, av.open(str(late), "w", container_options=options) as container:
@@ -125,9 +125,9 @@ def test_sound_that_starts_late_still_does(tmp_path: Path) -> None:
     assert read(tmp_path / "out.mp4").pts == made.pts
 
 
-def test_a_start_offset_keeps_sound_in_step(tmp_path: Path) -> None:
+def test_a_start_offset_keeps_audio_in_step(tmp_path: Path) -> None:
     ticks = tuple(range(50, 60))
-    made = write_clip(tmp_path / "in.mkv", ticks=ticks, sounds=(Sound(codec="flac"),), matrix=1)
+    made = write_clip(tmp_path / "in.mkv", ticks=ticks, audio_tracks=(AudioSpec(codec="flac"),), matrix=1)
     copy(made.path, tmp_path / "out.mkv")
     assert packets(tmp_path / "out.mkv", "audio") == packets(made.path, "audio")
     assert read(tmp_path / "out.mkv").pts == made.pts
@@ -148,8 +148,8 @@ def test_matroska_keeps_fonts_covers_styled_subtitles_and_dispositions(tmp_path:
         covers = [s for s in other.streams.video if s.disposition & Disposition.attached_pic]
         assert len(covers) == 1
         (before,) = [s for s in one.streams.video if s.disposition & Disposition.attached_pic]
-        pictures = [[bytes(p) for p in c.demux(s) if p.size] for c, s in ((one, before), (other, covers[0]))]
-        assert pictures[0] == pictures[1] != []
+        images = [[bytes(p) for p in c.demux(s) if p.size] for c, s in ((one, before), (other, covers[0]))]
+        assert images[0] == images[1] != []
 
 
 def test_what_mp4_can_not_hold_is_left_out_with_a_note(tmp_path: Path) -> None:
@@ -164,7 +164,7 @@ def test_what_mp4_can_not_hold_is_left_out_with_a_note(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 def test_unusual_metadata_and_track_names_are_kept(tmp_path: Path, suffix: str) -> None:
-    made = write_clip(tmp_path / "plain.mkv", sounds=(Sound(),), title="A title", matrix=1)
+    made = write_clip(tmp_path / "plain.mkv", audio_tracks=(AudioSpec(),), title="A title", matrix=1)
     named = tmp_path / "named.mkv"
     with av.open(str(made.path)) as source, av.open(str(named), "w") as container:
         tracks = {s.index: container.add_stream_from_template(s, opaque=True) for s in source.streams}
@@ -195,11 +195,11 @@ def test_rotation_is_gone_once_the_pixels_are_upright(tmp_path: Path) -> None:
         assert output.streams.video[0].sample_aspect_ratio == Fraction(3, 4)
 
 
-def test_trimming_takes_sound_subtitles_and_chapters_with_it(tmp_path: Path) -> None:
+def test_trimming_takes_audio_subtitles_and_chapters_with_it(tmp_path: Path) -> None:
     made = write_clip(
         tmp_path / "in.mkv",
         ticks=tuple(range(25)),
-        sounds=(Sound(),),
+        audio_tracks=(AudioSpec(),),
         subtitles="srt",  # 0.10 to 0.20 s and 0.25 to 0.35 s
         chapters=True,  # 0 to 0.2 s and 0.2 to 0.4 s
         matrix=1,
@@ -221,12 +221,12 @@ def test_trimming_takes_sound_subtitles_and_chapters_with_it(tmp_path: Path) -> 
     assert [(float(a), float(b)) for a, b in marks] == [(0.0, 0.08), (0.08, 0.2)]
 
 
-def test_trimming_far_into_a_source_finds_its_sound(tmp_path: Path) -> None:
+def test_trimming_far_into_a_source_finds_its_audio(tmp_path: Path) -> None:
     made = write_clip(
         tmp_path / "in.mp4",
         ticks=tuple(range(40)),
         time_base=Fraction(1),
-        sounds=(Sound(layout="mono", rate_hz=8000),),
+        audio_tracks=(AudioSpec(layout="mono", rate_hz=8000),),
         matrix=1,
     )
     start = Fraction(30)
@@ -237,8 +237,8 @@ def test_trimming_far_into_a_source_finds_its_sound(tmp_path: Path) -> None:
     assert read(tmp_path / "out.mp4").pts == tuple(Fraction(n) for n in range(5))
 
 
-def test_a_source_that_can_not_be_read_twice_loses_its_sound_with_a_note(tmp_path: Path) -> None:
-    made = write_clip(tmp_path / "in.mp4", sounds=(Sound(),), matrix=1)
+def test_a_source_that_can_not_be_read_twice_loses_its_audio_with_a_note(tmp_path: Path) -> None:
+    made = write_clip(tmp_path / "in.mp4", audio_tracks=(AudioSpec(),), matrix=1)
     info = probe(made.path)
     made.path.unlink()
     grey = torch.full((1, 3, info.height, info.width), 128, dtype=torch.uint8)

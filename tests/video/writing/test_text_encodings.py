@@ -39,9 +39,9 @@ def test_words_that_are_no_utf8_keep_their_bytes(tmp_path: Path, output: str) ->
     copy(foreign(tmp_path / "in.mkv"), tmp_path / output)
     with av.open(str(tmp_path / output), **TEXT_ERRORS) as made:
         words = [made.metadata["title"], made.chapters()[0]["metadata"]["title"]]
-        sound = made.streams.audio[0].metadata
+        audio = made.streams.audio[0].metadata
     kept = [TITLE, PART]
     if output != "out.mp4":  # which has no place for the names of tracks that FFmpeg reads
-        words.append(sound.get("title") or sound["name"])
+        words.append(audio.get("title") or audio["name"])
         kept.append(TRACK)
     assert [text.encode(errors="surrogateescape") for text in words] == kept

@@ -1,4 +1,4 @@
-"""Sound, subtitles, covers and timecode arrive in every container; bad packets cost only themselves."""
+"""Audio, subtitles, covers and timecode arrive in every container; bad packets cost only themselves."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ import numpy as np
 import pytest
 from av.stream import Disposition
 from identity import copy, packets, read
-from make_clips import Sound, write_clip
+from make_clips import AudioSpec, write_clip
 from remuxed import remuxed
 
 from scenivid.video.writing.tracks.tracks import advance_timecode
 
 
 def _lines(path: Path) -> list[tuple[str, float, float]]:
-    found = []
+    actual = []
     with av.open(str(path)) as container:
         for packet in container.demux(container.streams.subtitles[0]):
             if packet.size > 2:
                 shown = "".join(rect.dialogue.decode() for rect in packet.decode())
                 unit = packet.time_base
-                found.append((shown, float(packet.pts * unit), float(packet.duration * unit)))
-    return found
+                actual.append((shown, float(packet.pts * unit), float(packet.duration * unit)))
+    return actual
 
 
 @pytest.mark.parametrize(
@@ -57,36 +57,36 @@ def test_subtitles_come_back_from_a_round_trip(tmp_path: Path) -> None:
 
 
 def _with_cover(path: Path, kind: str = ".jpg") -> tuple[Path, bytes]:
-    made = write_clip(path.with_name("plain.mp4"), sounds=(Sound(),), title="Covered", matrix=1)
-    picture = cv2.imencode(kind, np.full((8, 8, 3), 90, np.uint8))[1].tobytes()
+    made = write_clip(path.with_name("plain.mp4"), audio_tracks=(AudioSpec(),), title="Covered", matrix=1)
+    image = cv2.imencode(kind, np.full((8, 8, 3), 90, np.uint8))[1].tobytes()
     with av.open(str(made.path)) as source, av.open(str(path), "w") as container:
         container.metadata["title"] = "Covered"
         tracks = {s.index: container.add_stream_from_template(s, opaque=True) for s in source.streams}
         if path.suffix == ".mkv":
-            container.add_attachment(f"cover{kind}", f"image/{kind[1:].replace('jpg', 'jpeg')}", picture)
+            container.add_attachment(f"cover{kind}", f"image/{kind[1:].replace('jpg', 'jpeg')}", image)
         else:
             cover = container.add_mux_stream("mjpeg" if kind == ".jpg" else "png", width=8, height=8)
             cover.disposition = Disposition.attached_pic
-            packet = av.Packet(picture)
+            packet = av.Packet(image)
             packet.stream, packet.pts, packet.dts = cover, 0, 0
             container.mux(packet)
         for packet in source.demux():
             if packet.size:
                 packet.stream = tracks[packet.stream.index]
                 container.mux(packet)
-    return path, picture
+    return path, image
 
 
 @pytest.mark.parametrize("kind", [".jpg", ".png"])
 @pytest.mark.parametrize("output", [".mp4", ".mov", ".mkv"])
 @pytest.mark.parametrize("source", [".mp4", ".mkv"])
 def test_a_cover_is_kept(tmp_path: Path, source: str, output: str, kind: str) -> None:
-    made, picture = _with_cover(tmp_path / f"in{source}", kind)
+    made, image = _with_cover(tmp_path / f"in{source}", kind)
     out = tmp_path / f"out{output}"
     assert not any("cover" in note for note in copy(made, out))
     with av.open(str(out)) as container:
         (cover,) = [s for s in container.streams.video if s.disposition & Disposition.attached_pic]
-        assert [bytes(packet) for packet in container.demux(cover) if packet.size] == [picture]
+        assert [bytes(packet) for packet in container.demux(cover) if packet.size] == [image]
         assert container.metadata["title"] == "Covered"
     assert len(read(out)) == make_clips.FRAMES
     assert len(packets(out, "audio")[0]) == len(packets(made, "audio")[0])
@@ -99,9 +99,9 @@ def test_where_there_is_no_place_for_a_cover_a_note_says_so(tmp_path: Path) -> N
 
 @pytest.fixture
 def clocked(tmp_path: Path) -> Path:
-    """A QuickTime file with sound and a timecode track."""
-    sound = (Sound(codec="pcm_s16le"),)
-    made = write_clip(tmp_path / "plain.mov", ticks=tuple(range(30)), sounds=sound, matrix=1)
+    """A QuickTime file with audio and a timecode track."""
+    audio = (AudioSpec(codec="pcm_s16le"),)
+    made = write_clip(tmp_path / "plain.mov", ticks=tuple(range(30)), audio_tracks=audio, matrix=1)
     return remuxed(made.path, tmp_path / "in.mov", metadata={"timecode": "10:00:00:00"})
 
 
@@ -149,7 +149,7 @@ def test_a_timecode_counts_frames(begin: str, frames: int, rate: Fraction, shown
 
 
 def test_a_data_track_that_is_left_out_is_named(tmp_path: Path) -> None:
-    made = write_clip(tmp_path / "plain.ts", sounds=(Sound(codec="ac3"),), matrix=1)
+    made = write_clip(tmp_path / "plain.ts", audio_tracks=(AudioSpec(codec="ac3"),), matrix=1)
     source = tmp_path / "in.ts"
     with av.open(str(made.path)) as one, av.open(str(source), "w") as other:
         tracks = {s.index: other.add_stream_from_template(s, opaque=True) for s in one.streams}

@@ -1,4 +1,4 @@
-"""Sound that is encoded or damaged on its way: in step with the picture, nothing else lost."""
+"""Audio that is encoded or damaged on its way: in step with the video, nothing else lost."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 from av.error import FFmpegError
 from identity import copy, packets, read
-from make_clips import Sound, write_clip
+from make_clips import AudioSpec, write_clip
 from odd_clips import ffmpeg
 from remuxed import remuxed
 
@@ -21,7 +21,7 @@ from scenivid.video.writing.tracks.copied import CopiedTrack, TrimRange
 
 
 def _tone(path: Path) -> tuple[np.ndarray, int, Fraction]:  # type: ignore[type-arg]
-    """Samples [channels, T] of the sound, its rate, and when it begins in seconds."""
+    """Samples [channels, T] of the audio, its rate, and when it begins in seconds."""
     with av.open(str(path)) as container:
         frames = list(container.decode(audio=0))
     resampler = av.AudioResampler("fltp")
@@ -30,28 +30,28 @@ def _tone(path: Path) -> tuple[np.ndarray, int, Fraction]:  # type: ignore[type-
 
 
 def _click(path: Path, codec: str, suffix: str, at: float = 0.5, **more: Any) -> Path:
-    """A clip of 1 s with a click in otherwise silent sound."""
+    """A clip of 1 s with a click in otherwise silent audio."""
     made = write_clip(path.with_name(f"plain{suffix}"), ticks=tuple(range(25)), matrix=1)
     rate = more.pop("rate_hz", 44100)
     layout = more.pop("layout", "mono")
     with av.open(str(made.path)) as one, av.open(str(path), "w") as other:
-        picture = other.add_stream_from_template(one.streams.video[0])
-        sound = other.add_stream(codec, rate=rate, layout=layout)
+        image = other.add_stream_from_template(one.streams.video[0])
+        audio = other.add_stream(codec, rate=rate, layout=layout)
         size = 1024
         for start in range(0, rate, size):
             wave = np.zeros((1, size), np.float32)
             first = round(at * rate)
             if start <= first < start + size:
                 wave[0, first - start] = 0.9
-            data = np.tile(wave, (sound.codec_context.layout.nb_channels, 1))
+            data = np.tile(wave, (audio.codec_context.layout.nb_channels, 1))
             frame = av.AudioFrame.from_ndarray(data, "fltp", layout)
             frame.sample_rate, frame.pts, frame.time_base = rate, start, Fraction(1, rate)
-            for piece in av.AudioResampler(sound.codec_context.format, layout, rate).resample(frame):
-                other.mux(sound.encode(piece))
-        other.mux(sound.encode())
+            for piece in av.AudioResampler(audio.codec_context.format, layout, rate).resample(frame):
+                other.mux(audio.encode(piece))
+        other.mux(audio.encode())
         for packet in one.demux():
             if packet.size:
-                packet.stream = picture
+                packet.stream = image
                 other.mux(packet)
     return path
 
@@ -69,7 +69,7 @@ def _click(path: Path, codec: str, suffix: str, at: float = 0.5, **more: Any) ->
         ("adpcm_ima_wav", ".avi", ".mkv", "aac"),
     ],
 )
-def test_sound_that_does_not_fit_is_encoded_in_step_with_the_picture(
+def test_audio_that_does_not_fit_is_encoded_in_step_with_the_video(
     tmp_path: Path, codec: str, source: str, output: str, becomes: str
 ) -> None:
     made = _click(tmp_path / f"in{source}", codec, source)
@@ -80,12 +80,12 @@ def test_sound_that_does_not_fit_is_encoded_in_step_with_the_picture(
         assert container.streams.audio[0].codec_context.codec.canonical_name == becomes
     (before, rate, begin), (after, new_rate, start) = _tone(made), _tone(tmp_path / f"out{output}")
     where = begin + Fraction(int(np.abs(before[0]).argmax()), rate)
-    found = start + Fraction(int(np.abs(after[0]).argmax()), new_rate)
-    assert abs(where - found) < Fraction(5, 1000)
+    actual = start + Fraction(int(np.abs(after[0]).argmax()), new_rate)
+    assert abs(where - actual) < Fraction(5, 1000)
     assert abs(after.shape[1] / new_rate - before.shape[1] / rate) < 0.1
 
 
-def test_encoded_sound_is_cut_with_the_picture(tmp_path: Path) -> None:
+def test_encoded_audio_is_cut_with_the_video(tmp_path: Path) -> None:
     made = _click(tmp_path / "in.mkv", "pcm_u8", ".mkv", at=0.6)
     copy(made, tmp_path / "out.mp4", start=Fraction(10, 25), duration=Fraction(10, 25))
     samples, rate, start = _tone(tmp_path / "out.mp4")
@@ -94,15 +94,15 @@ def test_encoded_sound_is_cut_with_the_picture(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("layout", ["5.1(side)", "6.1", "quad", "stereo"])
-def test_encoded_sound_keeps_its_channels(tmp_path: Path, layout: str) -> None:
-    made = write_clip(tmp_path / "in.mkv", sounds=(Sound(codec="flac", layout=layout),), matrix=1)
+def test_encoded_audio_keeps_its_channels(tmp_path: Path, layout: str) -> None:
+    made = write_clip(tmp_path / "in.mkv", audio_tracks=(AudioSpec(codec="flac", layout=layout),), matrix=1)
     copy(made.path, tmp_path / "out.webm")
     with av.open(str(made.path)) as one, av.open(str(tmp_path / "out.webm")) as other:
         before, after = (file.streams.audio[0].codec_context for file in (one, other))
         assert after.channels == before.channels
 
 
-def test_a_gap_in_encoded_sound_becomes_silence(tmp_path: Path) -> None:
+def test_a_gap_in_encoded_audio_becomes_silence(tmp_path: Path) -> None:
     made = _click(tmp_path / "plain.mkv", "pcm_u8", ".mkv", at=0.9)
 
     def thin(packet: av.Packet[Any]) -> int:
@@ -115,18 +115,18 @@ def test_a_gap_in_encoded_sound_becomes_silence(tmp_path: Path) -> None:
 
 
 def _spoiled(source: Path, path: Path, number: int) -> Path:
-    """Two damaged bytes at the beginning of a sound packet."""
+    """Two damaged bytes at the beginning of an audio packet."""
     with av.open(str(source)) as container:
-        found = [bytes(packet) for packet in container.demux(audio=0) if packet.size]
+        actual = [bytes(packet) for packet in container.demux(audio=0) if packet.size]
     data = source.read_bytes()
-    at = data.index(found[number])
+    at = data.index(actual[number])
     path.write_bytes(data[:at] + b"\xff\xf1" + data[at + 2 :])
     return path
 
 
-def test_a_damaged_sound_packet_costs_only_itself(tmp_path: Path) -> None:
-    sounds = (Sound(codec="eac3"),)
-    made = write_clip(tmp_path / "plain.mkv", ticks=tuple(range(25)), sounds=sounds, matrix=1)
+def test_a_damaged_audio_packet_costs_only_itself(tmp_path: Path) -> None:
+    audio_tracks = (AudioSpec(codec="eac3"),)
+    made = write_clip(tmp_path / "plain.mkv", ticks=tuple(range(25)), audio_tracks=audio_tracks, matrix=1)
     source = _spoiled(made.path, tmp_path / "in.mkv", 5)
     notes = copy(source, tmp_path / "out.mp4")
     assert notes == ["audio track (eac3): 1 packet damaged and dropped"]
@@ -137,8 +137,8 @@ def test_a_damaged_sound_packet_costs_only_itself(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("output", [".mp4", ".mov", ".mkv"])
-def test_a_repeated_sound_packet_is_dropped(tmp_path: Path, output: str) -> None:
-    made = write_clip(tmp_path / "plain.mkv", sounds=(Sound(),), matrix=1)
+def test_a_repeated_audio_packet_is_dropped(tmp_path: Path, output: str) -> None:
+    made = write_clip(tmp_path / "plain.mkv", audio_tracks=(AudioSpec(),), matrix=1)
     seen = iter(range(1000))
 
     def twice(packet: av.Packet[Any]) -> int:
@@ -152,8 +152,8 @@ def test_a_repeated_sound_packet_is_dropped(tmp_path: Path, output: str) -> None
 
 
 @pytest.mark.parametrize("muxer", ["mp4", "matroska"])
-def test_sound_whose_times_run_back_is_moved_on(tmp_path: Path, muxer: str) -> None:
-    made = write_clip(tmp_path / "in.mkv", sounds=(Sound(),), matrix=1)
+def test_audio_whose_times_run_back_is_moved_on(tmp_path: Path, muxer: str) -> None:
+    made = write_clip(tmp_path / "in.mkv", audio_tracks=(AudioSpec(),), matrix=1)
     with av.open(str(made.path)) as source, av.open(str(tmp_path / "out"), "w", format=muxer) as output:
         track = CopiedTrack(source.streams.audio[0], muxer)
         track.add(output)
@@ -172,12 +172,12 @@ def test_sound_whose_times_run_back_is_moved_on(tmp_path: Path, muxer: str) -> N
         track.close()
 
 
-def test_sound_that_can_not_be_read_on_ends_early_with_a_note(
+def test_audio_that_can_not_be_read_on_ends_early_with_a_note(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from scenivid.video.writing.tracks import tracks
 
-    made = write_clip(tmp_path / "in.mp4", sounds=(Sound(),), matrix=1)
+    made = write_clip(tmp_path / "in.mp4", audio_tracks=(AudioSpec(),), matrix=1)
 
     class Broken:
         def __init__(self, source: Any) -> None:
@@ -199,7 +199,9 @@ def test_sound_that_can_not_be_read_on_ends_early_with_a_note(
 
 def test_a_clock_that_starts_again_runs_on(tmp_path: Path) -> None:
     """Two transport streams joined byte by byte."""
-    made = write_clip(tmp_path / "one.ts", ticks=tuple(range(25)), sounds=(Sound(codec="ac3"),), matrix=1)
+    made = write_clip(
+        tmp_path / "one.ts", ticks=tuple(range(25)), audio_tracks=(AudioSpec(codec="ac3"),), matrix=1
+    )
     joined = tmp_path / "joined.ts"
     joined.write_bytes(made.path.read_bytes() * 2)
     (before,) = packets(made.path, "audio")
@@ -216,11 +218,11 @@ def test_what_follows_a_part_is_not_read_to_the_end(tmp_path: Path, monkeypatch:
     from scenivid.video.writing.tracks import tracks
 
     source = tmp_path / "in.mp4"
-    picture, tone = (
+    image, tone = (
         ("-f", "lavfi", "-i", "color=s=32x32:r=2:d=120"),
         ("-f", "lavfi", "-i", "sine=r=48000:d=120"),
     )
-    ffmpeg(*picture, *tone, "-c:a", "ac3", str(source))
+    ffmpeg(*image, *tone, "-c:a", "ac3", str(source))
     taken = itertools.count()
 
     class Counted:

@@ -57,7 +57,7 @@ def test_deep_video_becomes_deep_frames(tmp_path: Path) -> None:
     assert probe(tmp_path / "out").bit_depth == 16
 
 
-def test_sound_is_missed_with_a_note(tmp_path: Path) -> None:
+def test_audio_is_missed_with_a_note(tmp_path: Path) -> None:
     made = make_clips.many_tracks(tmp_path / "in.mp4")
     notes = copy(made.path, tmp_path / "out")
     assert "2 audio tracks omitted: an image sequence stores only frames" in notes
@@ -101,19 +101,19 @@ def test_in_an_old_folder_of_frames_only_those_of_the_run_are_replaced_and_only_
 
 
 def test_an_output_that_holds_the_input_or_would_replace_a_frame_of_it_is_refused(tmp_path: Path) -> None:
-    pictures = _folder(tmp_path / "pics", ["001.png", "002.png", "003.png"])
+    images = _folder(tmp_path / "pics", ["001.png", "002.png", "003.png"])
     before = {path: path.read_bytes() for path in tmp_path.rglob("*.png")}
     link = tmp_path / "link"
-    link.symlink_to(pictures)
+    link.symlink_to(images)
     only = _folder(tmp_path / "only", ["1.png"])
     before[only / "1.png"] = (only / "1.png").read_bytes()
     for source, output in [
-        (pictures / "002.png", pictures),
-        (pictures / "002.png", tmp_path),
-        (pictures / "002.png", link),
-        (link / "002.png", pictures),
-        (pictures, tmp_path),
-        (pictures, link),
+        (images / "002.png", images),
+        (images / "002.png", tmp_path),
+        (images / "002.png", link),
+        (link / "002.png", images),
+        (images, tmp_path),
+        (images, link),
         (only, only / "1.png"),
     ]:
         with pytest.raises(OutputError, match=r"input"):
@@ -161,8 +161,8 @@ def test_a_still_image_becomes_a_still_image(tmp_path: Path, suffix: str) -> Non
     image = np.full((17, 23, 3), (40, 120, 200), np.uint8)
     cv2.imwrite(str(tmp_path / "in.png"), image)
     assert copy(tmp_path / "in.png", tmp_path / f"out{suffix}") == []
-    found = cv2.imread(str(tmp_path / f"out{suffix}")).astype(int)
-    assert abs(found - image).max() <= (0 if suffix in {".png", ".tiff", ".bmp"} else 4)
+    actual = cv2.imread(str(tmp_path / f"out{suffix}")).astype(int)
+    assert abs(actual - image).max() <= (0 if suffix in {".png", ".tiff", ".bmp"} else 4)
     assert len(list(tmp_path.iterdir())) == 2
 
 
@@ -186,8 +186,8 @@ def _photograph(path: Path) -> bytes:
     profile = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
     exif = Image.Exif()
     exif[0x0112], exif[0x010F] = 6, "Somebody"
-    picture = Image.fromarray(np.full((16, 24, 3), 90, np.uint8))
-    picture.save(path, icc_profile=profile, exif=exif)
+    image = Image.fromarray(np.full((16, 24, 3), 90, np.uint8))
+    image.save(path, icc_profile=profile, exif=exif)
     return profile
 
 

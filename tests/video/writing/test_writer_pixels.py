@@ -32,9 +32,9 @@ def _round_trip(tmp_path: Path, pixels: torch.Tensor, info: VideoInfo, name: str
     with open_writer(output, info, WriterSettings(overwrite=True, **settings)) as writer:  # type: ignore[arg-type]
         assert writer.dtype is pixels.dtype
         writer.write(clip)
-    found = read(output)
-    assert found.pts == clip.pts
-    return found
+    actual = read(output)
+    assert actual.pts == clip.pts
+    return actual
 
 
 @pytest.mark.parametrize("dtype", [torch.uint8, torch.uint16])
@@ -47,13 +47,13 @@ def test_ffv1_is_lossless(tmp_path: Path, dtype: torch.dtype) -> None:
 
 @pytest.mark.parametrize("codec", ["ffv1", "h264"])
 @pytest.mark.parametrize(("width", "height"), [(1, 1), (1, 9), (16, 1)])
-def test_a_picture_of_one_row_or_column_is_written(
+def test_an_image_of_one_row_or_column_is_written(
     tmp_path: Path, codec: str, width: int, height: int
 ) -> None:
     pixels = torch.full((2, 3, height, width), 128, dtype=torch.uint8)
     info = video_info(width=width, height=height)
-    found = _round_trip(tmp_path, pixels, info, "a.mkv", codec=codec)
-    assert difference(found, Clip(pixels, found.pts)) <= 1
+    actual = _round_trip(tmp_path, pixels, info, "a.mkv", codec=codec)
+    assert difference(actual, Clip(pixels, actual.pts)) <= 1
 
 
 @pytest.mark.parametrize(
@@ -73,8 +73,8 @@ def test_identity_at_crf_12_is_within_one_and_a_half_levels(
     tmp_path: Path, codec: str, color: ColorInfo
 ) -> None:
     pixels = smooth()
-    found = _round_trip(tmp_path, pixels, video_info(color=color), "a.mp4", codec=codec, crf=12)
-    assert difference(found, Clip(pixels, found.pts)) <= 1.5
+    actual = _round_trip(tmp_path, pixels, video_info(color=color), "a.mp4", codec=codec, crf=12)
+    assert difference(actual, Clip(pixels, actual.pts)) <= 1.5
 
 
 @pytest.mark.parametrize("codec", ["h264", "hevc", "av1", "prores"])
@@ -82,12 +82,12 @@ def test_more_than_eight_bits_stay_more_than_eight_bits(tmp_path: Path, codec: s
     pixels = smooth(2, dtype=torch.uint16)
     name = "a.mov" if codec == "prores" else "a.mkv"
     crf = None if codec == "prores" else 4
-    wanted = "yuv420p10" if codec == "h264" else None  # which many players can't show
+    expected = "yuv420p10" if codec == "h264" else None  # which many players can't show
     info = video_info(bit_depth=10)
-    found = _round_trip(tmp_path, pixels, info, name, codec=codec, crf=crf, pixel_format=wanted)
-    assert found.pixels.dtype is torch.uint16
+    actual = _round_trip(tmp_path, pixels, info, name, codec=codec, crf=crf, pixel_format=expected)
+    assert actual.pixels.dtype is torch.uint16
     assert probe(tmp_path / name).bit_depth == 10
-    assert difference(found, Clip(pixels, found.pts)) <= 1
+    assert difference(actual, Clip(pixels, actual.pts)) <= 1
 
 
 @pytest.mark.parametrize("full_range", [False, True])
@@ -108,9 +108,9 @@ def test_grey_levels_convert_exactly(full_range: bool, deep: bool) -> None:
     luma = torch.from_numpy(frame.to_ndarray()[:2].astype("int32"))
     unit = 2 ** (depth - 8)
     low, span = (0, 2**depth - 1) if full_range else (16 * unit, 219 * unit)
-    wanted = low + span * torch.arange(256) / 255
-    assert float((luma - wanted).abs().max()) <= 0.75
-    assert abs(float((luma - wanted).mean())) <= 0.1
+    expected = low + span * torch.arange(256) / 255
+    assert float((luma - expected).abs().max()) <= 0.75
+    assert abs(float((luma - expected).mean())) <= 0.1
 
 
 @pytest.mark.parametrize(
@@ -135,10 +135,10 @@ def test_chroma_lies_on_even_columns_where_players_take_it(codec: str, pix_fmt: 
     plane = np.frombuffer(memoryview(frame.planes[2]), np.uint16 if deep else np.uint8)
     rows = plane.reshape(frame.planes[2].height, -1)[:, :16] / (4 if deep else 1)
     assert len(rows) == (2 if chroma == "420" else 4)
-    wanted = np.full(16, 128.0)
-    wanted[4] += 112 / 2
-    wanted[[9, 10]] += 112 / 4
-    assert abs(rows - wanted).max() <= 0.75
+    expected = np.full(16, 128.0)
+    expected[4] += 112 / 2
+    expected[[9, 10]] += 112 / 4
+    assert abs(rows - expected).max() <= 0.75
 
 
 @pytest.mark.parametrize("codec", ["h264", "hevc"])
@@ -147,9 +147,9 @@ def test_no_row_of_an_odd_size_is_lost(tmp_path: Path, codec: str, size: tuple[i
     width, height = size
     pixels = smooth(2, height, width)
     info = video_info(width=width, height=height)
-    found = _round_trip(tmp_path, pixels, info, "a.mp4", codec=codec, crf=8)
-    assert found.pixels.shape == pixels.shape
-    assert difference(found, Clip(pixels, found.pts)) <= 1.5
+    actual = _round_trip(tmp_path, pixels, info, "a.mp4", codec=codec, crf=8)
+    assert actual.pixels.shape == pixels.shape
+    assert difference(actual, Clip(pixels, actual.pts)) <= 1.5
 
 
 @pytest.mark.parametrize(
@@ -157,11 +157,11 @@ def test_no_row_of_an_odd_size_is_lost(tmp_path: Path, codec: str, size: tuple[i
 )
 def test_other_codecs_hold_odd_sizes_too(tmp_path: Path, codec: str | None, name: str) -> None:
     pixels = smooth(2, 63, 97)
-    found = _round_trip(tmp_path, pixels, video_info(width=97, height=63), name, codec=codec)
-    assert found.pixels.shape == pixels.shape
-    assert difference(found, Clip(pixels, found.pts)) <= 3
+    actual = _round_trip(tmp_path, pixels, video_info(width=97, height=63), name, codec=codec)
+    assert actual.pixels.shape == pixels.shape
+    assert difference(actual, Clip(pixels, actual.pts)) <= 3
     if codec == "prores":  # FFmpeg's 4:2:2 had no colour in the last column
-        assert difference(found, Clip(pixels, found.pts)) <= 0.5
+        assert difference(actual, Clip(pixels, actual.pts)) <= 0.5
 
 
 @pytest.mark.parametrize("chroma", ["420", "422", "444", "rgb", "gray"])
@@ -220,11 +220,11 @@ def test_the_preset_reaches_the_encoder(codec: str, option: str, value: str) -> 
 
 
 def test_h264_is_encoded_quickly_unless_told_otherwise() -> None:
-    usual, told = (
+    usual, reported = (
         choose_encoding("h264", video_info(), None, "cpu", preset=name) for name in (None, "veryfast")
     )
-    assert usual.options["preset"] == told.options["preset"] == "veryfast"
-    assert "me=dia" in usual.options["x264-params"] and "me=dia" not in told.options["x264-params"]
+    assert usual.options["preset"] == reported.options["preset"] == "veryfast"
+    assert "me=dia" in usual.options["x264-params"] and "me=dia" not in reported.options["x264-params"]
 
 
 @pytest.mark.parametrize(("codec", "preset"), [("h264", "lightning"), ("ffv1", "slow"), ("prores", "slow")])
@@ -237,8 +237,8 @@ def test_av1_gets_better_down_to_crf_0(tmp_path: Path) -> None:
     """FFmpeg's own option takes 0 for "not set", which is 35."""
     pixels, errors = smooth(), []
     for crf in (0, 4, 35):
-        found = _round_trip(tmp_path, pixels, video_info(), "a.mp4", codec="av1", crf=crf)
-        errors.append(difference(found, Clip(pixels, found.pts)))
+        actual = _round_trip(tmp_path, pixels, video_info(), "a.mp4", codec="av1", crf=crf)
+        errors.append(difference(actual, Clip(pixels, actual.pts)))
     assert errors == sorted(errors) and errors[0] < errors[1]
 
 
@@ -267,5 +267,5 @@ def test_with_a_gpu_nvenc_is_used(tmp_path: Path) -> None:
     if encoding.encoder != "h264_nvenc":
         pytest.skip(f"no NVENC here: {encoding.notes}")
     pixels = smooth(4, 480, 640)
-    found = _round_trip(tmp_path, pixels, info, "a.mp4", crf=12, device="cuda")
-    assert difference(found, Clip(pixels, found.pts)) <= 2
+    actual = _round_trip(tmp_path, pixels, info, "a.mp4", crf=12, device="cuda")
+    assert difference(actual, Clip(pixels, actual.pts)) <= 2

@@ -1,4 +1,4 @@
-"""What a written picture says about itself: colour, range, and the shape of its pixels."""
+"""What a written image says about itself: colour, range, and the shape of its pixels."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ def test_the_source_tags_are_kept(
 
 
 def test_how_a_tiff_stores_its_pixels_is_no_camera_data(tmp_path: Path) -> None:
-    picture = Image.new("RGB", (8, 6), "teal")
-    picture.save(tmp_path / "plain.tif", compression="tiff_lzw")
+    image = Image.new("RGB", (8, 6), "teal")
+    image.save(tmp_path / "plain.tif", compression="tiff_lzw")
     assert read_tags(tmp_path / "plain.tif") == ImageTags()
     exif = Image.Exif()
     exif[_MAKE] = "a maker"
-    picture.save(tmp_path / "camera.tif", exif=exif)
+    image.save(tmp_path / "camera.tif", exif=exif)
     kept = Image.Exif()
     kept.load(read_tags(tmp_path / "camera.tif").exif)
     assert dict(kept) == {_MAKE: "a maker"}

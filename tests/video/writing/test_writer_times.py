@@ -10,7 +10,7 @@ import av
 import make_clips
 import pytest
 from identity import copy, read
-from make_clips import Fingerprint, Sound
+from make_clips import AudioSpec, Fingerprint
 
 from scenivid.errors import OutputError
 from scenivid.video.writing.file_writer import FileWriter
@@ -64,8 +64,8 @@ def test_matroska_rounds_other_times_and_says_so(tmp_path: Path) -> None:
     ticks = tuple(range(0, 10010, 1001))
     made = make_clips.write_clip(tmp_path / "in.mp4", ticks=ticks, time_base=Fraction(1, 30000))
     notes = copy(made.path, tmp_path / "out.mkv")
-    found = read(tmp_path / "out.mkv").pts
-    assert all(abs(a - b) <= Fraction(1, 2000) for a, b in zip(found, made.pts, strict=True))
+    actual = read(tmp_path / "out.mkv").pts
+    assert all(abs(a - b) <= Fraction(1, 2000) for a, b in zip(actual, made.pts, strict=True))
     assert any("time base of 1 ms" in note for note in notes)
 
 
@@ -141,7 +141,9 @@ def test_times_closer_than_a_tick_stay_apart() -> None:
 def _wrapping(path: Path) -> Fingerprint:
     """A transport stream whose clock passes its 33 bits in the middle: what comes before is below zero."""
     mux = {"output_ts_offset": "95442.5"}
-    return make_clips.write_clip(path, ticks=tuple(range(50)), sounds=(Sound(codec="ac3"),), mux=mux)
+    return make_clips.write_clip(
+        path, ticks=tuple(range(50)), audio_tracks=(AudioSpec(codec="ac3"),), mux=mux
+    )
 
 
 def _start(path: Path, kind: str) -> Fraction:
@@ -151,7 +153,7 @@ def _start(path: Path, kind: str) -> Fraction:
 
 
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
-def test_times_below_zero_are_moved_on_with_the_sound(tmp_path: Path, suffix: str) -> None:
+def test_times_below_zero_are_moved_on_with_the_audio(tmp_path: Path, suffix: str) -> None:
     made = _wrapping(tmp_path / "in.ts")
     source, out = read(made.path), tmp_path / f"out{suffix}"
     assert len(source) == 50 and source.pts[0] < 0 < source.pts[-1]

@@ -91,7 +91,7 @@ def count_missing_frames(
         except (av.FFmpegError, OSError):
             return 0
         missing = max(0, indexed - packets, _count_missing_at_end(times, stream.duration) if is_mov else 0)
-        if parsed and times and kind == "mpegts":  # FFmpeg has looked at the last time stored there
+        if parsed and times and kind == "mpegts":  # FFmpeg derives the duration from the last timestamp
             at_end = _count_missing_at_end(times, stream.duration)
             missing = max(missing, at_end if at_end <= _MAX_MISSING_AT_END else 0)
         if parsed and first_key_pts is not None:

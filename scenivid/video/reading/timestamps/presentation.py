@@ -20,7 +20,7 @@ class FrameTimestamps:
     """Times of one decoded frame, in the unit of its stream; None where unknown."""
 
     pts: int | None
-    """Time of the packet that held it."""
+    """Presentation time of its packet."""
     dts: int | None
     """Decoding time of the packet after which the decoder returned it."""
     duration: int = 0
@@ -73,7 +73,7 @@ def _choose_times(stamps: Sequence[FrameTimestamps], step: int) -> list[int]:
 
 
 def find_gaps(times: Sequence[int], tick: Fraction) -> tuple[TimestampGap, ...]:
-    """Where frames are missing from a stream of constant rate; none where the rate varies.
+    """Find missing frames in a stream with a constant frame rate; nothing is found if the rate varies.
 
     Args:
         times: strictly increasing.

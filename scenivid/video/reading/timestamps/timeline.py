@@ -67,5 +67,5 @@ class Timeline:
 
 
 def format_seconds(seconds: Fraction) -> str:
-    """Seconds with three decimals, rounded down, so that `--duration` leaves the frame there out."""
+    """Format seconds to three decimals, rounding down, so that `--duration` excludes a frame at that time."""
     return f"{floor(seconds * 1000) / 1000:.3f}"

@@ -59,7 +59,7 @@ class Codec:
     matroska: bytes = b""
     """Its Matroska codec ID."""
     restorable: Literal["always", "opaque", "never"] = "always"
-    """When its packets have no side data, so that they can be stored in segments as plain bytes."""
+    """Whether its packets can be stored in segments as plain bytes; 'opaque' means only without alpha."""
     mov_tag: str | None = None
     """Its tag in MP4 and MOV, where players want another than FFmpeg's."""
     crf: tuple[float, float, float] | None = None

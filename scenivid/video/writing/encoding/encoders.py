@@ -69,12 +69,12 @@ def choose_encoding(
     pixel_format: str | None = None,
     encoder: str = "auto",
 ) -> Encoding:
-    """Decide how `info`'s frames are stored as `codec`.
+    """Choose the encoder, pixel format and options for storing `info`'s frames as `codec`.
 
-    Most codecs store what every player shows: 4:2:0, 8 bits, and 10 where the source has more and their main
-    profile does. ProRes and FFV1 follow the source's chroma sampling and depth; ffv1 stores RGB: what is
-    written is what is read. An odd size that 4:2:0 can't hold is stored as 4:4:4 rather than losing a row.
-    HDR is tone-mapped before it comes here and is stored in 8 bits.
+    Most codecs use what every player supports: 8-bit 4:2:0, or 10 bits if the source has more and the main
+    profile allows it. ProRes and FFV1 follow the source's chroma sampling and depth; FFV1 stores RGB, so it
+    is lossless. An odd size that 4:2:0 can't store becomes 4:4:4 rather than losing a row. Tone-mapped HDR is
+    stored in 8 bits.
 
     Args:
         codec: a name in `ALL_CODECS`.

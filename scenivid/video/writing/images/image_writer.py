@@ -48,7 +48,7 @@ class SequenceWriter(VideoWriter):
         names: Path | None = None,
         strip_location: bool = False,
     ) -> None:
-        """Raises OutputError where the folder can't be made, or holds something other than frames."""
+        """Raises OutputError if the folder can't be created, or contains files other than frames."""
         self._pattern, self._strip_location = names, strip_location
         self._suffix = ".png" if names is None else names.suffix.lower()
         deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _SUPPORTS_16BIT

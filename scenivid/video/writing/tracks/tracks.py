@@ -160,7 +160,7 @@ class SourceTracks:
         self._add(output, range(self._info.stream_index))
 
     def add_after(self, output: OutputContainer, window: TrimRange) -> None:
-        """Add the tracks that come after the video, covers, chapters and metadata."""
+        """Add the tracks that follow the video, and then the covers, chapters and metadata."""
         self._add(output, range(self._info.stream_index, 1 + max(self._tracks, default=0)))
         for track, _ in self._selection.captions:
             track.add(output)
