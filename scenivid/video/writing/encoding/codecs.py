@@ -22,7 +22,7 @@ PRESETS = (
 )  # fmt: skip
 """x264's presets, from fast with large files to slow with small ones."""
 ENCODERS = ("auto", "cpu", "gpu")
-"""The values of `--encoder`: that of the GPU that runs the model, software only, or any hardware encoder."""
+"""The encoder choices: that of the GPU that runs the model, software only, or any hardware encoder."""
 
 
 @dataclass(frozen=True)
