@@ -217,10 +217,8 @@ class ParallelMeter:
 
     def _state(self) -> ProgressState:
         now = self._clock()
-        done, totals = (
-            sum(done for done, _, _ in self._active.values()),
-            [expected for _, expected, _ in self._active.values()],
-        )
+        done = sum(done for done, _, _ in self._active.values())
+        totals = [expected for _, expected, _ in self._active.values()]
         total = None if None in totals else sum(expected for expected in totals if expected is not None)
         rate = self._estimator.update(now, done + self._finished_units)
         eta = overall_eta = None

@@ -72,9 +72,8 @@ def torch_install_command(extra: str = "torch") -> str:
 
 def onnxruntime_requirement(torch_cuda: str | None) -> str:
     """The pip requirement for the ONNX Runtime that works with the CUDA version of a torch build."""
-    return (
-        '"onnxruntime-gpu<1.27"' if torch_cuda and torch_cuda.startswith("12.") else '"onnxruntime-gpu>=1.27"'
-    )
+    bound = "<" if torch_cuda and torch_cuda.startswith("12.") else ">="
+    return f'"onnxruntime-gpu{bound}1.27"'
 
 
 @cache

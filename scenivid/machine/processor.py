@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import platform
-from collections.abc import Mapping
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
@@ -45,11 +44,8 @@ def processor() -> Processor:
     try:
         name, flags = _parse_cpuinfo(_CPUINFO.read_text())
     except OSError:
-        capabilities: Mapping[str, object] = (
-            getattr(torch.cpu, "get_capabilities", dict)()
-            if find_spec("torch")
-            else {}  # new in recent torch
-        )
+        # Older versions of torch lack this function.
+        capabilities = getattr(torch.cpu, "get_capabilities", dict)() if find_spec("torch") else {}
         name = str(capabilities.get("cpu_name", ""))
         flags = {flag for flag, has in capabilities.items() if has is True}
     flags = {flag.replace("_", "") for flag in flags}

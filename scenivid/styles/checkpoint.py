@@ -98,15 +98,10 @@ def read_tensors(path: Path) -> dict[str, Tensor]:
 def load_strictly(module: nn.Module, tensors: Mapping[str, Tensor], source: str) -> None:
     """Copy `tensors` into `module`; raise a CheckpointError that names any missing or mismatched ones."""
     expected = module.state_dict()
-    _check_shapes(
-        expected, {key: list(value.shape) for key, value in tensors.items()}, source, type(module).__name__
-    )
-    changed = [
-        key
-        for key in expected
-        if key.endswith(".filt") and not torch.allclose(expected[key].cpu(), tensors[key].float())
-    ]
-    if changed:
+    shapes = {key: list(value.shape) for key, value in tensors.items()}
+    _check_shapes(expected, shapes, source, type(module).__name__)
+    filters = [key for key in expected if key.endswith(".filt")]
+    if changed := [key for key in filters if not torch.allclose(expected[key].cpu(), tensors[key].float())]:
         raise CheckpointError(f"{source} was trained with other blur filters ({_abbreviate(changed)})")
     if not all(bool(torch.isfinite(value).all()) for value in tensors.values() if value.is_floating_point()):
         raise CheckpointError(
@@ -185,10 +180,8 @@ def _estimate_weight_count(params: Mapping[str, Any]) -> float:
         for name, value in params.items()
     }
     layers = _FIXED_LAYERS + sum(sum(items) for name, items in numbers.items() if _counts_layers(name))
-    widest = max(
-        (max(items) for name, items in numbers.items() if items and not _counts_layers(name)), default=64
-    )
-    return 9 * float(2 * widest) ** 2 * layers
+    widths = [item for name, items in numbers.items() if not _counts_layers(name) for item in items]
+    return 9 * float(2 * max(widths, default=64)) ** 2 * layers
 
 
 def _is_number(value: Any) -> bool:

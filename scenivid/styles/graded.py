@@ -59,7 +59,6 @@ class GradedStylizer(StylizerWrapper):
         if styled.device not in self._lut_tensors:
             self._lut_tensors[styled.device] = colour_lut.lut_to_tensor(self._lut).to(styled.device)
         colours, line = styled[:, :3].float(), styled[:, 3:].float()
-        graded = colour_lut.apply_to_tensor(
-            self._lut_tensors[styled.device], colours.nan_to_num().clamp(0, 1)
-        )
+        lut = self._lut_tensors[styled.device]
+        graded = colour_lut.apply_to_tensor(lut, colours.nan_to_num().clamp(0, 1))
         return torch.cat([graded.where(colours.isfinite(), colours), line], 1), state

@@ -35,9 +35,8 @@ def quantize(x: Any, weight: NDArray[np.float32], input_range: tuple[float, floa
     from openvino import opset13 as op
 
     largest = np.abs(weight).max((1, 2, 3), keepdims=True)
-    return _fake_quantize(x, *input_range, 256), _fake_quantize(
-        op.constant(weight), -largest, largest, _WEIGHT_LEVELS
-    )
+    kernel = _fake_quantize(op.constant(weight), -largest, largest, _WEIGHT_LEVELS)
+    return _fake_quantize(x, *input_range, 256), kernel
 
 
 def _fake_quantize(x: Any, low: Any, high: Any, levels: int) -> Any:

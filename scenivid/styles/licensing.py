@@ -48,15 +48,13 @@ def _restricted_sources(path: Path) -> list[str]:
     try:
         if path.suffix == ".safetensors":
             card = read_card(path)
-            return (
-                [] if card.commercial_use or card.licence == UNKNOWN_LICENCE else [f"the style {card.name}"]
-            )
+            unrestricted = card.commercial_use or card.licence == UNKNOWN_LICENCE
+            return [] if unrestricted else [f"the style {card.name}"]
         if path.is_dir():
             with (path / "manifest.jsonl").open(encoding="utf-8") as file:
                 return list(json.loads(file.readline()).get(PAIRS_KEY, ()))
         recipe = tomllib.loads((path.parent / "recipe.toml").read_text(encoding="utf-8"))
     except (OSError, ValueError, CheckpointError):  # not written by scenivid, or deleted
         return []
-    return [
-        name for key in _PARENT_KEYS if recipe.get(key) for name in _restricted_sources(Path(recipe[key]))
-    ]
+    parents = [Path(recipe[key]) for key in _PARENT_KEYS if recipe.get(key)]
+    return [name for parent in parents for name in _restricted_sources(parent)]

@@ -44,10 +44,8 @@ class LiteStylizer(Stylizer):
 
     def __post_init__(self) -> None:
         self.multiple, self.radius = self.network.multiple, self.network.radius
-        self.paint_size, self.precision = (
-            self.card.paint or DEFAULT_INFERENCE_SIZE,
-            precision_name(self.dtype),
-        )
+        self.paint_size = self.card.paint or DEFAULT_INFERENCE_SIZE
+        self.precision = precision_name(self.dtype)
         self.bytes_per_pixel = 200.0 * self.dtype.itemsize  # measured: 320 in bf16, 670 in fp32
         if _has_feature(self.network, "line"):
             self.ink = DEFAULT_INK if self.card.ink is None else self.card.ink

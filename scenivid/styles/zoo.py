@@ -13,21 +13,11 @@ from scenivid.aliases import add_aliases
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.devices import check_cpu_precision
 from scenivid.machine.lazy import explain_import_error, torch
+from scenivid.styles import paths
 from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.families import families, family_of
 from scenivid.styles.names import PUBLISHED_STYLES, canonical_name
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
-from scenivid.styles.paths import (
-    built_in_dir,
-    earlier_versions,
-    earlier_versions_dir,
-    find_local,
-    installed_files,
-    model_dirs,
-    resolve_style_file,
-    style_files,
-    style_in_run_folder,
-)
 from scenivid.styles.presets import built_in
 from scenivid.styles.style_file import StyleFile
 
@@ -64,25 +54,26 @@ def entries() -> list[StyleEntry]:
     """List every named style once: built-in models, installed models, style files, then published models."""
     models = _models()
     by_name = {name: entry for name, entry in models.items() if entry.place != "published"}
-    for name, file in style_files().items():
+    for name, file in paths.style_files().items():
         try:
-            style = resolve_style_file(name)
+            style = paths.resolve_style_file(name)
             card = _style_file_card(style, name, models)
         except (CheckpointError, ConfigError) as exc:
             _log.warning("%s", exc)
             continue
-        default = "installed" if file.parent in model_dirs() else "preset"
+        default = "installed" if file.parent in paths.model_dirs() else "preset"
         origin = by_name[name].place if name in by_name else default
-        by_name[name] = StyleEntry(name, origin, card, file if style.base == "none" else find_local(name))
+        path = file if style.base == "none" else paths.find_local(name)
+        by_name[name] = StyleEntry(name, origin, card, path)
     return [*by_name.values(), *(entry for name, entry in models.items() if name not in by_name)]
 
 
 def _models() -> dict[str, StyleEntry]:
     """The styles that have their own weights file, by name."""
     models: dict[str, StyleEntry] = {}
-    shipped = sorted(built_in_dir().glob("*.safetensors"))
-    for origin, paths in (("embedded", shipped), ("installed", installed_files(".safetensors"))):
-        for path in paths:
+    shipped = sorted(paths.built_in_dir().glob("*.safetensors"))
+    for origin, files in (("embedded", shipped), ("installed", paths.installed_files(".safetensors"))):
+        for path in files:
             try:
                 card = _card(path)
             except CheckpointError as exc:
@@ -102,8 +93,8 @@ def _card(path: Path) -> ModelCard:
     The text in the header can't be corrected, because stored runs identify a model by its file's bytes.
     """
     card, markdown = read_card(path), path.with_suffix(".md")
-    is_built_in = card.architecture in STYLES and path.parent in (built_in_dir(), earlier_versions_dir())
-    if not is_built_in or not markdown.is_file():
+    is_built_in = path.parent in (paths.built_in_dir(), paths.earlier_versions_dir())
+    if card.architecture not in STYLES or not is_built_in or not markdown.is_file():
         return card
     text = markdown.read_text(encoding="utf-8").replace("`", "")
     items = dict(re.findall(r"^- \*\*(\w+)\*\*: (.*)", text, re.MULTILINE))
@@ -145,7 +136,7 @@ def model_values(model: str) -> dict[str, Any]:
     ):
         return {}
     try:
-        card = read_card(find_local(model) or _find_model(model))
+        card = read_card(paths.find_local(model) or _find_model(model))
     except CheckpointError:  # loading the model reports it
         return {}
     values = {"ink": card.ink, "grade": model_grade_values(card.params) or None}
@@ -173,7 +164,7 @@ def find(name_or_path: str) -> Path:
 
 
 def _style_with_model(name_or_path: str) -> StyleFile:
-    style = resolve_style_file(canonical_name(name_or_path))
+    style = paths.resolve_style_file(canonical_name(name_or_path))
     if style.path is not None and style.base == "none":
         raise ConfigError(f"the style {name_or_path} has no model: its base is none")
     return style
@@ -192,11 +183,11 @@ def _find_model(name_or_path: str) -> Path:
         from scenivid.styles.install import fetch
 
         return fetch(next(entry for entry in PUBLISHED_STYLES if entry.name == name_or_path))
-    if name_or_path in earlier_versions():
-        return earlier_versions_dir() / f"{name_or_path}.safetensors"
-    if trained := style_in_run_folder(path):
+    if name_or_path in paths.earlier_versions():
+        return paths.earlier_versions_dir() / f"{name_or_path}.safetensors"
+    if trained := paths.style_in_run_folder(path):
         return trained
-    names = list(dict.fromkeys([*known, *style_files()]))
+    names = list(dict.fromkeys([*known, *paths.style_files()]))
     close = difflib.get_close_matches(name_or_path, names, n=1)
     hint = f"did you mean {close[0]!r}? " if close else ""
     raise ConfigError(
@@ -213,7 +204,7 @@ def card_of(name_or_path: str) -> ModelCard:
         CheckpointError: The file is damaged or not one of ours.
     """
     name_or_path = canonical_name(name_or_path)
-    style, models = resolve_style_file(name_or_path), _models()
+    style, models = paths.resolve_style_file(name_or_path), _models()
     if style.path is not None:
         return _style_file_card(style, style.path.stem, models)
     return models[name_or_path].card if name_or_path in models else _card(_find_model(name_or_path))
@@ -284,7 +275,7 @@ def _load_model(
         raise ConfigError(f"{path} is not a style file; try `scenivid styles import {path}` first")
     if device is None:
         check_cpu_precision(precision)
-    if (file := find_local(name_or_path)) is None:
+    if (file := paths.find_local(name_or_path)) is None:
         card_of(name_or_path)  # report a wrong name rather than that PyTorch is missing
     elif style := _without_torch(file, device, precision, strength):
         return style
@@ -321,7 +312,7 @@ def _load(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     try:
         return load_checkpoint(path)
     except CheckpointError as exc:
-        if published is None or path.parent not in model_dirs():
+        if published is None or path.parent not in paths.model_dirs():
             raise
         _log.warning("%s; downloading it again", exc)
     return load_checkpoint(fetch(published, force=True))

@@ -31,5 +31,5 @@ def test_tiles_cover_the_frame_once_and_windows_of_one_shape_hold_their_margins(
 
 
 def test_tiny_tiles_are_refused() -> None:
-    with pytest.raises(ConfigError, match="at min_width 64"):
+    with pytest.raises(ConfigError, match="at least 64"):
         list(windows(128, 128, 32, 16, 16, 0))

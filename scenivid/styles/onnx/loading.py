@@ -28,7 +28,7 @@ from scenivid.styles.onnx.session import (
     run_session,
 )
 from scenivid.styles.onnx.style_inputs import TYPES, read_style_image, style_inputs
-from scenivid.styles.onnx.stylizer import OnnxStylizer, decode, encode, output_size
+from scenivid.styles.onnx.stylizer import InputSize, OnnxStylizer, decode, encode, output_size
 from scenivid.styles.tiling import round_up
 
 VERSION = 1
@@ -67,9 +67,7 @@ def _detect_layout(
     raise CheckpointError(f"{path} is not an image-to-image network: it takes neither NCHW nor NHWC images")
 
 
-def _probe_small_inputs(
-    session: Any, path: Path, size: tuple[int | None, int | None], dtype: Any, options: OnnxOptions
-) -> None:
+def _probe_small_inputs(session: Any, path: Path, size: InputSize, dtype: Any, options: OnnxOptions) -> None:
     """Reject a network with an implausible output size, using small inputs before it gets large ones."""
     declared = session.get_outputs()[0].shape or []
     axes = (1, 2) if options.layout == "nhwc" else (2, 3)
@@ -88,11 +86,7 @@ def _probe_small_inputs(
 
 
 def _detect_range(
-    session_for: Callable[[str], Any],
-    path: Path,
-    size: tuple[int | None, int | None],
-    dtype: Any,
-    options: OnnxOptions,
+    session_for: Callable[[str], Any], path: Path, size: InputSize, dtype: Any, options: OnnxOptions
 ) -> str:
     """The value range for which the network's output is most similar to the test image."""
     image = _test_image(size, options.multiple)
@@ -117,7 +111,7 @@ def _dissimilarity(image: Tensor, output: Tensor) -> float:
     return float((small - styled.clamp(-1, 2)).abs().mean() + outside + (small.std() - styled.std()).abs())
 
 
-def _test_image(size: tuple[int | None, int | None], multiple: int) -> Tensor:
+def _test_image(size: InputSize, multiple: int) -> Tensor:
     """A synthetic landscape in [0, 1], [1, 3, H, W], with sky, sun, hills and some grain."""
     default = round_up(_PROBE_SIZE, multiple)
     height, width = size[0] or default, size[1] or default
@@ -187,9 +181,8 @@ def _open(
         probe = _test_image((None, None), options.multiple)
         detected = _detect_format(path, lambda name: session_for(name, probe), options)
         options = replace(options, value_range=detected.options.value_range)
-    return replace(
-        _detect_format(path, session_for, options), dynamic_batch=False
-    )  # the style input is one image
+    stylizer = _detect_format(path, session_for, options)
+    return replace(stylizer, dynamic_batch=False)  # the style input is one image
 
 
 def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxOptions) -> OnnxStylizer:

@@ -25,14 +25,8 @@ from scenivid.machine.paths import cache_dir
 _CPU = "CPUExecutionProvider"
 _CUDA = "CUDAExecutionProvider"
 _TENSORRT = "TensorrtExecutionProvider"
-_BY_DEVICE = {
-    "cuda": (_CUDA,),
-    "mps": ("CoreMLExecutionProvider",),
-    "xpu": ("OpenVINOExecutionProvider",),
-    "cpu": ("DmlExecutionProvider", "OpenVINOExecutionProvider"),
-}
-"""Providers by device type. DirectML serves GPUs that torch can't use; it and OpenVINO need special builds.
-"""
+_CPU_PROVIDERS = ("DmlExecutionProvider", "OpenVINOExecutionProvider")
+"""Tried for the device "cpu": DirectML serves GPUs that torch can't use. Both need special builds."""
 _REQUIRED_PROVIDER = {
     "cuda": (_CUDA, "onnxruntime-gpu"),
     "mps": ("CoreMLExecutionProvider", "onnxruntime"),
@@ -43,7 +37,8 @@ _REQUIRED_PROVIDER = {
 
 def providers_for(device: torch.device, available: Sequence[str], tensorrt: bool = False) -> list[str]:
     """The `available` execution providers to try: TensorRT if requested, the device's, then the CPU's."""
-    providers = (*([_TENSORRT] if tensorrt else []), *_BY_DEVICE.get(device.type, ()))
+    for_device = _CPU_PROVIDERS if device.type == "cpu" else _REQUIRED_PROVIDER.get(device.type, ())[:1]
+    providers = (*([_TENSORRT] if tensorrt else []), *for_device)
     return [*(name for name in providers if name in available), _CPU]
 
 
@@ -55,9 +50,8 @@ def describe_provider(name: str, device: torch.device, active: Sequence[str]) ->
         return text
     if required == _CUDA:
         package = onnxruntime_requirement(torch.version.cuda)
-    return (
-        f"{text}, because {required} is not available: pip uninstall onnxruntime, then pip install {package}"
-    )
+    advice = f"pip uninstall onnxruntime, then pip install {package}"
+    return f"{text}, because {required} is not available: {advice}"
 
 
 def provider_options(name: str, device: torch.device) -> dict[str, str]:

@@ -26,6 +26,8 @@ from scenivid.styles.onnx.options import RANGES, OnnxOptions
 from scenivid.styles.onnx.session import check_output_size, run_session
 from scenivid.styles.tiling import check_tile, round_up, run_blended
 
+InputSize = tuple[int | None, int | None]
+"""The height and width of a network's input; None for a dynamic axis."""
 _OVERLAP = 64
 """Pixels over which neighbouring tiles are cross-faded. More hides seams better, but repeats more work."""
 
@@ -38,8 +40,7 @@ class OnnxStylizer(Stylizer):
     session: Any
     options: OnnxOptions
     """Format of its input and output, with every "auto" resolved."""
-    size: tuple[int | None, int | None]
-    """The input's height and width; None for a dynamic axis."""
+    size: InputSize
     dynamic_batch: bool
     """Whether it takes any number of frames at once."""
     dtype: Any

@@ -36,9 +36,8 @@ def _graded(style: Any, grade: ColourGrade) -> Any:
     else:  # `with_strength` builds a new module from the params
         network = copy.copy(style.network)
         network.params = replace(network.params, look=combined)
-        graded.network = (
-            network.with_strength(1.0).requires_grad_(False).to(memory_format=torch.channels_last)
-        )
+        network = network.with_strength(1.0).requires_grad_(False)
+        graded.network = network.to(memory_format=torch.channels_last)
     return graded
 
 

@@ -69,11 +69,8 @@ def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
 
 def squared_gradient(x: Any) -> Any:
     """The squared gradient magnitude of each channel, from central differences."""
-    horizontal, vertical = (
-        _separable_filter(x, _DERIVATIVE, _IDENTITY),
-        _separable_filter(x, _IDENTITY, _DERIVATIVE),
-    )
-    return horizontal * horizontal + vertical * vertical
+    dx, dy = _separable_filter(x, _DERIVATIVE, _IDENTITY), _separable_filter(x, _IDENTITY, _DERIVATIVE)
+    return dx * dx + dy * dy
 
 
 def _separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[float]) -> Any:

@@ -43,12 +43,10 @@ class UngradedPyramid(nn.Module):
         super().__init__()
         self.params = params = params or PyramidParams()
         self.radius = params.radius
-        self.convolutions = nn.ModuleDict(
-            {
-                name: nn.Conv2d(in_channels, out_channels, side, 2 - side % 2, int(name in params.blocks()))
-                for name, (out_channels, in_channels, side, _) in params.layers().items()
-            }
-        )
+        self.convolutions = nn.ModuleDict()
+        for name, (outputs, inputs, side, _) in params.layers().items():
+            stride, padding = 2 - side % 2, int(name in params.blocks())
+            self.convolutions[name] = nn.Conv2d(inputs, outputs, side, stride, padding)
 
     def convolve(self, name: str, x: Tensor) -> Tensor:
         result: Tensor = self.convolutions[name](x)
@@ -62,10 +60,8 @@ class UngradedPyramid(nn.Module):
         for _ in range(LEVELS):
             levels.append(F.avg_pool2d(levels[-1], 2))
         dtype, enlarge = next(self.parameters()).dtype, self.enlarge
-        inputs = [
-            F.pad(level - MID_GREY, (1,) * 4, mode="replicate").to(dtype)
-            for level in (levels[0], *levels[2:])
-        ]
+        centred = (level - MID_GREY for level in (levels[0], *levels[2:]))
+        inputs = [F.pad(level, (1,) * 4, mode="replicate").to(dtype) for level in centred]
         fine, coarse = (head.float().contiguous() for head in unet(self, inputs))
         frame, half, quarter, flat = (level.contiguous() for level in levels[:4])
         mixing, offset, side, detail, ink, distance = torch.split(fine, [4, 2, 1, 1, 1, 1], 1)

@@ -70,11 +70,8 @@ class Palette:
         lab = rgb_to_oklab(rgb)
         light, chroma, hue = lab[0], np.hypot(lab[1], lab[2]), np.degrees(np.arctan2(lab[2], lab[1]))
         spread, vivid = np.ptp(rgb, axis=0), smooth_step(chroma, *_VIVID)
-        coloured = (
-            np.interp(spread, _NEUTRAL, (0, 1))
-            * smooth_step(light, 0.1, 0.3)
-            * (1 - 0.7 * smooth_step(light, *_WHITE))
-        )
+        below_white = 1 - 0.7 * smooth_step(light, *_WHITE)
+        coloured = np.interp(spread, _NEUTRAL, (0, 1)) * smooth_step(light, 0.1, 0.3) * below_white
 
         def by_hue(curve: Curve) -> Array:
             samples = [np.interp(hue + offset, HUES, curve, period=360) for offset in (-6, 0, 6)]
@@ -86,9 +83,8 @@ class Palette:
         # The lift grows slowly with chroma; a steep onset would turn chroma noise into blotches of light.
         lightness += lift * coloured * np.tanh(chroma / 0.04)
         limit = by_hue(self.limit)
-        gain = by_hue(self.gain) ** smooth_step(
-            lightness, 0.05, 0.62
-        )  # a saturated dark blue would read as daylight
+        # Dark colours gain less, since a saturated dark blue would read as daylight.
+        gain = by_hue(self.gain) ** smooth_step(lightness, 0.05, 0.62)
         boosted = limit * np.tanh(chroma * gain / limit)
         boosted += vivid * (chroma - boosted).clip(0)
         highlight = smooth_step(lightness, 0.35, 0.75)
@@ -100,6 +96,5 @@ class Palette:
         change = oklab_to_rgb(np.stack([lightness, *colour]).astype(np.float32)) - rgb
         # Each channel approaches its bound smoothly. Pulling towards grey instead would bleach yellow.
         headroom = np.where(change > 0, 1 - rgb, rgb).clip(1e-6)
-        return np.asarray(
-            (rgb + self.strength * headroom * np.tanh(change / headroom)).clip(0, 1), np.float32
-        )
+        graded = rgb + self.strength * headroom * np.tanh(change / headroom)
+        return np.asarray(graded.clip(0, 1), np.float32)

@@ -129,15 +129,12 @@ def _soft_quantise(position: Any, steepness: Any) -> Any:
 
 def _limited_change(light: Any, contrast: Any, tone: Any) -> Any:
     """The change from `light` towards `tone`, within limits. `contrast` is the local mean minus `light`."""
-    minimum, maximum = (
-        array_module(light).minimum,
-        array_module(light).maximum,
-    )  # NumPy's `clip` is slow with arrays
+    xp = array_module(light)  # NumPy's `clip` is slow with array bounds
     limit = (_MAX_TOWARDS_WHITE * (1 - light)).clip(0, _MAX_CHANGE)
     accent = _ACCENT * contrast
     allowance = limit + _ACCENT * _FAINT
-    up, down = (minimum(limit, value.clip(0, 1)) for value in (allowance - accent, allowance + accent))
-    return maximum(minimum(tone - light, up), -down)
+    up, down = (xp.minimum(limit, value.clip(0, 1)) for value in (allowance - accent, allowance + accent))
+    return xp.maximum(xp.minimum(tone - light, up), -down)
 
 
 def _luma_with_flare(rgb: Any) -> Any:

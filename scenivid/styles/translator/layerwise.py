@@ -98,19 +98,17 @@ class _TiledPass:
 
     def finish(self) -> Moments:
         """Apply all queued operations tile by tile, and return the moments of the result."""
-        pending, spatial_ops, source = self.pending, self.spatial_ops, self.features
-        self.pending, self.spatial_ops = [], []
-        if not pending and not spatial_ops:
+        if not self.pending and not self.spatial_ops:
             return Moments(torch.zeros(1, 1), torch.zeros(1, 1))
-        sizes = [tuple(source.shape[-2:])]
-        for op in spatial_ops:
+        sizes = [tuple(self.features.shape[-2:])]
+        for op in self.spatial_ops:
             sizes.append((op.output_length(sizes[-1][0]), op.output_length(sizes[-1][1])))
         height, width = sizes[-1]
         result: Tensor | None = None
         parts: list[Moments] = []
         pixels: list[int] = []
         for box in boxes(height, width, max(self.tile * width // self.full_width, 8)):
-            part = self._tile(source, sizes, box, pending, spatial_ops)
+            part = self._tile(box, sizes)
             parts.append(moments(part))
             pixels.append(math.prod(box.shape))
             if result is None:
@@ -118,7 +116,7 @@ class _TiledPass:
                 result = result.to(memory_format=torch.channels_last)
             box.crop(result).copy_(part)
         assert result is not None, "a frame has at least one pixel"
-        self.features = result
+        self.features, self.pending, self.spatial_ops = result, [], []
         return merge(parts, pixels)
 
     def add(self, skip: Tensor) -> None:
@@ -133,23 +131,16 @@ class _TiledPass:
             box.crop(result).copy_(part + box.crop(skip).to(self.device))
         self.features = result
 
-    def _tile(
-        self,
-        source: Tensor,
-        sizes: list[tuple[int, ...]],
-        box: TileBox,
-        pending: list[Callable[[Tensor], Tensor]],
-        spatial_ops: list[_SpatialOp],
-    ) -> Tensor:
+    def _tile(self, box: TileBox, sizes: list[tuple[int, ...]]) -> Tensor:
         rows, columns = (box.top, box.bottom), (box.left, box.right)
         plan = []
-        for op, (height, width) in zip(reversed(spatial_ops), reversed(sizes[:-1]), strict=True):
+        for op, (height, width) in zip(reversed(self.spatial_ops), reversed(sizes[:-1]), strict=True):
             output = rows, columns
             rows, top, bottom = _clip(op.input_interval(rows), height)
             columns, left, right = _clip(op.input_interval(columns), width)
             plan.append((op, output, (left, right, top, bottom)))
-        x = source[..., rows[0] : rows[1], columns[0] : columns[1]].to(self.device)
-        for step in pending:
+        x = self.features[..., rows[0] : rows[1], columns[0] : columns[1]].to(self.device)
+        for step in self.pending:
             x = step(x)
         for op, output, padding in reversed(plan):
             x = op.run(F.pad(x, padding, mode=op.mode) if any(padding) else x, *output)
