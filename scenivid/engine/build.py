@@ -26,10 +26,9 @@ from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
-from scenivid.stages.finish.stage import Finish
+from scenivid.stages.finish.stage import Finish, PassThrough
 from scenivid.stages.interpolate.hold import Hold
 from scenivid.stages.interpolate.stage import Interpolate
-from scenivid.stages.passthrough import PassThrough
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles

@@ -9,18 +9,15 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scenivid.machine.cores import Threads
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
 from scenivid.stages.bars import restore_bars
-from scenivid.stages.frame import Frame
+from scenivid.stages.frame import Part
 from scenivid.stages.pipeline import CURRENT_NAMES, QUEUE_DEPTH, Stage, Stopwatch, run_stages
 from scenivid.stages.shots import TRACKER_NAME, SegmentEdges
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
 
 
 @dataclass(frozen=True, eq=False)
@@ -60,9 +57,7 @@ class Chain:
         """A chain that finds the same shots and segments, but stylizes nothing."""
         return replace(self, stages=self.scan_stages)
 
-    def parts(
-        self, clips: Iterable[Clip | StoredClip], first: int = 0
-    ) -> Generator[Frame | Batch, None, None]:
+    def parts(self, clips: Iterable[Clip | StoredClip], first: int = 0) -> Generator[Part, None, None]:
         """Turn clips of `batch` frames into input for the stages, numbering the frames from `first`."""
         try:
             yield from self.backend.split(clips, first)
@@ -71,7 +66,7 @@ class Chain:
                 clips.close()
 
     @contextmanager
-    def running(self, parts: Iterable[Frame | Batch], watch: Stopwatch) -> Iterator[Iterator[FinishedFrames]]:
+    def running(self, parts: Iterable[Part], watch: Stopwatch) -> Iterator[Iterator[FinishedFrames]]:
         """Send parts through the stages; see `pipeline.run_stages`."""
         with run_stages(
             parts,
@@ -92,7 +87,7 @@ class Chain:
             if (stage := by_name.get(CURRENT_NAMES.get(name, name))) is not None:
                 stage.restore(state)
 
-    def _collect(self, part: Frame | Batch) -> FinishedFrames:
+    def _collect(self, part: Part) -> FinishedFrames:
         self.backend.wait(part)
         result = part.source if part.result is None else part.result  # a boundary scan computes none
         return FinishedFrames(restore_bars(result, part.letterboxed), part.number, part.segment)

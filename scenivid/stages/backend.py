@@ -17,12 +17,12 @@ from scenivid.stages.formats import FrameFormat
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
 
-Part = TypeVar("Part")
+P = TypeVar("P")
 Images: TypeAlias = Any
 """One or more stylized frames in the backend's own representation, which is opaque to the stages."""
 
 
-class Backend(Protocol[Part]):
+class Backend(Protocol[P]):
     """Operations on a part of the video: a `Frame` or a `Batch`."""
 
     format: FrameFormat
@@ -30,45 +30,45 @@ class Backend(Protocol[Part]):
     max_active: int | None
     """Number of parts that all stages together may process at once; None for no limit."""
 
-    def split(self, clips: Iterable[Clip | StoredClip], first: int) -> Generator[Part, None, None]:
+    def split(self, clips: Iterable[Clip | StoredClip], first: int) -> Generator[P, None, None]:
         """Divide decoded clips into parts. `first` is the number of the first frame."""
 
-    def wrap(self, stage: Callable[[Part], Any]) -> Callable[[Part], Any]:
+    def wrap(self, stage: Callable[[P], Any]) -> Callable[[P], Any]:
         """Add the scheduling that the device needs around a stage."""
 
-    def wait(self, part: Part) -> None:
+    def wait(self, part: P) -> None:
         """Block until the host may read the part's result."""
 
-    def prepare(self, part: Part) -> Part:
+    def prepare(self, part: P) -> P:
         """Return the part with its scene cuts and black bars marked, and its source at the inference size."""
 
     def motion_analyser(self, estimator: FlowEstimator | None, effort: Effort) -> Any:
         """Create the object that holds the previous frame for `estimate_motion`; it has state and restore."""
 
-    def estimate_motion(self, part: Part, analyser: Any) -> Any:
+    def estimate_motion(self, part: P, analyser: Any) -> Any:
         """Return the optical flow from each frame to the previous one, with its confidence."""
 
     def upload(self, images: Sequence[PlanarImage]) -> Images:
         """Convert one image for each frame of a part."""
 
     def stylize(
-        self, part: Part, frames: slice, stylizer: Stylizer, state: StyleState | None
+        self, part: P, frames: slice, stylizer: Stylizer, state: StyleState | None
     ) -> tuple[Images, StyleState | None] | None:
         """Run the model on some frames. Returns its output and state, or None if the output isn't finite."""
 
-    def with_stylized(self, part: Part, outputs: Sequence[Images | None]) -> Part:
+    def with_stylized(self, part: P, outputs: Sequence[Images | None]) -> P:
         """Store consecutive outputs in the part. None takes the place of one failed frame."""
 
-    def thumbnails(self, part: Part, size: tuple[int, int]) -> list[tuple[PlanarImage, PlanarImage]]:
+    def thumbnails(self, part: P, size: tuple[int, int]) -> list[tuple[PlanarImage, PlanarImage]]:
         """Return each source frame and its stylized version as RGB of that height and width, on the host."""
 
-    def blend_source(self, part: Part, masks: Sequence[Plane | None]) -> Part:
+    def blend_source(self, part: P, masks: Sequence[Plane | None]) -> P:
         """Blend the source into each stylized frame by a mask, [h, w], and fade its lines by as much."""
 
-    def deflicker(self, part: Part, index: int, history: Any, consistency: float) -> tuple[Images, Any]:
+    def deflicker(self, part: P, index: int, history: Any, consistency: float) -> tuple[Images, Any]:
         """Deflicker one frame. Returns it and the new history; a history of None starts a new one."""
 
-    def with_deflickered(self, part: Part, outputs: Sequence[Images | None]) -> Part:
+    def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
         """Store the outputs of `deflicker` in the part, as `with_stylized` does."""
 
     def save_history(self, history: Any) -> object:
@@ -77,5 +77,5 @@ class Backend(Protocol[Part]):
     def load_history(self, saved: Any, consistency: float) -> Any:
         """The inverse of `save_history`."""
 
-    def finish(self, part: Part, blend: float, ink: float) -> Part:
+    def finish(self, part: P, blend: float, ink: float) -> P:
         """Compute the part's result, and drop the intermediate images. See `Finish` for the arguments."""

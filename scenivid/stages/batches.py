@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
-import torch
-from torch import Tensor
-
+from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,7 +47,7 @@ class Batch:
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""
         values = [*vars(self).values(), *(vars(self.motion).values() if self.motion else ())]
-        return (value for value in values if isinstance(value, Tensor))
+        return (value for value in values if isinstance(value, torch.Tensor))
 
 
 def group_frames(

@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TypeAlias, TypeVar
 
 from scenivid.imaging import colour
 from scenivid.imaging.planes import PlaneMotion, Planes
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
+from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.reuse.selection import TileUpdate
 from scenivid.stages.shots import SegmentEdges
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
-
-_Part = TypeVar("_Part", bound="Frame | Batch")
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,6 +58,11 @@ class Frame:
     def skipped(self) -> bool:
         """Whether the model skips this frame, which is interpolated or held instead."""
         return self.choice is not None and not self.choice.key
+
+
+Part: TypeAlias = Frame | Batch
+"""The unit of work of a stage."""
+_Part = TypeVar("_Part", bound=Part)
 
 
 def rgb_to_planes(image: PlanarImage, matrix: colour.Matrix, full_chroma: bool = False) -> Planes:

@@ -24,8 +24,15 @@ from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.deflicker.planes import PlaneDeflicker
-from scenivid.stages.finish.ink_planes import ChromaInk, LumaInk, mean_tint
-from scenivid.stages.finish.planes import GuideStats, Ink, finish_plane, write_plane
+from scenivid.stages.finish.planes import (
+    ChromaInk,
+    GuideStats,
+    Ink,
+    LumaInk,
+    finish_plane,
+    mean_tint,
+    write_plane,
+)
 from scenivid.stages.formats import FrameFormat, convert_format, convert_layout, with_pixels
 from scenivid.stages.frame import Frame, rgb_to_planes
 from scenivid.stages.shots import SegmentEdges, ShotTracker, frame_checksum

@@ -1,4 +1,4 @@
-"""Frames that stay as files store them, from decoding to encoding: the same pictures as through RGB."""
+"""Frames that stay YUV from decoding to encoding give the same images as those converted to RGB."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ from scenivid.engine.build import Request, build
 from scenivid.imaging import colour
 from scenivid.imaging.ink import compose
 from scenivid.pixels import Clip, Layout, StoredClip
-from scenivid.stages.finish.ink_planes import ChromaInk, LumaInk, mean_tint
-from scenivid.stages.finish.planes import write_plane
+from scenivid.stages.finish.planes import ChromaInk, LumaInk, mean_tint, write_plane
 from scenivid.stages.formats import convert_layout
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.styles.checkpoint import ModelCard
@@ -53,10 +52,10 @@ def _video(path: Path, matrix: str, full_range: bool, tagged: bool = True) -> Pa
     return path
 
 
-def _gentle(pictures: Tensor) -> Tensor:
+def _gentle(images: Tensor) -> Tensor:
     """Weak colours: where chroma lies within a pixel, which decoders see differently, hardly shows."""
-    grey = pictures.mean(1, keepdim=True)
-    return 0.5 + 0.7 * (torch.lerp(grey, pictures, 0.15) - 0.5)
+    grey = images.mean(1, keepdim=True)
+    return 0.5 + 0.7 * (torch.lerp(grey, images, 0.15) - 0.5)
 
 
 def _rgb(clip: StoredClip) -> Tensor:
@@ -96,16 +95,16 @@ def test_the_identity_keeps_stored_bytes(tmp_path: Path) -> None:
     assert np.array_equal(clips[0].chroma, clips[1].chroma)
 
 
-def test_an_untagged_source_gets_the_matrix_that_the_result_says(tmp_path: Path) -> None:
+def test_an_untagged_source_is_converted_to_the_matrix_of_the_result(tmp_path: Path) -> None:
     path = _video(tmp_path / "in.mp4", "smpte170m", False, tagged=False)
     settings = StylizeSettings(style="none", crf=0, device="cpu")
     stylize(path, tmp_path / "out.mp4", settings)
-    pictures = []
+    images = []
     for name in ("in.mp4", "out.mp4"):
         with open_video(tmp_path / name) as reader:
             assert reader.info.color.matrix == ("smpte170m" if name == "in.mp4" else "bt709")
-            pictures.append(next(iter(reader.clips(6))).pixels.float())
-    assert (pictures[0] - pictures[1]).abs().mean() < 1.5
+            images.append(next(iter(reader.clips(6))).pixels.float())
+    assert (images[0] - images[1]).abs().mean() < 1.5
 
 
 class _Tinting:
@@ -130,24 +129,24 @@ class _Tinting:
 @pytest.mark.parametrize("paint", ["full", 64])
 @pytest.mark.parametrize("strength", [1.0, 0.5])
 @pytest.mark.parametrize("layout", [Layout("bt709", False), Layout("smpte170m", True)], ids=str)
-def test_painting_stored_frames_is_painting_rgb(
+def test_stylizing_yuv_equals_stylizing_rgb(
     tmp_path: Path, consistency: float, paint: int | str, strength: float, layout: Layout
 ) -> None:
     path = _video(tmp_path / "in.mp4", "bt709", False)
     settings = StylizeSettings(consistency=consistency, paint=paint, strength=strength, device="cpu")
     with open_video(path) as reader:
         plain, stored = list(reader.clips(1)), list(reader.stored_clips(1))
-    pictures = []
+    images = []
     for clips, held in ((plain, None), (stored, layout)):
         chain = build(Request(settings, (96, 160), torch.device("cpu"), stylizer=_Tinting(), stored=held))
         with chain.running(chain.parts(clips), Stopwatch()) as parts:
             done = [part.result for part in parts]
         if held is None:
-            pictures.append(torch.cat([clip.pixels.float() for clip in done if isinstance(clip, Clip)]))
+            images.append(torch.cat([clip.pixels.float() for clip in done if isinstance(clip, Clip)]))
         else:
             assert all(isinstance(clip, StoredClip) and clip.layout == layout for clip in done)
-            pictures.append(torch.cat([_rgb(clip) * 255 for clip in done if isinstance(clip, StoredClip)]))
-    assert (pictures[0] - pictures[1]).abs().mean() < 1.7  # edges of half-size chroma are crisp twice as far
+            images.append(torch.cat([_rgb(clip) * 255 for clip in done if isinstance(clip, StoredClip)]))
+    assert (images[0] - images[1]).abs().mean() < 1.7  # edges of half-size chroma are crisp twice as far
 
 
 def test_lines_on_stored_bytes_are_the_lines_of_the_formula() -> None:
@@ -155,7 +154,7 @@ def test_lines_on_stored_bytes_are_the_lines_of_the_formula() -> None:
     line = torch.zeros(1, 1, 64, 96)
     line[..., 20:40, :] = 0.8
     layout = Layout("bt709", False)
-    wanted = compose(picture, line, 0.7)
+    expected = compose(picture, line, 0.7)
     values, tints = colour.to_planes(picture[0].contiguous().numpy(), colour.MATRICES["bt709"])
     luma, chroma = np.empty((64, 96), np.uint8), np.empty((2, 32, 48), np.uint8)
     matrix = colour.MATRICES["bt709"]
@@ -166,11 +165,11 @@ def test_lines_on_stored_bytes_are_the_lines_of_the_formula() -> None:
     ):
         write_plane(plane, out, colour.LIMITED_CHROMA, ink)
     clip = StoredClip(luma[None], chroma[None], layout, (Fraction(0),))
-    assert (_rgb(clip) - wanted)[..., 22:38, :].abs().max() < 5 / 255
-    assert (_rgb(clip) - wanted)[..., 44:, :].abs().max() < 5 / 255
+    assert (_rgb(clip) - expected)[..., 22:38, :].abs().max() < 5 / 255
+    assert (_rgb(clip) - expected)[..., 44:, :].abs().max() < 5 / 255
 
 
-def test_another_layout_shows_the_same_picture() -> None:
+def test_another_layout_shows_the_same_image() -> None:
     luma = (255 * _gentle(pan(1, 32, 48, 0))[:, 0]).to(torch.uint8).numpy()
     chroma = np.full((1, 2, 16, 24), 119, np.uint8)
     clip = StoredClip(luma, chroma, Layout("smpte170m", False), (Fraction(0),))
@@ -180,7 +179,7 @@ def test_another_layout_shows_the_same_picture() -> None:
     assert convert_layout(clip, clip.layout) is clip
 
 
-def test_a_frame_that_is_kept_keeps_its_stored_bytes(tmp_path: Path) -> None:
+def test_a_failed_frame_keeps_its_yuv_bytes(tmp_path: Path) -> None:
     path = _video(tmp_path / "in.mp4", "bt709", False)
 
     class Failing(_Tinting):

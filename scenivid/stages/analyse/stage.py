@@ -5,18 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scenivid.imaging.planes import copy_state
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.stages.analyse.key_frames import IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
 
 
 @dataclass(frozen=True)
@@ -54,7 +51,7 @@ class Analyse(Stage):
         else:
             self._motion = backend.motion_analyser(estimator, effort)
 
-    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+    def __call__(self, part: Part) -> Part:
         part = self._backend.prepare(part)
         if isinstance(self._motion, IntervalSelector | TwosSelector):
             assert isinstance(part, Frame) and part.planes is not None

@@ -99,11 +99,8 @@ class PlaneDeflicker:
 def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> Plane:
     """Overwrite `styled` with `mean`, sharpened to match it. Returns the new regression sums, [h, w, 4]."""
     bands, targets = _bands(mean), _bands(styled)
-    sums = [
-        block_products(other, band)
-        for band, target in zip(bands, targets, strict=True)
-        for other in (target, band)
-    ]
+    pairs = zip(bands, targets, strict=True)
+    sums = [block_products(factor, band) for band, target in pairs for factor in (target, band)]
     regression = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
     gain = sharpening_gain(regression[..., ::2], regression[..., 1::2])
     np.copyto(styled, mean)

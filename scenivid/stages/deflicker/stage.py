@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
 
 
 class Deflicker(Stage):
@@ -21,15 +18,16 @@ class Deflicker(Stage):
         self._backend, self._consistency = backend, consistency
         self._history: Any = None
 
-    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+    def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
-        outputs = []
+        outputs: list[Any] = []
         for index, cut in enumerate(part.cuts):
-            output, history = None, None if cut or index in part.failed else self._history
-            if index not in part.failed:
-                output, history = self._backend.deflicker(part, index, history, self._consistency)
-            self._history = history
+            if index in part.failed:
+                output = self._history = None
+            else:
+                history = None if cut else self._history
+                output, self._history = self._backend.deflicker(part, index, history, self._consistency)
             outputs.append(output)
         part = self._backend.with_deflickered(part, outputs)
         return with_state(part, self)

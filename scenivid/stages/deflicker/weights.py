@@ -119,10 +119,7 @@ class HistoryWeights:
         self._warper.set_flow(flow if moves else None)
         if moves:
             self._block_sampler.point(flow)
-            reference, light_before = (
-                self._block_sampler.fetch(reference),
-                self._block_sampler.fetch(light_before),
-            )
+            reference, light_before = map(self._block_sampler.fetch, (reference, light_before))
 
         confidence = cv.sqrt(resize(motion.confidence, self._half))
         gain = _light_gain(light, reference, resize(confidence, self._blocks))

@@ -1,16 +1,15 @@
-"""The finishing stage."""
+"""The finishing stage, and the stage that takes the place of all others in a run that changes no image."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from dataclasses import dataclass, replace
+from typing import Any
 
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.formats import FrameFormat, convert_format
+from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
+from scenivid.stages.shots import ShotTracker
 
 
 @dataclass(eq=False)
@@ -24,7 +23,23 @@ class Finish(Stage):
     """Darkness of the outlines, 0 to 1."""
     name: str = "finish"
 
-    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+    def __call__(self, part: Part) -> Part:
         if not part.skipped:
             part = self.backend.finish(part, self.blend, self.ink)
         return with_state(part, self)
+
+
+@dataclass(eq=False)
+class PassThrough(Stage):
+    """Mark where segments begin, without looking for scene cuts, and convert frames to the output format."""
+
+    shots: ShotTracker
+    format: FrameFormat | None = None
+    """None only marks the segments."""
+    name: str = "finish"
+
+    def __call__(self, frame: Frame) -> Frame:
+        frame = replace(frame, segment=self.shots.edges(frame.segment.mark, self.shots.skip()))
+        if self.format is None:
+            return frame
+        return replace(frame, result=convert_format(frame.source, self.format.depth, self.format.layout))

@@ -30,19 +30,8 @@ from torch import Tensor
 from scenivid.imaging.ink import DEFAULT_INK, TINT, compose
 from scenivid.imaging.tensors import enlarge, mean3, range3
 from scenivid.pixels import to_float
-from scenivid.stages.finish.ink_planes import LumaInk
-from scenivid.stages.finish.planes import (
-    BOOST,
-    CRISP,
-    FOLLOWS,
-    MOST,
-    NOISE,
-    STEEPEN,
-    WINDOW,
-    GuideStats,
-    finish_plane,
-    sharpening_radius,
-)
+from scenivid.stages.finish import planes as cpu
+from scenivid.stages.finish.planes import BOOST, CRISP, FOLLOWS, MOST, NOISE, STEEPEN, WINDOW
 
 
 def downscale(pixels: Tensor, size: tuple[int, int]) -> Tensor:
@@ -82,15 +71,15 @@ def finish(
         large = enlarge(gain, size) * full + enlarge(base, size)
         if line is not None:
             large = compose(large, enlarge(line.float(), size), ink)
-        return _sharpen(large, sharpening_radius(size[0] / guide.shape[-2])).clamp(0, 1)
+        return _sharpen(large, cpu.sharpening_radius(size[0] / guide.shape[-2])).clamp(0, 1)
     out = np.empty((*stylized.shape[:2], *size), np.float32)
     for n, channels in enumerate(stylized.float().numpy()):
-        stats = GuideStats(guide[n, 0].float().contiguous().numpy())
+        stats = cpu.GuideStats(guide[n, 0].float().contiguous().numpy())
         luma = full[n, 0].float().contiguous().numpy()
         field = None if line is None else line[n, 0].float().contiguous().numpy()
         for c, plane in enumerate(channels):
-            pen = None if field is None else LumaInk(field, size, ink, TINT[c])
-            finish_plane(np.ascontiguousarray(plane), stats, luma, out[n, c], ink=pen)
+            pen = None if field is None else cpu.LumaInk(field, size, ink, TINT[c])
+            cpu.finish_plane(np.ascontiguousarray(plane), stats, luma, out[n, c], ink=pen)
     return torch.from_numpy(out).clamp_(0, 1)
 
 

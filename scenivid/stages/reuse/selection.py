@@ -104,15 +104,9 @@ class TileSelector:
         decay, rate = self._warper.linear(self._decay) * mix.keep, 1 - mix.keep
         history_weight = cv.max(rate, cv.addWeighted(decay, -_CATCH_UP, decay, 0, _CATCH_UP))
         output_weight = cv.max(rate, history_weight * np.float32(_IMMEDIATE))
-        resamplings, speed = (
-            self._warper.linear(self._resamplings),
-            self._warper.speed(self._resamplings.shape),
-        )
-        resamplings = (
-            resamplings.copy()
-            if speed is None
-            else resamplings + np.minimum(speed * np.float32(BLOCK / MOVING_PX), 1)
-        )
+        resamplings = self._warper.linear(self._resamplings).copy()
+        if (speed := self._warper.speed(resamplings.shape)) is not None:
+            resamplings += np.minimum(speed * np.float32(BLOCK / MOVING_PX), 1)
         regions = self._grid.regions(*self._choose_tiles(lag, resamplings, current))
         correction = Planes(lag.luma.copy(), lag.chroma.copy())
         for region in self._grid.or_all(regions):
@@ -156,15 +150,13 @@ class TileSelector:
         squares = resize(lag.luma * lag.luma, size) + resize(np.square(lag.chroma).sum(0), size)
         if resamplings.any():  # the range of 3×3 pixels is about 2.5 times the slope
             ranges = cv.morphologyEx(current.luma, cv2.MORPH_GRADIENT, None)
-            squares += (
-                resamplings * np.sqrt(resize(ranges * ranges, size)) * np.float32(_RESAMPLING_ERROR / 2.5)
-            )
+            gradient = np.sqrt(resize(ranges * ranges, size))
+            squares += resamplings * gradient * np.float32(_RESAMPLING_ERROR / 2.5)
         squares = squares / self._tolerance**2 + np.square(resamplings / _MAX_RESAMPLINGS)
         skin = _near_skin(*(resize(plane, size) for plane in current.chroma))
         weighted = self._by_tile(np.where(skin, squares * _SKIN_FACTOR**2, squares))
-        chosen: NDArray[np.bool_] = (weighted.mean((1, 3)) > _TILE_TOLERANCE**2) | (
-            weighted.max((1, 3)) > _BLOCK_TOLERANCE**2
-        )
+        chosen: NDArray[np.bool_] = weighted.mean((1, 3)) > _TILE_TOLERANCE**2
+        chosen |= weighted.max((1, 3)) > _BLOCK_TOLERANCE**2
         means = self._by_tile(squares).mean((1, 3))
         # The worst of the other tiles are added until the whole frame is within the tolerance.
         others = np.where(chosen, 0, means).ravel()

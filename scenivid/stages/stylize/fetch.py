@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -17,11 +17,8 @@ from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.pixels import PlanarImage
 from scenivid.stages.backend import Backend
 from scenivid.stages.bars import mirror_into_bars
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
 
 
 @dataclass(eq=False)
@@ -33,7 +30,7 @@ class Fetch(Stage):
     """Takes a frame's number, its timestamp, a height and width, and whether it is a cut; gives [3, h, w]."""
     name: str = "fetch"
 
-    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+    def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
         images, format = [], self.backend.format

@@ -9,7 +9,7 @@ few frames and falls more slowly, so that it doesn't flicker. It is reset at a c
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import cv2
 import numpy as np
@@ -19,11 +19,8 @@ from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 from scenivid.pixels import PlanarImage
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
 
 CHECK_INTERVAL = 3
 """Frames from one comparison to the next, counted from the start of a shot."""
@@ -64,11 +61,11 @@ class Guard(Stage):
         self._thumbnail_size = max(1, round(size[0] * scale)), max(1, round(size[1] * scale))
         self._state: GuardState | None = None
 
-    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+    def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
         masks: list[Plane | None] = []
-        thumbnails = None
+        thumbnails: list[tuple[PlanarImage, PlanarImage]] = []
         for index, cut in enumerate(part.cuts):
             self._state = None if cut else self._state
             if index in part.failed:

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scenivid.errors import InputError
 from scenivid.stages.backend import Backend
-from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
 from scenivid.styles.interface import StyleState, Stylizer
-
-if TYPE_CHECKING:
-    from scenivid.stages.batches import Batch
 
 
 @dataclass(frozen=True)
@@ -23,7 +20,7 @@ class FailurePolicy:
     """As `--on-error`: 'stop' ends the run, and any other value keeps the source frame."""
     notes: list[str]
 
-    def report(self, part: Frame | Batch, index: int, stylizer: Stylizer) -> None:
+    def report(self, part: Part, index: int, stylizer: Stylizer) -> None:
         """Add a note on a failed frame of the part, or raise InputError if the run must stop."""
         where = f"frame {part.number + index + 1} (at {float(part.source.pts[index]):.3f} s)"
         problem = f"{where}: the style {stylizer.card.name} produced NaN or infinite values"
@@ -44,7 +41,7 @@ class Stylize(Stage):
         self._backend, self._stylizer, self._failures, self.workers = backend, stylizer, failures, workers
         self._state: StyleState | None = None
 
-    def __call__(self, part: Frame | Batch) -> Frame | Batch:
+    def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
         result = self._backend.stylize(part, slice(None), self._stylizer, self._state)
@@ -64,12 +61,12 @@ class Stylize(Stage):
     def restore(self, state: StyleState | None) -> None:
         self._state = state
 
-    def _find_failures(self, part: Frame | Batch) -> tuple[list[Any], StyleState | None]:
+    def _find_failures(self, part: Part) -> tuple[list[Any], StyleState | None]:
         """Repeat a failed batch frame by frame. A failed frame gives None, and its state is discarded."""
-        outputs, state, result = [], self._state, None
+        outputs, state = [], self._state
         for index, cut in enumerate(part.cuts):
-            if len(part.cuts) > 1:
-                result = self._backend.stylize(part, slice(index, index + 1), self._stylizer, state)
+            frame, is_batch = slice(index, index + 1), len(part.cuts) > 1
+            result = self._backend.stylize(part, frame, self._stylizer, state) if is_batch else None
             if result is None:
                 self._failures.report(part, index, self._stylizer)
             output, state = result or (None, None if cut else state)
