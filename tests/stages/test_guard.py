@@ -1,4 +1,4 @@
-"""The guard: leaves that a network paints into a sky go, what a style may do stays, and nothing flickers."""
+"""The guard removes foliage that a network adds to a sky, keeps the style, and doesn't flicker."""
 
 from __future__ import annotations
 
@@ -21,14 +21,31 @@ from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import ConfigError
 from scenivid.pixels import Clip, PlanarImage
 from scenivid.stages.batches import Batch
+from scenivid.stages.formats import FrameFormat
 from scenivid.stages.frame import Frame
-from scenivid.stages.shots import SegmentLengths
-from scenivid.stages.stylize.guard import CHECK_INTERVAL, Guard, GuardState, mask_at, update_guard
-from scenivid.stages.stylize.regions import classify_regions, disagreement
-from scenivid.stages.tensors import Watch
+from scenivid.stages.plane_backend import PlaneBackend
+from scenivid.stages.shots import SegmentLengths, ShotTracker
+from scenivid.stages.stylize.guard import (
+    CHECK_INTERVAL,
+    Guard,
+    GuardState,
+    disagreement,
+    mask_at,
+    update_guard,
+)
+from scenivid.stages.tensor_backend import TensorBackend
 from scenivid.styles.checkpoint import ModelCard
 
 HEIGHT, WIDTH, FRAMES = 144, 256, 13
+FORMAT = FrameFormat((HEIGHT, WIDTH), (HEIGHT, WIDTH))
+
+
+def _guard() -> Guard:
+    return Guard(PlaneBackend(FORMAT, ShotTracker(), keeps_rgb=True))
+
+
+def _update(source: PlanarImage, stylized: PlanarImage, state: GuardState | None) -> GuardState:
+    return update_guard(state, disagreement(source, stylized))
 
 
 def landscape(shift: int = 0) -> PlanarImage:
@@ -42,7 +59,7 @@ def landscape(shift: int = 0) -> PlanarImage:
 
 
 def leaves(picture: PlanarImage) -> PlanarImage:
-    """A flat painting of it, with foliage in the middle of its sky."""
+    """A posterized version, with foliage in the middle of its sky."""
     rng = np.random.default_rng(1)
     spots = np.kron(rng.random((HEIGHT // 3, WIDTH // 2 + 1)) > 0.5, np.ones((3, 2)))[:HEIGHT, :WIDTH]
     foliage = np.stack([0.12 + 0.2 * spots, 0.3 + 0.3 * spots, 0.08 + 0.15 * spots])
@@ -64,11 +81,11 @@ class Leafy:
 
 
 def wrong_share(source: PlanarImage, styled: PlanarImage) -> float:
-    return float((disagreement(classify_regions(source), classify_regions(styled)) > 0.5).mean())
+    return float((disagreement(source, styled) > 0.5).mean())
 
 
 @pytest.fixture(scope="module")
-def film(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def video(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The landscape, panning."""
     path = tmp_path_factory.mktemp("film") / "pan.mkv"
     with av.open(str(path), "w") as file:
@@ -84,57 +101,50 @@ def film(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_leaves_in_the_sky_go_and_the_rest_of_the_painting_stays(film: Path) -> None:
+def test_foliage_in_the_sky_is_removed_and_the_rest_stays(video: Path) -> None:
     settings = StylizeSettings(codec="ffv1", device="cpu", consistency=0.5)
-    shares, made = {}, {}
+    shares, results = {}, {}
     for guard in ("off", "on"):
-        output = film.with_name(f"{guard}.mkv")
-        stylize(film, output, replace(settings, guard=guard, overwrite=True), stylizer=Leafy())
+        output = video.with_name(f"{guard}.mkv")
+        stylize(video, output, replace(settings, guard=guard, overwrite=True), stylizer=Leafy())
         pixels = read(output)[0].numpy().astype(np.float32) / 255
-        made[guard] = pixels
+        results[guard] = pixels
         shares[guard] = [wrong_share(landscape(2 * i), pixels[i]) for i in range(FRAMES)]
     assert np.mean(shares["off"]) > 0.15
     assert np.mean(shares["on"]) < 0.1 * np.mean(shares["off"])
-    assert np.abs(made["on"][:, :, 100:] - made["off"][:, :, 100:]).max() < 0.02  # the ground
+    assert np.abs(results["on"][:, :, 100:] - results["off"][:, :, 100:]).max() < 0.02  # the ground
 
 
-def test_both_lanes_do_the_same(film: Path) -> None:
-    guard, frames = Guard(), [landscape(2 * i) for i in range(6)]
+def test_both_backends_give_the_same_result() -> None:
+    guard, frames = _guard(), [landscape(2 * i) for i in range(6)]
     clip = Clip(torch.zeros(1, 3, HEIGHT, WIDTH, dtype=torch.uint8), (Fraction(0),))
-    one = [
-        guard(Frame(clip, i, rgb=rgb, painted=leaves(rgb), cut=i == 4)).painted
-        for i, rgb in enumerate(frames)
+    planes = [
+        guard(Frame(clip, i, rgb=rgb, stylized=leaves(rgb), cut=i == 4)) for i, rgb in enumerate(frames)
     ]
-    whole = Clip(torch.zeros(6, 3, HEIGHT, WIDTH, dtype=torch.uint8), tuple(Fraction(i) for i in range(6)))
-    batch = Batch(
-        whole, 0, rgb=torch.from_numpy(np.stack(frames)), cuts=tuple(i == 4 for i in range(6)),
-        styled=torch.from_numpy(np.stack([leaves(rgb) for rgb in frames])),
-    )  # fmt: skip
-    other = Watch()(batch).styled
-    assert other is not None
-    np.testing.assert_allclose(
-        np.stack([frame for frame in one if frame is not None]), other.numpy(), atol=2e-3
-    )
+    rgb, stylized = (torch.from_numpy(np.stack(images)) for images in (frames, list(map(leaves, frames))))
+    batch = Batch(clip, 0, rgb=rgb, cuts=tuple(i == 4 for i in range(6)), stylized=stylized)
+    tensors = Guard(TensorBackend(FORMAT, ShotTracker(), torch.device("cpu"), 6))(batch)
+    np.testing.assert_allclose([frame.stylized for frame in planes], tensors.stylized.numpy(), atol=2e-3)
 
 
-def test_a_painting_of_the_same_things_is_left_as_it_is() -> None:
+def test_a_faithful_stylization_is_unchanged() -> None:
     source = landscape()
     for painted in (source, np.round(source * 5) / 5, source[[0, 2, 1]] * 0.9, source**1.4):
-        watched = update_guard(source, painted.astype(np.float32), None)
+        watched = _update(source, painted.astype(np.float32), None)
         assert watched.mask.mean() < 5e-4  # rough steps of colour at the horizon may look green
-    assert mask_at(update_guard(source, source, None), source.shape[1:]) is None
+    assert mask_at(_update(source, source, None), source.shape[1:]) is None
     lines = np.concatenate([source, np.ones_like(source[:1])])
     frame = Frame(
-        Clip(torch.zeros(1, 3, 8, 8, dtype=torch.uint8), (Fraction(0),)), 0, rgb=source, painted=lines
+        Clip(torch.zeros(1, 3, 8, 8, dtype=torch.uint8), (Fraction(0),)), 0, rgb=source, stylized=lines
     )
-    assert Guard()(frame).painted is lines
+    assert _guard()(frame).stylized is lines
 
 
-def test_lines_fade_with_the_painting() -> None:
+def test_lines_fade_with_the_colours() -> None:
     source = landscape()
     painted = np.concatenate([leaves(source), np.ones_like(source[:1])])
     clip = Clip(torch.zeros(1, 3, HEIGHT, WIDTH, dtype=torch.uint8), (Fraction(0),))
-    done = Guard()(Frame(clip, 0, rgb=source, painted=painted)).painted
+    done = _guard()(Frame(clip, 0, rgb=source, stylized=painted)).stylized
     assert done is not None and done.shape == painted.shape
     assert done[3, 40, 130] < 0.2 and done[3, 130, 130] == 1
 
@@ -143,23 +153,23 @@ def test_the_mask_moves_by_steps_too_small_to_flicker_and_begins_anew_at_a_cut()
     source, watched, masks = landscape(), None, []
     for index in range(24):
         painted = leaves(source) if 6 <= index < 12 else source
-        watched = update_guard(source, painted, watched)
+        watched = _update(source, painted, watched)
         masks.append(watched.mask)
     steps = [float(np.abs(b - a).max()) for a, b in pairwise(masks)]
     assert max(steps) <= 0.31 and masks[5].max() == 0 and masks[11].max() > 0.8
     assert 0 < masks[-1].max() < 0.5  # it goes, more slowly
-    assert update_guard(source, leaves(source), None).mask.max() > 0.9
+    assert _update(source, leaves(source), None).mask.max() > 0.9
 
 
-def test_it_goes_on_after_a_stop_as_if_there_had_been_none(tmp_path: Path) -> None:
+def test_a_saved_state_continues_exactly(tmp_path: Path) -> None:
     clip = Clip(torch.zeros(1, 3, HEIGHT, WIDTH, dtype=torch.uint8), (Fraction(0),))
     frames = [
-        Frame(clip, i, rgb=landscape(2 * i), painted=leaves(landscape(2 * i)))
+        Frame(clip, i, rgb=landscape(2 * i), stylized=leaves(landscape(2 * i)))
         for i in range(3 * CHECK_INTERVAL)
     ]
-    guard = Guard()
-    whole = [guard(frame).painted for frame in frames]
-    first, second = Guard(), Guard()
+    guard = _guard()
+    whole = [guard(frame).stylized for frame in frames]
+    first, second = _guard(), _guard()
     for frame in frames[: CHECK_INTERVAL + 1]:
         first(frame)
     save_states((("guard", first.state()),), tmp_path / "states")
@@ -167,15 +177,15 @@ def test_it_goes_on_after_a_stop_as_if_there_had_been_none(tmp_path: Path) -> No
     assert isinstance(state, GuardState)
     second.restore(state)
     for frame, wanted in zip(frames[CHECK_INTERVAL + 1 :], whole[CHECK_INTERVAL + 1 :], strict=True):
-        painted = second(frame).painted
+        painted = second(frame).stylized
         assert painted is not None and wanted is not None and np.array_equal(painted, wanted)
 
 
-def test_a_resumed_run_gives_the_bytes_of_a_whole_one(film: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_resumed_run_gives_the_bytes_of_a_whole_one(video: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5))
     settings = StylizeSettings(codec="ffv1", device="cpu", guard="on", overwrite=True)
-    whole, parts = film.with_name("whole.mkv"), film.with_name("parts.mkv")
-    stylize(film, whole, settings, stylizer=Leafy())
+    whole, parts = video.with_name("whole.mkv"), video.with_name("parts.mkv")
+    stylize(video, whole, settings, stylizer=Leafy())
 
     def stop(done: int, expected: int | None) -> None:
         if done == 12:
@@ -183,12 +193,12 @@ def test_a_resumed_run_gives_the_bytes_of_a_whole_one(film: Path, monkeypatch: p
 
     resuming = replace(settings, resume=True)
     with pytest.raises(KeyboardInterrupt):
-        stylize(film, parts, resuming, stop, stylizer=Leafy())
+        stylize(video, parts, resuming, stop, stylizer=Leafy())
     with pytest.raises(ConfigError, match="guard was on, is now off"):
-        stylize(film, parts, replace(resuming, guard="off"), stylizer=Leafy())
-    told: list[int] = []
-    stylize(film, parts, resuming, lambda done, _: told.append(done), stylizer=Leafy())
-    assert told[0] == 11 and parts.read_bytes() == whole.read_bytes()
+        stylize(video, parts, replace(resuming, guard="off"), stylizer=Leafy())
+    reported: list[int] = []
+    stylize(video, parts, resuming, lambda done, _: reported.append(done), stylizer=Leafy())
+    assert reported[0] == 11 and parts.read_bytes() == whole.read_bytes()
 
 
 def test_only_off_and_on_are_known() -> None:

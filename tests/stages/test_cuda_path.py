@@ -1,0 +1,159 @@
+"""The path that a GPU takes (decord, batches of tensors, RAFT, streams), tested without one.
+
+None of these tests runs on a GPU. They use the CPU, or `simulated_cuda`, which checks devices, events and
+pinned memory but computes on the CPU too. They can't show that CUDA's kernels give the right results.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import numpy as np
+import pytest
+import torch
+from scenes import pan
+from simulated_cuda import DeviceError, SimulatedCuda, Stream
+from torch import Tensor
+
+from scenivid import ModelCard, Stylizer, StylizeSettings, open_video
+from scenivid.engine.build import Request, build
+from scenivid.pixels import Clip, to_pixels
+from scenivid.stages import streams
+from scenivid.stages.batches import Batch
+from scenivid.stages.pipeline import Stopwatch
+from scenivid.stages.tensor_backend import TensorBackend
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*CUDA is not available")
+SIZE = (96, 128)
+SETTINGS = StylizeSettings(flow="none", batch=2, tile="none", ink=0.5, strength=0.9)
+
+
+class Flickering(Stylizer):
+    """Brightens every other frame, and draws lines where the source is dark."""
+
+    card = ModelCard(name="flickering", architecture="own")
+
+    def translate(
+        self, image: Tensor, cuts: Sequence[bool], state: object, tile: int | None
+    ) -> tuple[Tensor, object]:
+        first = state if isinstance(state, int) else 0
+        offsets = (first + torch.arange(len(image), device=image.device)) % 2 * 0.1
+        colours = 0.8 * image + offsets.view(-1, 1, 1, 1)
+        return torch.cat([colours, (image.mean(1, keepdim=True) < 0.2).float()], 1), first + len(image)
+
+
+@pytest.fixture
+def cuda(monkeypatch: pytest.MonkeyPatch) -> SimulatedCuda:
+    return SimulatedCuda(monkeypatch)
+
+
+def _clips(count: int = 4) -> list[Clip]:
+    return [Clip(to_pixels(pan(count, *SIZE, 2)), tuple(Fraction(index, 25) for index in range(count)))]
+
+
+def _run(
+    settings: StylizeSettings, clips: list[Clip], device: torch.device | str, model: Stylizer | None = None
+) -> np.ndarray:
+    chain = build(Request(settings, SIZE, device, stylizer=model or Flickering(), tensors=True))
+    with chain.running(chain.parts(clips), Stopwatch()) as results:
+        return np.concatenate([part.result.array for part in results])
+
+
+def _simulate(
+    cuda: SimulatedCuda, settings: StylizeSettings, count: int = 4, model: Stylizer | None = None
+) -> np.ndarray:
+    clips = _clips(count)
+    with cuda.use():
+        return _run(settings, clips, cuda.device, model)
+
+
+def test_decord_batches_and_raft_deflicker_a_pan_on_the_cpu(tmp_path: Path) -> None:
+    pytest.importorskip("decord")
+    path = tmp_path / "pan.mp4"
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream("libx264", rate=25, options={"crf": "5"})
+        stream.height, stream.width = SIZE
+        for pixels in _clips(5)[0].array:
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels.transpose(1, 2, 0).copy(), "rgb24")))
+        file.mux(stream.encode())
+    with open_video(path, "decord", batches=True) as reader:
+        clips = list(reader.clips(3))
+        assert reader.decoder.startswith("decord")
+    settings = replace(SETTINGS, flow="raft-small", batch=3, ink=0.0, strength=1.0)
+    chain = build(Request(settings, SIZE, "cpu", stylizer=Flickering(), tensors=True))
+    with chain.running(chain.parts(clips), Stopwatch()) as results:
+        parts = [part.result for part in results]
+    assert chain.resolved["flow"] == "raft-small" and [len(part) for part in parts] == [3, 2]
+    assert [pts for part in parts for pts in part.pts] == [Fraction(index, 25) for index in range(5)]
+
+    def flicker(frames: np.ndarray) -> float:
+        """Mean difference between the last frames, which lie in two batches, after undoing the pan."""
+        return float(np.abs(frames[3:, :, 8:-8, 8:-10].astype(int) - frames[2:-1, :, 8:-8, 10:-8]).mean())
+
+    deflickered = flicker(np.concatenate([part.array for part in parts]))
+    assert deflickered < 0.5 * flicker(_run(replace(settings, consistency=0.0), clips, "cpu"))
+    assert deflickered < 0.7 * flicker(_run(replace(settings, flow="none"), clips, "cpu"))
+
+
+@pytest.mark.parametrize(
+    ("options", "count"),
+    [({}, 5), ({"serial": True, "guard": "on", "glow": 0.5}, 4), ({"flow": "raft-small", "batch": 1}, 2)],
+)
+def test_the_simulated_device_gives_the_bytes_of_the_cpu(
+    cuda: SimulatedCuda, options: dict, count: int
+) -> None:
+    settings = replace(SETTINGS, **options)
+    assert np.array_equal(_simulate(cuda, settings, count), _run(settings, _clips(count), "cpu"))
+    assert cuda.async_uploads == cuda.async_downloads == -(-count // settings.batch)
+    assert len(cuda.streams) == (6 if "guard" in options else 4)  # one for each stage
+
+
+def test_the_resampling_for_devices_is_close_to_that_for_the_cpu(cuda: SimulatedCuda) -> None:
+    settings = replace(SETTINGS, paint=64, ink=0.0)
+    difference = _simulate(cuda, settings).astype(int) - _run(settings, _clips(), "cpu")
+    assert np.abs(difference).mean() < 3  # of 255; a triangle filter blurs this fine texture more than a box
+
+
+def test_a_download_arrives_with_its_event(cuda: SimulatedCuda) -> None:
+    pixels = torch.arange(6, dtype=torch.uint8)
+    with cuda.use(stream := Stream()):
+        uploaded = streams.upload(pixels, cuda.device)
+        downloaded = streams.download(uploaded + 1)
+        assert uploaded.device == cuda.device and not downloaded.is_cuda
+        with pytest.raises(DeviceError, match="before its event"):
+            downloaded.sum()
+        event = torch.cuda.Event(blocking=True)
+        event.record(stream)
+        event.synchronize()
+        assert downloaded.tolist() == [1, 2, 3, 4, 5, 6]
+
+
+@pytest.mark.parametrize(
+    ("owner", "method", "message"),
+    [
+        (Stream, "wait_event", "a stream reads a buffer before its event"),
+        (TensorBackend, "wait", "the host reads a download before its event"),
+        (Batch, "tensors", "without record_stream"),
+    ],
+)
+def test_the_simulation_fails_if_a_wait_or_a_record_is_left_out(
+    cuda: SimulatedCuda, monkeypatch: pytest.MonkeyPatch, owner: type, method: str, message: str
+) -> None:
+    monkeypatch.setattr(owner, method, lambda *_: ())
+    with pytest.raises(DeviceError, match=message):
+        _simulate(cuda, replace(SETTINGS, serial=True))
+
+
+def test_the_simulation_fails_on_mixed_devices(cuda: SimulatedCuda) -> None:
+    class OnTheHost(Flickering):
+        def translate(
+            self, image: Tensor, cuts: Sequence[bool], state: object, tile: int | None
+        ) -> tuple[Tensor, object]:
+            return image * torch.ones(3, 1, 1), None
+
+    with pytest.raises(DeviceError, match="mixes tensors"):
+        _simulate(cuda, SETTINGS, model=OnTheHost())
