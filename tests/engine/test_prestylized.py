@@ -1,4 +1,4 @@
-"""Films whose frames were painted elsewhere: found by order or time, steadied, with all that a run keeps."""
+"""Videos that were stylized elsewhere: frames are matched by order or time, and deflickered."""
 
 from __future__ import annotations
 
@@ -42,23 +42,26 @@ ALONE = StylizeSettings(device="cpu", codec="ffv1", consistency=0.0)
 
 
 @pytest.fixture
-def film(tmp_path: Path) -> Path:
+def video(tmp_path: Path) -> Path:
     return make_film(tmp_path / "in.mp4", shots=SHOTS)
 
 
 def paint(
-    film: Path, name: str, size: tuple[int, int] = (96, 64), rate: int = 8, every: int = 1, least: float = 0.6
+    video: Path,
+    name: str,
+    size: tuple[int, int] = (96, 64),
+    rate: int = 8,
+    every: int = 1,
+    least: float = 0.6,
 ) -> Path:
-    """The film in other colours, which jump from frame to frame; pictures, if the name has no suffix."""
-    target = film.with_name(name)
-    pixels, _ = read(film)
+    """The video in other colours, which flicker; an image sequence if the name has no suffix."""
+    target = video.with_name(name)
+    pixels, _ = read(video)
     draw = np.random.default_rng(0)
     frames = []
-    for picture in pixels.numpy()[::every]:
+    for image in pixels.numpy()[::every]:
         tint = draw.uniform(least, 1.0, 3).astype(np.float32)
-        frames.append(
-            cv2.resize(np.moveaxis(255 - picture * tint[:, None, None], 0, 2), size).astype(np.uint8)
-        )
+        frames.append(cv2.resize(np.moveaxis(255 - image * tint[:, None, None], 0, 2), size).astype(np.uint8))
     if not target.suffix:
         target.mkdir()
         for number, frame in enumerate(frames):
@@ -80,23 +83,23 @@ def frames(count: int, rate: float = 25.0, timed: bool = True) -> FrameTimes:
 
 
 @pytest.mark.parametrize("name", ["painted.mkv", "painted"])
-def test_each_frame_gets_its_own_painting_whatever_rate_it_has(film: Path, name: str) -> None:
-    painted = paint(film, name)
-    output = film.with_name("out.mkv")
-    report = scenivid.steady_film(film, painted, output, ALONE)
+def test_each_frame_gets_its_stylized_version_at_any_rate(video: Path, name: str) -> None:
+    stylized = paint(video, name)
+    output = video.with_name("out.mkv")
+    report = scenivid.steady_film(video, stylized, output, ALONE)
     assert report.frames == FRAMES
     pixels, times = read(output)
-    source, as_before = read(film)
+    source, as_before = read(video)
     assert times == as_before and not (pixels == source).all()
-    assert (pixels.int() - read(painted)[0].int()).abs().max() <= 1
+    assert (pixels.int() - read(stylized)[0].int()).abs().max() <= 1
     with open_video(output) as reader:
         assert len(reader.info.audio) == 1
     assert any("8 frames per second" in note for note in report.notes) == (name == "painted.mkv")
 
 
-def test_what_jumps_is_steadied(film: Path) -> None:
-    painted, output = paint(film, "painted"), film.with_name("out.mkv")
-    scenivid.steady_film(film, painted, output, replace(ALONE, consistency=0.7, flow="dis"))
+def test_flicker_is_removed(video: Path) -> None:
+    stylized, output = paint(video, "painted"), video.with_name("out.mkv")
+    scenivid.steady_film(video, stylized, output, replace(ALONE, consistency=0.7, flow="dis"))
     within = np.ones(FRAMES - 1, bool)
     within[CUTS - 1] = False  # not across cuts
 
@@ -104,28 +107,28 @@ def test_what_jumps_is_steadied(film: Path) -> None:
         colours = read(path)[0].float().mean((2, 3)).numpy()
         return float(np.abs(np.diff(colours, axis=0))[within].mean())
 
-    assert jumps(output) < 0.35 * jumps(painted)
+    assert jumps(output) < 0.35 * jumps(stylized)
 
 
 @pytest.mark.parametrize("suffix", [".mkv", ""])
-def test_in_parts_and_resumed_it_has_the_same_bytes(
-    film: Path, suffix: str, monkeypatch: pytest.MonkeyPatch
+def test_resumed_and_distributed_runs_give_the_same_bytes(
+    video: Path, suffix: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    painted = paint(film, "painted.mkv")
+    stylized = paint(video, "painted.mkv")
     settings = replace(ALONE, consistency=0.7, flow="dis", codec=None if not suffix else "ffv1", resume=True)
-    whole, parts, again = (film.with_name(f"{name}{suffix}") for name in ("whole", "parts", "again"))
-    scenivid.steady_film(film, painted, whole, settings)
-    stylize_in_parts(film, parts, deflicker_settings(film, painted, settings, checked=True), InlinePool())
+    whole, parts, again = (video.with_name(f"{name}{suffix}") for name in ("whole", "parts", "again"))
+    scenivid.steady_film(video, stylized, whole, settings)
+    stylize_in_parts(video, parts, deflicker_settings(video, stylized, settings, checked=True), InlinePool())
 
     def stop(done: int, expected: int | None) -> None:
         if done == 24:
             raise Stop
 
     with pytest.raises(Stop):
-        scenivid.steady_film(film, painted, again, settings, stop)
+        scenivid.steady_film(video, stylized, again, settings, stop)
     began: list[int] = []
-    scenivid.steady_film(film, painted, again, settings, lambda done, _: began.append(done))
+    scenivid.steady_film(video, stylized, again, settings, lambda done, _: began.append(done))
     assert began[0] > 10
 
     def content(path: Path) -> list[bytes]:
@@ -135,50 +138,50 @@ def test_in_parts_and_resumed_it_has_the_same_bytes(
 
 
 @pytest.mark.parametrize("device", ["cpu", "cpu:0"])  # the second is treated as a GPU
-def test_frames_without_a_painting_are_drawn_from_those_beside_them(
-    film: Path, monkeypatch: pytest.MonkeyPatch, device: str
-) -> None:
+def test_missing_frames_are_interpolated(video: Path, monkeypatch: pytest.MonkeyPatch, device: str) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    painted = paint(film, "painted", every=2, least=1.0)
-    wanted = 255 - read(film)[0].float()
+    stylized = paint(video, "painted", every=2, least=1.0)
+    wanted = 255 - read(video)[0].float()
     settings = replace(ALONE, painted_fps=Fraction(25, 2), flow="dis", device=device)
 
     def off(name: str, consistency: float) -> np.ndarray:
-        output = film.with_name(name)
-        report = scenivid.steady_film(film, painted, output, replace(settings, consistency=consistency))
+        output = video.with_name(name)
+        report = scenivid.steady_film(video, stylized, output, replace(settings, consistency=consistency))
         assert "13 frames of the source without a stylized frame" in report.notes[0]
         return (read(output)[0].float() - wanted).abs().mean((1, 2, 3)).numpy()
 
     held, drawn = off("held.mkv", 0.0), off("drawn.mkv", 0.5)
-    assert held[CUTS].max() < 20  # no shot begins with the last one's painting
+    assert held[CUTS].max() < 20  # no shot begins with a frame of the previous one
     assert drawn[1::2].mean() < 0.5 * held[1::2].mean()
-    parts = film.with_name("parts.mkv")
-    settings = deflicker_settings(film, painted, replace(settings, consistency=0.5), checked=False)
-    stylize_in_parts(film, parts, settings, InlinePool())
-    assert parts.read_bytes() == film.with_name("drawn.mkv").read_bytes()
+    parts = video.with_name("parts.mkv")
+    settings = deflicker_settings(video, stylized, replace(settings, consistency=0.5), checked=False)
+    stylize_in_parts(video, parts, settings, InlinePool())
+    assert parts.read_bytes() == video.with_name("drawn.mkv").read_bytes()
 
 
-def test_other_paintings_are_no_work_to_resume(film: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_run_is_not_resumed_with_another_stylized_video(
+    video: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    painted, output = paint(film, "painted"), film.with_name("out.mkv")
+    stylized, output = paint(video, "painted"), video.with_name("out.mkv")
 
     def stop(done: int, expected: int | None) -> None:
         if done == 20:
             raise Stop
 
     with pytest.raises(Stop):
-        scenivid.steady_film(film, painted, output, replace(ALONE, resume=True), stop)
-    (painted / "0003.png").write_bytes((painted / "0004.png").read_bytes() + b"\0")
+        scenivid.steady_film(video, stylized, output, replace(ALONE, resume=True), stop)
+    (stylized / "0003.png").write_bytes((stylized / "0004.png").read_bytes() + b"\0")
     with pytest.raises(ConfigError, match="painted frames have changed"):
-        scenivid.steady_film(film, painted, output, replace(ALONE, resume=True))
+        scenivid.steady_film(video, stylized, output, replace(ALONE, resume=True))
 
 
-def test_a_small_painting_comes_out_at_the_size_of_the_source(film: Path) -> None:
-    painted = paint(film, "small", (48, 32))
+def test_a_small_video_is_upscaled_to_the_source(video: Path) -> None:
+    stylized = paint(video, "small", (48, 32))
     results = []
     for paint_at in ("auto", "full"):
-        output = film.with_name(f"{paint_at}.mkv")
-        report = scenivid.steady_film(film, painted, output, replace(ALONE, paint=paint_at))
+        output = video.with_name(f"{paint_at}.mkv")
+        report = scenivid.steady_film(video, stylized, output, replace(ALONE, paint=paint_at))
         results.append(read(output)[0].float())
         assert report.settings["paint"] == ("48x32" if paint_at == "auto" else "96x64")
     assert results[0].shape == results[1].shape == (FRAMES, 3, 64, 96)
@@ -186,57 +189,57 @@ def test_a_small_painting_comes_out_at_the_size_of_the_source(film: Path) -> Non
     assert steepness[0] > 1.02 * steepness[1]
 
 
-def test_a_part_of_the_source_finds_its_paintings(film: Path) -> None:
-    painted, output = paint(film, "painted"), film.with_name("out.mkv")
+def test_a_trimmed_source_finds_its_stylized_frames(video: Path) -> None:
+    stylized, output = paint(video, "painted"), video.with_name("out.mkv")
     part = replace(ALONE, start=Fraction(2, 5), duration=Fraction(2, 5))
-    report = scenivid.steady_film(film, painted, output, part)
-    whole = read(painted)[0]
+    report = scenivid.steady_film(video, stylized, output, part)
+    whole = read(stylized)[0]
     assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
-    for path in sorted(painted.iterdir()):
+    for path in sorted(stylized.iterdir()):
         if not 10 <= int(path.stem) < 10 + report.frames:
             path.unlink()
-    report = scenivid.steady_film(film, painted, output, replace(part, overwrite=True))
+    report = scenivid.steady_film(video, stylized, output, replace(part, overwrite=True))
     assert (read(output)[0].int() - whole[10 : 10 + report.frames].int()).abs().max() <= 1
     assert "only the requested part" in report.notes[0]
 
 
-def test_paintings_may_come_through_a_pipe(film: Path) -> None:
-    painted, pipe, output = paint(film, "painted"), film.with_name("pipe"), film.with_name("out.mkv")
+def test_stylized_frames_may_come_through_a_pipe(video: Path) -> None:
+    stylized, pipe, output = paint(video, "painted"), video.with_name("pipe"), video.with_name("out.mkv")
     os.mkfifo(pipe)
-    pictures = b"".join(path.read_bytes() for path in sorted(painted.iterdir()))
-    writer = threading.Thread(target=pipe.write_bytes, args=(pictures,))
+    images = b"".join(path.read_bytes() for path in sorted(stylized.iterdir()))
+    writer = threading.Thread(target=pipe.write_bytes, args=(images,))
     writer.start()
-    scenivid.steady_film(film, pipe, output, ALONE)
+    scenivid.steady_film(video, pipe, output, ALONE)
     writer.join()
-    assert (read(output)[0].int() - read(painted)[0].int()).abs().max() <= 1
+    assert (read(output)[0].int() - read(stylized)[0].int()).abs().max() <= 1
 
 
-def test_another_clip_is_refused_unless_it_is_meant(film: Path) -> None:
-    other = make_film(film.with_name("other.mp4"), shots=SHOTS)
+def test_an_unrelated_video_is_refused_unless_forced(video: Path) -> None:
+    other = make_film(video.with_name("other.mp4"), shots=SHOTS)
     pixels = read(other)[0].flip(-1).numpy()
-    painted = film.with_name("painted")
-    painted.mkdir()
-    for number, picture in enumerate(pixels):
-        cv2.imwrite(str(painted / f"{number}.png"), np.moveaxis(picture, 0, 2))
-    output = film.with_name("out.mkv")
+    stylized = video.with_name("painted")
+    stylized.mkdir()
+    for number, image in enumerate(pixels):
+        cv2.imwrite(str(stylized / f"{number}.png"), np.moveaxis(image, 0, 2))
+    output = video.with_name("out.mkv")
     with pytest.raises(InputError, match="doesn't match the content"):
-        scenivid.steady_film(film, painted, output, ALONE)
+        scenivid.steady_film(video, stylized, output, ALONE)
     assert not output.exists()
-    scenivid.steady_film(film, painted, output, ALONE, checked=False)
+    scenivid.steady_film(video, stylized, output, ALONE, checked=False)
 
 
-def test_what_cant_be_right_is_said(film: Path) -> None:
-    output = film.with_name("out.mkv")
+def test_implausible_input_is_reported(video: Path) -> None:
+    output = video.with_name("out.mkv")
     with pytest.raises(InputError, match="aspect ratios differ"):
-        scenivid.steady_film(film, paint(film, "square", (64, 64)), output, ALONE)
-    painted = paint(film, "third", every=3)
+        scenivid.steady_film(video, paint(video, "square", (64, 64)), output, ALONE)
+    stylized = paint(video, "third", every=3)
     with pytest.raises(InputError, match=r"has 9 frames, and the source 27.*--duration.*--painted-fps"):
-        scenivid.steady_film(film, painted, output, ALONE)
+        scenivid.steady_film(video, stylized, output, ALONE)
     timed = replace(ALONE, painted_fps=Fraction(25, 3), overwrite=True)
-    scenivid.steady_film(film, painted, output, timed)
+    scenivid.steady_film(video, stylized, output, timed)
     with pytest.raises(OutputError, match="is the input itself"):
-        scenivid.steady_film(film, whole := paint(film, "whole.mkv"), whole, replace(ALONE, overwrite=True))
-    for films in ((film, film.with_name("none")), (film.with_name("none.mp4"), painted)):
+        scenivid.steady_film(video, whole := paint(video, "whole.mkv"), whole, replace(ALONE, overwrite=True))
+    for films in ((video, video.with_name("none")), (video.with_name("none.mp4"), stylized)):
         with pytest.raises(InputError, match="no such"):
             scenivid.steady_film(*films, output, ALONE)
     with pytest.raises(ConfigError, match="one pipe"):
@@ -264,38 +267,39 @@ def test_numbers_missing_among_names_are_gaps() -> None:
     names = [f"out_{number:05d}_.png" for number in range(7, 47) if number not in (12, 13)]
     places = sequence_positions(names)
     assert places[:7].tolist() == [0, 1, 2, 3, 4, 7, 8]
-    painted = FrameTimes("painted", places / 24, 40 / 24, places, timed=False)
-    found = match_frames(frames(40), 0, 40, painted).indices
+    stylized = FrameTimes("painted", places / 24, 40 / 24, places, timed=False)
+    found = match_frames(frames(40), 0, 40, stylized).indices
     assert found[3:9].tolist() == [3, 4, 4, 4, 5, 6]
     assert sequence_positions(["a.png", "b.png"]).tolist() == [0, 1]
 
 
 def test_numbers_that_count_something_else_dont_matter() -> None:
-    tens = sequence_positions([f"{10 * number}.png" for number in range(40)], sparse=16)
-    painted = FrameTimes("painted", tens / 24, 400 / 24, tens, timed=False)
-    assert (match_frames(frames(40), 0, 40, painted).indices == np.arange(40)).all()
-    third = sequence_positions([f"{3 * number}.png" for number in range(14)], sparse=16)
-    painted = FrameTimes("painted", third / 24, 40 / 24, third, timed=False)
-    assert (match_frames(frames(40), 0, 40, painted).indices == np.arange(40) // 3).all()
+    tens = sequence_positions([f"{10 * number}.png" for number in range(40)], max_step=16)
+    stylized = FrameTimes("painted", tens / 24, 400 / 24, tens, timed=False)
+    assert (match_frames(frames(40), 0, 40, stylized).indices == np.arange(40)).all()
+    third = sequence_positions([f"{3 * number}.png" for number in range(14)], max_step=16)
+    stylized = FrameTimes("painted", third / 24, 40 / 24, third, timed=False)
+    assert (match_frames(frames(40), 0, 40, stylized).indices == np.arange(40) // 3).all()
 
 
-def test_tensors_go_the_same_way(film: Path) -> None:
-    painted = paint(film, "painted")
-    settings = replace(ALONE, painted_film=painted, batch=4)
-    with open_video(film) as reader, closing(PrestylizedReader(painted, reader, settings)) as painting:
+def test_the_tensor_backend_gives_the_same_result(video: Path) -> None:
+    stylized = paint(video, "painted")
+    settings = replace(ALONE, painted_film=stylized, batch=4)
+    with open_video(video) as reader, closing(PrestylizedReader(stylized, reader, settings)) as painting:
         size, notes = (64, 96), []
         chain = build(Request(settings, size, "cpu", notes=notes, tensors=True, prestylized=painting))
         with chain.running(chain.parts(reader.clips(4)), Stopwatch()) as results:
             made = torch.cat([part.result.pixels for part in results])
-    assert (made.int() - read(painted)[0].int()).abs().max() <= 1
+    assert (made.int() - read(stylized)[0].int()).abs().max() <= 1
 
 
-def test_the_frames_come_as_arrays_too(film: Path) -> None:
-    painted = paint(film, "painted")
-    scenivid.steady_film(film, painted, film.with_name("out.mkv"), ALONE)
-    expected, _ = read(film.with_name("out.mkv"))
+def test_the_frames_come_as_arrays_too(video: Path) -> None:
+    stylized = paint(video, "painted")
+    scenivid.steady_film(video, stylized, video.with_name("out.mkv"), ALONE)
+    expected, _ = read(video.with_name("out.mkv"))
     made = [
-        pixels for pixels, _ in scenivid.frames(film, deflicker_settings(film, painted, ALONE, checked=True))
+        pixels
+        for pixels, _ in scenivid.frames(video, deflicker_settings(video, stylized, ALONE, checked=True))
     ]
     assert len(made) == FRAMES
     assert np.abs(np.stack(made).astype(int) - np.moveaxis(expected.numpy(), 1, 3)).max() <= 1

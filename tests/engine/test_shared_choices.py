@@ -1,4 +1,4 @@
-"""What 'auto' becomes is the same for all runs of a batch."""
+"""An automatic setting has the same value in all jobs of a batch."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from scenivid.engine.segments.journal import Journal
 from scenivid.engine.shared_choices import share_choice
 
 
-def test_the_first_choice_is_everybodys(tmp_path: Path) -> None:
+def test_the_first_choice_applies_to_all(tmp_path: Path) -> None:
     folder = tmp_path / "new"
     assert share_choice(folder, "engine", "onnx") == "onnx"
     assert share_choice(folder, "engine", "torch") == "onnx"
@@ -27,7 +27,7 @@ def test_the_first_choice_is_everybodys(tmp_path: Path) -> None:
     assert [path.suffix for path in folder.iterdir()] == [".json"] * 2
 
 
-def test_who_chooses_at_the_same_time_gets_the_same(tmp_path: Path) -> None:
+def test_simultaneous_choices_give_one_value(tmp_path: Path) -> None:
     start, results = threading.Barrier(8), []
 
     def choose(number: int) -> None:
@@ -42,12 +42,12 @@ def test_who_chooses_at_the_same_time_gets_the_same(tmp_path: Path) -> None:
     assert len(results) == 8 and len(set(results)) == 1
 
 
-def test_where_nothing_can_be_kept_each_chooses(tmp_path: Path) -> None:
+def test_without_a_writable_folder_each_job_chooses(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     assert share_choice(tmp_path / "file", "engine", "torch") == "torch"
 
 
-def test_a_batch_paints_as_its_first_run_chose(
+def test_a_batch_uses_the_engine_and_precision_of_its_first_job(
     tmp_path: Path, style: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "in").mkdir()
@@ -69,11 +69,11 @@ def test_a_batch_paints_as_its_first_run_chose(
     assert engines == [("torch", "fp32")] * 2
 
 
-def test_precision_and_tile_are_pinned_for_who_goes_on(tmp_path: Path) -> None:
-    settled = {"engine": "torch", "precision": "bf16", "tile": 512}
-    work = Journal(tmp_path, Fingerprint("a", "b", {}), settled=settled)
+def test_precision_and_tile_are_pinned_for_a_resumed_run(tmp_path: Path) -> None:
+    resolved = {"engine": "torch", "precision": "bf16", "tile": 512}
+    work = Journal(tmp_path, Fingerprint("a", "b", {}), resolved=resolved)
     pinned = work.pin(StylizeSettings())
     assert (pinned.engine, pinned.precision, pinned.tile) == ("torch", "bf16", 512)
-    work.settled = {"engine": "own", "precision": "own"}
+    work.resolved = {"engine": "own", "precision": "own"}
     assert work.pin(StylizeSettings()) == StylizeSettings()
     assert work.pin(replace(StylizeSettings(), precision="fp32")).precision == "fp32"

@@ -1,4 +1,4 @@
-"""Bars and margins: found to the line, for each shot, and never where a picture is merely dark."""
+"""Bars and margins are detected exactly, for each shot, and never where an image is merely dark."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SIZE = 240, 320
 
 
 def scene(light: float = 1.0, size: tuple[int, int] = SIZE, seed: int = 0) -> Image:
-    """A picture of patches, grey."""
+    """An image of patches, grey."""
     rng, (height, width) = np.random.default_rng(seed), size
     image = np.full(size, 120, np.uint8)
     for _ in range(90):
@@ -27,25 +27,25 @@ def scene(light: float = 1.0, size: tuple[int, int] = SIZE, seed: int = 0) -> Im
 
 
 def barred(image: Image, bars: Bars, level: int = 0, noise: float = 0) -> Image:
-    """The picture with bars over its border."""
+    """The image with bars over its border."""
     rows = slice(bars.top, len(image) - bars.bottom)
     columns = slice(bars.left, image.shape[1] - bars.right)
     around = level + noise * np.random.default_rng(1).standard_normal(image.shape)
-    made = around.clip(0, 255).astype(np.uint8)
-    made[rows, columns] = image[rows, columns]
-    return made
+    results = around.clip(0, 255).astype(np.uint8)
+    results[rows, columns] = image[rows, columns]
+    return results
 
 
 def seen(image: Image) -> LumaSampler:
     return LumaSampler((image.shape[0], image.shape[1]), lambda rows, columns: image[rows, columns])
 
 
-def over(frames: Iterable[Image], watched: BarDetector | None = None) -> list[Bars]:
+def over(frames: Iterable[Image], state: BarDetector | None = None) -> list[Bars]:
     """The bars after each frame of one shot."""
-    found, watched = [], watched or BarDetector()
+    found, state = [], state or BarDetector()
     for number, frame in enumerate(frames):
-        watched = watched.after(seen(frame), number == 0)
-        found.append(watched.bars)
+        state = state.after(seen(frame), number == 0)
+        found.append(state.bars)
     return found
 
 
@@ -66,12 +66,12 @@ def test_bars_are_found_to_the_line(bars: Bars, level: int, noise: float) -> Non
     assert detect_bars(seen(barred(scene(0.8), bars, level, noise))) == bars
 
 
-def test_a_picture_without_bars_has_none() -> None:
+def test_an_image_without_bars_has_none() -> None:
     for seed in range(8):
         assert not detect_bars(seen(scene(seed=seed)))
 
 
-def test_the_smeared_lines_of_a_codec_belong_to_the_picture() -> None:
+def test_the_smeared_lines_of_a_codec_belong_to_the_image() -> None:
     soft = np.asarray(cv2.GaussianBlur(barred(scene(), Bars(30, 30)), (0, 0), 0.8), np.uint8)
     found = detect_bars(seen(soft))
     assert 28 <= found.top <= 30 and 28 <= found.bottom <= 30
@@ -91,14 +91,14 @@ def test_what_is_merely_dark_or_bright_is_no_bar() -> None:
         assert not detect_bars(seen(image))
 
 
-def test_bars_appear_with_the_picture_that_fades_in_and_stay_when_it_fades_out() -> None:
+def test_bars_appear_with_the_image_that_fades_in_and_stay_when_it_fades_out() -> None:
     bars = Bars(30, 30)
     levels = [0, 0, 0.02, 0.1, 0.5, 1, 0.5, 0.1, 0.02, 0]
     found = over(barred(scene(level), bars) for level in levels)
     assert found[:3] == [Bars()] * 3 and found[5:] == [bars] * 5
 
 
-def test_in_the_dark_the_bars_of_the_film_hold_until_something_is_seen_there() -> None:
+def test_dark_frames_keep_the_bars_until_content_appears_in_them() -> None:
     bars = Bars(30, 30)
     known = BarDetector().after(seen(barred(scene(), bars)), True)
     night = barred(scene(0.04), bars)
@@ -109,7 +109,7 @@ def test_in_the_dark_the_bars_of_the_film_hold_until_something_is_seen_there() -
     assert over([scene()], known) == [Bars()]
 
 
-def test_subtitles_in_a_bar_leave_it_whole() -> None:
+def test_subtitles_do_not_shrink_a_bar() -> None:
     bars, shown = Bars(40, 40), barred(scene(), Bars(40, 40))
     lettered = shown.copy()
     cv2.putText(
@@ -126,7 +126,7 @@ def test_bars_only_become_narrower_within_a_shot() -> None:
     assert found == [Bars(bars.top, bars.top) for bars in found]
 
 
-def test_the_picture_is_what_surely_shows_it_in_copies_of_any_size() -> None:
+def test_the_content_excludes_the_bars_at_any_scale() -> None:
     bars = Bars(30, 31, 0, 7)
     assert bars.content(SIZE) == (slice(32, 207), slice(0, 311))
     assert bars.content(SIZE, (120, 160)) == (slice(16, 103), slice(0, 155))

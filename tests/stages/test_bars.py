@@ -1,4 +1,4 @@
-"""Bars are left as they are, byte for byte, and nothing that looks at the picture sees them."""
+"""Black bars are preserved byte for byte, and no stage sees them."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def clips(frames: Sequence[Pixels], way: str, first: int = 0) -> list[Clip | Sto
 def made(
     frames: Sequence[Pixels], way: str, first: int = 0, states: States = (), **settings: Any
 ) -> list[Any]:
-    """The parts that a run gives, with pieces of three frames."""
+    """The parts that a run gives, with segments of three frames."""
     asked, style = StylizeSettings(**{"flow": "none", "batch": 2, **settings}), Negative()
     stored, tensors = (LAYOUT if way == "stored" else None), way == "tensors"
     chain = build(
@@ -77,7 +77,7 @@ def made(
             stylizer=style,
             stored=stored,
             tensors=tensors,
-            pieces=SegmentLengths(3),
+            segment_lengths=SegmentLengths(3),
         )
     )
     chain.restore(states)
@@ -95,7 +95,7 @@ def planes(parts: Sequence[Any]) -> list[list[Pixels]]:
 
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("paint", ["full", 64])
-def test_bars_keep_their_bytes_and_the_picture_ends_without_a_halo(way: str, paint: int | str) -> None:
+def test_bars_keep_their_bytes_and_cause_no_halo(way: str, paint: int | str) -> None:
     frames = [frame()] * 3
     source = planes([type("Part", (), {"result": clip}) for clip in clips(frames, way)])
     for before, after in zip(source, planes(made(frames, way, paint=paint)), strict=True):
@@ -107,14 +107,14 @@ def test_bars_keep_their_bytes_and_the_picture_ends_without_a_halo(way: str, pai
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_a_run_that_goes_on_in_the_dark_still_knows_the_bars(way: str) -> None:
+def test_a_run_resumed_in_a_dark_frame_keeps_its_bars(way: str) -> None:
     frames = [frame(), frame(0.8), frame(0.4), frame(0.1), frame(0.1)]
     whole = made(frames, way)
-    (states,) = [part.edges.after for part in whole if part.edges.ends]
+    (states,) = [part.segment.after for part in whole if part.segment.ends]
     rest = made(frames[3:], way, 3, states)
     for one, other in zip(planes(whole)[3:], planes(rest), strict=True):
         assert all(np.array_equal(*pair) for pair in zip(one, other, strict=True))
-    # What an earlier version began keeps its painted bars.
+    # A run begun by an earlier version keeps stylizing its bars.
     former = [(name, without(state) if name == TRACKER_NAME else state) for name, state in states]
     again = made(frames[3:], way, 3, tuple(former))
     assert all(shown[0][0].min() > 200 for shown in planes(again))
@@ -129,7 +129,7 @@ def saved(pixels: Pixels, path: Path) -> Path:
     return path
 
 
-def test_a_palette_is_that_of_the_picture_alone(tmp_path: Path) -> None:
+def test_a_palette_excludes_the_bars(tmp_path: Path) -> None:
     evening = (texture(HEIGHT, WIDTH, 3)[0].numpy() * 200 + 20).astype(np.uint8)
     bars, margin = evening.copy(), np.full((3, HEIGHT + 40, WIDTH + 40), 255, np.uint8)
     bars[:, :BAR] = bars[:, -BAR:] = 0
@@ -140,7 +140,7 @@ def test_a_palette_is_that_of_the_picture_alone(tmp_path: Path) -> None:
     assert abs(read_palette(saved(margin, tmp_path / "margin.png")).light - whole.light).max() < 0.02
 
 
-def test_a_picture_takes_the_palette_as_if_it_had_no_bars(tmp_path: Path) -> None:
+def test_an_image_takes_the_palette_as_if_it_had_no_bars(tmp_path: Path) -> None:
     evening = (texture(HEIGHT, WIDTH, 3)[0].numpy() * 200 + 20).astype(np.uint8)
     like = saved(evening, tmp_path / "like.png")
     settings, results = StylizeSettings(style="none", like=like, device="cpu"), []

@@ -85,7 +85,7 @@ def test_clips_of_any_length_and_depth_give_the_same_cuts() -> None:
     assert CutDetector().cuts(deep) == whole
 
 
-def test_real_footage_holds_no_cuts_and_its_joints_are_found(shared: Path) -> None:
+def test_real_footage_has_cuts_only_where_clips_were_joined(shared: Path) -> None:
     import av
 
     shots = []

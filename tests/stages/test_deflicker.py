@@ -22,7 +22,7 @@ from scenivid.stages.deflicker.tensors import (
 
 
 def _run(source: Tensor, styled: Tensor, consistency: float = DEFAULT_CONSISTENCY) -> Tensor:
-    """Steady a whole shot with DIS."""
+    """Deflicker a whole shot with DIS."""
     memory: DeflickerState | None = None
     frames = []
     estimator = Dis()
@@ -43,7 +43,7 @@ def _flickering(source: Tensor, seed: int = 5) -> Tensor:
 
 
 def _detail(frames: Tensor, source: Tensor) -> Tensor:
-    """How strongly gradients follow the source's, over the style's 0.6: grain has no share in it."""
+    """How strongly gradients follow the source's, over the style's 0.6: grain doesn't count."""
     product = sum((frames.diff(dim=dim) * source.diff(dim=dim)).sum(dim=(1, 2, 3)) for dim in (-1, -2))
     square = sum(source.diff(dim=dim).square().sum(dim=(1, 2, 3)) for dim in (-1, -2))
     return product / square / 0.6
@@ -218,14 +218,14 @@ def test_light_that_changes_slowly_is_followed_while_flicker_falls(step: tuple[f
     assert kept < 0.3
 
 
-def test_the_dial_goes_on_to_its_end() -> None:
+def test_consistency_has_an_effect_up_to_its_maximum() -> None:
     dials = [index / 20 for index in range(21)]
     for one, other in pairwise(map(blend_rates, dials)):
         assert other[0] < 0.97 * one[0] and other[1] < 0.97 * one[1]
     assert blend_rates(0) == (1, 1)
 
 
-def test_a_boiling_line_is_steadied_and_stays_dark() -> None:
+def test_a_boiling_line_is_deflickered_and_stays_dark() -> None:
     source = scenes.texture(64, 96).expand(20, -1, -1, -1) + 0.003 * torch.randn(20, 3, 64, 96)
     line = torch.zeros(20, 1, 64, 96)
     line[..., 30:32, :] = 1

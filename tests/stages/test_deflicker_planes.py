@@ -1,4 +1,4 @@
-"""The planes' stages: they steady, forget at cuts, hand their memory over and refuse what is no number."""
+"""Deflickering of planes: it resets at cuts, saves its state, refuses NaN and equals the formulas."""
 
 from __future__ import annotations
 
@@ -60,12 +60,12 @@ def test_flicker_falls(size: tuple[int, int]) -> None:
     assert np.std([frame.mean() for frame in out[4:]]) < 0.5 * pumping
 
 
-def test_a_cut_forgets() -> None:
+def test_a_cut_resets_the_history() -> None:
     source, styled = _shot(6)
     assert np.abs(_run(source, styled, cut=4)[4] - styled[4].luma).max() < 1e-6
 
 
-def test_memory_handed_over_as_arrays_goes_on_exactly() -> None:
+def test_a_restored_state_continues_exactly() -> None:
     source, styled = _shot(6)
     whole = _run(source, [Planes(f.luma.copy(), f.chroma.copy()) for f in styled])
     size = source[0].luma.shape
@@ -81,7 +81,7 @@ def test_memory_handed_over_as_arrays_goes_on_exactly() -> None:
     assert np.array_equal(out.luma, whole[-1])
 
 
-def test_a_frame_that_is_no_number_is_refused_and_not_remembered() -> None:
+def test_a_frame_with_nan_is_refused_and_leaves_the_state() -> None:
     source, styled = _shot(3)
     motion, steadied = MotionAnalyser(64, 96), PlaneDeflicker(64, 96, 0.7)
     steadied.step(source[0], styled[0], motion.step(source[0], True), True)
@@ -100,7 +100,7 @@ def _checks(count: int, height: int, width: int) -> Tensor:
     return signs * torch.tensor([1 / 0.2126, -1 / 0.7152, 0]).view(1, 3, 1, 1) * 0.02
 
 
-def test_colour_finer_than_half_size_is_steadied_where_it_is_given() -> None:
+def test_colour_finer_than_half_size_is_deflickered_where_it_is_given() -> None:
     source = scenes.pan(8, 64, 96, 1) * 0.5 + 0.25
     styled = [_planes(frame[None], whole=True) for frame in source + _checks(8, 64, 96)]
     steadied, motion = PlaneDeflicker(64, 96, 0.7), MotionAnalyser(64, 96, "dis")
@@ -112,7 +112,7 @@ def test_colour_finer_than_half_size_is_steadied_where_it_is_given() -> None:
     assert np.square(out.chroma - plain)[:, 8:-8, 8:-8].mean() < 0.3 * off
 
 
-def test_chroma_of_another_size_forgets() -> None:
+def test_chroma_of_another_size_resets_the_history() -> None:
     source, styled = _shot(2)
     steadied, motion = PlaneDeflicker(64, 96, 0.7), MotionAnalyser(64, 96, "dis")
     steadied.step(source[0], styled[0], motion.step(source[0], True), True)
@@ -151,7 +151,7 @@ def test_planes_equal_the_reference_formulas(whole: bool) -> None:
 
 
 @pytest.mark.parametrize("step", [(0.5, 0.5), (0.3, 0.1), (3.77, -1.21)])
-def test_planes_are_moved_as_tensors_are(step: tuple[float, float]) -> None:
+def test_planes_are_warped_as_tensors_are(step: tuple[float, float]) -> None:
     image, flow = scenes.texture(64, 96, grain=4)[:, :1], torch.tensor(step).view(1, 2, 1, 1)
     flow = flow.expand(1, 2, 64, 96) + 0.05 * scenes.texture(64, 96, 3, grain=30)[:, :2]
     wanted = warp(image, flow, "cubic")[0, 0].numpy()
@@ -177,15 +177,15 @@ def test_motion_of_planes_equals_that_of_tensors(estimator: str, size: tuple[int
     assert (enlarge(confidence, size) - wanted.confidence).abs().mean() < 0.03
 
 
-def test_no_filter_is_used_whose_last_bit_depends_on_where_arrays_lie() -> None:
+def test_no_filter_is_used_whose_result_depends_on_memory_alignment() -> None:
     package = Path(scenivid.__file__).parent
-    rooms = [package / room for room in ("temporal", "flow", "styles", "engine")]
-    files = [path for room in rooms for path in room.rglob("*.py")]
+    packages = [package / room for room in ("temporal", "flow", "styles", "engine")]
+    files = [path for room in packages for path in room.rglob("*.py")]
     inexact = re.compile(r"\bcv2?\.(magnitude|cartToPolar|phase|polarToCart)\(")  # seen with OpenCV 5 and IPP
     assert [path.name for path in files if inexact.search(path.read_text())] == []
 
 
 @pytest.mark.parametrize("size", [(64, 96), (540, 96), (30, 44), (33, 48), (4, 4), (2, 2), (1, 9)])
-def test_areas_of_a_product_are_the_same_without_the_product(size: tuple[int, int]) -> None:
+def test_block_products_equal_the_block_means_of_the_product(size: tuple[int, int]) -> None:
     one, other = np.random.default_rng(0).random((2, *size), np.float32)
     np.testing.assert_allclose(block_products(one, other), block_means(one * other), atol=1e-6, strict=True)

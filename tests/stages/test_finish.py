@@ -33,7 +33,7 @@ from scenivid.stages.finish.tensors import downscale, finish
         ((601, 1601), 100, (100, 266)),
     ],
 )
-def test_only_larger_frames_are_painted_small(
+def test_only_larger_frames_are_downscaled_for_inference(
     size: tuple[int, int], short: int | None, wanted: tuple[int, int]
 ) -> None:
     assert size_for_inference(*size, short) == wanted
@@ -49,7 +49,7 @@ def _scene(height: int, width: int) -> Tensor:
 
 
 def _painted(image: Tensor) -> Tensor:
-    """A painter that changes contrast and colour, pixel by pixel."""
+    """A style that changes contrast and colour, pixel by pixel."""
     return (image.pow(0.8) * image.new_tensor([1.05, 0.9, 0.7])[:, None, None] + 0.04).clamp(0, 1)
 
 
@@ -57,7 +57,7 @@ def _small(image: Tensor, factor: int) -> Tensor:
     return F.interpolate(image, scale_factor=1 / factor, mode="area")
 
 
-def test_edges_are_as_crisp_as_painted_at_full_size() -> None:
+def test_edges_are_as_crisp_as_stylized_at_full_size() -> None:
     full = _scene(256, 384)
     small = _small(full, 2)
     wanted = _painted(full)
@@ -80,14 +80,14 @@ def test_no_halo_beside_an_edge() -> None:
     assert result.min() > 0.2 - 0.02 and result.max() < 0.8 + 0.02  # of a step of 0.6
 
 
-def test_flat_paint_stays_flat_over_a_noisy_source() -> None:
+def test_flat_colour_stays_flat_over_a_noisy_source() -> None:
     full = (0.5 + 0.02 * torch.randn(1, 3, 128, 128)).clamp(0, 1)
     small = _small(full, 2)
     result = finish(torch.full_like(small, 0.6), luma(small), luma(full))
     assert (result - 0.6).abs().max() < 1e-3
 
 
-def test_shrunk_again_it_is_the_painting() -> None:
+def test_downscaling_the_result_gives_the_stylized_image() -> None:
     full = _scene(240, 360)
     for factor, most in ((2, 1.0), (3, 1.0), (4, 2.0)):
         small = _small(full, factor)
@@ -96,7 +96,7 @@ def test_shrunk_again_it_is_the_painting() -> None:
         assert (back - painted).abs().mean() < most / 255
 
 
-def test_the_fast_way_is_the_formula(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_cpu_version_equals_the_formula(monkeypatch: pytest.MonkeyPatch) -> None:
     full = _scene(90, 162)
     small = downscale((full * 255).to(torch.uint8), (45, 81))
     painted = _painted(small)
@@ -107,7 +107,7 @@ def test_the_fast_way_is_the_formula(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (finish(painted, luma(small), luma(full)) - wanted).abs().max() < 0.5 / 255
 
 
-def test_bytes_of_limited_range_give_the_same_picture() -> None:
+def test_bytes_of_limited_range_give_the_same_image() -> None:
     full = luma(_scene(96, 128))[0, 0].numpy()
     guide = np.ascontiguousarray(full.reshape(48, 2, 64, 2).mean((1, 3)))
     painted = 1 - guide
@@ -142,7 +142,7 @@ def test_a_line_keeps_its_darkness_and_gets_no_wider() -> None:
     assert int(((drawn > 0.1) & (drawn < 0.9)).sum()) <= 6
 
 
-def test_shrinking_is_the_mean_of_areas() -> None:
+def test_downscaling_averages_areas() -> None:
     pixels = torch.randint(0, 256, (2, 3, 8, 12), dtype=torch.uint8)
     wanted = F.avg_pool2d(pixels.float(), 2) / 255
     assert (downscale(pixels, (4, 6)) - wanted).abs().max() < 0.6 / 255

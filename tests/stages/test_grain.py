@@ -63,7 +63,7 @@ def _by_tensors(frames):
 
 
 def _left(out, source, part):
-    """The share of the change from frame to frame that is left."""
+    """The fraction of the change from frame to frame that remains."""
     return np.abs(np.diff(out[part], axis=0)).mean() / np.abs(np.diff(source[part], axis=0)).mean()
 
 
@@ -72,7 +72,7 @@ both = pytest.mark.parametrize("deflicker", [_by_planes, _by_tensors])
 
 @both
 @pytest.mark.parametrize(("level", "sigma"), [(2, 0.5), (6, 1.2), (12, 0.5)])
-def test_a_grainy_sky_is_steadied_about_as_well_as_the_ground(deflicker, level, sigma):
+def test_a_grainy_sky_is_deflickered_about_as_well_as_the_ground(deflicker, level, sigma):
     source = _grainy(_dusk(), level, sigma)
     out = deflicker(source)
     assert _left(out, source, SKY) < max(0.2, _left(out, source, GROUND))

@@ -1,4 +1,4 @@
-"""Only key frames are painted, cuts are key frames, and every way and device gives the same film."""
+"""Only key frames are stylized, cuts are key frames, and every kind of run gives the same video."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import TensorAdapter
 
 CUTS = (0, 9, 27)
-"""Those that are found among the first of `make_film`."""
+"""The cuts among the first frames of `make_film`."""
 KEYS = StylizeSettings(key_frames=3, device="cpu")
 NO_GPU = pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a CUDA device")
 DEVICES = ["cpu:0", pytest.param("cuda", marks=[pytest.mark.gpu, NO_GPU])]
@@ -39,7 +39,7 @@ DEVICES = ["cpu:0", pytest.param("cuda", marks=[pytest.mark.gpu, NO_GPU])]
 
 
 class Negative:
-    """Turns colours round, and counts."""
+    """Inverts colours, and counts its calls."""
 
     card = ModelCard(name="negative", architecture="own")
     multiple, radius, bytes_per_pixel, strength, paint_size, ink = 1, 0, 12.0, 1.0, None, None
@@ -60,7 +60,7 @@ def pan(count: int) -> list[np.ndarray]:
 
 
 @pytest.mark.parametrize("serial", [False, True])
-def test_frames_between_look_as_if_they_were_painted(serial: bool) -> None:
+def test_interpolated_frames_are_close_to_stylized_ones(serial: bool) -> None:
     source, style = pan(9), Negative()
     made = list(frames(source, replace(KEYS, serial=serial), stylizer=style))
     assert style.calls == 3 and [frame.pts * 24 for frame in made] == list(range(9))
@@ -68,14 +68,14 @@ def test_frames_between_look_as_if_they_were_painted(serial: bool) -> None:
         assert np.abs(frame.pixels[8:-8, 8:-8] + now[8:-8, 8:-8].astype(float) - 255).mean() < 3
 
 
-def test_what_the_last_key_frame_does_not_explain_is_painted() -> None:
+def test_a_frame_with_unmatched_content_becomes_a_key_frame() -> None:
     noise, style = np.random.default_rng(0), Negative()
     source = [noise.integers(0, 255, (96, 128, 3), np.uint8) for _ in range(5)]
     list(frames(source, KEYS, stylizer=style))
     assert style.calls == 5
 
 
-def test_beside_a_key_frame_that_failed_the_other_one_counts() -> None:
+def test_interpolation_ignores_a_failed_key_frame() -> None:
     source = pan(7)
     made = list(frames(source, replace(KEYS, on_error="keep"), stylizer=Negative(fails_at=2)))
     assert np.array_equal(made[3].pixels, source[3])
@@ -84,7 +84,7 @@ def test_beside_a_key_frame_that_failed_the_other_one_counts() -> None:
 
 
 @pytest.mark.parametrize(("device", "apart"), [("cpu", "auto"), ("cpu:0", 4)])
-def test_resumed_and_in_parts_the_bytes_are_the_same(
+def test_resumed_and_distributed_runs_give_the_same_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, device: str, apart: int | str
 ) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
@@ -93,41 +93,41 @@ def test_resumed_and_in_parts_the_bytes_are_the_same(
 
 
 def test_cuts_are_key_frames(tmp_path: Path) -> None:
-    film = make_film(tmp_path / "in.mp4", shots=4)
+    video = make_film(tmp_path / "in.mp4", shots=4)
     settings = replace(random_settings(tmp_path), codec="ffv1")
     every, some = tmp_path / "every.mkv", tmp_path / "some.mkv"
-    stylize(film, every, settings)
-    stylize(film, some, replace(settings, key_frames=4))
+    stylize(video, every, settings)
+    stylize(video, some, replace(settings, key_frames=4))
     one, other = read(every)[0], read(some)[0]
     assert all(torch.equal(one[cut], other[cut]) for cut in CUTS) and not torch.equal(one, other)
 
 
 @pytest.mark.parametrize("wanted", [0, 5, "all"])
-def test_other_distances_are_refused(wanted: int) -> None:
+def test_other_intervals_are_refused(wanted: int) -> None:
     with pytest.raises(ConfigError, match="key_frames must be auto or 1 to 4"):
         StylizeSettings(key_frames=wanted)
 
 
 @pytest.mark.parametrize("device", DEVICES)
 @pytest.mark.parametrize("wanted", ["key_frames", "twos", "carried"])
-def test_a_gpu_paints_and_the_film_is_that_of_the_cpu(tmp_path: Path, device: str, wanted: str) -> None:
-    film, keys = make_film(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
-    shown = np.moveaxis(read(film)[0][3].numpy(), 0, 2)
+def test_inference_on_a_gpu_gives_the_video_of_the_cpu(tmp_path: Path, device: str, wanted: str) -> None:
+    video, keys = make_film(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
+    shown = np.moveaxis(read(video)[0][3].numpy(), 0, 2)
     station = TrackedFrame(Fraction(0), 0, shown, identity_map(shown.shape[:2], 0))
     save_interval([shown // 4], [station], keys)
-    lossless = {"codec": "ffv1", "pixel_format": "yuv420p"}  # no card has an encoder for it
+    lossless = {"codec": "ffv1", "pixel_format": "yuv420p"}  # no GPU has an encoder for it
     plain = replace(random_settings(tmp_path), duration=Fraction(2, 5), **lossless)
     asked = replace(plain, **{wanted: {"key_frames": 3, "twos": True, "carried": keys}[wanted]})
     made = []
     for settings in (plain, asked, replace(asked, device=device)):
-        report = stylize(film, output := tmp_path / f"{len(made)}.mkv", settings)
+        report = stylize(video, output := tmp_path / f"{len(made)}.mkv", settings)
         assert report.notes == ()
         made.append(read(output)[0].permute(0, 2, 3, 1).numpy() / 255)
     every, here, there = made
     assert psnr(here, there).min() > 40 and psnr(every, here).min() < 35
 
 
-def test_a_painter_takes_frames_to_its_network() -> None:
+def test_frames_are_moved_to_the_device_of_the_model() -> None:
     class Away(Negative):
         def translate(self, image, cuts, state, tile):  # type: ignore[no-untyped-def]
             assert image.is_meta
@@ -136,7 +136,7 @@ def test_a_painter_takes_frames_to_its_network() -> None:
     assert TensorAdapter(Away(), None, "meta").paint(np.zeros((3, 8, 8), np.float32), True, None)[0].all()
 
 
-def test_a_gpu_paints_every_frame_where_that_is_quicker_or_the_flow_is_another(tmp_path: Path) -> None:
+def test_a_gpu_stylizes_every_frame_if_that_is_faster_or_the_flow_is_not_dis(tmp_path: Path) -> None:
     def way(style: Negative | None, **other: object) -> tuple[bool, object, list[str]]:
         settings, notes = replace(random_settings(tmp_path), **other), list[str]()
         chain = build(Request(settings, (96, 128), "cpu:0", stylizer=style, notes=notes))
@@ -156,4 +156,4 @@ def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> No
         build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).resolved for tensors in (True, None)
     )
     with pytest.raises(ConfigError, match="planes was None, is now True"):
-        Journal(tmp_path, Fingerprint("a", "b", {}), settled=dict(before)).record_resolved(now)
+        Journal(tmp_path, Fingerprint("a", "b", {}), resolved=dict(before)).record_resolved(now)

@@ -1,4 +1,4 @@
-"""--like: a picture's palette and tone on top of any style, steady within a shot."""
+"""--like: an image's palette and tone on top of any style, constant within a shot."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ SHOT = 5
 
 
 def evening(seed: int = 5) -> Tensor:
-    """A picture in dark blue and orange, [1, 3, 60, 90]."""
+    """An image in dark blue and orange, [1, 3, 60, 90]."""
     light = texture(60, 90, seed).mean(1, keepdim=True)
     return torch.cat([0.15 + 0.8 * light**2, 0.1 + 0.5 * light**2, 0.35 - 0.2 * light], 1)
 
@@ -46,7 +46,7 @@ def picture(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def footage(tmp_path: Path) -> Path:
-    """Two panning shots of different colours, as a folder of frames."""
+    """Two panning shots of different colours, as an image sequence."""
     first, second = pan(SHOT, 64, 80, 2, seed=1), pan(SHOT, 64, 80, 3, seed=2)
     second = 0.25 + 0.7 * second * torch.tensor([0.6, 1.0, 0.8])[:, None, None]
     (tmp_path / "frames").mkdir()
@@ -94,7 +94,7 @@ def test_brighter_stays_brighter() -> None:
 
 
 @pytest.mark.parametrize("level", [0.0, 0.5, 1.0])
-def test_flat_pictures_make_finite_maps(level: float) -> None:
+def test_flat_images_make_finite_maps(level: float) -> None:
     flat, other = np.full((3, 40, 60), level, np.float32), array(evening())
     for one, two in ((flat, other), (other, flat), (flat, flat)):
         assert np.isfinite(
@@ -109,7 +109,7 @@ def test_the_cube_of_colours_is_near_the_map() -> None:
     assert apart.mean() < 2e-3 and apart.max() < 0.02
 
 
-def test_a_painter_and_a_stylizer_give_the_same_pictures() -> None:
+def test_arrays_and_tensors_give_the_same_images() -> None:
     frames, palette = pan(6, 64, 96, 3), measure_palette([array(evening())])
     cuts = [index % 3 == 0 for index in range(6)]
     whole, _ = PaletteStylizer(IdentityStylizer(), palette).translate(frames, cuts, None, None)
@@ -131,7 +131,7 @@ def test_apples_gpus_can_look_colours_up(monkeypatch: pytest.MonkeyPatch) -> Non
         torch.ones(1, 3, 8, 8),
         PaletteStylizer(IdentityStylizer(), measure_palette([array(evening())])),
     )
-    assert style.translate(white, [True], None, None)[0].min() > 0.1  # at the table's very edge
+    assert style.translate(white, [True], None, None)[0].min() > 0.1  # at the edge of the LUT
 
 
 def test_a_shot_has_one_map_whatever_moves_in_it() -> None:
@@ -193,7 +193,7 @@ def test_without_a_style_the_source_takes_the_palette(footage: Path, picture: Pa
     assert after < 0.65 * before and after < between < before
 
 
-def test_a_changed_picture_is_another_result(footage: Path, picture: Path) -> None:
+def test_a_changed_reference_changes_the_result(footage: Path, picture: Path) -> None:
     settings = replace(IDENTITY, like=picture)
     before = Fingerprint.of(footage, settings, None)
     assert not before.differences(Fingerprint.of(footage, settings, None))
@@ -209,7 +209,7 @@ def test_a_batch_takes_a_palette(footage: Path, picture: Path, tmp_path: Path) -
     assert [result.status for result in results] == ["done"]
 
 
-def test_a_picture_that_is_none_is_one_clear_error(tmp_path: Path, footage: Path) -> None:
+def test_an_unreadable_reference_is_one_clear_error(tmp_path: Path, footage: Path) -> None:
     (tmp_path / "text.png").write_text("no picture")
     for name, says in (("text.png", "not a readable image"), ("none.png", "no such file")):
         with pytest.raises(InputError, match=says):
@@ -219,7 +219,7 @@ def test_a_picture_that_is_none_is_one_clear_error(tmp_path: Path, footage: Path
     assert not (tmp_path / "out.mkv").exists()
 
 
-def test_grey_pictures_make_grey_results() -> None:
+def test_grey_images_make_grey_results() -> None:
     grey = texture(40, 60).mean(1, keepdim=True).expand(-1, 3, -1, -1)
     style = PaletteStylizer(IdentityStylizer(), measure_palette([array(grey)]))
     styled, _ = style.translate(texture(64, 96), [True], None, None)

@@ -43,7 +43,7 @@ def test_a_fast_source_waits_for_a_slow_consumer() -> None:
         assert taken < 20
 
 
-def test_no_more_parts_are_worked_on_at_once_than_asked_for() -> None:
+def test_max_active_limits_the_parts_in_progress() -> None:
     begun: list[int] = []
     most = 0
 

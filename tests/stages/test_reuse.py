@@ -171,7 +171,7 @@ def test_results_are_reused_only_where_that_can_work(options, reuses):
 def test_a_draft_runs_the_model_at_360_pixels_unless_told_otherwise():
     draft = replace(STANDARD, quality="draft")
     sizes = [
-        build(Request(one, (540, 960))).settled["paint"] for one in (draft, replace(draft, paint="full"))
+        build(Request(one, (540, 960))).resolved["paint"] for one in (draft, replace(draft, paint="full"))
     ]
     assert sizes == ["640x360", "960x540"]
 
@@ -186,7 +186,7 @@ def test_a_draft_reuses_tiles_or_else_interpolates(tmp_path, size, stage):
 def test_results_of_earlier_releases_are_no_drafts(tmp_path):
     (source := tmp_path / "in.mp4").write_bytes(b"video")
     now = {
-        name: Fingerprint.crop(source, replace(BEST, quality=name), None)
+        name: Fingerprint.of(source, replace(BEST, quality=name), None)
         for name in ("best", "standard", "draft")
     }
     earlier = replace(now["best"], settings={k: v for k, v in now["best"].settings.items() if k != "quality"})

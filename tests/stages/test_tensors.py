@@ -1,4 +1,4 @@
-"""The way over tensors, as CUDA has it, run on the CPU: what would make the host wait for the device."""
+"""The tensor backend on the CPU: which of its operations would make the host wait for a device."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ class _Lined(Failing):
         return torch.cat([image.pow(0.8), (image.mean(1, keepdim=True) < 0.4).float()], 1), None
 
 
-def test_lines_are_steadied_and_drawn_at_full_size() -> None:
+def test_lines_are_deflickered_and_drawn_at_full_size() -> None:
     settings = StylizeSettings(flow="none", paint=64)
     y, x, t = torch.meshgrid(torch.arange(128), torch.arange(192), torch.arange(3), indexing="ij")
     bands = (127 + 90 * torch.sin((x + 2 * y + 5 * t) / 15)).to(torch.uint8)

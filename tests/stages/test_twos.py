@@ -1,4 +1,4 @@
-"""Drawings are held while the camera moves on, and every way to make a film gives its bytes."""
+"""Drawings are held while the camera moves on, and every kind of run gives the same bytes."""
 
 from __future__ import annotations
 
@@ -62,23 +62,25 @@ def test_where_nothing_moves_by_itself_three_frames_show_a_drawing() -> None:
     assert style.calls == 3
 
 
-def test_resumed_and_in_parts_the_bytes_are_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_resumed_and_distributed_runs_give_the_same_bytes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     check_ways(make_film(tmp_path / "in.mp4", shots=4), replace(random_settings(tmp_path), twos=True))
 
 
-def test_a_record_from_before_it_was_there_is_one_without_it(tmp_path: Path) -> None:
-    film = make_film(tmp_path / "in.mp4")
-    now = Fingerprint.of(film, StylizeSettings(), None)
+def test_a_record_of_an_earlier_release_counts_as_without_twos(tmp_path: Path) -> None:
+    video = make_film(tmp_path / "in.mp4")
+    now = Fingerprint.of(video, StylizeSettings(), None)
     before = replace(now, settings={name: value for name, value in now.settings.items() if name != "twos"})
     assert before.differences(now) == []
-    assert before.differences(Fingerprint.of(film, TWOS, None)) == ["twos was False, is now True"]
+    assert before.differences(Fingerprint.of(video, TWOS, None)) == ["twos was False, is now True"]
 
 
 def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
-    film = make_film(tmp_path / "in.mp4", shots=1)
+    video = make_film(tmp_path / "in.mp4", shots=1)
     for settings in (replace(random_settings(tmp_path), consistency=0.0), StylizeSettings(style="none")):
-        notes = stylize(film, tmp_path / "out.mp4", replace(settings, twos=True, overwrite=True)).notes
+        notes = stylize(video, tmp_path / "out.mp4", replace(settings, twos=True, overwrite=True)).notes
         assert any("no frames are held: --twos needs" in note for note in notes)
 
 
