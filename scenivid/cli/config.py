@@ -86,13 +86,13 @@ def _command_defaults(
         if isinstance(option, click.Option)
         for key in option_names(option)
     }
-    own = {_dashed(key): value for key, value in table.items()}
-    for key in own:
+    command_values = {_dashed(key): value for key, value in table.items()}
+    for key in command_values:
         if key not in options:
             raise _unknown_key(path, f"{name}.{key}", [f"{name}.{each}" for each in options])
     # A command may have an unrelated option with the name of a shared one.
     shared = {key: value for key, value in top_level.items() if getattr(options.get(key), "shared", False)}
-    explicit = {options[key]: (key, value) for key, value in (*shared.items(), *own.items())}
+    explicit = {options[key]: (key, value) for key, value in (*shared.items(), *command_values.items())}
     return {
         option.name or "": _validate(path, option, key, value) for option, (key, value) in explicit.items()
     }

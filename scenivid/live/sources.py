@@ -58,22 +58,22 @@ class LiveFrame:
     """Presentation time in seconds after the first frame; None for live sources, whose frames are due now."""
 
 
-def open_stream(source: str, how: ReadSettings | None = None) -> Generator[LiveFrame, None, None]:
+def open_stream(source: str, reading: ReadSettings | None = None) -> Generator[LiveFrame, None, None]:
     """Open a camera ('0', '/dev/video0'), a URL, a file or `-`, and return its frames.
 
     Raises:
         InputError: it can't be opened, or the URL's scheme is not supported.
     """
-    how = how or ReadSettings()
+    reading = reading or ReadSettings()
     match = _URL.match(source)
     if match is not None:
         scheme = match[1].lower()
         if scheme not in SCHEMES:
             raise InputError(f"{display_name(source)}: only {', '.join(SCHEMES)} addresses are supported")
-        return _url(source, how)
+        return _url(source, reading)
     if source.isdecimal() or Path(source).is_char_device():
         return _camera(source)
-    return _file(Path(source), how)
+    return _file(Path(source), reading)
 
 
 def display_name(source: str) -> str:
@@ -111,13 +111,13 @@ def _camera(name: str) -> Generator[LiveFrame, None, None]:
         camera.release()
 
 
-def _file(path: Path, how: ReadSettings) -> Generator[LiveFrame, None, None]:
+def _file(path: Path, reading: ReadSettings) -> Generator[LiveFrame, None, None]:
     live = is_pipe(path)
-    with open_video(path, how=how) as reader:
+    with open_video(path, how=reading) as reader:
         yield from _live_frames(reader.sdr_clips(1), reader.info, live)
 
 
-def _url(url: str, how: ReadSettings) -> Generator[LiveFrame, None, None]:
+def _url(url: str, reading: ReadSettings) -> Generator[LiveFrame, None, None]:
     name, scheme = Path(display_name(url)), url.partition(":")[0].lower()
     options = {"format_whitelist": f"{DEMUXERS},rtsp,sdp,rtp", "protocol_whitelist": _PROTOCOLS}
     if scheme == "rtsp":
@@ -126,15 +126,15 @@ def _url(url: str, how: ReadSettings) -> Generator[LiveFrame, None, None]:
         options |= _tls_options()
     try:
         container = av.open(
-            url, "r", options=decoder_limits(how.max_pixels), container_options=options, timeout=_TIMEOUT_S,
-            **TEXT_ERRORS,
+            url, "r", options=decoder_limits(reading.max_pixels), container_options=options,
+            timeout=_TIMEOUT_S, **TEXT_ERRORS,
         )  # fmt: skip
     except (av.FFmpegError, OSError, ValueError) as exc:
         reason = getattr(exc, "strerror", None) or exc
         hint = "; a self-signed certificate must be given in SSL_CERT_FILE" if scheme == "https" else ""
         raise InputError(f"{display_name(url)}: can't be opened ({reason}){hint}") from exc
     with closing(container):
-        yield from _container_frames(container, name, how)
+        yield from _container_frames(container, name, reading)
 
 
 def _tls_options() -> dict[str, str]:
@@ -146,9 +146,9 @@ def _tls_options() -> dict[str, str]:
     return {"tls_verify": "1"} | ({"ca_file": ca_file} if ca_file else {})
 
 
-def _container_frames(container: InputContainer, name: Path, how: ReadSettings) -> Iterator[LiveFrame]:
+def _container_frames(container: InputContainer, name: Path, reading: ReadSettings) -> Iterator[LiveFrame]:
     stream = video_stream(container, name)
-    check_size(stream, name, how.max_pixels)
+    check_size(stream, name, reading.max_pixels)
     live = container.duration is None
     frames = decode(container, stream, name, failed=lambda: None)
     first = next(frames, None)

@@ -133,8 +133,8 @@ class AccessControl:
             return True
         if self.host in _LOOPBACK:
             return False
-        own = name == self.host or name.partition(".")[0] == _machine_name()
-        return self.key is None or own or _is_ip_address(name)
+        is_this_machine = name == self.host or name.partition(".")[0] == _machine_name()
+        return self.key is None or is_this_machine or _is_ip_address(name)
 
     def _log_in(self, scope: Scope, headers: Headers) -> Response | None:
         """Answer the secret URL or a personal link with a cookie and a redirect; None for other paths."""

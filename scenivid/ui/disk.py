@@ -35,7 +35,7 @@ def in_use(storage: Storage, queue: Queue) -> set[Path]:
 
 def usage(storage: Storage, queue: Queue, user: str) -> Usage:
     """Disk usage of a user's files."""
-    removed = sum(queue.jobs.size(job) for job in queue.removed(user))
+    removed = sum(folder_size(queue.jobs.folder(job)) for job in queue.removed(user))
     unused = sum(map(folder_size, storage.unused(user, in_use(storage, queue))))
     folder = storage.uploads(user)
     free = shutil.disk_usage(folder).free

@@ -10,10 +10,6 @@ _DAMAGE = re.compile(
     r"[;,]? \(?(?:add --duration (?P<until>[\d.]+)\b|pass over).*--on-error skip\)?(?: to use what there is)?"
 )
 _RESTART = re.compile(r",?:? ?(?:restore that, or )?begin again without --resume.*")
-_REPLACEMENTS = {
-    " (scenivid frame)": "",
-    "what `scenivid frame` has written": "a frame that you saved here",
-}
 _MEMORY = "out of memory"
 _SMALLER_INFERENCE_SIDE = 360
 """Offered when memory ran out, in pixels; it needs less than half the memory of the default size."""
@@ -30,8 +26,7 @@ class ErrorHint:
 
 def explain_error(error: str, start: float | None = None) -> ErrorHint:
     """Convert a one-line error; `start` is the job's start time in seconds."""
-    for original, replacement in _REPLACEMENTS.items():
-        error = error.replace(original, replacement)
+    error = error.replace(" (scenivid frame)", "")
     if match := _DAMAGE.search(error):
         offers = []
         until = float(match["until"] or 0) - (start or 0)

@@ -1,4 +1,4 @@
-"""A signal ends a run promptly and a shell's loop with it; the last word says what is kept."""
+"""A signal ends a run promptly and a shell's loop with it; the final message says what is kept."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ HANGS = """
     import scenivid.dispatch
 
     def stuck(*_, **__):
-        atomic.make_file(Path({folder!r}) / "out.mp4")
+        atomic.create_temp_file(Path({folder!r}) / "out.mp4")
         print("begun", flush=True)
         while True:
             {how}

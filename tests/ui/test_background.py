@@ -47,11 +47,11 @@ def test_a_preview_of_a_closed_page_ends_and_leaves_nothing(
     assert tasks.get("b", other.id).state == "running"
     tasks.now = ABANDON_S + 1
     children.tick()
-    wait_until(lambda: tasks._jobs[running.id].state == "stopped")
+    wait_until(lambda: tasks._tasks[running.id].state == "stopped")
     children.go.set()
-    wait_until(lambda: tasks._jobs[asked_by_a_program.id].state == "done")
-    wait_until(lambda: tasks._jobs[waiting.id].state == "stopped")
-    wait_until(lambda: tasks._jobs[other.id].state == "done")
+    wait_until(lambda: tasks._tasks[asked_by_a_program.id].state == "done")
+    wait_until(lambda: tasks._tasks[waiting.id].state == "stopped")
+    wait_until(lambda: tasks._tasks[other.id].state == "done")
     assert not (tmp_path / running.id).exists()
 
 

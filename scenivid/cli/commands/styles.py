@@ -206,8 +206,8 @@ def sheet(
     from scenivid.engine.settings import StylizeSettings
     from scenivid.engine.sheet import SheetSettings, sheet
 
-    look = StylizeSettings(**without_style_defaults({"strength": strength, "ink": ink}), device=device)
-    names = sheet(source, output, SheetSettings(styles, at, width, columns, labels, look, overwrite))
+    settings = StylizeSettings(**without_style_defaults({"strength": strength, "ink": ink}), device=device)
+    names = sheet(source, output, SheetSettings(styles, at, width, columns, labels, settings, overwrite))
     terminal.out(f"{output}: {', '.join(names)}")
 
 
