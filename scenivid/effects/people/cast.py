@@ -265,7 +265,8 @@ class _Sampled:
 
 def _measure_person(person: Person, classes: dict[int, Array], image: _Sampled) -> Person:
     """A person after one more observation. `classes` holds the probabilities of their own pixels."""
-    unit, near = person.unit / image.view.scale, np.hypot(*person.coordinates(image.view)) < 2.3
+    unit, (x, y) = person.unit / image.view.scale, person.coordinates(image.view)
+    near = np.hypot(x, y) < 2.3
     bare, beard = classes[SKIN] > 0.7, classes[FACIAL_HAIR] > 0.7
     face = bare & near if (bare & near).sum() > 0.1 * near.sum() else bare
     skin = image.paint(person.paints.get(SKIN), face, 0.52)
@@ -278,7 +279,8 @@ def _measure_person(person: Person, classes: dict[int, Array], image: _Sampled) 
             full_beard=float(mix(person.full_beard, full, share)),
         )
     if skin and person.full_beard < 0.5:
-        beard = _densest(classes[FACIAL_HAIR], unlike_skin(image.tones, classes[SKIN], skin, unit))
+        above_chin = classes[FACIAL_HAIR] * (y < 1.6)  # below it, any stubble is dark with shadow
+        beard = _densest(above_chin, unlike_skin(image.tones, classes[SKIN], skin, unit))
         beard &= beard.sum() > 0.05 * unit**2
     paints = {
         SKIN: skin,
