@@ -203,7 +203,7 @@ def measure(shot: Shot, folder: Path, release: Path | None, options: Sequence[st
     write(frames, source)
     painting = paint_keyframe(frames[key])
     cv2.imwrite(str(image), painting)
-    cost = render(source, image, result, release, ["--paint", "full", *options])
+    cost = render(source, image, result, release, ["--inference-size", "full", *options])
     return Measurement(strengths(shot, key, painting, read_video(result)), *cost)
 
 

@@ -27,12 +27,12 @@ from scenivid.engine import session
 from scenivid.engine.segments.journal import Journal
 from scenivid.stages.shots import SegmentLengths
 
-session.piece_lengths = lambda rate: Pieces({frames})
+session.segment_lengths = lambda rate: SegmentLengths({frames})
 if {slow}:
-    add = Work.add
-    Work.add = lambda self, *rest: (add(self, *rest), time.sleep(0.3))  # it shall not be done before the kill
+    add = Journal.add
+    Journal.add = lambda self, *rest: (add(self, *rest), time.sleep(0.3))  # so that it is killed in time
 """
-"""For a process that is killed: pieces of so many frames, not of five seconds."""
+"""For a process that is killed: segments of so many frames, not of five seconds."""
 
 
 class Stop(Exception):

@@ -48,7 +48,7 @@ ONLY_IN = {
     "fastapi": ("ui/api/", "ui/server.py"),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
-    "torchvision": ("flow/raft.py", "perception/", "training/"),
+    "torchvision": ("motion/raft.py", "perception/", "training/"),
 }
 TRAIN_LEGACY = ("training/lite/", "training/translator/", "training/chain/recipe.py")
 """Programs that train or resume networks of an earlier generation."""

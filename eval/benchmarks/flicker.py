@@ -45,7 +45,7 @@ def style_rows(work: Path, clips: Mapping[str, Path], styles: Sequence[str] = ST
 
 
 def interpolation_rows(clips: Mapping[str, Path]) -> Iterator[list[str]]:
-    """The heading, then for each clip how `--key-frames auto` compares with inference on every frame."""
+    """The heading, then for each clip how `--interpolate auto` compares with inference on every frame."""
     yield list(interpolation.HEADINGS)
     for name, clip in clips.items():
         frames = [pixels for pixels, _ in scenivid.frames(clip, scenivid.StylizeSettings("none"))]

@@ -1,4 +1,4 @@
-"""Compares frame interpolation (`--key-frames auto`) with running the model on every frame.
+"""Compares frame interpolation (`--interpolate auto`) with running the model on every frame.
 
 The columns of change and contrast are ranges over the frames' distances from the last inferred frame. A range
 that is wider with interpolation than without would be visible as pulsing.

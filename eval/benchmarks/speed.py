@@ -23,7 +23,7 @@ OPTIONS = (
     "--quality best",
     "--quality draft",
     *(f"--style {name}" for name in STYLES),
-    "--key-frames auto",
+    "--interpolate auto",
     "--twos",
 )
 

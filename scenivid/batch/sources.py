@@ -14,9 +14,8 @@ from typing import Literal
 
 from scenivid.errors import ConfigError, join_names
 from scenivid.machine import cloud
-from scenivid.video.formats import VIDEO_SUFFIXES
+from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 from scenivid.video.kinds import FileKind, detect_kind, is_text
-from scenivid.video.reading.images.stills import SUFFIXES as IMAGE_SUFFIXES
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
 
@@ -142,7 +141,7 @@ class _Scanner:
                 videos.append(name)
             elif suffix in _ANIMATED or suffix in _READ_ONLY:
                 standalone.append(name)
-            elif suffix in IMAGE_SUFFIXES:
+            elif suffix in STILL_SUFFIXES:
                 stills.append(name)
             elif name.lower() not in _SYSTEM_FILES:
                 unknown.append(name)
@@ -256,5 +255,5 @@ def _free_path(path: Path, suffix: str, taken: set[Path]) -> Path:
 def _keeps_name(item: BatchSource) -> bool:
     suffix = item.path.suffix.lower()
     if item.kind == "image":
-        return suffix in IMAGE_SUFFIXES or suffix in _ANIMATED
+        return suffix in STILL_SUFFIXES or suffix in _ANIMATED
     return suffix in _WRITABLE or item.path.is_dir()

@@ -90,7 +90,7 @@ def without_style_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
 def _parameter_type(option: Option) -> click.ParamType[Any] | None:
     if option.kind == "number":
         return FiniteRange(option.minimum, option.maximum)
-    if option.kind == "whole":
+    if option.kind == "integer":
         return CountOrWord(*option.choices) if option.choices else click.IntRange(int(option.minimum))
     if option.choices:
         return click.Choice(option.choices)

@@ -12,7 +12,6 @@ from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
-from scenivid.engine.plan import needs_planes as needs_planes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import ConfigError
@@ -177,13 +176,13 @@ def _list_stages(
     workers = 1 if plan.tensors else models.threads.painters
     reuse, window = plan.reuse, models.window_stylizer
     effort = reuse.effort if reuse and window else Effort.BRISK
-    is_prestylized = None if prestylized is None else prestylized.own
+    is_prestylized = None if prestylized is None else prestylized.has_own_frame
     stages: list[Stage] = [Analyse(backend, plan.motion, models.estimator, effort, is_prestylized)]
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
     if prestylized is not None:
-        stages.append(Fetch(backend, prestylized.picture))
+        stages.append(Fetch(backend, prestylized.stylized_frame))
     if reuse and window:
         tiles = StylizeTiles(plan.format, reuse.grid, stylizer, window, failures, workers)
         stages += [Select(reuse, plan.consistency), tiles, DeflickerTiles(tiles)]

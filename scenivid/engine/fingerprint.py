@@ -13,8 +13,8 @@ from typing import Any
 from scenivid.engine.settings import StylizeSettings, field_values
 from scenivid.styles.paths import earlier_versions, find_local
 from scenivid.video.container import is_pipe
+from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_pattern, match_pattern
-from scenivid.video.reading.images.stills import SUFFIXES
 
 _IGNORED_SETTINGS = frozenset(
     (
@@ -124,7 +124,7 @@ def list_images(folder: Path) -> list[os.DirEntry[str]]:
         return [
             entry
             for entry in entries
-            if not entry.name.startswith(".") and Path(entry.name).suffix.lower() in SUFFIXES
+            if not entry.name.startswith(".") and Path(entry.name).suffix.lower() in STILL_SUFFIXES
         ]
 
 

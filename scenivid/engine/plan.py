@@ -39,7 +39,7 @@ _LARGE_PLANES, _LARGE_TENSORS = 2**20, 2**22
 _DIS = ("auto", "dis")
 """The values of `--flow` that mean DIS for planes. Skipping frames and reusing results need it."""
 _NO_TWOS = "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
-_NO_INTERPOLATION = "every frame is stylized: --key-frames needs --flow dis and --consistency above 0"
+_NO_INTERPOLATION = "every frame is stylized: --interpolate needs --flow dis and --consistency above 0"
 
 
 @dataclass(frozen=True)
@@ -198,7 +198,7 @@ def needs_planes(settings: StylizeSettings) -> bool:
 
 
 def inference_side(settings: StylizeSettings, preferred: int | None) -> int | None:
-    """The shorter side for `--paint auto`, given the model's preference; None for the frame's own."""
+    """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
     return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 
 
@@ -258,7 +258,7 @@ def _choose_interval(
     on_cpu: bool,
     reuse_obstacle: str | None,
 ) -> tuple[int | str, int, str]:
-    """Return the effective `--key-frames`, the largest distance between key frames, and the reason."""
+    """Return the effective `--interpolate`, the largest distance between key frames, and the reason."""
     requested, reason = settings.key_frames, "as requested"
     is_draft = on_cpu and settings.quality == "draft"
     if model.kind in ("keyframes", "prestylized"):

@@ -17,11 +17,12 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine import green_screen
-from scenivid.engine.build import Request, build, needs_planes
+from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
+from scenivid.engine.plan import needs_planes
 from scenivid.engine.prestylized.reader import open_prestylized
 from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.settings import StylizeSettings
@@ -34,9 +35,9 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import States, frame_checksum
 from scenivid.video.colour_conversion import ColourConversion
+from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
-from scenivid.video.reading.images.stills import SUFFIXES
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
 from scenivid.video.writing.writer import WriterSettings, is_standard_output, open_writer
@@ -100,7 +101,7 @@ class Session:
                 strip_location=settings.strip_location,
             )
             trimmed = settings.start is not None or settings.duration is not None
-            to_image = output.suffix.lower() in SUFFIXES
+            to_image = output.suffix.lower() in STILL_SUFFIXES
             is_still = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
             shape = output_shape(settings, info.shape, is_still and (to_image or not output.suffix))
             if (shape.width, shape.height) != (info.width, info.height):

@@ -29,9 +29,9 @@ from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 if TYPE_CHECKING:
     from scenivid.styles.colour_grade import ColourGrade
 
-OptionKind = Literal["text", "flag", "file", "path", "number", "whole", "time", "rate", "size"]
+OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
-_NUMBERS = ("number", "whole", "time")
+_NUMBERS = ("number", "integer", "time")
 _UNRESOLVED = ResolvedStyle("", StyleFile("none"))
 
 
@@ -42,7 +42,7 @@ class Option:
     heading: str
     """The section of `--help` in which the option is listed."""
     kind: OptionKind = "text"
-    """The type of the value; "whole" means an integer."""
+    """The type of the value."""
     minimum: float = 0
     maximum: float = inf
     choices: tuple[str, ...] = ()
@@ -61,7 +61,7 @@ class Option:
         allowed = f"one of {choices}"
         if self.kind in _NUMBERS:
             low, high = self.minimum, self.maximum
-            if _is_number(value) and low <= value <= high and (self.kind != "whole" or value % 1 == 0):
+            if _is_number(value) and low <= value <= high and (self.kind != "integer" or value % 1 == 0):
                 return
             limits = f"{low:g} to {high:.9g}" if high < inf else f"at least {low:g}"
             allowed = f"{choices} or {limits}" if choices else limits
@@ -112,14 +112,15 @@ class StylizeSettings:
         help="Device for inference; auto is a GPU if one is available.")
     precision: str = option("auto", "Performance", choices=("auto", "fp32", "bf16", "fp16", "int8"),
         help="Numeric precision of inference.")
-    batch: int | Literal["auto"] = option("auto", "Performance", "whole", 1, choices=("auto",),
+    batch: int | Literal["auto"] = option("auto", "Performance", "integer", 1, choices=("auto",),
         help="Frames per batch on a GPU. It does not affect the output.")
-    tile: int | Literal["auto", "none"] = option("auto", "Performance", "whole", 1, choices=("auto", "none"),
+    tile: int | Literal["auto", "none"] = option("auto", "Performance", "integer", 1,
+        choices=("auto", "none"),
         help="Run inference in tiles of N pixels to save memory; none disables tiling.")
     engine: str = option("auto", "Performance", choices=("auto", "torch", "openvino", "onnx"),
         metavar="[auto|torch|openvino]",  # onnx is still accepted, and means auto
         help="Inference backend on the CPU; auto prefers OpenVINO.")
-    paint: int | Literal["auto", "full"] = option("auto", "Time and size", "whole", 64,
+    paint: int | Literal["auto", "full"] = option("auto", "Time and size", "integer", 64,
         choices=("auto", "full"),
         help="Inference resolution, as the shorter side in pixels, or full. It does not change the output"
              " size; auto is 720 for the built-in styles.")
@@ -140,7 +141,7 @@ class StylizeSettings:
     decoder: str = option("auto", "Input", choices=("auto", "decord", "pyav"),
         help="Video decoder; auto is PyAV on a CPU, and decord on CUDA unless its frames differ from"
              " PyAV's.")
-    max_pixels: int = option(MAX_PIXELS, "Input", "whole", 1,
+    max_pixels: int = option(MAX_PIXELS, "Input", "integer", 1,
         help="Refuse frames with more pixels than this.")
     deinterlace: str = option("auto", "Input", choices=DEINTERLACE,
         help="Deinterlace interlaced video.")
@@ -173,7 +174,7 @@ class StylizeSettings:
     """Frame rate of `painted_film`; None takes its own rate, or the source's if it has none."""
     carried: Path | None = None
     """Cache file of the painted keyframes that are propagated through the video (`painted_settings`)."""
-    key_frames: int | Literal["auto"] = option(1, "Performance", "whole", 1, 4, ("auto",), "auto|1..4",
+    key_frames: int | Literal["auto"] = option(1, "Performance", "integer", 1, 4, ("auto",), "auto|1..4",
         help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
     twos: bool = option(False, "Style", "flag",
         help="Animate on twos: hold each drawing for two or three frames while the camera moves smoothly.")

@@ -173,6 +173,8 @@ def _normalise_keys(table: Mapping[str, Any], depth: int = 0) -> dict[str, Any]:
     normalised = {}
     for key, value in table.items():
         name = key.lower().replace("_", "-")
+        if name == "inference-size" and not depth:
+            name = "paint"
         if name in normalised:
             raise ConfigError(f"{name} is set twice")
         if isinstance(value, dict) and depth > 3:

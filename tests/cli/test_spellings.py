@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from scenivid import StylizeSettings
 from scenivid.cli import main
 
 OPTIONS = [
@@ -100,3 +101,9 @@ def test_steady_is_deflicker(
 def test_the_list_of_commands_shows_both_names(capsys: pytest.CaptureFixture[str]) -> None:
     _run("--help")
     assert "deflicker, steady" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("key", ["inference-size", "inference_size", "paint"])
+def test_a_style_file_takes_the_inference_size_under_both_names(key: str, tmp_path: Path) -> None:
+    (style := tmp_path / "small.toml").write_text(f'base = "cel"\n{key} = 128\n')
+    assert StylizeSettings(style=str(style)).paint == 128

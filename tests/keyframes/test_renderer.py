@@ -52,10 +52,11 @@ def test_strokes_follow_the_scene_between_two_tracked_frames(tmp_path: Path) -> 
     renderer = KeyframeRenderer(file)
     assert renderer.short_side == SIZE[0]
     assert (
-        np.abs(renderer.painted(CAMERA[0], Fraction(0)) - painting(0).transpose(2, 0, 1) / 255).max() < 0.02
+        np.abs(renderer.render_planes(CAMERA[0], Fraction(0)) - painting(0).transpose(2, 0, 1) / 255).max()
+        < 0.02
     )
     for number in (2, 3, 6):
-        assert relative_error(renderer.painted(CAMERA[number], Fraction(number, 25)), number) < 0.15
+        assert relative_error(renderer.render_planes(CAMERA[number], Fraction(number, 25)), number) < 0.15
 
 
 def test_a_frame_from_elsewhere_is_recognised_by_what_it_shows(tmp_path: Path) -> None:
@@ -64,7 +65,7 @@ def test_a_frame_from_elsewhere_is_recognised_by_what_it_shows(tmp_path: Path) -
     save_interval(
         [painting(0), other], [tracked_frame(0), tracked_frame(6), later], file := tmp_path / "interval.npz"
     )
-    assert relative_error(KeyframeRenderer(file).painted(CAMERA[1], Fraction(9)), 1) < 0.15
+    assert relative_error(KeyframeRenderer(file).render_planes(CAMERA[1], Fraction(9)), 1) < 0.15
 
 
 def test_a_file_of_an_earlier_version_opens(tmp_path: Path) -> None:
@@ -72,7 +73,8 @@ def test_a_file_of_an_earlier_version_opens(tmp_path: Path) -> None:
     np.savez(tmp_path / "keys.npz", before0=FRAMES[0], after0=painting(0), known0=known)
     for _ in range(2):
         assert (
-            relative_error(KeyframeRenderer(tmp_path / "keys.npz").painted(CAMERA[2], Fraction(7)), 2) < 0.15
+            relative_error(KeyframeRenderer(tmp_path / "keys.npz").render_planes(CAMERA[2], Fraction(7)), 2)
+            < 0.15
         )
 
 

@@ -104,7 +104,7 @@ def test_a_stopped_run_leaves_only_its_resume_state(location: Path) -> None:
         from scenivid.engine import session
         from scenivid.stages.shots import SegmentLengths
 
-        session.piece_lengths = lambda rate: Pieces(4)
+        session.segment_lengths = lambda rate: SegmentLengths(4)
 
         def stop(done, expected):
             if done >= 9:
@@ -132,20 +132,20 @@ def test_web_ui_jobs_finish_stop_and_resume(location: Path) -> None:
         from scenivid.ui.work.jobs import JobStore
         from scenivid.ui.work.queue import Queue
 
-        queue = Queue(Jobs(Place(Path("window"))), device="cpu")
-        source = Sources(queue.jobs._place, (Path("shots").resolve(),)).find("me", "in.mkv")
+        queue = Queue(JobStore(Storage(Path("window"))), device="cpu")
+        source = Sources(queue.jobs._storage, (Path("shots").resolve(),)).find("me", "in.mkv")
         queue.start()
 
         def ended(job):
             with queue._changed:
-                queue._changed.wait_for(lambda: queue._known[job.id].state not in ("queued", "running"), 120)
+                queue._changed.wait_for(lambda: queue._jobs[job.id].state not in ("queued", "running"), 120)
             return queue.get("me", job.id)
 
         done = ended(queue.submit("me", source, Choices("none")))
         print(done.state, done.error)
         stopped = queue.submit("me", source, Choices("none"))
         with queue._changed:
-            queue._changed.wait_for(lambda: queue._known[stopped.id].state == "running", 120)
+            queue._changed.wait_for(lambda: queue._jobs[stopped.id].state == "running", 120)
         queue.cancel("me", stopped.id)
         print(ended(stopped).state)
         print(ended(queue.resume("me", stopped.id)).state)

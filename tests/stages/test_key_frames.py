@@ -24,7 +24,7 @@ from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
 from scenivid.keyframes.rendering.correspondences import identity_map
-from scenivid.keyframes.rendering.renderer import TrackedFrame, save_interval
+from scenivid.keyframes.rendering.storage import TrackedFrame, save_interval
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.checkpoint import ModelCard
@@ -147,7 +147,7 @@ def test_a_gpu_stylizes_every_frame_if_that_is_faster_or_the_flow_is_not_dis(tmp
     assert way(None, key_frames=2) == (True, 2, [])
     assert way(Negative(), key_frames="auto") == (True, 4, [])
     by_tensors, apart, (note,) = way(None, key_frames=2, flow="raft-small")
-    assert (by_tensors, apart) == (False, 1) and "--key-frames needs --flow dis" in note
+    assert (by_tensors, apart) == (False, 1) and "--interpolate needs --flow dis" in note
 
 
 def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> None:

@@ -121,7 +121,7 @@ def command(
 
     folder = out or Path("runs") / program
     module = program_of(program)
-    if resume and not (folder / getattr(module, "BEGUN", CHECKPOINT)).exists():
+    if resume and not (folder / getattr(module, "STATE_FILE", CHECKPOINT)).exists():
         raise ConfigError(f"--resume: {folder} contains no training run; omit --resume to start one")
     if program == "chain":
         if preset and recipe:

@@ -92,7 +92,7 @@ def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -
         for number in sorted({first + int((i + 0.5) / _SAMPLES * (stop - first)) for i in range(_SAMPLES)}):
             clip = video.frame(number)
             original = to_sdr_image(clip, video.reader.info, _SAMPLE_SIZE)
-            if score := _similarity(original, prestylized.picture(number, clip.pts[0], _SAMPLE_SIZE)):
+            if score := _similarity(original, prestylized.stylized_frame(number, clip.pts[0], _SAMPLE_SIZE)):
                 scores.append(score)
     if scores and max(abs(np.mean(scores, axis=0))) < _MIN_SIMILARITY:
         raise InputError(

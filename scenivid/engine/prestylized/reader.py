@@ -73,11 +73,13 @@ class PrestylizedReader:
         """The value for `StylizeSettings.key_frames`: 'auto' if some frames must be interpolated, else 1."""
         return 1 if self._match is None or self._match.is_new.all() else "auto"
 
-    def own(self, pts: Fraction) -> bool:
+    def has_own_frame(self, pts: Fraction) -> bool:
         """Whether the source frame at `pts` has a stylized frame of its own, rather than a repeated one."""
         return self._match is None or bool(self._match.is_new[self._index(pts)])
 
-    def picture(self, number: int, pts: Fraction, size: tuple[int, int], cut: bool = False) -> PlanarImage:
+    def stylized_frame(
+        self, number: int, pts: Fraction, size: tuple[int, int], cut: bool = False
+    ) -> PlanarImage:
         """Return the stylized frame for a source frame. Frames must be requested in order.
 
         Args:

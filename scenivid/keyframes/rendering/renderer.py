@@ -39,11 +39,8 @@ from scenivid.keyframes.rendering.flow import (
     to_grey,
 )
 from scenivid.keyframes.rendering.redraw import redraw, square
-from scenivid.keyframes.rendering.storage import TrackedFrame, save_interval
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
-
-__all__ = ["KeyframeRenderer", "TrackedFrame", "override_by_error", "save_interval", "transition_order"]
 
 _CONTENT_FACTOR, _CONTENT_MARGIN = 1.5, 2.0
 """Factor and margin, in 8-bit levels, by which a tracked frame from another time must match a frame better
@@ -83,7 +80,7 @@ class KeyframeRenderer:
         self.transparent = keyframes is not None and keyframes.transparent
         """Whether the result is a layer with alpha."""
 
-    def painted(self, rgb: Plane, time: Fraction) -> Plane:
+    def render_planes(self, rgb: Plane, time: Fraction) -> Plane:
         """Like `render`, for float RGB planes, [3, H, W] in [0, 1]."""
         image = cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in np.maximum(rgb, 0)])
         result = self.render(np.asarray(image, np.uint8), time)

@@ -70,7 +70,7 @@ def render_within_bars(
         size: the height and width to which `bars` refer.
     """
     if not bars or not keyframes.indexed:
-        return keyframes.painted(rgb, time_s)
+        return keyframes.render_planes(rgb, time_s)
     letterboxed, inner = np.zeros_like(rgb), (slice(None), *bars.content(size, (rgb.shape[1], rgb.shape[2])))
     letterboxed[inner] = rgb[inner]
-    return mirror_into_bars(keyframes.painted(letterboxed, time_s), bars, size)
+    return mirror_into_bars(keyframes.render_planes(letterboxed, time_s), bars, size)

@@ -183,7 +183,7 @@ def run_session(
     except Exception as exc:  # onnxruntime's errors share no narrower class
         reason = first_line(exc, 160)
         if "memory" in str(exc).lower() or isinstance(exc, MemoryError):
-            reason = "it needs more memory than is available: use --tile or a smaller --paint"
+            reason = "it needs more memory than is available: use --tile or a smaller --inference-size"
         raise CheckpointError(f"{name} rejected a frame of shape {shape} ({reason})") from exc
 
 

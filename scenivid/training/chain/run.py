@@ -34,8 +34,8 @@ from scenivid.training.translator.run import STYLE_FILE
 
 _log = logging.getLogger(__name__)
 
-__all__ = ["BEGUN", "Recipe", "preset", "run"]
-BEGUN = "chain.json"
+__all__ = ["STATE_FILE", "Recipe", "preset", "run"]
+STATE_FILE = "chain.json"
 """File that marks a folder as holding a run."""
 VERSION = 1
 """Version of that file; one without it has version 1."""
@@ -60,7 +60,7 @@ class ChainState:
     """
 
     def __init__(self, out: Path, stages: tuple[str, ...], writes: bool = True) -> None:
-        self.path, self.writes = out / BEGUN, writes
+        self.path, self.writes = out / STATE_FILE, writes
         self.entries = {name: StageRecord() for name in stages}
         self._recorded_at = 0.0
         if self.path.exists():

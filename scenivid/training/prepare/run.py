@@ -52,7 +52,7 @@ from scenivid.video.reading.reader import VideoReader
 from scenivid.weights.catalogue import YUNET
 
 _log = logging.getLogger(__name__)
-BEGUN = JOURNAL
+STATE_FILE = JOURNAL
 """File that marks a folder as holding a run."""
 UNIT = "frames"
 """Unit of the progress bar; a photograph counts as one frame."""

@@ -10,10 +10,9 @@ from pathlib import Path
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.training.data.images import ImageEntry, list_files
-from scenivid.video.formats import VIDEO_SUFFIXES
-from scenivid.video.reading.images.stills import SUFFIXES
+from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
-_PHOTO_SUFFIXES = frozenset((*SUFFIXES, ".jp2", ".avif"))
+_PHOTO_SUFFIXES = frozenset((*STILL_SUFFIXES, ".jp2", ".avif"))
 
 
 @dataclass(frozen=True)

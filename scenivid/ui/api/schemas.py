@@ -14,8 +14,8 @@ from scenivid.ui.choices import FORMATS, Choices
 def _schema(option: Option) -> dict[str, Any]:
     """Return the JSON schema of an option's value."""
     schema: dict[str, Any] = {"type": "string"}
-    if option.kind in ("number", "whole", "time"):
-        schema = {"type": "integer" if option.kind == "whole" else "number", "minimum": option.minimum}
+    if option.kind in ("number", "integer", "time"):
+        schema = {"type": "integer" if option.kind == "integer" else "number", "minimum": option.minimum}
         if option.maximum < math.inf:
             schema["maximum"] = option.maximum
     if option.kind == "flag":

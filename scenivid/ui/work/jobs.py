@@ -29,7 +29,7 @@ LOG = "log.jsonl"
 """File with the output of `stylize --progress json`."""
 VERSION = 1
 """Version of `RECORD`; records without one have version 1."""
-_NOT_RESUMABLE = "a run that was stopped"
+_NOT_RESUMABLE = "is written in one pass"
 """Part of the note on formats that can't be resumed, which says nothing about a finished job."""
 _log = logging.getLogger(__name__)
 

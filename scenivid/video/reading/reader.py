@@ -152,7 +152,3 @@ class VideoReader:
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         self.close()
-
-
-ThreadedReader = VideoReader
-"""Former name."""

@@ -21,7 +21,7 @@ from scenivid.engine.segments.journal import open_journal
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths, ShotStatus, ShotTracker, States
 from scenivid.video.open import open_video
-from scenivid.video.reading.reader import ThreadedReader
+from scenivid.video.reading.reader import VideoReader
 
 SEGMENT_LENGTHS = SegmentLengths(10, 6)
 BEGINS = [9, 19, 27, 37, 47]
@@ -117,14 +117,14 @@ def test_a_run_that_is_resumed_begins_to_read_where_it_stopped(
         with pytest.raises(Stop):
             stylize(video, parts, resuming, _stopping_at(frame))
     read: list[int] = []
-    clips = ThreadedReader.stored_clips if suffix else ThreadedReader.clips
+    clips = VideoReader.stored_clips if suffix else VideoReader.clips
 
-    def counted(self: ThreadedReader, batch: int) -> Iterator[Any]:
+    def counted(self: VideoReader, batch: int) -> Iterator[Any]:
         for clip in clips(self, batch):
             read.append(len(clip))
             yield clip
 
-    monkeypatch.setattr(ThreadedReader, clips.__name__, counted)
+    monkeypatch.setattr(VideoReader, clips.__name__, counted)
     stylize(video, parts, resuming)
     assert sum(read) == FRAMES - 27 + 1  # the frame before shows that seeking gives what decoding does
     names = [path.name for path in whole.iterdir()] if not suffix else ["."]

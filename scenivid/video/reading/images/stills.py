@@ -31,9 +31,6 @@ from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
 from scenivid.video.rgb import over_black
 from scenivid.video.sequences import describe_sequences, find_sequences, select_sequence
 
-SUFFIXES = STILL_SUFFIXES
-
-
 _MAX_LISTED = 5
 """Files that a message lists."""
 
@@ -61,7 +58,7 @@ def frame_paths(folder: Path) -> list[Path]:
     pattern = folder if is_pattern(folder) else None
     try:
         entries = (folder if pattern is None else folder.parent).iterdir()
-        paths = [path for path in entries if path.suffix.lower() in SUFFIXES and path.is_file()]
+        paths = [path for path in entries if path.suffix.lower() in STILL_SUFFIXES and path.is_file()]
     except FileNotFoundError as exc:
         raise InputError(f"{folder}: no such folder") from exc
     except PermissionError as exc:
@@ -71,7 +68,7 @@ def frame_paths(folder: Path) -> list[Path]:
         matches = set(match_pattern(pattern, [path.name for path in paths]))
         paths = [path for path in paths if path.name in matches]
     if not paths:
-        raise InputError(f"{folder}: contains no frames (looked for {', '.join(SUFFIXES)})")
+        raise InputError(f"{folder}: contains no frames (looked for {', '.join(STILL_SUFFIXES)})")
     return sorted(paths, key=lambda path: (natural_key(path.name), path.name))
 
 
@@ -79,7 +76,9 @@ def _sequence_paths(folder: Path) -> list[Path]:
     """The frames of a folder's one image sequence, or all that a pattern matches."""
     directory, pattern = (folder, None) if folder.is_dir() else (folder.parent, folder)
     if not folder.is_file():
-        absent = [name for name in cloud.undownloaded_files(directory) if name.lower().endswith(SUFFIXES)]
+        absent = [
+            name for name in cloud.undownloaded_files(directory) if name.lower().endswith(STILL_SUFFIXES)
+        ]
         if absent := absent if pattern is None else match_pattern(pattern, absent):
             raise InputError(f"{directory}: {join_names(absent, _MAX_LISTED)}: {cloud.NOT_DOWNLOADED}")
     paths = frame_paths(folder)
