@@ -100,7 +100,8 @@ def _machine(work: Path) -> str:
     chosen, here = report.as_json()["settings"], processor()
     has = ", ".join(name for name, there in here.instructions.items() if there)
     return (
-        f"The machine has {cores.available_cores()} cores of an {here.name} ({has}) and runs {platform.system()}.\n"
+        f"The machine has {cores.available_cores()} cores of an {here.name} ({has})"
+        f" and runs {platform.system()}.\n"
         f"Inference ran on the device `{chosen['device']}` in {chosen['precision']}, with OpenVINO"
         f" {version('openvino')} and PyAV {version('av')}."
     )

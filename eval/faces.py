@@ -25,7 +25,8 @@ from scenivid.effects.scene import Scene
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
-from scenivid.motion.dis import Dis, Effort
+from scenivid.imaging.planes import Planes
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.people_parser import SKIN, people_parser
 from scenivid.pixels import Clip
 
@@ -118,11 +119,13 @@ def sheets(folder: Path, out: Path, step: int) -> None:
 
 def blinks(folder: Path) -> None:
     for name, spans in CLOSED.items():
-        layer, flow, previous, shut = new_layer(), Dis(Effort.ROUGH), None, []
+        layer, analyser, shut = new_layer(), None, []
         for frame in read_frames(folder / f"{name}.mp4"):
             source = Canvas.of(clip_of(frame))
-            layer(scene := Scene(source, source.copy(), cut=previous is None, previous=previous, flow=flow))
-            previous, track = scene.grey, next(iter(layer.drawing.tracks if layer.drawing else ()), None)
+            analyser = analyser or MotionAnalyser(*source.size)
+            motion = analyser.step(Planes(source.luma, source.chroma))
+            layer(Scene(source, source.copy(), cut=motion is None, motion=motion))
+            track = next(iter(layer.drawing.tracks if layer.drawing else ()), None)
             shut.append(
                 int((track.character.eyes[:2] <= SHUT).sum())
                 if track and track.character and track.clear[0]

@@ -15,22 +15,18 @@ from fractions import Fraction
 from functools import cached_property
 from typing import Any, Protocol, runtime_checkable
 
-import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.outcomes import Outcomes
 from scenivid.imaging.letterbox import Bars
-from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import halve, resize
 from scenivid.motion.consistency import working_size
-from scenivid.motion.dis import Dis
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.frame_motion import PlaneMotion
 
 ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""
-_FLOW_SIDE = 320
-"""Long side at which optical flow is estimated, in pixels; it only has to carry coarse masks."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -49,12 +45,8 @@ class Scene:
     """Counted from the first frame of the run. With `--twos`, held frames are not composited."""
     bars: Bars = Bars()
     """Letterbox bars; both canvases have the image mirrored into them."""
-    previous: Grey | None = None
-    """`grey` of the previous composited frame; None at a cut."""
-    flow: Dis | None = None
-    """Estimator for `motion`."""
-    analysed: Plane | None = None
-    """The flow of the Analyse stage, in the format of `motion`; None if it has none for this frame."""
+    motion: PlaneMotion | None = None
+    """The Analyse stage's motion since the previous composited frame; None at a cut."""
     pixel_aspect: float = 1.0
     """Displayed width of one pixel of the canvases divided by its height."""
     outcomes: Outcomes = field(default_factory=Outcomes)
@@ -76,11 +68,6 @@ class Scene:
         )
         return Canvas(luma, np.stack(chroma), self.source.matrix)
 
-    @property
-    def best_motion(self) -> Plane | None:
-        """`analysed` if there is one, otherwise `motion`."""
-        return self.motion if self.analysed is None or self.cut else self.analysed
-
     @cached_property
     def reduced(self) -> Canvas:
         """The source, halved for as long as its long side stays at 640 pixels or more."""
@@ -98,29 +85,6 @@ class Scene:
     def small(self) -> Plane:
         """The source as RGB with square pixels and a long side of at most `ANALYSIS_SIDE`, [h, w, 3]."""
         return self.reduced.read(size=working_size(*self.display_size, ANALYSIS_SIDE))
-
-    @cached_property
-    def grey(self) -> Grey:
-        """The source's luma at the size of the optical flow."""
-        luma = resize(self.reduced.luma, working_size(*self.source.size, _FLOW_SIDE))
-        return np.asarray(cv.convertScaleAbs(np.maximum(luma, 0), alpha=255), np.uint8)
-
-    @cached_property
-    def motion(self) -> Plane | None:
-        """Backward optical flow of the source, (u, v) in pixels of the field, [h, w, 2]; None at a cut."""
-        if self.previous is None or self.flow is None:
-            return None
-        return self.flow.between(self.grey, self.previous)
-
-    def carried(self, image: Plane) -> Plane:
-        """Warp an image of the previous frame, [h, w] or [h, w, c] of any size, onto this frame."""
-        if self.motion is None:
-            return image
-        scales = [image.shape[axis] / self.motion.shape[axis] for axis in (1, 0)]
-        parts = zip(cv.split(self.motion), scales, strict=True)
-        shift = [resize(part * np.float32(scale), image.shape[:2]) for part, scale in parts]
-        moved: Plane = cv.remap(image, *shift, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
-        return moved
 
     def applied(self, effect: str) -> None:
         """Record that an effect, such as 'faces', changed this frame. The run then has no note about it."""

@@ -37,5 +37,10 @@ class Effects:
         """Whether anything is added to the stylized frame."""
         return self.sky is not None or self.glow > 0 or self.faces > 0 or bool(self.textures or self.grade)
 
+    @property
+    def follow_motion(self) -> bool:
+        """Whether any effect carries a history along the optical flow."""
+        return self.sky is not None or self.faces > 0 or self.only is not None or bool(self.textures)
+
     def __bool__(self) -> bool:
         return self != Effects()

@@ -19,7 +19,6 @@ from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.machine.cores import Threads, available_cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse
@@ -175,9 +174,11 @@ def _list_stages(
     failures = FailurePolicy(settings.on_error, request.notes)
     workers = 1 if plan.tensors else models.threads.painters
     reuse, window = plan.reuse, models.window_stylizer
-    effort = reuse.effort if reuse and window else Effort.BRISK
+    effort = reuse.effort if reuse and window else plan.effort
     is_prestylized = None if prestylized is None else prestylized.has_own_frame
-    stages: list[Stage] = [Analyse(backend, plan.motion, models.estimator, effort, is_prestylized)]
+    stages: list[Stage] = [
+        Analyse(backend, plan.motion, models.estimator, effort, is_prestylized, plan.step_motion)
+    ]
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))

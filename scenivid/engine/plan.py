@@ -7,7 +7,7 @@ the plan needs, and resolves the few choices that only loading can make.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 import numpy as np
@@ -92,7 +92,11 @@ class Plan:
     flow: str = "none"
     """As `--flow`. Loading resolves 'auto', since it depends on the downloaded weights."""
     motion: MotionPlan | None = None
-    """None estimates no optical flow."""
+    """None estimates no optical flow for deflickering."""
+    effort: Effort = Effort.BRISK
+    """How thoroughly DIS searches, unless `reuse` says otherwise."""
+    step_motion: bool = False
+    """Whether effects need flow between consecutive frames that `motion` doesn't provide."""
     upscaled_size: tuple[int, int] | None = None
     """Height and width to which small frames are upscaled for the model."""
     reuse: ReusePlan | None = None
@@ -153,6 +157,14 @@ def make_plan(
     reuse = None if obstacle else plan_reuse(settings, model.context, size, small)
     reasons["reuse"] = f"off, as {obstacle}" if obstacle else f"on, for --quality {settings.quality}"
 
+    effects = settings.effects
+    effort = Effort.FINE if effects.textures else Effort.BRISK
+    if reuse and effects.textures:
+        reuse = replace(reuse, effort=effort)
+    step_motion = effects.follow_motion and (flow == "none" or interval > 1)
+    if effects.follow_motion:
+        reasons["flow for effects"] = "DIS between all frames" if step_motion else "that of deflickering"
+
     parallel = model.stateless and settings.like is None  # a palette has a state
     threads = allocate_threads(parallel, device.cores)
     # On two cores, the other stages fill one of them, and a second worker would only cost memory.
@@ -178,6 +190,8 @@ def make_plan(
         queue_depth=1 if is_large else QUEUE_DEPTH,
         flow=flow,
         motion=MotionPlan(interval, twos) if consistency > 0 else None,
+        effort=effort,
+        step_motion=step_motion,
         upscaled_size=upscaled,
         reuse=reuse,
         reuse_threads=reuse_threads,

@@ -50,18 +50,6 @@ class Planes:
             raise ValueError(f"line is {self.line.shape}, luma {self.luma.shape}")
 
 
-@dataclass(frozen=True, eq=False)
-class PlaneMotion:
-    """Backward optical flow with its confidence, at the resolution at which it was estimated."""
-
-    flow: Plane
-    """From the current frame to the previous one, (u, v) in pixels of this field, [h, w, 2]."""
-    confidence: Plane
-    """Confidence in the flow, 0..1, [h, w]."""
-    assumed: Plane | None = None
-    """Share of the flow that is assumed, not measured (see `motion.grain`), 0..1, [h, w]; None for none."""
-
-
 def half_size(height: int, width: int) -> tuple[int, int]:
     """Size of the chroma of `height` × `width` pixels; odd sides round up."""
     return -(-height // 2), -(-width // 2)

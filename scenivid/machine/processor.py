@@ -45,7 +45,9 @@ def processor() -> Processor:
         name, flags = _parse_cpuinfo(_CPUINFO.read_text())
     except OSError:
         # Older versions of torch lack this function.
-        capabilities = getattr(torch.cpu, "get_capabilities", dict)() if find_spec("torch") else {}
+        capabilities: dict[str, object] = (
+            getattr(torch.cpu, "get_capabilities", dict)() if find_spec("torch") else {}
+        )
         name = str(capabilities.get("cpu_name", ""))
         flags = {flag for flag, has in capabilities.items() if has is True}
     flags = {flag.replace("_", "") for flag in flags}

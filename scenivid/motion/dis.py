@@ -32,6 +32,8 @@ class Effort(Enum):
     """OpenCV's preset 'medium', for measuring: end-point error 0.22 px on Middlebury RubberWhale."""
     BRISK = "brisk"
     """Half the gradient steps and stronger refinement, in 0.86 of the time: for motion compensation."""
+    FINE = "fine"
+    """`BRISK` with one more pyramid level: for textures, whose lines show the smallest error."""
     ROUGH = "rough"
     """OpenCV's preset 'fast': error 0.44 px in a fifth of the time."""
 
@@ -47,7 +49,9 @@ class Dis:
         rough = effort is Effort.ROUGH
         preset = cv2.DISOPTICAL_FLOW_PRESET_FAST if rough else cv2.DISOPTICAL_FLOW_PRESET_MEDIUM
         self._search: Any = cv2.DISOpticalFlow.create(preset)
-        if effort is Effort.BRISK:
+        if effort is Effort.FINE:
+            self._search.setFinestScale(0)
+        if effort in (Effort.BRISK, Effort.FINE):
             self._search.setGradientDescentIterations(12)
             self._search.setVariationalRefinementDelta(10.0)
 

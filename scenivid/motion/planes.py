@@ -11,10 +11,11 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.colour import LUMA_601, YCBCR_TO_RGB
 from scenivid.imaging.filters import mean3, weighted_sum
-from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, cv
+from scenivid.imaging.planes import Plane, Planes, State, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import ERROR_SCALE, STILL_PX, STILL_SIDE, working_size
 from scenivid.motion.dis import Dis, Effort
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain import ASSUMED_CONFIDENCE
 from scenivid.motion.grain_planes import assume_motion
 from scenivid.motion.sampler import ALONG_FLOW

@@ -1,12 +1,15 @@
-"""Warping NumPy planes along optical flow; `motion.warp` does the same for tensors."""
+"""Warps a history along optical flow, for deflickering and for all effects; `motion.warp` is for tensors."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.resampling import resize_linear
+from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.warp import CUBIC
 
 ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
@@ -23,9 +26,16 @@ class FlowSampler:
         self._shift = np.zeros((2, *size), np.float32)
         self._bend = np.zeros((2, *size), np.float32)
 
-    def point(self, flow: Plane) -> None:
+    @classmethod
+    def along(cls, flow: Sequence[Plane], size: tuple[int, ...], cubic: bool = True) -> FlowSampler:
+        """A sampler for one flow field, given as u and v of any size."""
+        sampler = cls((size[0], size[1]), cubic)
+        sampler.point(flow)
+        return sampler
+
+    def point(self, flow: Plane | Sequence[Plane]) -> None:
         """Set the flow field for the next fetches: any size, (u, v) in its own pixels, [2, h, w]."""
-        height, width = flow.shape[1:]
+        height, width = flow[0].shape
         scales = self._size[1] / width, self._size[0] / height
         for part, scale, shift, bend in zip(flow, scales, self._shift, self._bend, strict=True):
             part = part * np.float32(scale)
@@ -60,3 +70,27 @@ class FlowSampler:
         for second, bend in zip(_SECOND, self._bend, strict=True):
             cv.accumulateProduct(cv.filter2D(out, -1, second, borderType=cv2.BORDER_REPLICATE), bend, out)
         return out
+
+
+def refine_flow(u: Plane, v: Plane, now: Plane, before: Plane, damping: float) -> tuple[Plane, Plane]:
+    """Add one Lucas-Kanade step to a flow that is too coarse to carry lines; `before` may have another size.
+
+    Args:
+        u, v: the flow from `now` to `before`, in pixels.
+        now, before: luma from 0 to 1.
+        damping: the squared gradient below which the flow is mostly left as it is.
+    """
+    past = cv.remap(before, u, v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+    both, error = past + now, now - past
+    dx, dy = (cv.Sobel(both, -1, *order, scale=1 / 16) for order in ((1, 0), (0, 1)))
+    size = max(len(now) // 4, 1), max(now.shape[1] // 4, 1)
+    xx, xy, yy, xe, ye = (
+        fast_blur(resize(one, size), 2.0) for one in (dx * dx, dx * dy, dy * dy, dx * error, dy * error)
+    )
+    xx, yy = xx + damping, yy + damping
+    determinant = xx * yy - xy * xy
+    u, v = (
+        part + resize((step / determinant).clip(-1, 1), now.shape)
+        for part, step in ((u, yy * xe - xy * ye), (v, xx * ye - xy * xe))
+    )
+    return u, v

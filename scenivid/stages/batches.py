@@ -34,6 +34,7 @@ class Batch:
     cuts: tuple[bool, ...] = ()
     """Whether each frame begins a shot."""
     motion: Motion | None = None
+    step_motion: Motion | None = None
     stylized: Tensor | None = None
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
     failed: tuple[int, ...] = ()
@@ -46,7 +47,8 @@ class Batch:
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""
-        values = [*vars(self).values(), *(vars(self.motion).values() if self.motion else ())]
+        parts = self, self.motion, self.step_motion
+        values = (value for part in parts if part for value in vars(part).values())
         return (value for value in values if isinstance(value, torch.Tensor))
 
 

@@ -6,7 +6,8 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias, TypeVar
 
 from scenivid.imaging import colour
-from scenivid.imaging.planes import PlaneMotion, Planes
+from scenivid.imaging.planes import Planes
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
@@ -36,6 +37,8 @@ class Frame:
     cut: bool = False
     motion: PlaneMotion | None = None
     """Optical flow to the last frame on which the model ran."""
+    step_motion: PlaneMotion | None = None
+    """Optical flow to the previous frame, if effects need it and `motion` is absent, zero or spans frames."""
     choice: FrameChoice | None = None
     """Whether the model runs on this frame; None if it runs on all frames."""
     failed: tuple[int, ...] = ()

@@ -46,6 +46,7 @@ class Stage(Protocol):
 
     def restore(self, state: Any, /) -> None:
         """Continue from what `state` returned."""
+        return None
 
 
 @runtime_checkable

@@ -12,13 +12,14 @@ import numpy as np
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.ink import TINT
-from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, copy_state, is_finite
+from scenivid.imaging.planes import Plane, Planes, State, copy_state, is_finite
 from scenivid.imaging.resampling import AREA_FACTOR, resize
 from scenivid.machine.cores import available_cores
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import estimate_motion, working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
@@ -293,4 +294,4 @@ def _luma(pixels: Pixels) -> colour.Plane:
     """Luma of integer RGB, [3, H, W], as float32 in [0, 1], [H, W]."""
     (red, green, blue), unit = pixels, 1 / np.iinfo(pixels.dtype).max
     luma = cv2.addWeighted(red, RGB_MATRIX.red * unit, green, RGB_MATRIX.green * unit, 0, dtype=cv2.CV_32F)
-    return cv2.addWeighted(luma, 1, blue, RGB_MATRIX.blue * unit, 0, dtype=cv2.CV_32F)
+    return np.asarray(cv2.addWeighted(luma, 1, blue, RGB_MATRIX.blue * unit, 0, dtype=cv2.CV_32F))

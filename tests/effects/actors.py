@@ -12,7 +12,8 @@ from scenivid.effects.people import face as mesh
 from scenivid.effects.people import tracking
 from scenivid.effects.people.geometry import View, ellipse
 from scenivid.effects.scene import Scene
-from scenivid.motion.dis import Dis, Effort
+from scenivid.imaging.planes import Planes
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception import people_parser as parts
 from scenivid.pixels import Clip
 
@@ -106,7 +107,7 @@ class Studio:
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
         self.size, self.noise, self.actors = size, noise, ()
         self.random = np.random.default_rng(0)
-        self.parsed, self.light, self.previous = 0, 1.0, None
+        self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
         monkeypatch.setattr(tracking, "detect", self.detect)
         monkeypatch.setattr(tracking, "locate", self.locate)
         monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)
@@ -120,11 +121,9 @@ class Studio:
             (image * self.light + self.random.normal(0, grain, image.shape)).round().clip(0, 255)
         )
         source = Canvas.of(Clip(np.ascontiguousarray(image.transpose(2, 0, 1)[None]), (Fraction(0),)))
-        scene = Scene(
-            source, source.copy(), cut, previous=None if cut else self.previous, flow=Dis(Effort.ROUGH)
+        return Scene(
+            source, source.copy(), cut, motion=self.analyser.step(Planes(source.luma, source.chroma), cut)
         )
-        self.previous = scene.grey
-        return scene
 
     def detect(self, models, source, tiles):
         views = [

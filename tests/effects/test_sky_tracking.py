@@ -8,6 +8,8 @@ from landscapes import as_bytes, landscape
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
 from scenivid.effects.sky.pose import Pose, image_points
 from scenivid.effects.sky.tracking import start_tracking, track
+from scenivid.imaging.planes import Planes
+from scenivid.motion.planes import MotionAnalyser
 
 HEIGHT, WIDTH, STEPS = 360, 640, 10
 WORLD = landscape(800, 1400)
@@ -34,15 +36,16 @@ MOVES = {
 
 
 def followed(frames, horizon):
-    tracking, noise = None, np.random.default_rng(0)
+    tracking, noise, analyser = None, np.random.default_rng(0), MotionAnalyser(HEIGHT, WIDTH)
     for rgb in frames:
-        picture = np.pad(np.ones(rgb[8:-8, 8:-8].shape[:2], np.uint8), 8)
+        valid = np.pad(np.ones(rgb[8:-8, 8:-8].shape[:2], np.uint8), 8)
         grey = as_bytes(rgb[..., 1] + noise.normal(0, 0.006, rgb.shape[:2]))
         sky = (rgb[..., 2] > 0.8).astype(np.float32)
+        motion = analyser.step(Planes(grey / np.float32(255), np.zeros((2, *grey.shape), np.float32)))
         tracking = (
-            start_tracking(grey, horizon, picture)
+            start_tracking(grey, horizon, valid)
             if tracking is None
-            else track(tracking, grey, sky, picture)
+            else track(tracking, grey, sky, valid, motion)
         )
     return tracking.pose
 

@@ -9,6 +9,7 @@ import pytest
 from landscapes import as_bytes, canvas, landscape
 
 from scenivid import Effects, StylizeSettings
+from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures import patterns
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.effects.textures.history import TextureMotion
@@ -23,6 +24,9 @@ from scenivid.effects.textures.parameters import (
 )
 from scenivid.errors import ConfigError
 from scenivid.imaging.colour import luma_of
+from scenivid.imaging.planes import Planes
+from scenivid.motion.dis import Effort
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.pixels import Clip
 from scenivid.stages.composite.stage import Composite
 from scenivid.stages.frame import Frame
@@ -38,7 +42,12 @@ def of(style):
 
 def composited(textures, clips, strength=1.0, cuts=(0,), **options):
     stage = Composite(Effects(textures=textures), strength, [], **options)
-    return [stage(Frame(one, n, cut=n in cuts, result=one)).result for n, one in enumerate(clips)]
+    analyser, results = MotionAnalyser(*Canvas.of(clips[0]).size, effort=Effort.FINE), []
+    for number, clip in enumerate(clips):
+        canvas, cut = Canvas.of(clip), number in cuts
+        motion = analyser.step(Planes(canvas.luma, canvas.chroma), cut)
+        results.append(stage(Frame(clip, number, cut=cut, motion=motion, result=clip)).result)
+    return results
 
 
 def textured(textures, frames, **options):

@@ -103,3 +103,18 @@ def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) ->
         build(Request(StylizeSettings(style="none", glow=0.5), (64, 96)))
     assert "backend: planes, which are faster on a CPU" in caplog.messages
     assert any(message.startswith("after loading: device cpu, flow none") for message in caplog.messages)
+
+
+@pytest.mark.parametrize(
+    ("options", "model", "expected"),
+    [
+        ({}, TILED, False),
+        ({"twos": True}, TILED, False),
+        ({"key_frames": 3}, TILED, True),
+        ({"flow": "none"}, TILED, True),
+        ({"style": "none"}, IDENTITY, True),
+    ],
+)
+def test_effects_share_the_flow_of_deflickering_if_it_links_the_frames_they_draw(options, model, expected):
+    assert make_plan(StylizeSettings(sky="day", **options), HD, model, CPU).step_motion == expected
+    assert not make_plan(StylizeSettings(glow=0.5, **options), HD, model, CPU).step_motion

@@ -13,11 +13,12 @@ from torch import Tensor
 
 import scenivid
 from scenivid.errors import InputError
-from scenivid.imaging.planes import PlaneMotion, Planes
+from scenivid.imaging.planes import Planes
 from scenivid.imaging.resampling import block_means, block_products
 from scenivid.imaging.tensors import enlarge
 from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.dis import Dis
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.motion.sampler import FlowSampler
 from scenivid.motion.warp import resize_flow, warp

@@ -1,4 +1,4 @@
-"""Carrying images of the previous frame onto the current one, for temporal filtering."""
+"""The optical flow between the grids on which people are parsed, which move and change their size."""
 
 from __future__ import annotations
 
@@ -18,17 +18,12 @@ from scenivid.effects.people.geometry import (
     sample_at,
     warp_affine,
 )
-from scenivid.imaging.filters import fast_blur, ramps
+from scenivid.imaging.filters import ramps
 from scenivid.imaging.planes import cv
-from scenivid.imaging.resampling import resize
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import ALONG_FLOW, FlowSampler, refine_flow
 
 _STILL_PX = 0.04
 """Refined motion below this is sensor noise."""
-_REFINE_STEP = 4
-"""The flow is refined at every fourth pixel."""
-_SHARPEN = np.array([[-0.5, 1, -0.5]], np.float32)
-"""Times a variance, this kernel undoes a blur of that variance to second order."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -73,19 +68,7 @@ class Warp:
         The flow was estimated at a lower resolution and from frame to frame. Aligning with the filtered image
         keeps its errors from adding up, which would make lines creep.
         """
-        past = self.fetch(before)
-        both, error = past + now, now - past
-        dx, dy = (cv.Sobel(both, -1, *order, scale=1 / 16) for order in ((1, 0), (0, 1)))
-        size = max(len(now) // _REFINE_STEP, 1), max(now.shape[1] // _REFINE_STEP, 1)
-        xx, xy, yy, xe, ye = (
-            fast_blur(resize(one, size), 2.0) for one in (dx * dx, dx * dy, dy * dy, dx * error, dy * error)
-        )
-        xx, yy = xx + 2e-5, yy + 2e-5
-        determinant = xx * yy - xy * xy
-        u, v = (
-            part + resize((step / determinant).clip(-1, 1), now.shape)
-            for part, step in ((self.u, yy * xe - xy * ye), (self.v, xx * ye - xy * xe))
-        )
+        u, v = refine_flow(self.u, self.v, now, before, 2e-5)
         moving = ramps(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
         return Warp(self.grid, self.previous, u * moving, v * moving)
 
@@ -99,11 +82,7 @@ class Warp:
         """`fetch` for planes [n, h, w] that are warped again and again, and must stay sharp."""
         carried = np.empty((len(planes), *self.grid.size), np.float32)
         for plane, out in zip(planes, carried, strict=True):
-            moved = self.fetch(plane, out)
-            # Linear interpolation blurs by a known variance.
-            across, down = (cv.filter2D(moved, -1, one) for one in (_SHARPEN, _SHARPEN.T))
-            cv.accumulateProduct(across, self._variances[0], out)
-            cv.accumulateProduct(down, self._variances[1], out)
+            self._sampler.fetch_cubic(plane, out)
         return carried
 
     def move(self, patch: Patch) -> Patch:
@@ -144,10 +123,8 @@ class Warp:
         return [cv.minMaxLoc(part)[:2] for part in (self.u, self.v)]
 
     @cached_property
-    def _variances(self) -> list[Array]:
-        """Of linear interpolation along x and y."""
-        fractions = (part - np.floor(part) for part in (self.u, self.v))
-        return [fraction * (1 - fraction) for fraction in fractions]
+    def _sampler(self) -> FlowSampler:
+        return FlowSampler.along((self.u, self.v), self.grid.size)
 
 
 def filter_into(history: Array, seen: Array, weight: Array) -> None:

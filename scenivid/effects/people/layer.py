@@ -78,7 +78,7 @@ class People:
         for _ in range(2):
             quarters = _quarters(self.drawing)
             parser, parts = upright(self._parser, quarters), before.parts if before else None
-            update = parse(parser, source, scene.best_motion, parts, self._frames)
+            update = parse(parser, source, scene.motion, parts, self._frames)
             self.drawing = self._next(before, update, source, frame) if update else None
             # People who have just appeared lying or upside down are parsed once more, turned upright.
             if before is not None or _quarters(self.drawing) == quarters:

@@ -47,6 +47,6 @@ class Only:
             return self._drawn.drawing.parts if self._drawn.drawing else None
         if scene.cut:
             self._parts, self._frames = None, 0
-        update = parse(self._parser, scene.displayed, scene.best_motion, self._parts, self._frames)
+        update = parse(self._parser, scene.displayed, scene.motion, self._parts, self._frames)
         self._parts, self._frames = update.parts if update else None, self._frames + 1
         return self._parts

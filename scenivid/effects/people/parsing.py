@@ -20,6 +20,7 @@ from scenivid.effects.people.history import Warp, filter_into
 from scenivid.imaging.filters import fast_blur, gradient, ramps
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.people_parser import BACKGROUND, CLOTHES, GLASSES
 
 Parser = Callable[[Array], Array]
@@ -113,7 +114,7 @@ class PartsUpdate:
 
 
 def parse(
-    parser: Parser, source: Canvas, flow: Array | None, before: Parts | None, frames: int
+    parser: Parser, source: Canvas, motion: PlaneMotion | None, before: Parts | None, frames: int
 ) -> PartsUpdate | None:
     """The people in a frame that is `frames` frames into its shot; None if there are none.
 
@@ -121,7 +122,7 @@ def parse(
 
     Args:
         source: the frame, with square pixels.
-        flow: backward optical flow of any size, as `Scene.motion`.
+        motion: as in `Scene`.
     """
     frame = np.array([0, 0, *source.size[::-1]], float)
     boxes, new = [], []
@@ -147,6 +148,7 @@ def parse(
             else None
         )
 
+    flow = None if motion is None else motion.flow
     warp = Warp.of(grid, before.current_grid, flow, source.size).then(before.warp).refine(luma, before.luma)
     past, inside = warp.fetch(before.luma), warp.fetch(before.person)[::2, ::2] > 0.5
     exposure = (

@@ -126,7 +126,7 @@ class Sky:
         hour = seen if doubt_s > _HOUR_S else shot.hour
         gap = _only(hour) - shot.hours
         hours = _only(hour) - gap * max(0.0, 1 - elapsed_s / _HOUR_S / max(float(gap.max()), 1e-6))
-        tracking = track(shot.tracking, grey, presence.probability, valid)
+        tracking = track(shot.tracking, grey, presence.probability, valid, scene.motion)
         return replace(shot, tracking=tracking, hour=hour, hours=hours, doubt_s=doubt_s)
 
     def _replace(

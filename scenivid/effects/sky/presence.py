@@ -8,8 +8,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.scene import Scene
+from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.sampler import FlowSampler
 
 Segmenter = Callable[[Plane], tuple[Plane, bool]]
 """RGB, [h, w, 3], to the probability of sky at any size, and whether the image surely has sky."""
@@ -56,10 +59,12 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
         found, sure = segment(scene.small)
         found = resize(found, size)
         return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure))
-    probability, latest = cv.split(scene.carried(cv.merge([before.probability, before.latest])))
+    motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
+    sampler = FlowSampler.along(cv.split(motion.flow), size, cubic=False)
+    probability, latest = sampler.fetch(before.probability), sampler.fetch(before.latest)
     age, sure = before.age + 1, before.sure
-    changed = _changed(scene, size)
-    stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, _moving(scene, size)))
+    changed, moving = _disturbances(motion, size)
+    stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, moving))
     surprised = (changed * probability).mean() > _SURPRISE
     busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
     if age >= _EVERY or (before.opacity > 0 and (surprised or busy)):
@@ -79,16 +84,10 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     return Presence(probability, latest, stirred, age, sure, accepted, doubt_s, opacity)
 
 
-def _moving(scene: Scene, size: tuple[int, ...]) -> Plane:
-    """0..1: where the flow departs from the frame's overall motion."""
-    assert scene.motion is not None
-    own = np.abs(scene.motion - np.median(scene.motion[::8, ::8], axis=(0, 1)))
-    speed = cv.dilate(own[..., 0] + own[..., 1], np.ones((9, 9), np.uint8))
-    return resize(np.clip(speed / 2 - 0.6, 0, 1), size)
-
-
-def _changed(scene: Scene, size: tuple[int, ...]) -> Plane:
-    """0..1: where the optical flow doesn't explain the frame, so that history is of no use."""
-    assert scene.previous is not None
-    error = np.abs(scene.carried(scene.previous.astype(np.float32)) - scene.grey)
-    return resize(np.clip(cv.blur(error, (3, 3)) / 20 - 0.6, 0, 1), size)
+def _disturbances(motion: PlaneMotion, size: tuple[int, ...]) -> tuple[Plane, Plane]:
+    """From 0 to 1: where the flow doesn't explain the frame, and where it departs from the camera's."""
+    coarse = max(size[0] // 4, 1), max(size[1] // 4, 1)
+    own = np.abs(resize(motion.flow, coarse) / motion.flow.shape[1::-1] - motion.camera_flow(coarse))
+    speed = cv.dilate(np.asarray(own @ size[1::-1], np.float32), None)
+    changed = smoothstep(resize(motion.confidence, size), 0.2, 0.02)
+    return changed, resize(np.clip(speed / 2.4 - 0.6, 0, 1), size)

@@ -1,4 +1,8 @@
-"""Camera tracking for the sky, from corners in the real sky and in the distant scenery below it."""
+"""The sky's pose, from Analyse's flow refined at corners in the real sky and in the distant scenery.
+
+`PlaneMotion.camera` can't take its place: it follows whatever fills the frame, such as a person, whereas the
+sky is at infinity.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +17,7 @@ from numpy.typing import NDArray
 from scenivid.effects.sky.pose import FLAT, Points, Pose, image_points
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.motion.frame_motion import PlaneMotion
 
 Misfit = Callable[[Points], Points]
 """A change of pan, tilt, roll, zoom and `Pose.wide` to the corners' unexplained motion in pixels, [2, n]."""
@@ -63,13 +68,13 @@ def start_tracking(grey: Grey, horizon: float, valid: Grey) -> Tracking:
     return _refill(Tracking(Pose(horizon=horizon), grey, none, none, np.zeros(4)), valid)
 
 
-def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey) -> Tracking:
+def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMotion | None) -> Tracking:
     """Follow the camera to the next frame.
 
     Args:
         sky: probability of sky in this frame, [h, w] of any size.
     """
-    moved, found = _track_corners(before, grey, valid)
+    moved, found = _track_corners(before, grey, valid, motion)
     now = replace(before, grey=grey, corners=moved[found], strays=before.strays[found], age=before.age + 1)
     if found.sum() < _FEWEST:
         velocity = 0.8 * before.velocity
@@ -79,7 +84,9 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey) -> Tracking:
     return _refill(now, valid) if now.age % _REFILL == 0 or found.mean() < 0.8 else now
 
 
-def _track_corners(before: Tracking, grey: Grey, valid: Grey) -> tuple[Plane, NDArray[np.bool_]]:
+def _track_corners(
+    before: Tracking, grey: Grey, valid: Grey, motion: PlaneMotion | None
+) -> tuple[Plane, NDArray[np.bool_]]:
     """Pyramidal Lucas-Kanade with a forward-backward check."""
     if not len(before.corners):
         return before.corners, np.zeros(0, bool)
@@ -88,13 +95,16 @@ def _track_corners(before: Tracking, grey: Grey, valid: Grey) -> tuple[Plane, ND
     points = image_points(frame, grey.shape)
     ahead = (_apply_step(pose, before.velocity).project(pose.rays(points)) - points) * max(grey.shape)
     # Expect the last motion again. Its distortion is applied to the image, because roll, zoom and perspective
-    # bias a window whose texture is off its centre, as on the skyline. Its shift is the search's first guess.
+    # bias a window whose texture is off its centre, as on the skyline.
     quads = (np.ascontiguousarray(one[:, :4].T, np.float32) for one in (frame, frame + ahead - ahead[:, 4:]))
     onward = cv.getPerspectiveTransform(*quads)
     expected = cv.warpPerspective(before.grey, onward, (width, height), borderMode=cv2.BORDER_REPLICATE)
     start = cv.perspectiveTransform(before.corners[None], onward)[0]
     guess = start + ahead[:, 4].astype(np.float32)
-    moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, start, guess, maxLevel=4, **_WINDOW)
+    if motion is not None:
+        scale = np.divide(grey.shape[::-1], motion.flow.shape[1::-1], dtype=np.float32)
+        guess = before.corners - _sample(motion.flow, guess, grey.shape) * scale
+    moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, start, guess, maxLevel=3, **_WINDOW)
     back, here, _ = cv.calcOpticalFlowPyrLK(grey, expected, moved, start.copy(), maxLevel=1, **_WINDOW)
     inside = _sample(valid, moved, grey.shape) > 0
     return moved, (there & here).ravel().astype(bool) & inside & (np.hypot(*(back - start).T) < 0.5)
@@ -206,6 +216,6 @@ def _refill(now: Tracking, valid: Grey) -> Tracking:
 
 def _sample(image: NDArray[Any], pixels: Plane, size: tuple[int, ...]) -> NDArray[Any]:
     """Values of an image of any size at pixel coordinates of an image of `size`; the border is repeated."""
-    height, width = image.shape
+    height, width = image.shape[:2]
     x, y = np.nan_to_num((pixels + 0.5) * (width / size[1], height / size[0])).T
     return np.asarray(image[np.clip(y, 0, height - 1).astype(int), np.clip(x, 0, width - 1).astype(int)])

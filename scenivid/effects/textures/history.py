@@ -11,12 +11,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.filters import blend, gaussian_blur, smoothstep, sobel_magnitude, wide_blur
+from scenivid.imaging.filters import blend, fast_blur, gaussian_blur, smoothstep, sobel_magnitude, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
-from scenivid.motion.camera import fit_camera
-from scenivid.motion.dis import Dis
-from scenivid.motion.sampler import FlowSampler
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.sampler import FlowSampler, refine_flow
 
 _STILL_PX = 0.025, 0.08
 """Flow, in its own pixels, up to which it counts as noise, and from which it counts in full."""
@@ -34,10 +33,13 @@ class TextureMotion:
     """The camera's share in it, as one translation."""
 
     @classmethod
-    def between(cls, grey: Grey, previous: Grey, estimator: Dis) -> TextureMotion:
-        """Estimate the flow. Plain areas, where it would be a guess, move with the camera."""
-        flow, detail = estimator.between(grey, previous), _detail(grey)
-        camera, (x, y) = _camera(flow, detail)
+    def of(cls, motion: PlaneMotion | None, grey: Grey, previous: Grey) -> TextureMotion:
+        """Refine Analyse's flow at the size of `grey`. Plain areas move with the camera."""
+        if motion is None:
+            return cls(np.zeros((*grey.shape, 2), np.float32), (0.0, 0.0))
+        now, before = (fast_blur(image * np.float32(1 / 255), 0.7) for image in (grey, previous))
+        flow, detail = cv.merge(refine_flow(*motion.flow_at(grey.shape), now, before, 5e-5)), _detail(grey)
+        camera, (x, y) = _camera(motion, flow, detail)
         camera = resize_linear(camera, grey.shape)
         u, v = cv.split(flow - camera)
         near = np.maximum(
@@ -63,12 +65,12 @@ class History:
         """
         self.kept: dict[str, Plane] = {"luma": luma}
         self._past, self._motion = past, motion if weight > 0 else None
-        self._maps: dict[tuple[int, ...], FlowSampler] = {}
+        self._samplers: dict[tuple[int, ...], FlowSampler] = {}
         self._weights: dict[tuple[int, ...], Plane] = {}
         if self._motion is None:
             return
         # This plane is filtered like the others, so it shows all the error that their history has gathered.
-        before = self._warped(past["luma"])
+        before = self._warp(past["luma"])
         error = cv.subtract(before, luma)
         fine, broad = np.abs(error), np.abs(wide_blur(error, 3))
         worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
@@ -87,17 +89,16 @@ class History:
         if self._motion is not None:
             if plane.shape not in self._weights:
                 self._weights[plane.shape] = resize(self._weight, plane.shape)
-            before = self._warped(self._past[name])
+            before = self._warp(self._past[name])
             plane = blend(plane, before, self._weights[plane.shape] * np.float32(factor), before)
         self.kept[name] = plane
         return plane
 
-    def _warped(self, plane: Plane) -> Plane:
+    def _warp(self, plane: Plane) -> Plane:
         assert self._motion is not None
-        if plane.shape not in self._maps:
-            self._maps[plane.shape] = FlowSampler((plane.shape[0], plane.shape[1]))
-            self._maps[plane.shape].point(np.stack(cv.split(self._motion.flow)))
-        return self._maps[plane.shape].fetch_cubic(plane, np.empty_like(plane))
+        if plane.shape not in self._samplers:
+            self._samplers[plane.shape] = FlowSampler.along(cv.split(self._motion.flow), plane.shape)
+        return self._samplers[plane.shape].fetch_cubic(plane, np.empty_like(plane))
 
 
 def _detail(grey: Grey) -> Plane:
@@ -108,20 +109,19 @@ def _detail(grey: Grey) -> Plane:
     return smoothstep(slopes, 1.5 + 1.7 * noise, 6 + 2.5 * noise)
 
 
-def _camera(flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:
+def _camera(motion: PlaneMotion, flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:
     """The camera's share in a flow, on a coarse grid, [h, w, 2], and its mean where the image shows it."""
     height, width = detail.shape
     if min(height, width) <= 24:
         return np.zeros((1, 1, 2), np.float32), [0.0, 0.0]
-    view = fit_camera(
-        np.moveaxis(flow[::3, ::3], 2, 0) / np.float32(3), detail[::3, ::3] + np.float32(0.003)
-    ).view
     size = -(-height // 8), -(-width // 8)
-    places = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
-    camera = (cv.perspectiveTransform(places, view) - places) * (width, height)
+    camera = motion.camera_flow(size) * (width, height)
     misfit = np.abs(resize(flow, size) - camera).sum(2)
     support = resize(detail, size) * (misfit < 0.2 + 0.5 * np.abs(camera).sum(2))
     weights = support[..., None] / (support.sum() + 1e-3)
+    # The refined flow corrects the shift, whose errors would add up in a rigid pattern.
+    inliers = (support / (1 + (misfit / 0.05) ** 2))[..., None]
+    camera += ((resize(flow, size) - camera) * inliers).sum((0, 1)) / (inliers.sum() + 1e-3)
     pan = (camera * weights).sum((0, 1))
     rest = camera - pan  # zoom, roll and perspective
     pan, rest = (part * _significance(np.sqrt((part * part * weights).sum())) for part in (pan, rest))

@@ -24,12 +24,11 @@ from scenivid.imaging.filters import smoothstep, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv, half_size
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.consistency import working_size
-from scenivid.motion.dis import Dis, Effort
 
 _SOFT_PIXELS = 960 * 540
 """Working size for frames up to 1440p with a wash or film, which have no fine detail."""
 _FLOW_SIDE = 720
-"""Long side at which optical flow is estimated, in pixels. That of `Scene` is too rough to carry lines."""
+"""Long side at which the optical flow is refined, in pixels, so that it can carry lines."""
 _FINAL_WEIGHT = 0.85
 """Factor on the history's weight for the finished frame. More would wear down the grain where it moves."""
 _HIGHLIGHTS = 0.62
@@ -58,7 +57,6 @@ class TextureLayer:
         """`ink` and `consistency` are the options of those names, 0..1."""
         self._textures, self._ink = textures, ink
         self._weight = 0.92 * (1 - (1 - consistency) ** 3)
-        self._flow = Dis(Effort.BRISK)
         self._state: TextureState | None = None
 
     def __call__(self, scene: Scene, /) -> None:
@@ -106,7 +104,7 @@ class TextureLayer:
         # Earlier releases stored the state of a stopped run in pixels that weren't square.
         fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, image.chroma.shape[1:])
         if past is not None and fits and not scene.cut:
-            motion = TextureMotion.between(grey, past.grey, self._flow)
+            motion = TextureMotion.of(scene.motion, grey, past.grey)
             anchor = past.anchor.moved(motion)
             # All fall quickly, so that a shot that fades in from black soon looks right.
             exposure, haze, colourless = (

@@ -12,8 +12,9 @@ from fractions import Fraction
 import numpy as np
 
 from scenivid.imaging.filters import box_blur
-from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State
+from scenivid.imaging.planes import Plane, Planes, State
 from scenivid.motion.camera import Camera, fit_camera
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.overlays import Mask, static_overlays
 from scenivid.motion.planes import FlowMatch, MotionAnalyser, MotionFrame
 

@@ -8,7 +8,7 @@ from fractions import Fraction
 from typing import Any
 
 from scenivid.imaging.planes import copy_state
-from scenivid.motion.dis import Effort
+from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.stages.analyse.key_frames import IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
@@ -38,8 +38,13 @@ class Analyse(Stage):
         estimator: FlowEstimator | None = None,
         effort: Effort = Effort.BRISK,
         is_prestylized: Callable[[Fraction], bool] | None = None,
+        step_motion: bool = False,
     ) -> None:
-        """Without a `plan`, no flow is estimated. `is_prestylized` is as in `IntervalSelector`."""
+        """Without a `plan`, no flow is estimated for deflickering.
+
+        `is_prestylized` is as in `IntervalSelector`, and `step_motion` asks for `Frame.step_motion`.
+        """
+        self._steps = backend.motion_analyser(Dis(), effort) if step_motion else None
         self._backend, size = backend, backend.format.inference_size
         self._motion: Any
         if plan is None:
@@ -53,6 +58,8 @@ class Analyse(Stage):
 
     def __call__(self, part: Part) -> Part:
         part = self._backend.prepare(part)
+        if self._steps is not None:
+            part = replace(part, step_motion=self._backend.estimate_motion(part, self._steps))
         if isinstance(self._motion, IntervalSelector | TwosSelector):
             assert isinstance(part, Frame) and part.planes is not None
             choice = self._motion.choose(part.planes, part.cut, part.segment.ends, part.source.pts[0])
@@ -64,9 +71,16 @@ class Analyse(Stage):
         return with_state(part, self)
 
     def state(self) -> object:
-        state = None if self._motion is None else self._motion.state()
-        return copy_state(state) if isinstance(state, Mapping) else state
+        return _state(self._motion) if self._steps is None else (_state(self._motion), _state(self._steps))
 
     def restore(self, state: Any) -> None:
+        if isinstance(state, tuple) and self._steps is not None:  # earlier releases saved only the first
+            state, steps = state
+            self._steps.restore(steps)
         if self._motion is not None:
             self._motion.restore(state)
+
+
+def _state(analyser: Any) -> object:
+    state = None if analyser is None else analyser.state()
+    return copy_state(state) if isinstance(state, Mapping) else state

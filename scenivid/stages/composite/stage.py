@@ -10,11 +10,13 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import drawing_layers, face_models, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
-from scenivid.effects.scene import Layer, Scene, StatefulLayer
+from scenivid.effects.scene import ANALYSIS_SIDE, Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
 from scenivid.imaging.letterbox import Bars
-from scenivid.imaging.planes import Grey, Plane
-from scenivid.motion.dis import Dis, Effort
+from scenivid.imaging.tensors import enlarge
+from scenivid.motion.consistency import Motion, working_size
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.warp import resize_flow
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
@@ -67,21 +69,19 @@ class Composite:
         if mask is not None:
             self._masking.append(mask)
         self._strength = strength
-        # Glow, the overlay and the user's mask need no motion, and glow doesn't need the source either.
-        self._tracks = bool(replace(effects, glow=0.0, mask=None, grade=None))
+        self._tracks = effects.follow_motion
         self._reads_source = self._tracks or mask is not None or overlay is not None
         self._overlay = overlay
         self._pixel_aspect, self._outcomes = pixel_aspect, outcomes or Outcomes()
-        self._flow = Dis(Effort.ROUGH)
-        self._previous: Grey | None = None
+        self._started = False
 
     def __call__(self, part: Frame | Batch) -> Frame | Batch:
         if isinstance(part, Frame) and part.skipped:
             return part
         if isinstance(part, Frame):
             assert part.result is not None
-            flow = None if part.motion is None else part.motion.flow
-            done = self._frame(part.source, part.result, part.cut, part.number, flow, *part.letterboxed)
+            motion = part.step_motion or part.motion
+            done = self._frame(part.source, part.result, part.cut, part.number, motion, *part.letterboxed)
             part = replace(part, result=done)
         else:
             part = replace(part, result=self._batch(part))
@@ -89,12 +89,11 @@ class Composite:
 
     def state(self) -> object:
         layers = *self._drawing, *self._textures, *self._masking
-        return self._previous, [
-            layer.state() if isinstance(layer, StatefulLayer) else None for layer in layers
-        ]
+        states = [layer.state() if isinstance(layer, StatefulLayer) else None for layer in layers]
+        return self._started or None, states
 
-    def restore(self, state: tuple[Grey | None, list[Any]]) -> None:
-        self._previous = state[0]
+    def restore(self, state: tuple[object, list[Any]]) -> None:
+        self._started = state[0] is not None  # earlier releases saved the previous frame here
         for layer, saved in zip((*self._drawing, *self._textures, *self._masking), state[1], strict=True):
             if isinstance(layer, StatefulLayer):
                 layer.restore(saved)
@@ -111,14 +110,11 @@ class Composite:
         if batch.ready is not None:
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
         pixels, opacities = np.empty_like(result.array), []
-        flows = (
-            [None] * len(pixels)
-            if batch.motion is None or not self._tracks
-            else batch.motion.flow.float().cpu().permute(0, 2, 3, 1).numpy()
-        )
+        motion = (batch.step_motion or batch.motion) if self._tracks else None
+        motions = [None] * len(pixels) if motion is None else _download(motion)
         for index, (cut, letterboxed) in enumerate(zip(batch.cuts, batch.letterboxed, strict=True)):
             source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
-            done = self._frame(source, styled, cut, batch.number + index, flows[index], letterboxed)
+            done = self._frame(source, styled, cut, batch.number + index, motions[index], letterboxed)
             assert isinstance(done, Clip)
             pixels[index] = done.array[0]
             if done.opacity is not None:
@@ -131,23 +127,21 @@ class Composite:
         styled: Clip | StoredClip,
         cut: bool,
         number: int,
-        flow: Plane | None,
+        motion: PlaneMotion | None,
         letterboxed: Letterboxed | None = None,
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
             source = convert_format(source, None, styled.layout)
-        previous = None if cut else self._previous
+        cut, self._started = cut or not self._started, True
         result = Canvas.of(styled)
         scene = Scene(
             Canvas.of(source) if self._reads_source else result,
             result,
-            cut=previous is None,
+            cut=cut,
             time_s=source.pts[0],
             number=number,
             bars=letterboxed.bars if letterboxed else Bars(),
-            previous=previous,
-            flow=self._flow,
-            analysed=flow,
+            motion=None if cut else motion,
             pixel_aspect=self._pixel_aspect,
             outcomes=self._outcomes,
         )
@@ -159,7 +153,6 @@ class Composite:
             self._overlay(scene)
         for layer in self._masking:
             layer(scene)
-        self._previous = scene.grey if self._tracks else None
         return scene.result.as_clip(styled)
 
 
@@ -169,3 +162,14 @@ def _draw(scene: Scene, layers: list[Layer], opacity: float) -> None:
         layer(scene)
     if plain is not None:
         scene.result.mix(plain, 1.0 - opacity)
+
+
+def _download(motion: Motion) -> list[PlaneMotion]:
+    """Copy a batch's motion to the host, at about the size at which it was estimated."""
+    size = working_size(motion.flow.shape[2], motion.flow.shape[3], ANALYSIS_SIDE)
+    flows = resize_flow(motion.flow, size).permute(0, 2, 3, 1).contiguous().cpu().numpy()
+    confidences = enlarge(motion.confidence, size)[:, 0].cpu().numpy()
+    assumed = (
+        [None] * len(flows) if motion.assumed is None else enlarge(motion.assumed, size)[:, 0].cpu().numpy()
+    )
+    return [PlaneMotion(*fields) for fields in zip(flows, confidences, assumed, strict=True)]

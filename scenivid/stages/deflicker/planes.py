@@ -8,17 +8,9 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging.filters import blend, mean3
-from scenivid.imaging.planes import (
-    Plane,
-    PlaneMotion,
-    Planes,
-    State,
-    check_finite,
-    cv,
-    planes_from_state,
-    planes_to_state,
-)
+from scenivid.imaging.planes import Plane, Planes, State, check_finite, cv, planes_from_state, planes_to_state
 from scenivid.imaging.resampling import block_means, block_products, resize_linear
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker.tensors import BLOCK, MIN_DETAIL, sharpening_gain
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix, Warper

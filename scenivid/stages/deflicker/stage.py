@@ -29,8 +29,8 @@ class Deflicker(Stage):
                 history = None if cut else self._history
                 output, self._history = self._backend.deflicker(part, index, history, self._consistency)
             outputs.append(output)
-        part = self._backend.with_deflickered(part, outputs)
-        return with_state(part, self)
+        done: Part = self._backend.with_deflickered(part, outputs)
+        return with_state(done, self)
 
     def state(self) -> object:
         return self._backend.save_history(self._history)

@@ -12,8 +12,9 @@ import numpy as np
 
 from scenivid.imaging.colour import rgb_to_ycbcr, ycbcr_to_rgb
 from scenivid.imaging.filters import blend, mean3
-from scenivid.imaging.planes import Plane, PlaneMotion, Planes, State, cv, half_size
+from scenivid.imaging.planes import Plane, Planes, State, cv, half_size
 from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain_planes import drift_check
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker import tensors as formulas

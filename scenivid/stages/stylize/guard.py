@@ -78,8 +78,8 @@ class Guard(Stage):
                 errors = self._state.seen
             self._state = update_guard(self._state, errors)
             masks.append(mask_at(self._state, self._backend.format.inference_size))
-        part = self._backend.blend_source(part, masks)
-        return with_state(part, self)
+        done: Part = self._backend.blend_source(part, masks)
+        return with_state(done, self)
 
     def state(self) -> object:
         return self._state

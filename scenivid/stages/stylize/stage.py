@@ -52,8 +52,8 @@ class Stylize(Stage):
         if self.workers == 1:
             self._state = state
         failed = tuple(index for index, output in enumerate(outputs) if output is None)
-        part = self._backend.with_stylized(replace(part, failed=failed), outputs)
-        return with_state(part, self)
+        done: Part = self._backend.with_stylized(replace(part, failed=failed), outputs)
+        return with_state(done, self)
 
     def state(self) -> object:
         return self._state

@@ -55,7 +55,8 @@ def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     strength = smooth_step(height, style.faint, style.full)
     strength = strength * smooth_step(coarse, 0.5 * style.faint, 1.3 * style.faint)
     line: Tensor = strength * persistent * sharp * texture_weight
-    return line * (1 - 0.7 * smooth_step(gaussian(line, 8.0 * k), 0.2, 0.45))
+    crowding: Tensor = smooth_step(gaussian(line, 8.0 * k), 0.2, 0.45)
+    return line * (1 - 0.7 * crowding)
 
 
 @dataclass(frozen=True, eq=False)

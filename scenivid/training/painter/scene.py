@@ -117,4 +117,5 @@ def _paint_overcast(flat: Tensor, scene: SceneMaps, blurred: Tensor, edges: Tens
     relief = gaussian(light, 2.5 * k) - around[:, 1:] / (around[:, :1] + 1e-3)
     tone = torch.tanh(relief / 0.03)
     shift = torch.cat([0.03 * tone, -0.001 - 0.002 * tone, -0.014 + 0.012 * tone], 1)
-    return flat + grey * smooth_step(around[:, :1], 0.2, 0.6) * shift
+    weight: Tensor = grey * smooth_step(around[:, :1], 0.2, 0.6)
+    return flat + weight * shift

@@ -19,7 +19,7 @@ from scenivid.ui.work.propagation import propagate_keyframes
 from scenivid.ui.work.views import make_views
 
 LAYOUTS = ("wipe", "upright")
-"""The API's names for `scenivid compare --wipe` and `--vertical`, which also name the videos."""
+"""The API's names for `scenivid compare --wipe` and its vertical form, which also name the videos."""
 _MAX_COMPARISON_S = Fraction(12)
 """Seconds of a before/after video, enough for three wipes back and forth."""
 

@@ -1,0 +1,45 @@
+"""The result of motion analysis for one frame, which every later stage reads."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize_linear
+from scenivid.motion.camera import Homography, fit_camera
+
+
+@dataclass(frozen=True, eq=False)
+class PlaneMotion:
+    """Backward optical flow with its confidence, at the resolution at which it was estimated."""
+
+    flow: Plane
+    """From the current frame to the previous one, (u, v) in pixels of this field, [h, w, 2]."""
+    confidence: Plane
+    """Confidence in the flow, 0..1, [h, w]."""
+    assumed: Plane | None = None
+    """The share of the flow that is assumed (see `motion.grain`), 0..1, [h, w]; None for none."""
+
+    @cached_property
+    def camera(self) -> Homography:
+        """The camera's motion from this frame to the previous one. It is fitted at first use."""
+        if min(self.confidence.shape) < 8:  # too few samples
+            return np.eye(3)
+        measured = self.confidence if self.assumed is None else self.confidence * (1 - self.assumed)
+        return fit_camera(np.moveaxis(self.flow, 2, 0), measured + np.float32(0.003)).view
+
+    def flow_at(self, size: tuple[int, ...]) -> tuple[Plane, Plane]:
+        """The flow's u and v, resampled to a height and width and in pixels of that size."""
+        u, v = (
+            resize_linear(part * np.float32(size[axis] / part.shape[axis]), size)
+            for part, axis in zip(cv.split(self.flow), (1, 0), strict=True)
+        )
+        return u, v
+
+    def camera_flow(self, size: tuple[int, ...]) -> Plane:
+        """The flow that the camera alone causes, as a fraction of the frame's sides, [*size, 2]."""
+        points = np.dstack(np.meshgrid(*((np.arange(side) + 0.5) / side for side in size[::-1])))
+        return np.asarray(cv.perspectiveTransform(points, self.camera) - points, np.float32)
