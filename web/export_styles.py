@@ -24,7 +24,7 @@ from scenivid import StylizeSettings, frames
 from scenivid.imaging import ink
 from scenivid.stages.deflicker.tensors import MAX_AGE, MOVING_PX, blend_rates
 from scenivid.stages.finish import planes as finish_planes
-from scenivid.styles.card import MIN_MODEL_STRENGTH
+from scenivid.styles.card import MIN_MODEL_STRENGTH, RESIZE_THRESHOLD
 from scenivid.styles.colour_lut import NODES, bake_lut
 from scenivid.styles.onnx.export import export_onnx, load_graded, trace, unexported_keys
 from scenivid.styles.presets import built_in
@@ -56,8 +56,11 @@ def export_styles(styles: list[str], folder: Path) -> None:
     engine = {
         "ink": {"tint": ink.TINT, "local": ink.LOCAL},
         "finish": {
-            name.lower(): getattr(finish_planes, name)
-            for name in ("NEARLY", "NOISE", "FOLLOWS", "MOST", "BOOST", "STEEPEN", "CRISP", "AROUND")
+            "nearly": RESIZE_THRESHOLD,
+            **{
+                name.lower(): getattr(finish_planes, name)
+                for name in ("NOISE", "FOLLOWS", "MOST", "BOOST", "STEEPEN", "CRISP", "AROUND")
+            },
         },
         "deflicker": [
             {"still": still, "moving": moving, "moving_px": MOVING_PX, "oldest": MAX_AGE}

@@ -54,7 +54,7 @@ _LOG_AXIS_RATIO = 30.0
 
 
 @dataclass(frozen=True)
-class CropBox:
+class ReportCrop:
     """A rectangle in a frame, in pixels."""
 
     top: int
@@ -67,7 +67,7 @@ class CropBox:
 class ReportFigures:
     """The images of a report, as uint8 RGB. Lists are in the order source, per-frame result, output."""
 
-    box: CropBox
+    box: ReportCrop
     strip_frames: range
     strips: list[list[Bitmap]]
     """For each video, the crops of `box` from the frames in `strip_frames`."""
@@ -126,7 +126,7 @@ def extract_figures(report: FlickerReport) -> ReportFigures:
     return ReportFigures(box, strip_frames, strips, row, slice_frames, slices, poster)
 
 
-def worst_region(report: FlickerReport) -> CropBox:
+def worst_region(report: FlickerReport) -> ReportCrop:
     """Find the box, a third of the height by a quarter of the width, with the largest warping error."""
     heat = np.array(report.heat)
     rows, columns = heat.shape
@@ -134,7 +134,7 @@ def worst_region(report: FlickerReport) -> CropBox:
     row, column = divmod(int(means.argmax()), means.shape[1])
     height, width = report.height // 3, report.width // 4
     top = min(row * report.height // rows, report.height - height)
-    return CropBox(top, min(column * report.width // columns, report.width - width), height, width)
+    return ReportCrop(top, min(column * report.width // columns, report.width - width), height, width)
 
 
 def line_chart(curves: Mapping[str, Curve], unit: str, title: str) -> str:

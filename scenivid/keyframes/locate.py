@@ -19,7 +19,7 @@ from scenivid.errors import DataError, InputError
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes import align
 from scenivid.keyframes.frame import TIME_KEY, StillFrame, read_frame, read_frames, resize_image, time_in_name
-from scenivid.keyframes.scan import VideoScan
+from scenivid.keyframes.scan import VideoOverview
 from scenivid.pixels import Bitmap
 from scenivid.training.learn.pairs import read_keyframe
 
@@ -61,7 +61,7 @@ class FrameNumber:
 
 
 @dataclass(frozen=True, eq=False)
-class FrameMatch:
+class KeyframeMatch:
     """The frame that a painted image shows."""
 
     frame: StillFrame
@@ -80,7 +80,9 @@ def parse_frame_number(name: str) -> FrameNumber | None:
     return FrameNumber(int(digits), digits[0] == "0")
 
 
-def numbering_base(paths: Sequence[Path], source: Path, scan: VideoScan, settings: StylizeSettings) -> int:
+def numbering_base(
+    paths: Sequence[Path], source: Path, scan: VideoOverview, settings: StylizeSettings
+) -> int:
     """Decide whether the numbers in the images' names count from 0 or 1. The default is 1, as in FFmpeg."""
     numbers = {path: number.value for path in paths if (number := parse_frame_number(path.name))}
     if 0 in numbers.values():
@@ -101,8 +103,8 @@ def numbering_base(paths: Sequence[Path], source: Path, scan: VideoScan, setting
 
 
 def locate_frame(
-    path: Path, painting: Bitmap, source: Path, scan: VideoScan, settings: StylizeSettings, base: int = 1
-) -> FrameMatch:
+    path: Path, painting: Bitmap, source: Path, scan: VideoOverview, settings: StylizeSettings, base: int = 1
+) -> KeyframeMatch:
     """Find the frame that an image was painted over.
 
     Args:
@@ -114,7 +116,7 @@ def locate_frame(
     """
     _check_aspect_ratio(path, painting, source, scan)
 
-    def match_at(time: Fraction | None, method: str) -> FrameMatch | None:
+    def match_at(time: Fraction | None, method: str) -> KeyframeMatch | None:
         with suppress(InputError):  # the video is shorter
             if time is not None:
                 frame = read_frame(
@@ -206,7 +208,7 @@ def _sequence_indices(names: Sequence[str]) -> dict[int, int]:
     return indices if len(indices) == len(names) else {}
 
 
-def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoScan) -> None:
+def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoOverview) -> None:
     height, width = painting.shape[:2]
     fits, advice = align.aspect_ratios_match(scan.thumbnails[0].bgr, painting), "paint over a whole frame"
     if painting.shape[2] == 4:
@@ -219,12 +221,12 @@ def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoS
         )
 
 
-def _match(frame: StillFrame, painting: Bitmap, method: str) -> FrameMatch | None:
+def _match(frame: StillFrame, painting: Bitmap, method: str) -> KeyframeMatch | None:
     """Return None if the painting shows another frame. A layer may hold only strokes, so it passes."""
     if painting.shape[2] == 4:
-        return FrameMatch(frame, None, method)
+        return KeyframeMatch(frame, None, method)
     alignment = _try_align(frame.image, painting)
-    return FrameMatch(frame, alignment, method) if alignment else None
+    return KeyframeMatch(frame, alignment, method) if alignment else None
 
 
 def _try_align(image: Bitmap, painting: Bitmap) -> align.Alignment | None:
@@ -234,7 +236,7 @@ def _try_align(image: Bitmap, painting: Bitmap) -> align.Alignment | None:
     return alignment if alignment.correlation >= align.MIN_CORRELATION else None
 
 
-def _overrules(by_content: StillFrame, by_number: FrameMatch, painting: Bitmap) -> bool:
+def _overrules(by_content: StillFrame, by_number: KeyframeMatch, painting: Bitmap) -> bool:
     """Return whether a painting clearly shows another frame than the number in its name says."""
     image = by_number.frame.image
     named, candidate = _EdgeOrientations(image), _EdgeOrientations(by_content.image)
@@ -253,7 +255,7 @@ def _time_in_metadata(path: Path) -> Fraction | None:
 
 
 def _search_by_content(
-    painting: Bitmap, source: Path, scan: VideoScan, settings: StylizeSettings, radius_s: Fraction
+    painting: Bitmap, source: Path, scan: VideoOverview, settings: StylizeSettings, radius_s: Fraction
 ) -> StillFrame | None:
     """Find the frame that matches a painting best, or the first of several identical ones.
 
@@ -284,7 +286,7 @@ def _search_by_content(
 
 
 def _search_range(
-    scan: VideoScan, scores: Sequence[float], best: int, radius_s: Fraction
+    scan: VideoOverview, scores: Sequence[float], best: int, radius_s: Fraction
 ) -> tuple[Fraction, Fraction]:
     """Return the range of time that covers the best thumbnail and the comparable ones of its shot."""
     times, centre = [*(thumbnail.time for thumbnail in scan.thumbnails), scan.end], scan.thumbnails[best]

@@ -22,11 +22,17 @@ from scenivid.errors import DataError, join_names
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes import cache
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
-from scenivid.keyframes.locate import ASPECT_TOLERANCE, FrameMatch, is_unpainted, locate_frame, numbering_base
+from scenivid.keyframes.locate import (
+    ASPECT_TOLERANCE,
+    KeyframeMatch,
+    is_unpainted,
+    locate_frame,
+    numbering_base,
+)
 from scenivid.keyframes.propagate import SampledKeyframe, find_least_certain, propagate_keyframes
 from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.keyframes.rendering.storage import save_index
-from scenivid.keyframes.scan import THUMBNAIL_SIDE, FrameSampler, Progress, VideoScan, scan_video
+from scenivid.keyframes.scan import THUMBNAIL_SIDE, FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.pixels import Bitmap
@@ -45,7 +51,7 @@ class _AlignedKeyframe:
     """A painted image that is aligned with its frame."""
 
     path: Path
-    match: FrameMatch
+    match: KeyframeMatch
     painting: Bitmap
     """RGB or premultiplied RGBA, of the frame's size."""
     coverage: Bitmap
@@ -149,7 +155,7 @@ def _log_notes(notes: Sequence[str]) -> None:
 
 
 def _locate_all(
-    paths: Sequence[Path], source: Path, scan: VideoScan, settings: StylizeSettings
+    paths: Sequence[Path], source: Path, scan: VideoOverview, settings: StylizeSettings
 ) -> list[_AlignedKeyframe]:
     """Locate and align the images, and sort them by time. Of several for one frame, the last is used."""
     by_time, base = dict[Fraction, _AlignedKeyframe](), numbering_base(paths, source, scan, settings)
@@ -172,7 +178,7 @@ def _locate_all(
     return [by_time[time] for time in sorted(by_time)]
 
 
-def _align_keyframe(path: Path, image: Bitmap, match: FrameMatch, source: Path) -> _AlignedKeyframe:
+def _align_keyframe(path: Path, image: Bitmap, match: KeyframeMatch, source: Path) -> _AlignedKeyframe:
     """Warp a painted image onto its frame, which fills the parts that the image doesn't cover."""
     frame = match.frame.image
     coverage = np.full(frame.shape[:2], 255, np.uint8)
@@ -192,7 +198,7 @@ def _save_order(path: Path) -> tuple[int, int]:
 
 
 def _describe_unpainted_shots(
-    scan: VideoScan, keyframes: Sequence[_AlignedKeyframe], transparent: bool
+    scan: VideoOverview, keyframes: Sequence[_AlignedKeyframe], transparent: bool
 ) -> list[str]:
     """Return the messages that say what happens to shots without a keyframe."""
     count, painted = len(scan.shot_starts), {scan.shot_at(k.match.frame.time) for k in keyframes}

@@ -54,7 +54,7 @@ class ScanThumbnail:
 
 
 @dataclass(frozen=True, eq=False)
-class VideoScan:
+class VideoOverview:
     """An overview of a video. Times are in seconds after its first frame; shots and frames count from 0."""
 
     thumbnails: tuple[ScanThumbnail, ...]
@@ -176,7 +176,7 @@ def scan_video(
     settings: StylizeSettings,
     progress: Progress | None = None,
     sampler: FrameSampler | None = None,
-) -> VideoScan:
+) -> VideoOverview:
     """Read the part of a video that the settings select, and offer each frame to `sampler`, if there is one.
 
     Raises:
@@ -208,6 +208,6 @@ def scan_video(
             if progress is not None:
                 progress(number + 1, info.frames)
     shape = info.width, info.height, info.sample_aspect
-    return VideoScan(
+    return VideoOverview(
         tuple(thumbnails), tuple(starts), time, *shape, info.start, times, info.rate_hz, info.names
     )

@@ -19,7 +19,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane
 from scenivid.keyframes.frame import frame_file_name, read_frame, write_frame
-from scenivid.keyframes.scan import Progress, ScanThumbnail, VideoScan, scan_video
+from scenivid.keyframes.scan import Progress, ScanThumbnail, VideoOverview, scan_video
 from scenivid.machine import atomic
 from scenivid.pixels import Bitmap
 
@@ -94,7 +94,7 @@ def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
     return np.exp(-np.maximum(distances, 0) / _SIMILARITY_SCALE**2)
 
 
-def _choose(scan: VideoScan, count: int) -> tuple[list[ScanThumbnail], float]:
+def _choose(scan: VideoOverview, count: int) -> tuple[list[ScanThumbnail], float]:
     """Return the thumbnails that together cover most of the video, in order, and their coverage, 0 to 1."""
     cells = [cell_descriptors(thumbnail.bgr) for thumbnail in scan.thumbnails]
     eligible = [i for i, thumbnail in enumerate(scan.thumbnails) if not _is_near_cut(scan, thumbnail)]
@@ -106,7 +106,7 @@ def _choose(scan: VideoScan, count: int) -> tuple[list[ScanThumbnail], float]:
     return [scan.thumbnails[index] for index in sorted(chosen)], float(covered.mean())
 
 
-def _is_near_cut(scan: VideoScan, thumbnail: ScanThumbnail) -> bool:
+def _is_near_cut(scan: VideoOverview, thumbnail: ScanThumbnail) -> bool:
     begin, end = scan.shot_range(thumbnail.shot)
     return (
         end - begin > 4 * _CUT_MARGIN_S and min(thumbnail.time - begin, end - thumbnail.time) < _CUT_MARGIN_S

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import box_blur
+from scenivid.imaging.filters import box_blur, sobel_magnitude
 from scenivid.imaging.planes import Plane, cv
 from scenivid.motion.camera import Homography, in_pixels
 
@@ -47,7 +47,11 @@ def static_overlays(now: Plane, before: Plane, view: Homography) -> Mask | None:
     how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     moved = cv.warpPerspective(before, matrix, (width, height), flags=how, borderMode=cv2.BORDER_REPLICATE)
     difference = now - moved
-    strength, if_still, if_moved = _edges(now), _edges(now - before), _edges(difference)
+    strength, if_still, if_moved = (
+        sobel_magnitude(now),
+        sobel_magnitude(now - before),
+        sobel_magnitude(difference),
+    )
     odd = (strength > _EDGE) & (if_moved > 0.2 * strength)
     fixed = odd & (if_still < _SAME * strength) & (2 * if_still < if_moved)
     votes, voters = (box_blur(strength * part, _WINDOW) for part in (fixed, odd))
@@ -58,11 +62,6 @@ def static_overlays(now: Plane, before: Plane, view: Homography) -> Mask | None:
     wrong = _grown(fixed, across, down) & (np.abs(difference) > _UNEXPLAINED)
     mask = _grown(wrong | fixed, _MARGIN_PX, _MARGIN_PX)
     return np.asarray(cv2.blur(mask.astype(np.uint8) * np.uint8(255), (3, 3)), np.uint8)
-
-
-def _edges(plane: Plane) -> Plane:
-    across, down = (np.abs(cv.Sobel(plane, -1, *order)) for order in ((1, 0), (0, 1)))
-    return np.asarray(across + down, np.float32)
 
 
 def _grown(mask: NDArray[np.bool_], across: int, down: int) -> NDArray[np.bool_]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -15,7 +16,7 @@ from scenivid.cli import main
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.sheet import SheetSettings, available_styles, contact_sheet, sheet
 from scenivid.errors import CheckpointError, ConfigError, InputError, OutputError
-from scenivid.styles import zoo
+from scenivid.styles import paths, zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
@@ -32,7 +33,7 @@ def two_styles(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, st
         save_checkpoint(
             tmp_path / f"{name}.safetensors", Lite(params), ModelCard(name, "lite", asdict(params))
         )
-    monkeypatch.setattr(zoo, "built_in_dir", lambda: tmp_path)
+    monkeypatch.setattr(zoo, "paths", SimpleNamespace(**vars(paths) | {"built_in_dir": lambda: tmp_path}))
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     return "one", "two"
 

@@ -116,12 +116,13 @@ def _camera(motion: PlaneMotion, flow: Plane, detail: Plane) -> tuple[Plane, lis
         return np.zeros((1, 1, 2), np.float32), [0.0, 0.0]
     size = -(-height // 8), -(-width // 8)
     camera = motion.camera_flow(size) * (width, height)
-    misfit = np.abs(resize(flow, size) - camera).sum(2)
+    residual = resize(flow, size) - camera
+    misfit = np.abs(residual).sum(2)
     support = resize(detail, size) * (misfit < 0.2 + 0.5 * np.abs(camera).sum(2))
     weights = support[..., None] / (support.sum() + 1e-3)
     # The refined flow corrects the shift, whose errors would add up in a rigid pattern.
     inliers = (support / (1 + (misfit / 0.05) ** 2))[..., None]
-    camera += ((resize(flow, size) - camera) * inliers).sum((0, 1)) / (inliers.sum() + 1e-3)
+    camera += (residual * inliers).sum((0, 1)) / (inliers.sum() + 1e-3)
     pan = (camera * weights).sum((0, 1))
     rest = camera - pan  # zoom, roll and perspective
     pan, rest = (part * _significance(np.sqrt((part * part * weights).sum())) for part in (pan, rest))

@@ -12,7 +12,7 @@ from scenivid.styles.colour_lut import NODES, Array, trilinear
 
 
 @dataclass(frozen=True)
-class Lut:
+class LutModule:
     """Any mapping of colours, sampled on a regular lattice."""
 
     lut: str
@@ -29,7 +29,7 @@ class Lut:
             raise ConfigError("colour grade: the LUT is damaged, or its strength isn't between 0 and 1")
 
     @classmethod
-    def of(cls, cube: Array) -> Lut:
+    def of(cls, cube: Array) -> LutModule:
         """Encode a lattice of output colours in [0, 1], [blue, green, red, 3]."""
         return cls(base64.b64encode(np.rint(255 * cube.clip(0, 1)).astype(np.uint8).tobytes()).decode())
 
@@ -40,7 +40,7 @@ class Lut:
         side = round((len(values) / 3) ** (1 / 3))
         return np.asarray(values.reshape(side, side, side, 3) / 255, np.float32)
 
-    def attenuate(self, strength: float) -> Lut:
+    def attenuate(self, strength: float) -> LutModule:
         return replace(self, strength=self.strength * strength)
 
     def __call__(self, rgb: Array) -> Array:

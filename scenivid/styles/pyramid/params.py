@@ -11,7 +11,7 @@ from scenivid.errors import ConfigError
 from scenivid.styles.colour_lut import Array
 from scenivid.styles.int8 import CalibrationRanges, check_ranges
 from scenivid.styles.pyramid import patches, shading
-from scenivid.styles.pyramid.lut import Lut
+from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.palette import Palette
 
 LEVELS = 4
@@ -55,7 +55,7 @@ class PyramidParams:
     def __post_init__(self) -> None:
         look: Any = self.look
         if isinstance(look, Mapping) and "lut" in look:  # as a card holds it
-            object.__setattr__(self, "look", Lut(**look))
+            object.__setattr__(self, "look", LutModule(**look))
         elif isinstance(look, Mapping):  # those of model version 5 have no `lift_light`
             kind = Palette if "lift_light" in look else import_module("scenivid.styles.legacy.grade").Grade
             object.__setattr__(self, "look", kind(**look))

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
 from scenivid.perception.transport import fit_transport_lut
 from scenivid.styles.colour_lut import bake_lut, trilinear
-from scenivid.styles.pyramid.lut import Lut
+from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.training.style.filters import Array
 
@@ -38,7 +38,7 @@ _MONOCHROME = 0.006, 0.012
 """Distance of the examples' colours from one hue, in Oklab, below which they count as monochrome or sepia."""
 
 
-def fit_grade(source: Array, target: Array) -> Lut:
+def fit_grade(source: Array, target: Array) -> LutModule:
     """The smooth LUT that comes nearest to mapping each pixel of `source` to that of `target`."""
     source, target = source.reshape(3, 1, -1), target.reshape(3, 1, -1)
     nodes, ridge = _nodes().reshape(3, -1), 1e-4 * source.size * np.eye(4)
@@ -52,12 +52,12 @@ def fit_grade(source: Array, target: Array) -> Lut:
         sums = np.stack([np.bincount(cells, channel, _SIDE**3) for channel in (*error, basis[3])], -1)
         smooth = _blur_cube(sums.reshape(_SIDE, _SIDE, _SIDE, 4), radius)
         cube += smooth[..., :3] / (smooth[..., 3:] + 2e-6 * len(cells))
-    return Lut.of(cube)
+    return LutModule.of(cube)
 
 
 def transfer_grade(
     base: GradeFunction, content: Sequence[Array], examples: Sequence[Array], skin: float, seed: int
-) -> Lut:
+) -> LutModule:
     """The grade `base`, followed by a change to the tone and palette of the examples.
 
     Args:
@@ -81,12 +81,12 @@ def transfer_grade(
     protection = skin * _skin_likeness(before)
     after[0] += protection * (allowed[0] - after[0])
     after[1:] += coloured * protection * (allowed[1:] - after[1:])
-    return Lut.of(_as_cube(to_gamut(after.astype(np.float32))))
+    return LutModule.of(_as_cube(to_gamut(after.astype(np.float32))))
 
 
-def compose_grades(first: GradeFunction, second: GradeFunction) -> Lut:
+def compose_grades(first: GradeFunction, second: GradeFunction) -> LutModule:
     """One LUT that applies `first` and then `second`."""
-    return Lut.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
+    return LutModule.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
 
 
 def _nodes() -> Array:

@@ -55,13 +55,13 @@ def frames_to_clips(
         planes = _match_channels(
             _orient(convert.planes(frame, size[::order] if scale_directly else None), rotation), pixels
         )
-        box = _Box(0, 0, *size)
+        box = _Crop(0, 0, *size)
         if not scale_directly:
             scaled = zip(
                 _letterbox(planes[0], frame, info, diagnostics), 2 * size, 2 * source_size, strict=True
             )
             top, left, *sides = (value * new // old for value, new, old in scaled)
-            box = _Box(top, left, *(max(1, side) for side in sides))
+            box = _Crop(top, left, *(max(1, side) for side in sides))
         for target, plane in zip(pixels[len(pts)], planes, strict=True):
             _paste_scaled(plane, target, box, 0)
         assert frame.pts is not None
@@ -115,7 +115,7 @@ def frames_to_stored_clips(
         box = _letterbox(planes[0], frame, info, diagnostics)
         _paste_scaled(planes[0], luma[len(pts)], box, 0 if layout.full_range else 16)
         for target, plane in zip(chroma[len(pts)], planes[1:], strict=True):
-            _paste_scaled(plane, target, _Box(*(side // 2 for side in box)), 128)
+            _paste_scaled(plane, target, _Crop(*(side // 2 for side in box)), 128)
         assert frame.pts is not None
         pts.append(frame.pts * info.time_base)
         durations.append(frame.duration * info.time_base if frame.duration else None)
@@ -126,7 +126,7 @@ def frames_to_stored_clips(
         yield clip()
 
 
-class _Box(NamedTuple):
+class _Crop(NamedTuple):
     """The area that a frame of a different size occupies in the clip, in even numbers of pixels."""
 
     top: int
@@ -135,11 +135,11 @@ class _Box(NamedTuple):
     width: int
 
 
-def _letterbox(plane: Plane, frame: VideoFrame, info: VideoInfo, diagnostics: ReadDiagnostics) -> _Box:
+def _letterbox(plane: Plane, frame: VideoFrame, info: VideoInfo, diagnostics: ReadDiagnostics) -> _Crop:
     """The largest centred box with the aspect ratio of `plane`. Notes the first change of size."""
     (height, width), size = plane.shape, (info.height, info.width)
     if (height, width) == size:
-        return _Box(0, 0, *size)
+        return _Crop(0, 0, *size)
     if not diagnostics.resized:
         diagnostics.resized = True
         diagnostics.note(
@@ -152,10 +152,10 @@ def _letterbox(plane: Plane, frame: VideoFrame, info: VideoInfo, diagnostics: Re
         for side, limit in zip((height, width), size, strict=True)
     ]
     top, left = ((limit - side) // 4 * 2 for side, limit in zip(sides, size, strict=True))
-    return _Box(top, left, *sides)
+    return _Crop(top, left, *sides)
 
 
-def _paste_scaled(plane: Plane, target: Plane, box: _Box, black: int) -> None:
+def _paste_scaled(plane: Plane, target: Plane, box: _Crop, black: int) -> None:
     """Scale a plane into `box` of `target`, and fill the rest with `black`."""
     if plane.shape == target.shape:
         np.copyto(target, plane)

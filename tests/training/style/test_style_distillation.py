@@ -13,7 +13,7 @@ from paintings import scene
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.pyramid.lut import Lut
+from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.styles.zoo import find, load_style
@@ -104,6 +104,6 @@ def test_a_damaged_lut_is_refused(text):
 
 
 def test_a_lut_survives_its_card_and_can_be_weakened():
-    params = PyramidParams(Lut.of(np.random.default_rng(0).random((5, 5, 5, 3), np.float32)))
+    params = PyramidParams(LutModule.of(np.random.default_rng(0).random((5, 5, 5, 3), np.float32)))
     assert PyramidParams(**asdict(params)) == params
     np.testing.assert_allclose(params.with_strength(0).look(SKIN), SKIN)
