@@ -35,7 +35,7 @@ def short(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Half a second of the example, and small."""
     path = tmp_path_factory.mktemp("short") / "clip.mp4"
     scale = ["-vf", "scale=320:168", "-t", "0.5", "-c:a", "copy"]
-    source = EXAMPLES.parent / "scenivid" / "learn" / "example.mp4"
+    source = EXAMPLES.parent / "scenivid" / "training" / "learn" / "example.mp4"
     command = [imageio_ffmpeg.get_ffmpeg_exe(), "-v", "error", "-i", str(source)]
     subprocess.run([*command, *scale, str(path)], check=True)
     return path

@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid import StylizeSettings, frames
 
-CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "learn" / "example.mp4"
+CLIP = Path(__file__).resolve().parents[2] / "scenivid" / "training" / "learn" / "example.mp4"
 
 
 def photo():
