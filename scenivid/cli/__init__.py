@@ -1,4 +1,4 @@
-"""The command line: parse, one call, print. Each command has a file in commands/, loaded on demand."""
+"""The `scenivid` command and its entry point. Each subcommand is a module in commands/, loaded on demand."""
 
 from __future__ import annotations
 

@@ -67,7 +67,7 @@ class Command(click.Command):
         return [*super().get_params(context), self._help_all]
 
     def parse_args(self, context: click.Context, args: list[str]) -> list[str]:
-        """Parse; an invalid value names its environment variable, and paths get their stored Unicode form."""
+        """Parse `args`. Errors name the environment variable at fault; paths get their on-disk spelling."""
         try:
             rest = super().parse_args(context, args)
         except click.BadParameter as error:

@@ -105,7 +105,7 @@ def _parameter_type(option: Option) -> click.ParamType[Any] | None:
 
 
 def _add_shared(function: Callable[..., Any], options: Mapping[str, Decorator]) -> Callable[..., Any]:
-    """Add options and mark them as shared, which lets top-level keys and short variable names set them."""
+    """Add options that top-level keys of config.toml and `SCENIVID_<OPTION>` variables can also set."""
     for option in reversed([*options.values()]):
         function = option(function)
         function.__click_params__[-1].shared = True  # type: ignore[attr-defined]

@@ -62,7 +62,7 @@ def show_progress(title: str, unit: str = "frames", resumed: bool = False) -> It
 def _line_display(
     every_s: float, on_stderr: bool = True, clock: Callable[[], float] = time.monotonic
 ) -> ProgressDisplay:
-    """Return a display that prints the first state, one every `every_s` seconds, and each file's last."""
+    """Return a display that prints a progress line at the start, every `every_s` seconds, and per file."""
     due = clock()
 
     def show(state: ProgressState) -> None:

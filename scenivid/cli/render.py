@@ -84,7 +84,7 @@ def _keyframe_hint(report: Report) -> str:
 
 
 def default_output(source: Path, style: str, codec: str | None) -> Path:
-    """Return NAME-STYLE next to the source: an image for an image, else a video that can hold `codec`.
+    """Return the default output path, NAME-STYLE next to the source, with a suffix for its type and `codec`.
 
     Raises:
         click.UsageError: the source is a pipe, which has no name.

@@ -78,7 +78,7 @@ def _watchdog(receiver: socket.socket, _: socket.socket) -> None:
 
 
 def exit_now(status: int) -> NoReturn:
-    """End the process at once: an orderly shutdown may take seconds."""
+    """Kill child processes, delete unfinished outputs and exit, skipping Python's slow shutdown."""
     from scenivid.machine import atomic
 
     processes = sys.modules.get("multiprocessing.process")  # an import could wait for the main thread

@@ -1,4 +1,4 @@
-"""--workers and --ray: the pool that a command runs on."""
+"""Defines --workers and --ray, and opens the pool of worker processes that they request."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Accumulates the flicker and fidelity metrics of V videos, one frame at a time.
+"""Accumulates the flicker and fidelity metrics of two or three (V) videos, one frame at a time.
 
 The first video is the source and the last is the output. With three, the second is the per-frame result.
 """
@@ -26,7 +26,7 @@ FlowFunction = Callable[[FrameSet, FrameSet], Flow]
 _HEAT_GRID = (18, 32)
 """Rows and columns of the heat map of the warping error."""
 _LONG_GAP = 8
-"""Distance, in frames, of the pairs in e_warp_8. It reveals slow boiling and drift, which neighbours hide."""
+"""Distance, in frames, of the pairs in e_warp_8. It reveals slow drift, which adjacent frames hide."""
 _PAIR_METRICS = ("e_warp", "e_warp_8", "near", "far", "tof", "change", "lpips", "clip", "dino")
 """e_warp_8 is e_warp of (t, t−8). near and far are the L1 warping errors of (t, t−1) and of (t, the shot's
 first frame). change and lpips compare neighbours without warping."""
@@ -48,7 +48,7 @@ class _EmbeddedFrames(FrameSet):
 
 
 class MetricAccumulator:
-    """Holds a curve for each metric of pairs of frames, and a sum over frames for each other metric."""
+    """Collects each video's flicker metrics per pair of frames, and sums its fidelity metrics over frames."""
 
     def __init__(self, videos: tuple[str, ...], flow: FlowFunction, networks: MetricNetworks) -> None:
         """`videos` are the names 'source', optionally 'per_frame', and 'output'."""
@@ -68,7 +68,7 @@ class MetricAccumulator:
         self._shot_start: _EmbeddedFrames | None = None
 
     def add(self, frame_set: FrameSet, cut: bool) -> None:
-        """Measure the next frames. `cut` says that they begin a shot; no pair is measured across it."""
+        """Measure the next frame of each video. If `cut`, a shot begins and no pair spans the cut."""
         frames, encoders = frame_set.frames, {"clip": self.networks.clip, "dino": self.networks.dino}
         self._add_fidelity(frames)
         embeddings = {name: encode(frames) for name, encode in encoders.items() if encode}
@@ -103,7 +103,7 @@ class MetricAccumulator:
     def _measure_pair(
         self, first: _EmbeddedFrames, previous: _EmbeddedFrames, current: _EmbeddedFrames
     ) -> dict[str, NDArray[Any]]:
-        """Return the metrics of two neighbours, each [V]; `first` is the first frame of their shot."""
+        """Return the flicker metrics of two consecutive frames, one per video; `first` begins their shot."""
         flow, before, now = self._flow, previous.frames, current.frames
         forward, backward = flow(previous, current), flow(current, previous)
         pair = pair_flow(forward, backward)

@@ -38,7 +38,7 @@ class Window:
 
 @dataclass(frozen=True, eq=False)
 class FrameSet:
-    """The frames with one number from each of V videos."""
+    """The frame at the same index in each of the V videos that are compared."""
 
     index: int
     """Frame number, counted from 0."""

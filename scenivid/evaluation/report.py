@@ -99,7 +99,7 @@ def write_report(report: FlickerReport, folder: Path) -> Path:
 
 
 def extract_figures(report: FlickerReport) -> ReportFigures:
-    """Read the videos again, and crop the region and the frames where the warping error was largest."""
+    """Read the videos again, and return the report's images of where the warping error was largest."""
     videos = [path for path in (report.source, report.per_frame, report.styled) if path is not None]
     box, row_errors = worst_region(report), np.array(report.heat).mean(1)
     row = min(report.height - 1, int((float(row_errors.argmax()) + 0.5) * report.height / len(row_errors)))

@@ -20,7 +20,7 @@ VERSION = 1
 
 @dataclass(frozen=True)
 class Row:
-    """The values of one metric. A missing value is None, and `note` says why if that isn't obvious."""
+    """One metric's value for each video (column) of a report. A missing one is None; `note` may say why."""
 
     key: str
     label: str
@@ -83,7 +83,7 @@ class FlickerReport:
     """Wall time of the measurement."""
 
     def value(self, key: str, column: str = "output") -> float | None:
-        """Return the value of one metric in one column, as in `report.value('e_warp')`.
+        """Return a metric, such as 'e_warp', of the video `column`: 'source', 'per_frame' or 'output'.
 
         Raises:
             KeyError: no such metric.
@@ -109,7 +109,7 @@ class FlickerReport:
         return [f"not measured{reason}: {'; '.join(names)}" for reason, names in labels.items()]
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the JSON data, with the output's metrics at the top level and all columns in `metrics`."""
+        """Return the JSON data, with the output's metrics at the top level and every video's in `metrics`."""
         return {
             "version": VERSION,
             "source": str(self.source),

@@ -60,7 +60,7 @@ def summarise(
 
 
 def describe_flicker(report: FlickerReport) -> str:
-    """Say in one sentence whether the output is as stable as the source, and as sharp as its reference."""
+    """Return one sentence that rates the output's flicker, relative to the source, and its sharpness."""
     error, source = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
     stable = error <= max(_AS_STABLE * source, _INVISIBLE)
     if source >= _INVISIBLE and error < source / _AS_STABLE:
@@ -125,7 +125,7 @@ def _excess_row(
 
 
 def _contrast_gain(metrics: MetricAccumulator) -> float:
-    """Return the per-frame result's gain, as `gradient_products` defines it; 0 for a flat source."""
+    """Return the per-frame result's contrast gain over the source (least squares); 0 for a flat source."""
     source, per_frame = metrics.gradients[:2].tolist()
     return float(per_frame / source) if source > 0 else 0.0
 

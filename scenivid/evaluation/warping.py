@@ -31,12 +31,12 @@ class PairFlow:
     """The pixels that are measured, [H, W]: those neither occluded nor at a motion boundary."""
 
     def mean_error(self, maps: NDArray[np.float32]) -> NDArray[np.float64]:
-        """Average `error_maps` over the visible pixels, [N]. Without any, the result is 0, as published."""
+        """Average warping error maps, [N, H, W], over the visible pixels, [N]; 0 if none is visible."""
         return np.asarray(maps.sum((1, 2), dtype=np.float64) / max(1, int(self.visible.sum())))
 
 
 def warp_backward(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
-    """Sample out[y, x] = image[y+v, x+u] bilinearly, clamped to the frame, as published (Resample2d).
+    """Sample out[y, x] = image[y+v, x+u] bilinearly, clamped to the frame, as Lai et al. 2018 do.
 
     The image is [C, H, W], with C at most 4. Integer flow gives exact copies, so a static video has an error
     of exactly zero.
@@ -49,7 +49,7 @@ def warp_backward(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]
 
 
 def pair_flow(forward: Flow, backward: Flow) -> PairFlow:
-    """Compute the published mask from the flow f, first → second, and the flow second → first.
+    """Return the forward flow f with the mask of valid pixels that Lai et al. 2018 use for E_warp.
 
     A pixel is occluded if |w+f|² > 0.01(|w|²+|f|²)+0.5, where w is `backward` warped by f. It is at a motion
     boundary if |∇u|²+|∇v|² > 0.01|f|²+0.002 (forward differences, 0 in the last row and column).

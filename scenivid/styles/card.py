@@ -50,7 +50,7 @@ class ModelCard:
     paint: int | None = None
     """Inference size that the model was trained for, as the shorter side in pixels; None for any."""
     ink: float | None = None
-    """Default darkness of its outlines, 0..1; None if it outputs no line field."""
+    """Default darkness of its outlines, 0..1; None if it outputs no outline map."""
     recipe: str = ""
     """How to reproduce the model: the recipe's path and any overrides."""
     figures: Mapping[str, Any] = field(default_factory=dict)

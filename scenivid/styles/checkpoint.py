@@ -34,7 +34,7 @@ Build = Callable[[Mapping[str, Any]], nn.Module]
 
 
 def architectures() -> dict[str, Build]:
-    """Networks that a card can name: those of the model families, and the translator's discriminator."""
+    """Map each `architecture` that a model card can name to the function that builds its network."""
     known: dict[str, Build] = {name: partial(_network, name) for name in families()}
     return known | {"patch_discriminator": lambda params: PatchDiscriminator(PatchParams(**params))}
 
@@ -67,7 +67,7 @@ def save_checkpoint(
 
 
 def write_tensors(path: Path, tensors: Mapping[str, Tensor], card: ModelCard) -> None:
-    """Write a state dict unchanged; see `save_checkpoint`."""
+    """Write tensors and a model card to a safetensors file, atomically and without converting dtypes."""
     blob = save(dict(tensors), metadata=card_metadata(card))
     with atomic_write(path) as part:
         part.write_bytes(blob)

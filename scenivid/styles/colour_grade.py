@@ -1,4 +1,4 @@
-"""The `[grade]` table and the LUT of a style file, as a function of colours.
+"""Parses the `[grade]` table and the LUT of a style file into a function from RGB to RGB.
 
 The order is: tone curve and curves over hue (see `pyramid.palette`), global adjustments, LUT. Models evaluate
 the function once into a 3D LUT, so a grade's complexity costs nothing per frame.
@@ -197,7 +197,7 @@ def parse_grade(values: Mapping[str, Any], model_grade: Mapping[str, Any]) -> Co
 
 
 def model_grade_values(params: Mapping[str, Any]) -> dict[str, Any]:
-    """The `[grade]` table of a model, from its card's params; empty unless its grade is a `Palette`."""
+    """Return the tone and hue curves in a model card's `params` as a `[grade]` table; empty if none."""
     grade = params.get("look")
     if not isinstance(grade, Mapping) or "lift_light" not in grade:
         return {}
@@ -244,7 +244,7 @@ def _lut(path: Path) -> bytes:
 
 @lru_cache(maxsize=8)
 def _load_lut(path: Path, file_version: tuple[int, ...]) -> bytes:
-    """Read a .cube file and resample it with `bake_lut`. `file_version` is only a cache key."""
+    """Read a .cube file as the float32 bytes of a 33-point 3D LUT. `file_version` is only a cache key."""
     cube_file = read_cube(path)
     return bake_lut(lambda rgb: _apply_cube_file(cube_file, rgb)).tobytes()
 

@@ -1,4 +1,4 @@
-"""Converts a file without a model card to a style: a training checkpoint, or the official generator."""
+"""Converts a file without a model card to a style: a training checkpoint, or Scenimefy's generator."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def _convert_run(path: Path, name: str, checkpoint: Mapping[str, Any]) -> tuple[
 
 
 def convert_checkpoint(path: Path, name: str, pickled: bool) -> tuple[nn.Module, ModelCard]:
-    """Load a training checkpoint or the official generator, and create a model card for it."""
+    """Load a training checkpoint or Scenimefy's published generator; return it with a new model card."""
     if pickled:
         checkpoint = read_torch(path)
         if isinstance(checkpoint, Mapping) and {"recipe", "state"} <= checkpoint.keys():

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Family:
-    """How the weights files of one architecture become stylizers. It needs `network` or `without_torch`."""
+    """The functions that load one architecture's weights as a stylizer. Set `network` or `without_torch`."""
 
     network: Callable[[Mapping[str, Any]], torch.nn.Module] | None = None
     """Builds the untrained PyTorch module from a card's `params`. It imports PyTorch only when called."""
@@ -52,7 +52,7 @@ def families() -> dict[str, str]:
 
 
 def family_of(architecture: str) -> Family:
-    """The family of that name; for an unknown name, one that can load nothing."""
+    """Import and return the loaders for a model card's `architecture`; an empty `Family` if it is unknown."""
     module = families().get(architecture)
     return Family() if module is None else import_module(module).FAMILY
 

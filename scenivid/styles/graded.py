@@ -29,10 +29,10 @@ def with_grade(style: Stylizer, grade: ColourGrade | None) -> Stylizer:
 
 
 class GradedStylizer(StylizerWrapper):
-    """A stylizer followed by a 3D LUT. The line field passes through, as do NaNs, for callers to detect."""
+    """A stylizer followed by a 3D LUT. The outline map is unchanged, and NaNs stay for callers to see."""
 
     def __init__(self, stylizer: Stylizer, lut: colour_lut.Array) -> None:
-        """`lut` is a result of `bake_lut`."""
+        """`lut` is a 33-point 3D LUT, as `colour_lut.bake_lut` returns it."""
         super().__init__(stylizer)
         self._lut, self._lut_image = lut, colour_lut.lut_to_image(lut)
         self._lut_tensors: dict[torch.device, Tensor] = {}

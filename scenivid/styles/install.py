@@ -110,7 +110,7 @@ def _download(entry: PublishedWeights, path: Path) -> Path:
 
 
 def obtain(entry: PublishedWeights) -> Path:
-    """Download any catalogue entry that is missing, and return its path.
+    """Download a file that `scenivid weights list` shows, unless it is present, and return its path.
 
     Without torch, a style isn't converted until it is first used.
 

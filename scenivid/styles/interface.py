@@ -46,7 +46,7 @@ class Stylizer:
     paint_size: int | None = None
     """Preferred inference size, as the shorter side in pixels; None for any."""
     ink: float | None = None
-    """Default darkness of its outlines, 0..1; None if it outputs no line field."""
+    """Default darkness of its outlines, 0..1; None if it outputs no outline map."""
     stateless: bool = False
     """Whether frames may be stylized in parallel threads and in any order."""
     context: int | None = None
@@ -73,7 +73,7 @@ class Stylizer:
 
         Returns:
             The frame, float32 in [0, 1], and the next state, or None. The frame is [3, H, W], or [4, H, W] if
-                the colours are followed by a line field for `scenivid.imaging.ink.compose`.
+                the colours are followed by an outline map (1 on a line), which the caller draws.
         """
         if type(self).translate is Stylizer.translate:
             raise NotImplementedError(f"{type(self).__name__} must implement paint or translate")
@@ -98,7 +98,7 @@ class Stylizer:
     ) -> tuple[PlanarImage, PlanarImage, PlanarImage | None] | None:
         """An optional fast path for stateless models: like `paint`, but it returns YCbCr planes.
 
-        The result is luma, half-size chroma and the line field. None, the default, makes the caller use
+        The result is luma, half-size chroma and the outline map. None, the default, makes the caller use
         `paint`.
         """
         return None

@@ -34,7 +34,7 @@ def non_commercial(used: Iterable[PublishedWeights], inputs: Iterable[Path | Non
 
 
 def licence_fields(licence: str, commercial_use: bool, forbidden: Sequence[str]) -> dict[str, Any]:
-    """The licence fields of a model card, given the names that `non_commercial` returned."""
+    """Return a model card's licence fields; `forbidden` names the non-commercial weights that it used."""
     licence = licence or UNKNOWN_LICENCE
     if forbidden:
         licence += f"; no commercial use: made with {', '.join(forbidden)}"

@@ -34,7 +34,7 @@ def canonical_name(name_or_path: str) -> str:
 
 
 def download_path(entry: PublishedWeights) -> Path:
-    """The local path of a catalogue entry's file, which is also where a manual download belongs."""
+    """The local path of a third-party weights file, which is also where a manual download belongs."""
     return installed_file(entry.file) if entry in PUBLISHED_STYLES else entry.path
 
 

@@ -79,7 +79,7 @@ class OpenVinoStylizer(Stylizer):
 
     @classmethod
     def load(cls, path: Path, card: ModelCard, precision: str, strength: float) -> Self | None:
-        """Implements `Family.without_torch`. The precision "auto" selects the fastest one on this CPU.
+        """Load a weights file, or return None if it needs PyTorch. Precision "auto" picks the fastest.
 
         Raises:
             CheckpointError: the file is damaged.
@@ -102,7 +102,7 @@ class OpenVinoStylizer(Stylizer):
 
     @classmethod
     def read(cls, path: Path, card: ModelCard) -> Any:
-        """Read the file's `ArrayWeights`; None if they don't match the card, which the PyTorch loader
+        """Read the weights as NumPy arrays; None if they don't match the card, which the PyTorch loader
         reports."""
         try:
             params = cls.params_type(**card.params)
@@ -112,7 +112,7 @@ class OpenVinoStylizer(Stylizer):
         return ArrayWeights(params, arrays) if arrays_match(params.shapes(), arrays) else None
 
     def compile(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
-        """Compile the network; the arguments are those of `for_size`."""
+        """Return a stylizer with the network compiled for frames of `size`, (height, width)."""
         network = self.compile_graph(self.graph(self.weights, size, self.precision == "int8"), threads)
         return type(self).compiled_type(self.card.name, size, network, self.weights.params)
 

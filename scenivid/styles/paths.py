@@ -94,7 +94,7 @@ def style_files() -> dict[str, Path]:
 
 
 def _files_named(name: str) -> list[Path]:
-    """The style files of a name, ignoring case. Installed styles shadow built-in ones, except built-in
+    """The style files of a name, ignoring case. Installed files come first, but can't override built-in
     models."""
     installed = [file for file in installed_files(".toml") if file.stem.lower() == name.lower()]
     shipped = [file for stem, file in built_in().items() if stem == name.lower()]

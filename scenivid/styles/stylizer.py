@@ -33,8 +33,8 @@ class LiteStylizer(Stylizer):
 
     card: ModelCard
     network: Any
-    """A module with the attributes `multiple` and `radius`. If `params.line` is true, it outputs a line
-    field. If `params.dial` is true, it has a strength control: `with_strength` returns a weaker copy."""
+    """A module with the attributes `multiple` and `radius`. If `params.line` is true, it outputs an outline
+    map. If `params.dial` is true, it has a strength control: `with_strength` returns a weaker copy."""
     dtype: torch.dtype
     strength: float = 1.0
     run: Callable[[Tensor], Tensor] | None = None

@@ -126,7 +126,7 @@ def _style_file_card(style: StyleFile, name: str, models: dict[str, StyleEntry])
 
 
 def model_values(model: str) -> dict[str, Any]:
-    """The ink and colour grade on a model's card, as the keys of a style file. Raises like `card_of`."""
+    """Return a model's default `ink` and `grade`, as style file values; ConfigError if it is unknown."""
     from scenivid.styles.colour_grade import model_grade_values
 
     if (

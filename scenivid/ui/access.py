@@ -182,7 +182,7 @@ def address_key(home: Path) -> str:
 
 
 def cookie_suffix(home: Path) -> str:
-    """Return the suffix of this home's cookie names: a digest, which reveals nothing."""
+    """Return a suffix for cookie names that is unique to the web UI's folder, `home`, and reveals nothing."""
     return hashlib.sha256(_persistent_token(home / "cookies").encode()).hexdigest()[:8]
 
 

@@ -120,7 +120,7 @@ class Choices:
         return {name: value for name in ("sky", "mask", "like") if _is_upload(value := getattr(self, name))}
 
     def output_format(self, still: bool) -> str:
-        """Return the result's key in `FORMATS`; `still` says that the source is an image.
+        """Return the output format's name, such as 'mp4' or 'png'; `still` says that the source is an image.
 
         Raises:
             ConfigError: a video format or keyframes were requested for an image, or an image format for a
@@ -200,7 +200,7 @@ def as_text(files: Files) -> dict[str, str]:
 
 
 def as_paths(files: Mapping[str, str]) -> dict[str, Path]:
-    """The inverse of `as_text`."""
+    """Convert the path strings of a mapping, as read from JSON, to `Path` objects."""
     return {name: Path(path) for name, path in files.items()}
 
 
@@ -210,7 +210,7 @@ def format_value(value: float | str) -> str:
 
 
 def exact_time(value: float | None) -> Fraction | None:
-    """Convert seconds to the exact value that `scenivid stylize` would parse from `format_value`."""
+    """Round seconds to microseconds, as a Fraction, to match the time that a job's command line gets."""
     return None if value is None else Fraction(format_value(value))
 
 

@@ -73,7 +73,7 @@ def estimate(
 
 
 def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = False) -> int:
-    """Return the pixels that the model processes for a frame of this (height, width).
+    """Return the number of pixels that the model processes for a frame of this (height, width).
 
     With `reused`, they are discounted as for a typical video frame, if these options reuse tiles.
     """
@@ -99,7 +99,7 @@ def output_size(size: tuple[int, int], choices: Choices, still: bool = False) ->
 
 
 def _frame_cost(size: tuple[int, int], choices: Choices, still: bool = False) -> float:
-    """Return the cost of a frame of this (height, width) without effects, in pixels of inference.
+    """Return the work for a (height, width) frame without effects; inference on one pixel counts as 1.
 
     `still` means a still preview, which keeps its size and reuses no tiles.
     """
@@ -120,7 +120,7 @@ def _effects_factor(choices: Choices) -> float:
 
 
 def _source_size(job: UiJob) -> tuple[int, int] | None:
-    """Height and width of its source; None if that is gone."""
+    """Return the height and width of a job's source, or None if the file can no longer be read."""
     try:
         info = cached_probe(job.source_path)
     except (OSError, ScenividError):

@@ -36,7 +36,7 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, eq=False)
 class UiService:
-    """The storage, job queue, background tasks and preview renderer of one home folder."""
+    """The storage, job queue, background tasks and preview renderer of one web UI server."""
 
     storage: Storage
     sources: Sources
@@ -107,7 +107,7 @@ class UiService:
         return self.tasks.submit(user, "learning", key, self.storage.previews(user), values, watched)
 
     def task_json(self, task: BackgroundTask) -> dict[str, Any]:
-        """Serialize a task, with the finished frames of a preview or the coverage of painted keyframes."""
+        """Return a task's status for the API, plus a preview's frame counts or a propagation's keyframes."""
         values = task.as_json()
         if task.kind == "moving":
             folders = [Path(path).parent for path in task.values["files"].values()]
@@ -120,7 +120,7 @@ class UiService:
         return values
 
     def start_job_task(self, user: str, job_id: str, kind: str) -> BackgroundTask:
-        """Start a task on a finished job: its playable copies, flicker metrics or a before/after video.
+        """Start making a finished job's browser-playable copies, flicker metrics or before/after video.
 
         Raises:
             InputError: there is no such job.
@@ -140,7 +140,7 @@ class UiService:
         return self.tasks.submit(user, kind, job.id, folder, values, done=done)
 
     def view(self, user: str, job_id: str, which: str) -> Path:
-        """Return the playable file of a job's 'source' or 'result'; raises as `views` does."""
+        """Return a browser-playable file of a job's 'source' or 'result'; `InputError` if it isn't ready."""
         job = self.queue.get(user, job_id)
         folder = self.queue.jobs.folder(job)
         name: str | None = self.views(job).get(which, {}).get("file")
@@ -149,7 +149,7 @@ class UiService:
         return job.source_path if which == "source" else folder / job.result
 
     def views(self, job: UiJob) -> dict[str, Any]:
-        """Read a job's `VIEWS` file; raise `InputError` if it doesn't exist yet."""
+        """Return the file and time offset of a job's playable source and result, or raise `InputError`."""
         try:
             values = json.loads((self.queue.jobs.folder(job) / VIEWS).read_text(encoding="utf-8"))
         except (OSError, ValueError):

@@ -59,7 +59,7 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Still:
-    """A frame before and after stylization, as two JPEGs of the same size."""
+    """A single-frame preview: the frame before and after stylization, as two JPEGs of the same size."""
 
     before: bytes
     after: bytes
@@ -72,7 +72,7 @@ class Still:
 
 
 class StillRenderer:
-    """Renders stills one at a time, and caches the latest. All methods may be called from any thread.
+    """Renders single-frame previews (stills) one at a time, and caches recent ones. It is thread-safe.
 
     A user is waiting for each, so styles stay loaded, and larger previews take priority over thumbnails.
     """
@@ -105,7 +105,7 @@ class StillRenderer:
         thumbnail: bool = False,
         **options: Any,
     ) -> Future[Still]:
-        """Run `still` in our own threads, because uploads and downloads need the server's few."""
+        """Queue a single-frame preview on the renderer's threads, leaving the server's free for transfers."""
         return self._threads[thumbnail].submit(self.still, user, source, at, choices, thumbnail, **options)
 
     def close(self) -> None:
@@ -174,7 +174,7 @@ class StillRenderer:
         return self._threads[False].submit(stylize)
 
     def time_frame(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
-        """Measure the seconds per frame with the style loaded, and return them with the (height, width).
+        """Return the seconds that stylizing one frame takes, without loading, and its (height, width).
 
         Effects are disabled, because most of their time in a single frame is spent only once per shot.
 
@@ -251,7 +251,7 @@ def _without_folders(files: Files) -> Iterator[None]:
 
 
 def _timing_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
-    """Return everything that the time of a still depends on."""
+    """Return a cache key of the settings and the frame size that determine a preview's rendering time."""
     is_draft = settings.quality == "draft"
     return settings.style, settings.paint, is_draft, settings.effects, *clip.array.shape[2:]
 
@@ -300,7 +300,7 @@ def _decode_jpeg(image: bytes) -> Clip:
 
 
 def _read_frame(source: SourceFile, at: float, long_side: int) -> Clip:
-    """Read one 8-bit frame that fits `long_side`; its time counts from the first frame, like a mask's."""
+    """Read the frame at `at` seconds as 8-bit SDR that fits `long_side`; its pts counts from frame 0."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
     begin = exact_time(min(at, last)) or Fraction(0)
     info = cached_probe(source.path)

@@ -35,7 +35,7 @@ def new_id() -> str:
 
 
 def is_id(text: str) -> bool:
-    """Whether `text` has the form of `new_id`. Only such text may become part of a path."""
+    """Whether `text` is an ID of 16 hexadecimal digits. Only such text may become part of a path."""
     return _ID.fullmatch(text) is not None
 
 
@@ -55,7 +55,7 @@ def clean_name(name: str) -> str:
 
 @dataclass(frozen=True)
 class Storage:
-    """The per-user folders under one home folder, which are created on first use."""
+    """The per-user folders under the web UI's folder (`--home`), which are created on first use."""
 
     home: Path
 

@@ -101,7 +101,7 @@ _LABELS = {"commercial_use": "commercial use", "paint": "inference size"}
 
 
 def _as_json(card: ModelCard) -> dict[str, Any]:
-    """Serialize a model card, with null for the keys of earlier built-in models, which scripts read."""
+    """Convert a model card to a dict. Keys that only older cards have are null, since scripts read them."""
     values = asdict(card)
     if card.architecture == "pyramid":
         figures = ("held_out", "e_warp_over_source", "noise_response", "ms_per_frame")

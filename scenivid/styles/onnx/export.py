@@ -59,7 +59,7 @@ class UnitRange(nn.Module):
 
 
 class _GradedNetwork(nn.Module):
-    """A `UnitRange` followed by a 3D LUT from `lut_to_tensor`. The line field passes through."""
+    """A style network, with values in [0, 1], followed by a 3D LUT. The outline map is left unchanged."""
 
     def __init__(self, unit: UnitRange, lut: Tensor) -> None:
         super().__init__()
@@ -94,7 +94,7 @@ def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
 def export_onnx(name_or_path: str, path: Path) -> float:
     """Write a style as ONNX: float32 "image" in, "styled" out, [N, 3, H, W] in [0, 1], any N, H and W.
 
-    A style with a line field outputs it as a fourth channel (see `ink.compose`).
+    A style with outlines outputs them as a fourth channel, 1 on a line (see `ink.compose`).
 
     The network is exported at full strength. From a style file, the colour grade, the LUT, `ink` and `paint`
     are exported; a warning names its other keys.

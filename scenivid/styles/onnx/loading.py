@@ -186,7 +186,7 @@ def _open(
 
 
 def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxOptions) -> OnnxStylizer:
-    """Detect the format of a single-input session. `session_for` binds any other inputs for a value range."""
+    """Detect layout, size and value range, and return a stylizer. `session_for` maps a range to a session."""
     session = session_for(options.value_range)
     inputs, outputs = session.get_inputs(), session.get_outputs()
     if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type not in TYPES:

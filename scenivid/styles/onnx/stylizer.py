@@ -46,7 +46,7 @@ class OnnxStylizer(Stylizer):
     dtype: Any
     """The NumPy dtype of its input."""
     lines: bool = False
-    """Whether a fourth channel of its output is a line field."""
+    """Whether a fourth channel of its output is an outline map."""
     bytes_per_pixel: float = 2500.0
 
     def __post_init__(self) -> None:
@@ -87,7 +87,7 @@ class OnnxStylizer(Stylizer):
         return _resize(styled[..., : inner[0], : inner[1]], height, width).clamp(0, 1)
 
     def _input_size(self, height: int, width: int) -> tuple[int, int]:
-        """The network's fixed sides, or these rounded up where it accepts any."""
+        """Return the network's fixed input size; on a dynamic axis, the given side rounded up."""
         return self.size[0] or round_up(height, self.multiple), self.size[1] or round_up(width, self.multiple)
 
     def _run(self, image: Tensor) -> Tensor:
@@ -113,7 +113,7 @@ def encode(image: Tensor, options: OnnxOptions, dtype: Any) -> NDArray[Any]:
 
 
 def decode(output: NDArray[Any], options: OnnxOptions, name: str) -> Tensor:
-    """Convert a network's output to images, [N, 3 or 4, H, W]; the fourth channel is a line field.
+    """Convert a network's output to images, [N, 3 or 4, H, W]; the fourth channel is an outline map.
 
     Raises:
         CheckpointError: the output isn't a batch of images.

@@ -1,4 +1,4 @@
-"""Runs the translator with given normalisation moments, on whole frames or in tiles.
+"""Runs the translator with given InstanceNorm moments (mean and variance), on whole frames or in tiles.
 
 In tiles, one layer is finished over the whole frame before the next begins: every convolution is computed
 tile by tile, its output collected in host memory with the moments of each tile, and the merged moments

@@ -19,7 +19,7 @@ from scenivid.styles.translator.norms import Moments, smooth
 
 @dataclass(frozen=True, eq=False)
 class _SmoothedMoments:
-    """The translator's state."""
+    """The InstanceNorm means and variances that the translator carries from one frame to the next."""
 
     moments: tuple[Moments, ...]
     """Smoothed moments of every normalisation layer after the last frame, each [1, C]."""
@@ -27,7 +27,7 @@ class _SmoothedMoments:
 
 @dataclass(eq=False)
 class TranslatorStylizer(Stylizer):
-    """Runs the paper's generator on video, with moments shared by tiles and smoothed within a shot."""
+    """Runs Scenimefy's generator on video; InstanceNorm statistics span tiles and are smoothed in time."""
 
     card: ModelCard
     network: Translator

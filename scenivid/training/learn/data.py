@@ -98,7 +98,7 @@ def gather_data(paths: Sequence[Path], photos: Path | None, folder: Path) -> Lea
 
 
 def read_tensor(entry: ImageEntry, multiple: int = 16) -> Tensor:
-    """Read an image at no more than `_SHORT_SIDE`, cropped to a `multiple`: [1, 3, H, W] in [0, 1].
+    """Read an image as [1, 3, H, W] in [0, 1], at most 540p, with sides that are multiples of `multiple`.
 
     Raises:
         DataError: it can't be decoded.

@@ -1,4 +1,4 @@
-"""The folder of a `styles learn` run: its inputs, the time spent so far, and runs of earlier releases."""
+"""Manages the output folder of `styles learn`, so that a run can resume, even one of an earlier release."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _EARLIER = "earlier"
 
 
 class RunFolder:
-    """The folder of a new or a stopped run.
+    """The output folder of a `styles learn` run, with its copied inputs, checkpoint and elapsed time.
 
     Args:
         inputs, options: identify the run. The files may have moved, but must not have changed.
@@ -95,7 +95,7 @@ class RunFolder:
                 Image.fromarray(pixels).save(part, "JPEG", quality=97, subsampling=0)
 
     def recipe(self, new: Callable[[], Recipe]) -> Recipe:
-        """The recipe that the run began with, pointing into this folder; `new()` for a new run."""
+        """Return a resumed run's stored recipe, with its data paths set to this folder; else call `new`."""
         if not self._resumes:
             return new()
         stored = load_recipe(Recipe, self.path / "recipe.toml")
@@ -104,7 +104,7 @@ class RunFolder:
         return replace(stored, teacher=self.teacher or stored.teacher, **paths)
 
     def adopt(self, program: StyleProgram) -> None:
-        """Update the checkpoint for `program`: the folder may have moved, or come from an earlier release."""
+        """Rewrite any checkpoint so that `program` can resume it after a folder move or an upgrade."""
         if self._checkpoint is not None and self._resumes:
             with atomic_write(self.path / CHECKPOINT) as part:
                 torch.save(self._checkpoint | {"recipe": to_dict(program.recipe)}, part)
@@ -127,7 +127,7 @@ class RunFolder:
         return state
 
     def _keep_earlier(self, checkpoint: dict[str, Any], inputs: Sequence[Path]) -> dict[str, Any]:
-        """Set aside the lite network that an earlier release trained; it becomes the teacher."""
+        """Copy an earlier release's lite model to a subfolder, as the teacher; return the seconds spent."""
         names = {Path(name.replace("\\", "/")).name for name in checkpoint["recipe"]["pictures"]}
         if not names <= {file.name for file in inputs}:
             raise self._other_run_error()

@@ -88,7 +88,7 @@ def learn_style_from_pairs(
 
 
 def _evaluate(pairs: Sequence[AlignedPair], sheet: Path, style: str | Path) -> float:
-    """Write rows of original, painting and result; return the PSNR of the results, in dB."""
+    """Write a contact sheet of original, painting and result; return the PSNR to the paintings, in dB."""
     settings, models, rows, errors = StylizeSettings(style=str(style)), ModelCache(), [], []
     width = 3 * max(pair.before.shape[1] for pair in pairs)
     for pair in pairs:

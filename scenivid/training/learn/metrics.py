@@ -60,7 +60,7 @@ def stylize_image(settings: StylizeSettings, models: ModelCache, pixels: Bitmap)
 def measure_styles(
     data: LearningData, styles: dict[str, StyleFunction], backbone: EfficientNetLite0
 ) -> tuple[dict[str, dict[str, float]], Tensor]:
-    """Measure each style, and draw a contact sheet with a row for each style and one of the examples.
+    """Return each style's metrics on held-out images, and a contact sheet of its results and the examples.
 
     The metrics are colour_distance (sliced Wasserstein, Oklab), kernel_distance (EfficientNet-Lite0, on
     crops), content_ssim, and gradient (mean of |∂L|; lower is flatter).
@@ -106,7 +106,7 @@ def _mean_gradient(image: Tensor) -> float:
 
 
 def _crop_features(images: list[Tensor], backbone: EfficientNetLite0) -> Tensor:
-    """Features of `_CROPS` evenly placed crops over all images, [_CROPS, 1280]."""
+    """Return pooled EfficientNet features of `_CROPS` crops spread over the images, [_CROPS, 1280]."""
     crops = []
     for number in range(_CROPS):
         image = images[number % len(images)]

@@ -1,4 +1,4 @@
-"""The `train style` recipe of a `styles learn` run: the style that it starts from, and its ink."""
+"""Builds the `train style` recipe for `styles learn`, choosing the starting style and outline darkness."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
 
 
 def pairs_recipe(folder: Path, start: str | None) -> Recipe:
-    """The recipe for aligned pairs. A start that isn't a pyramid network is replaced by `ANCHOR`."""
+    """Return the recipe for aligned pairs. It fine-tunes `start`, or `aozora` if that can't be fine-tuned."""
     network = _load_pyramid(start) if start else None
     recipe = replace(_BASE, pairs=folder / PAIRS, start=ANCHOR, ink=_PAIR_INK, paint=DEFAULT_INFERENCE_SIZE)
     if network is not None:
@@ -87,7 +87,7 @@ def pairs_recipe(folder: Path, start: str | None) -> Recipe:
 
 
 def _load_pyramid(style: str) -> Pyramid | None:
-    """Load a style's network if it is a plain pyramid model, without a style file or grade."""
+    """Load a style's network; None unless it is the built-in styles' U-Net, with no style file's grade."""
     settings = StylizeSettings(style=style)
     path = find_local(style)
     if settings.model != style or settings.look.grade or path is None or path.suffix != ".safetensors":

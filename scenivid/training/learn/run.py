@@ -43,7 +43,7 @@ _FLICKER_COST, _MAX_FLICKER_FRACTION = 1.0, 0.1
 """Time for measuring flicker, relative to measuring images; and its largest fraction of the time limit."""
 _SHEET_EVERY_S = 60.0
 _MAX_TRAINING_PHOTOS = 64
-"""Photographs that are trained on. The anchor keeps the network general, so more would add little."""
+"""Photographs that are trained on. The frozen starting model prevents overfitting, so more add little."""
 
 
 @dataclass(frozen=True)
@@ -78,7 +78,7 @@ class LearnSettings:
 
 @dataclass(frozen=True)
 class LearnedStyle:
-    """The result of a run: the style file, its contact sheet, its metrics, and warnings."""
+    """The result of a run: the weights file, its contact sheet, its metrics, and warnings."""
 
     path: Path
     """The file in the run's folder; a copy is installed under the style's name."""
@@ -179,11 +179,11 @@ def train_style(
     card: Mapping[str, str],
     show: Callable[[Path], object],
 ) -> Path:
-    """Train until `reserve_s` seconds of the time limit are left, and install the style.
+    """Train until `reserve_s` seconds of the time limit are left; install the weights and return their path.
 
     Args:
         card: fields of the model card.
-        show: called every minute with the latest style file.
+        show: called every minute with the path of the latest weights file.
     """
     recipe = replace(
         recipe,

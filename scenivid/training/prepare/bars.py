@@ -35,7 +35,7 @@ class LineProfile:
 
 
 def line_profile(grey: Image) -> LineProfile:
-    """Measure the `LineProfile` of one grey frame, [h, w]."""
+    """Measure the fraction of non-black pixels in each row and column of a grey frame, [h, w]."""
     lit = grey > _BLACK
     return LineProfile(lit.mean(axis=1), lit.mean(axis=0))
 
@@ -77,7 +77,7 @@ def _previous_box_fits(box: CropBox, image: Image, profile: LineProfile, rows: i
 
 
 def _bar_width(lit_fractions: Fractions) -> int:
-    """Width of the bars at both ends of a profile, in its rows or columns; 0 for none."""
+    """Return how many rows or columns each black bar covers, given their non-black fractions; 0 for none."""
     count = len(lit_fractions)
     lit = np.flatnonzero(lit_fractions > _MAX_LIT_IN_BAR)
     if not len(lit):

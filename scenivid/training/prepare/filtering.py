@@ -85,7 +85,7 @@ class DuplicateIndex:
         self._colours += image_hash.colours
 
     def find_duplicate(self, image_hash: PerceptualHash, bits: int) -> str | None:
-        """The name of the nearest image of similar colours whose layout differs in at most `bits` bits."""
+        """Name the closest kept image with similar colours and a pHash within `bits` bits, or None."""
         distances = np.bitwise_count(np.frombuffer(self._layouts, np.uint64) ^ np.uint64(image_hash.layout))
         near = np.flatnonzero(distances <= bits)
         colours = np.frombuffer(self._colours, np.uint8).reshape(-1, 48)[near].astype(np.int16)
@@ -147,7 +147,7 @@ def check_image(
     """Check an image against the rules, without adding it to `duplicates`.
 
     Args:
-        image: the `crops.analysis_copy` of the RGB image inside the bars.
+        image: RGB without black bars, downscaled by `crops.analysis_copy`.
         shorter: its shorter side before downscaling, in pixels.
         faces: required if the rules drop faces.
     """
@@ -180,7 +180,9 @@ def check_image(
 
 
 def load_face_detector(weights: Path | None = None) -> FaceCoverage:
-    """Load YuNet (Wu et al. 2023). It was trained on photographs, and finds only some drawn faces.
+    """Return a function that gives the fraction of an image that faces cover.
+
+    It uses YuNet (Wu et al. 2023), which was trained on photographs and finds only some drawn faces.
 
     Args:
         weights: its ONNX file; None takes the cache, or fetches the published one.

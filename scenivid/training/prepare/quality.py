@@ -1,4 +1,4 @@
-"""Measures blur, flatness and text in the luma of a `crops.analysis_copy`."""
+"""Measures blur, flat area and text in a greyscale image whose shorter side is at most 288 pixels."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ def _letter_candidates(grey: Image, contrast: Image) -> NDArray[np.float64]:
 
 
 def _group_into_lines(marks: NDArray[np.float64]) -> list[list[int]]:
-    """Chain each candidate to its left neighbour, and return the chains of at least `_MIN_LETTERS`."""
+    """Group letter boxes into text lines; return the indices of each with at least `_MIN_LETTERS` boxes."""
     left, top, right, bottom, tone = marks.T
     heights, middle = bottom - top, (top + bottom) / 2
     group_of: dict[int, list[int]] = {}

@@ -300,7 +300,7 @@ def _process_sources(
 
 
 def _plan(recipe: Recipe, out: Path, store: DatasetStore) -> list[_SourceTask]:
-    """List and log the work to do."""
+    """Find the input videos and photographs, log a summary, and return one task for each."""
     known = {key: record.source for key, record in store.finished_sources.items()}
     sources = find_sources(recipe.inputs, known, out)
     if recipe.frames is None:

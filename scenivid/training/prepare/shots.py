@@ -30,7 +30,7 @@ _BATCH = 4
 
 @dataclass(frozen=True)
 class ShotResumePoint:
-    """Where to resume a video."""
+    """The position in a video at which an interrupted `train data` run resumes shot detection."""
 
     frame: int
     """Number of the first frame that hasn't been used."""
@@ -42,7 +42,7 @@ class ShotResumePoint:
 
 @dataclass(frozen=True, eq=False)
 class ScoredFrame:
-    """A frame with its `blur_score`. Frames are numbered from 0, and times count from the first."""
+    """A frame with its blur, 0 (sharp) to 1. Frames are numbered from 0, and times count from the first."""
 
     number: int
     seconds: float

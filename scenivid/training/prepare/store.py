@@ -35,7 +35,7 @@ _ENCODER_FLAGS = {"png": [], "jpg": [cv2.IMWRITE_JPEG_QUALITY, 95], "webp": [cv2
 
 @dataclass(frozen=True)
 class ImageRecord:
-    """The journal's entry for one shot or photograph. The field names are stored keys."""
+    """A line of frames.jsonl: whether a shot or photograph was kept, and why not. Fields are JSON keys."""
 
     source: str
     """The `DatasetSource.name`."""
@@ -60,7 +60,7 @@ class ImageRecord:
 
 @dataclass(frozen=True)
 class SourceRecord:
-    """The journal's entry for a finished source."""
+    """A line of frames.jsonl that marks an input video or photograph as completely processed."""
 
     source: str
     key: str
@@ -105,7 +105,7 @@ class DatasetStore:
         self.add_record(replace(record, thumb=small))
 
     def add_record(self, record: ImageRecord) -> None:
-        """Append a record to the journal; on its own, this is for unreadable and missing images."""
+        """Append a record to frames.jsonl without writing images, as for an unreadable or missing frame."""
         self._write({"row": asdict(record)})
         self._remember(record)
 

@@ -22,7 +22,7 @@ _INT8_FROM = 20_000
 
 
 class SegmenterNetwork(nn.Module):
-    """The weights, and `segmenter_network.SegmenterOperations` on torch tensors.
+    """The trainable segmenter: an EfficientNet-Lite0 encoder and a small decoder, in PyTorch.
 
     Args:
         backbone: the encoder's initial weights.
@@ -44,7 +44,7 @@ class SegmenterNetwork(nn.Module):
         self.requires_grad_().to(memory_format=torch.channels_last)
 
     def forward(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        """Logits at strides 2 and 8, and the logit that there is any foreground, of RGB in -1..1."""
+        """Map RGB in -1..1 to class logits at strides 2 and 8, and a logit that any foreground is present."""
         maps, half = encode(self, image), self.halve(image)
         features, coarse, presence = locate(self, maps, half)
         return refine(self, features, coarse, maps[0], half), coarse, presence
@@ -127,5 +127,5 @@ def _decoder_shapes(classes: int, widths: Sequence[int]) -> dict[str, tuple[int,
 
 
 def log_probabilities(logits: Tensor) -> Tensor:
-    """[N, H, W, K] from the network's K - 1 logits, [N, K - 1, H, W]."""
+    """Return log-probabilities of K classes, [N, H, W, K], from logits without class 0, [N, K - 1, H, W]."""
     return functional.pad(logits.permute(0, 2, 3, 1), (1, 0)).float().log_softmax(3)

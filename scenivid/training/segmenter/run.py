@@ -124,7 +124,7 @@ def run(
 
 
 class SegmenterProgram:
-    """The network, its optimiser and its data; see `run.program.Program`."""
+    """The segmenter's network, optimiser, data and training step, which the shared training loop runs."""
 
     def __init__(self, recipe: Recipe, world: World) -> None:
         self.recipe, self.world = recipe, world
@@ -186,7 +186,7 @@ class SegmenterProgram:
 
     @torch.no_grad()
     def samples(self) -> Tensor | None:
-        """Rows of samples, their labels, and the network's classes, each number as a colour."""
+        """Return an image grid with rows of inputs, labels and predictions, one colour for each class."""
         pairs = [self.data[index] for index in range(self.recipe.batch)]
         rgb, label = (
             torch.stack([torch.from_numpy(array) for array in part]) for part in zip(*pairs, strict=True)

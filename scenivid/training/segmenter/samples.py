@@ -61,11 +61,11 @@ class Augmentation:
 
 
 class SegmentationSamples:
-    """Sample i is a function of (seed, i): uint8 RGB [H, W, 3], and its label numbers at stride 2.
+    """A deterministic data set of augmented crops, uint8 RGB [H, W, 3], with label maps of half the size.
 
     Args:
         classes: the names of label numbers 0, 1, ...
-        labels: how many label numbers there are, unions included.
+        labels: how many label numbers there are, including those that allow several classes.
         sizes, batch: consecutive batches have these heights and widths in turns.
 
     Raises:
@@ -112,7 +112,7 @@ class SegmentationSamples:
         border: int = cv2.BORDER_REFLECT,
         spread: float = 0,
     ) -> tuple[Pixels, Pixels]:
-        """A random view of a random image. `spread` moves it sideways by up to that much of its width."""
+        """Return a random crop and its labels, shifted sideways by up to `spread` times the crop's width."""
         files = self.files[source.folder]
         rgb, label = _read(files[rng.integers(len(files))], self._labels)
         extent = np.array(label.shape[::-1], float)

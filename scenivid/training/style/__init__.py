@@ -1,1 +1,1 @@
-"""`scenivid train style`: trains the pyramid network, which the built-in styles use, from any teacher."""
+"""`scenivid train style`: trains the U-Net of the built-in styles (`Pyramid`) to imitate any teacher."""

@@ -36,10 +36,10 @@ against the network's coarsest stride, which a small crop hardly shows."""
 
 
 class StyleBatches:
-    """An `InfiniteDataset` whose items are whole batches, each a function of the seed and its index.
+    """An endless data set whose items are whole training batches, each determined by the seed and its index.
 
     An item has "photo", [N, H, W, 3], and "target", [N, H, W, 5], in [0, 1]. The last crop repeats the first,
-    with other noise and moved by "shift" pixels down and right. "tiles" says whether it shows only tiles.
+    with other noise and moved by "shift" pixels down and right. "tiles" marks synthetic tiles or bricks.
     """
 
     def __init__(self, pairs: Mapping[str, list[Pixels]], recipe: Recipe, processes: int = 1) -> None:
@@ -72,7 +72,7 @@ class StyleBatches:
         return self._pairs[kind][int(random.integers(len(self._pairs[kind])))]
 
     def _crop(self, random: np.random.Generator, side: int) -> Array:
-        """A random, augmented crop of a pair, [side, side, 8] in 0..255."""
+        """An augmented crop, [side, side, 8] in 0..255: photo RGB, target RGB, outlines and detail mask."""
         kind = self._kinds[random.choice(len(self._kinds), p=self._probabilities)]
         pair = self._random_pair(random, kind)
         missing = [(0, max(0, side - length)) for length in pair.shape[:2]]
@@ -119,7 +119,7 @@ def _recolour(random: np.random.Generator, crop: Array) -> None:
 
 
 def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: float, anchored: bool) -> None:
-    """Paste a head whose face has that width. The smaller it is, the closer its target is to the photo."""
+    """Paste a head, with a face `width` pixels wide, into `crop`. Smaller faces get less stylized targets."""
     side = round(HEAD_SIDE * width)
     parts = head[..., PHOTO], head[..., TARGET], cv2.dilate(head[..., LINE], np.ones((2, 2)))
     shrunk = (cv2.resize(part, (side, side), interpolation=cv2.INTER_AREA) for part in parts)
@@ -157,7 +157,7 @@ def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: f
 
 
 def _paste_text_or_wires(random: np.random.Generator, crop: Array) -> None:
-    """Paste letters or wires, which have to be preserved."""
+    """Draw random letters or wires into both photo and target of `crop`, and mark them as detail to keep."""
     side = 2 * len(crop)
     canvas = Image.new("L", (side, side))
     pen, letters = ImageDraw.Draw(canvas), random.random() < 0.65

@@ -1,4 +1,4 @@
-"""Targets for every teacher but the procedural one: the colours go into a LUT, the rest into the network.
+"""Distils a style, pairs or example images: a LUT is fitted to the colours, and the network learns the rest.
 
 A frozen copy of the starting network, the *anchor*, runs on every batch. Where it preserves detail (eyes,
 small faces, letters), and wherever the teacher has no target (pasted heads, tiles), its output is the target.
@@ -41,11 +41,11 @@ class PostProcessing:
     shading: float
     patches: float
     texture_change: Tensor | None = None
-    """With example images, the change of texture to train for; see `examples.texture_change`."""
+    """With example images, the log ratios by which to change non-flat area and edge sharpness."""
 
 
 class Distiller(nn.Module):
-    """Brings outputs and targets, [N, 5, H, W], into the form in which the losses compare them."""
+    """Prepares outputs and targets, [N, 5, H, W], for the losses, using the frozen starting model."""
 
     def __init__(self, start: Pyramid, post: PostProcessing, ink: float) -> None:
         super().__init__()
@@ -58,20 +58,20 @@ class Distiller(nn.Module):
         self.register_buffer("texture_change", post.texture_change)
 
     def post_process(self, output: Tensor) -> Tensor:
-        """Grade an output and draw its outlines, so that teachers don't have to supply a line field."""
+        """Grade an output and draw its outlines, so that teachers don't have to supply an outline map."""
         colours = compose(apply_to_tensor(self.lut, output[:, :3].clamp(0, 1)), output[:, 3:4], self.ink)
         return torch.cat([colours, output[:, 3:]], 1)
 
     @torch.no_grad()
     def target(self, photo: Tensor, teacher_target: Tensor, line: Tensor) -> Tensor:
-        """Blend the teacher's target with the anchor's output. Lines are supervised only by the anchor."""
+        """Return the teacher's target, with the frozen starting model's output where detail must be kept."""
         anchor = self.post_process(self.anchor(photo))
         anchored = torch.maximum(teacher_target[:, 4:], anchor[:, 4:]).clamp(0, 1)
         mixed = torch.lerp(torch.cat([teacher_target[:, :3], line], 1), anchor[:, :4], anchored)
         return torch.cat([mixed, anchor[:, 4:] * (0.999 / DETAIL_TARGET)], 1)
 
     def texture_loss(self, output: Tensor, target: Tensor) -> dict[str, Tensor]:
-        """With examples: the distance from their texture, and the drift of colours that it may cause."""
+        """Return losses for matching the example images' texture and for colour drift; empty without any."""
         if self.texture_change is None:
             return {}
         change = examples.texture_statistics(output) - examples.texture_statistics(target)
@@ -81,7 +81,7 @@ class Distiller(nn.Module):
 
 
 def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> PostProcessing:
-    """Fit the grade and texture of a distilled recipe. With `examples`, the targets are recoloured in place.
+    """Fit a colour grade and target texture to the teacher or examples; `pairs` may be recoloured in place.
 
     Raises:
         DataError: `examples` has no usable image.

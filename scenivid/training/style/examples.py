@@ -51,7 +51,7 @@ def read_downscaled(entry: ImageEntry, short: int) -> Array:
 
 
 def texture_statistics(images: Tensor) -> Tensor:
-    """The logarithms of the non-flat fraction and of the crispness, [2], over the cells with contrast."""
+    """Return the logs of the non-flat area fraction and of edge sharpness, [2], weighted by contrast."""
     light = images[:, :3].mean(1, keepdim=True)
     variance = F.avg_pool2d(light.square(), _CELL) - F.avg_pool2d(light, _CELL).square()
     contrast = variance.detach().clamp(min=0).sqrt()
@@ -75,7 +75,7 @@ def line_amount(images: Tensor) -> Tensor:
 
 
 def mean_texture(images: Sequence[Array]) -> Tensor:
-    """The mean `texture_statistics` of images of any sizes, [3, h, w] each, after removing their grain."""
+    """Denoise images, [3, h, w] each, and return their mean log non-flat area and log edge sharpness, [2]."""
     statistics = []
     for image in images:
         smooth = cv2.bilateralFilter(np.ascontiguousarray(image.transpose(1, 2, 0)), 7, 0.12, 3)
@@ -84,12 +84,12 @@ def mean_texture(images: Sequence[Array]) -> Tensor:
 
 
 def estimate_ink(images: Sequence[Array]) -> float:
-    """The darkness of lines, 0..1, that suits these examples."""
+    """Estimate the `--ink` value, 0..1, from the amount of thin dark strokes in the example images."""
     amount = np.mean([float(line_amount(torch.from_numpy(image)[None])) for image in images])
     return round(0.9 * float(np.sqrt(np.clip(amount / _OUTLINED, 0, 1))), 2)
 
 
 def texture_change(current: Tensor, examples: Tensor) -> Tensor:
-    """The difference from the current `texture_statistics` to the examples', within `_CHANGE_LIMITS`."""
+    """Return the change in log non-flat area and log edge sharpness that reaches the examples', clamped."""
     low, high = torch.tensor(_CHANGE_LIMITS).log()
     return (examples - current).clamp(low, high)

@@ -58,7 +58,7 @@ def fit_grade(source: Array, target: Array) -> LutModule:
 def transfer_grade(
     base: GradeFunction, content: Sequence[Array], examples: Sequence[Array], skin: float, seed: int
 ) -> LutModule:
-    """The grade `base`, followed by a change to the tone and palette of the examples.
+    """Return a LUT that applies `base` and then transfers the tone and palette of the example images.
 
     Args:
         content: photographs. Generic colours are added, so that the result also suits other footage.
@@ -144,7 +144,7 @@ def _tint(lab: Array, light: Array) -> Array:
 
 
 def _colour_spread(lab: Array) -> float:
-    """The RMS distance of pixels from the ray of their mean hue."""
+    """Return the RMS Oklab distance of colours from their mean hue; near 0 for monochrome or sepia."""
     colour = lab[1] + 1j * lab[2]
     rotated = colour * np.exp(-1j * np.angle(colour.mean()))
     return float(np.sqrt(np.square(np.abs(rotated - rotated.real.clip(0))).mean()))

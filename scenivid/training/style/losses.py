@@ -1,7 +1,7 @@
-"""Losses of the pyramid network. Outputs and targets are [N, 5, H, W]: RGB, line field and detail mask.
+"""Losses of `train style`. Outputs and targets are [N, 5, H, W]: RGB, outline map and mask of detail to keep.
 
 The teacher's borders can't be predicted to the pixel, so pixel losses alone would ask for a blur.
-`sharpness` asks for borders as crisp and as smooth as the teacher's, wherever in a cell they lie.
+`sharpness` asks for borders as crisp and as smooth as the teacher's, wherever in a block they lie.
 """
 
 from __future__ import annotations
@@ -83,13 +83,13 @@ def gradients(rgb: Tensor) -> Tensor:
 
 
 def _near_lines(target_line: Tensor) -> Tensor:
-    """1 within about ten pixels of a line."""
+    """Return a mask that is 1 within about ten pixels of a target outline, and 0 elsewhere."""
     cells = F.max_pool2d(F.max_pool2d(target_line, 4, ceil_mode=True), 5, 1, 2)
     return F.interpolate((3 * cells).clamp(max=1), target_line.shape[-2:])
 
 
 def _edge_statistics(gradient: Tensor) -> Tensor:
-    """For each cell: the strength of its edges, its non-flat area, and the raggedness of its borders (the
+    """Return each 12×12 block's edge strength, non-flat area, and the raggedness of its borders (the
     smaller eigenvalue of the structure tensor). Roots are taken, so that faint borders count."""
     x, y = torch.split(gradient, 1, 1)
     energy = x * x + y * y + 2e-6

@@ -52,7 +52,7 @@ Layer = tuple[Tensor, Tensor | None]
 
 
 def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
-    """Compute the target of a photograph; see `Teacher.paint`. The detail mask is empty.
+    """Return a photograph's training target, [H, W, 5]: flattened RGB, outline map and a zero detail mask.
 
     Args:
         features: 1 at eyes and mouths, which aren't flattened, [H, W].
@@ -77,7 +77,7 @@ def paint(brush: Brush, rgb: Array, features: Array | None = None) -> Array:
 
 
 def outlines(drawn: Array, photo: Array) -> Array:
-    """Compute the line field, [H, W], on the dark side of the long borders of `drawn`.
+    """Return an outline map, [H, W] in 0..1, along the dark side of long edges in the flattened `drawn`.
 
     Lines need a sharp edge in the photograph too, and no clutter around it, which excludes shading and
     leaves.
@@ -161,7 +161,7 @@ def read_layers(model: Path) -> list[Layer]:
 
 
 def _prune_strokes(line: Array, drawn: Array, features: Array | None) -> Array:
-    """Remove short strokes from a line field, and all but the longest where short ones are dense.
+    """Remove short strokes from an outline map, and all but the longest where short ones are dense.
 
     Strokes on the colours of skin count as longer, for fingers and ears; all strokes in `features` stay.
     """

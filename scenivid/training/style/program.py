@@ -1,4 +1,4 @@
-"""One training step of the pyramid network."""
+"""The training step of `train style`: losses, optimiser updates and the moving average of the weights."""
 
 from __future__ import annotations
 
@@ -30,10 +30,10 @@ _CLIP = 0.5
 
 
 class StyleProgram:
-    """The student, its moving average and the discriminator; see `run.program.Program`.
+    """The network in training, its moving average and the discriminator, for the shared training loop.
 
     Args:
-        start: the style to fine-tune; required if the recipe distils.
+        start: the style to fine-tune; required if the recipe sets `teacher`, `pairs` or `examples`.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class StyleProgram:
         return {name: getattr(self, name) for name in names}
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:
-        """One optimiser step; reports the unweighted losses, except on tiles."""
+        """Run one optimiser step; return the unweighted losses, or none for a batch of synthetic bricks."""
         recipe, batch = self.recipe, self.stream.batch(index)["batch"]
         schedule = constant_then_linear(index, recipe.run.steps, 1 - recipe.decay)
         rate = recipe.learning_rate * min(schedule, (index + 1) / max(recipe.warmup, 1))

@@ -35,8 +35,8 @@ class Brush:
 
 @dataclass(frozen=True)
 class Emphasis:
-    """Gains on the last layer, applied on export. Regression makes the network hedge where it can't predict
-    the teacher; these gains undo some of that, at the price of flicker."""
+    """Gains that strengthen flattening, borders and outlines, applied to the last layer on export. They
+    offset the blur that regression causes where the teacher is unpredictable, but add flicker."""
 
     flatness: float = 1.0
     crispness: float = 1.0
@@ -91,7 +91,7 @@ class Recipe:
     """How far skin tones are protected from the colours of `examples`, 0..1."""
     brush: Brush = Brush()
     start: str | None = None
-    """A pyramid style to fine-tune. None = from scratch with the procedural teacher, else `ANCHOR`."""
+    """A style with the built-in U-Net to fine-tune. None = `aozora`, or none with the procedural teacher."""
     widths: tuple[int, ...] = PyramidParams.widths
     """Channels of each level of the network."""
     size: int = 304
@@ -131,7 +131,7 @@ class Recipe:
     """Default darkness of the lines, 0..1."""
     shading: float = changeable(0.0)
     patch_strength: float = changeable(0.0)
-    """See `PyramidParams.shading` and `PyramidParams.patches`."""
+    """Strengths of cel shading and of merging similar colours into patches; see `PyramidParams`."""
     name: str = changeable("style")
     """Name of the style and of its file."""
     description: str = changeable("")
@@ -161,5 +161,5 @@ class Recipe:
 
     @property
     def distils(self) -> bool:
-        """Whether the targets come from anything but the procedural teacher; see `distillation`."""
+        """Whether the targets come from `teacher`, `pairs` or `examples`, not the procedural teacher."""
         return any(source is not None for source in (self.teacher, self.pairs, self.examples))

@@ -1,4 +1,4 @@
-"""`scenivid train style`: generates training pairs with a teacher, and trains a pyramid network on them."""
+"""`scenivid train style`: generates training pairs with a teacher, and trains the built-in styles' U-Net."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """Report what is missing, and the sizes, steps and memory of a run.
 
     Raises:
-        ConfigError: `start` isn't a pyramid style of these widths.
+        ConfigError: `start` has another architecture, or other `widths`.
         DataError: a folder has no usable images.
     """
     if recipe.pairs is not None:
@@ -89,7 +89,7 @@ def run(
 
     Raises:
         DataError: no usable photographs.
-        ConfigError: `start` isn't a pyramid style of these widths, or `out` contains another run.
+        ConfigError: `start` has another architecture or other `widths`, or `out` contains another run.
         CheckpointError: the teacher's weights can't be loaded.
     """
     path = out / f"{recipe.name}.safetensors"
@@ -167,7 +167,7 @@ def write_style(
     limits: str = "",
     notes: str = "",
 ) -> None:
-    """Write the averaged weights with their post-processing and a model card."""
+    """Write the moving average of the weights, with the colour grade and a model card, as safetensors."""
     recipe, post = program.recipe, program.post_processing
     photos = program.batches.fixed(_CALIBRATION_CROPS)[0]
     ranges = program.ema.calibration_ranges(photos.to(program.world.device).permute(0, 3, 1, 2))

@@ -1,4 +1,4 @@
-"""Training pairs, generated up front and cached on disk: photographs, heads and clutter."""
+"""Generates training pairs up front and caches them: photographs, heads, and synthetic leaves or pebbles."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from scenivid.training.style.teachers import NO_TEACHER, Teacher, make_pair
 _log = logging.getLogger(__name__)
 
 PairJob = Callable[[np.random.Generator], Pixels]
-"""Makes one pair; see `teachers.make_pair`."""
+"""Makes one training pair: a photograph and its target, stacked as uint8 [H, W, 8]."""
 _SHORT_SIDES = 320 / 720, 760 / 720
 """Range of the shorter side to which photographs are resized, relative to the inference size."""
 _REPORT_S = 30.0
@@ -34,7 +34,7 @@ _REPORT_S = 30.0
 
 
 def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob]], str]:
-    """List the jobs that generate the pairs, by kind, with a digest of everything that they depend on.
+    """Return functions that each generate a training pair, by kind ("photo", "head", ...), and a cache key.
 
     Raises:
         DataError: a folder has no usable images.
@@ -112,7 +112,7 @@ def _is_intact(path: Path) -> bool:
 def _portrait_jobs(
     teacher: Teacher, entries: Iterable[ImageEntry], folder: str, sides: Iterable[int]
 ) -> list[PairJob]:
-    """A job of each size for each image whose face position is known."""
+    """Return functions that each make a training pair of a head: one per size and image with a known face."""
     faces = known_faces(folder)
     known = [(entry, faces[entry.path.name]) for entry in entries if entry.path.name in faces]
     return [partial(portrait, teacher, int(side), entry, face) for entry, face in known for side in sides]

@@ -1,4 +1,4 @@
-"""The pyramid network reparametrised for training: one matrix per convolution, all of similar scale.
+"""The built-in styles' U-Net, reparametrised for training: one matrix per convolution, all of similar scale.
 
 The optimiser whitens the rows and columns of a matrix, so kernel and bias share one.
 """
@@ -31,7 +31,7 @@ _COLOUR_KERNELS = 4
 
 
 class Student(nn.Module):
-    """An `UngradedPyramid` whose weights are computed from the trainable `matrices`."""
+    """The U-Net without its colour grade; each layer's kernel and bias come from one trainable matrix."""
 
     def __init__(self, params: PyramidParams) -> None:
         super().__init__()
@@ -48,7 +48,7 @@ class Student(nn.Module):
             self.matrices[name] = nn.functional.pad(kernel.flatten(1), (0, 1))
 
     def weights(self) -> dict[str, Tensor]:
-        """The kernels and biases, under the names of `Pyramid.state_dict`."""
+        """Compute the U-Net's state dict of kernels and biases from the trainable matrices."""
         weights = {}
         for name, shape in self.drawing.params.layers().items():
             kernel, bias = self.matrices[name][:, :-1], self.matrices[name][:, -1]
@@ -64,7 +64,7 @@ class Student(nn.Module):
 
     @torch.no_grad()
     def export_weights(self, emphasis: Emphasis) -> dict[str, Tensor]:
-        """`weights` as a style file stores them, on the CPU."""
+        """Return a CPU state dict for a weights file, with the `emphasis` gains in its last layer."""
         weights = {name: weight.cpu() for name, weight in self.weights().items()}
         gains, added = _emphasis(emphasis)
         weights["convolutions.head0.weight"] *= gains[:, None, None, None]
@@ -73,7 +73,7 @@ class Student(nn.Module):
 
     @torch.no_grad()
     def load_exported(self, weights: Mapping[str, Tensor], emphasis: Emphasis) -> None:
-        """Take the weights of a style: the inverse of `export_weights`."""
+        """Set the trainable matrices from a saved state dict, undoing the last layer's `emphasis` gains."""
         for name, matrix in self.matrices.items():
             kernel, bias = (weights[f"convolutions.{name}.{kind}"].float() for kind in ("weight", "bias"))
             kernel = kernel.flatten(1)
@@ -89,7 +89,7 @@ class Student(nn.Module):
 
     @torch.no_grad()
     def calibration_ranges(self, photos: Tensor) -> CalibrationRanges:
-        """The range of each residual convolution's input on these images; see `PyramidParams.spans`."""
+        """Return the (min, max) of each residual convolution's input on `photos`, for int8 quantization."""
         ranges = {self.drawing.convolutions[name]: (0.0, 0.0) for name in self.drawing.params.blocks()}
 
         def record(layer: nn.Module, inputs: tuple[Tensor, ...]) -> None:
@@ -107,7 +107,7 @@ class Student(nn.Module):
 
 
 def _emphasis(emphasis: Emphasis) -> Tensor:
-    """Gain and bias of each output channel of the finer head, [2, 10]."""
+    """Convert the recipe's `emphasis` to a gain and a bias for each channel of the last layer, [2, 10]."""
     flatness, crispness, line, detail_bias, detail_gain = astuple(emphasis)
     gains = [1, 1, 1, 1, flatness, flatness, crispness, detail_gain, line, line]
     return torch.tensor([gains, [0] * 7 + [detail_bias, 0, 0]])

@@ -1,4 +1,4 @@
-"""Training pairs of what few free photographs show: heads, tiled surfaces, leaves and pebbles.
+"""Synthesizes training pairs of subjects that open photographs lack: heads, tiles, leaves and pebbles.
 
 Heads are augmented portraits or drawn from ellipses. Their targets are generated at a large size, with eyes
 and mouths kept intact, and `batches` shrinks them to small faces. Fine periodic textures flicker most when
@@ -39,7 +39,7 @@ def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:
 def portrait(
     teacher: Teacher, side: int, entry: ImageEntry, face: tuple[int, int, int], random: np.random.Generator
 ) -> Pixels:
-    """Make the pair of a head that is cropped from one of `known_faces`."""
+    """Return an augmented training pair of the head at `face` (centre x, centre y, width) in an image."""
     x, y, width = face
     square = cv2.getRectSubPix(np.asarray(decode(entry)), (round(HEAD_SIDE * width),) * 2, (x, y))
     resized = cv2.resize(square, (side, side), interpolation=cv2.INTER_CUBIC)
@@ -47,7 +47,7 @@ def portrait(
 
 
 def synthetic_head(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
-    """Make the pair of a rough head that is drawn with ellipses."""
+    """Return a training pair (image and teacher's target) of a crude head drawn with ellipses."""
     wall = cv2.resize(random.uniform(0.1, 0.9, (3, 3, 3)).astype(np.float32), (side, side))
     drawn, alpha = _draw_head(random, side, side / HEAD_SIDE)
     return _augment_head(teacher, random, blur(wall + alpha * (drawn - wall), random.uniform(0.8, 1.8)))
@@ -60,7 +60,7 @@ def oval(side: int, inner: float, outer: float) -> Array:
 
 
 def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
-    """A random tiled surface and its target, RGB in 0..255; it needs no teacher, so each step has its own."""
+    """Return a random image of tiles or bricks, and its target with less contrast; both RGB in 0..255."""
     length = float(np.exp(random.uniform(*np.log(_TILE_LENGTHS))))
     surface = _tiled_surface(random, 2 * length, 2 * side)
     photo = cv2.resize(surface, (side, side), interpolation=cv2.INTER_AREA)
@@ -70,7 +70,7 @@ def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
 
 
 def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
-    """Make a pair of overlapping leaves or pebbles, whose target has no lines."""
+    """Return a training pair that shows overlapping leaves or pebbles, and whose target has no outlines."""
     length, narrow = random.uniform(3, 10), random.uniform(0.3, 0.9)
     colour = random.uniform(0.3, 0.7) * np.exp(random.normal((0, 0, -0.4), 0.3) * random.random())
     image = np.full((2 * side, 2 * side, 3), 0.2 * colour, np.float32)
@@ -86,7 +86,7 @@ def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
 
 
 def _augment_head(teacher: Teacher, random: np.random.Generator, rgb: Array) -> Pixels:
-    """The pair of a head after a random warp and changes of lighting and skin tone."""
+    """Randomly warp a head image and change its lighting and skin tone; return its training pair."""
     side = len(rgb)
 
     def field(knots: int, channels: int, deviation: float) -> Array:

@@ -19,7 +19,7 @@ from scenivid.training.style.recipe import Recipe
 
 PHOTO, TARGET, LINE, DETAIL = slice(0, 3), slice(3, 6), 6, 7
 """Channels of a training pair. The last marks where the photograph's own detail must be kept; in
-distillation, where the anchor supplies the target."""
+distillation, where the frozen starting model supplies the target."""
 
 
 @dataclass(frozen=True)
@@ -27,13 +27,13 @@ class Teacher:
     """A source of training targets."""
 
     paint: Callable[[Array, Array | None], Array]
-    """Maps RGB, [H, W, 3], and a mask of eyes and mouths to RGB, line field and detail mask, in [0, 1]."""
+    """Maps RGB, [H, W, 3], and a mask of eyes and mouths to RGB, outline map and detail mask, in [0, 1]."""
     key: str
     """Part of the cache key; it differs between teachers whose targets differ."""
 
 
 NO_TEACHER = Teacher(lambda rgb, _: np.dstack([rgb, 0 * rgb[..., 0], 1 + 0 * rgb[..., 0]]), "none")
-"""Leaves every pixel to the anchor of `distillation`."""
+"""A teacher that leaves every target pixel to the frozen starting model; see `distillation`."""
 
 
 def open_teacher(recipe: Recipe) -> Teacher:

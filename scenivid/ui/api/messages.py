@@ -17,7 +17,7 @@ _MAX_JSON_BYTES = 2**16
 
 
 def user_of(request: Request) -> str:
-    """Return the user that `access.AccessControl` has identified."""
+    """Return the name of the requesting user, as the access control middleware has set it."""
     return str(request.state.user)
 
 

@@ -1,4 +1,4 @@
-"""Routes for previews: stills, camera frames, scene cuts, short videos and painted keyframes."""
+"""Routes for previews: single frames, camera frames, scene cuts, short videos and painted keyframes."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _MAX_CAMERA_BYTES = 2**21
 async def _start_task(
     request: Request, service: UiService, start: Callable[..., BackgroundTask]
 ) -> dict[str, Any]:
-    """Start a background task at one time of a source, by calling `start` with the request's fields."""
+    """Call `start` with the request's source, time and options; return the new task's status for JSON."""
     fields, choices = split_request(await read_json(request), ("source", "at", "watched"))
     user, at = user_of(request), parse_time(fields.get("at", 0))
 

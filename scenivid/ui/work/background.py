@@ -1,4 +1,4 @@
-"""Schedules the short tasks in `tasks`, each in a child process. They don't survive a server restart.
+"""Schedules short tasks, such as video previews, in child processes. They don't survive a server restart.
 
 Each kind has its own workers, so that viewing a finished job never waits for somebody's preview.
 """
@@ -31,7 +31,7 @@ ABANDON_S = 30.0
 
 @dataclass(frozen=True)
 class BackgroundTask:
-    """A task and its current state."""
+    """A short piece of work outside the job queue, such as a video preview, and its current state."""
 
     id: str
     user: str
@@ -58,7 +58,7 @@ class BackgroundTask:
 
 
 class BackgroundTasks(ChildRunner):
-    """Runs tasks. All methods may be called from any thread."""
+    """Runs video previews and other short tasks in child processes. It is thread-safe."""
 
     def __init__(self, spawn: Spawn = Child, clock: Callable[[], float] = time.monotonic) -> None:
         """`spawn` starts a child process, and `clock` returns seconds."""
@@ -84,7 +84,7 @@ class BackgroundTasks(ChildRunner):
         """Start a task, unless one with the same key is queued, running or done.
 
         A new preview or propagation stops the user's older one, which is obsolete. The arguments are the
-        fields of `BackgroundTask`; a transient task gets its own subfolder of `folder`. With `done`, the
+        fields of `BackgroundTask`; those two kinds get their own subfolder of `folder`. With `done`, the
         output exists already and the task is only recorded.
         """
         with self._changed:
@@ -108,7 +108,7 @@ class BackgroundTasks(ChildRunner):
             return task
 
     def get(self, user: str, task_id: str) -> BackgroundTask:
-        """Return a user's task and keep it alive; raise `InputError` if there is no such task."""
+        """Return a user's task and reset its idle timeout; raise `InputError` if there is no such task."""
         with self._changed:
             task = self._tasks.get(task_id)
             if task is None or task.user != user:

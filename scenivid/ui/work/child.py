@@ -78,7 +78,7 @@ class ChildRunner:
 
 
 class Child:
-    """A `Process` that runs this module. Its stdout goes to `result`, and its stderr is appended to `log`."""
+    """A child process that runs a job or task. Its stdout goes to `result`; stderr is appended to `log`."""
 
     def __init__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> None:
         package = str(Path(__file__).resolve().parents[3])

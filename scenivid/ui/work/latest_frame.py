@@ -27,7 +27,7 @@ _SHORT_SIDE = 540
 
 
 def latest_time(folder: Path) -> float | None:
-    """The time of `IMAGE` in the source, in seconds; None if there is none."""
+    """Return the source time, in seconds, of a running job's newest frame; None if it has written none."""
     try:
         return float((folder / _TIME).read_text(encoding="ascii"))
     except (OSError, ValueError):

@@ -36,7 +36,7 @@ def frame_file(folder: Path, variant: str, number: int) -> Path:
 
 
 def count_frames(folder: Path) -> dict[str, int]:
-    """Count the finished frames of each variant."""
+    """Count the finished frames of a preview's videos: 'source', and 'with' and 'without' deflickering."""
     counts = dict.fromkeys(VARIANTS, 0)
     for variant in VARIANTS:
         with suppress(OSError):
@@ -45,7 +45,7 @@ def count_frames(folder: Path) -> dict[str, int]:
 
 
 def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
-    """Render the preview that `UiService.start_preview` describes, first with deflickering, then without."""
+    """Write a video preview's source, and its result with and without deflickering, as JPEGs and MP4s."""
     folder, choices = Path(values["folder"]), Choices.from_json(values["choices"])
     files = as_paths(values.get("files", {}))
     settings = engine_settings(Path(values["source"]), choices, values["device"], files)

@@ -30,7 +30,7 @@ _VIEW_S = 5.0
 
 
 def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
-    """Run the task that `UiService.start_propagation` describes, and write the `propagation_file`.
+    """Propagate painted keyframes through a video, and record the result in a cache file for previews.
 
     Raises:
         DataError: a keyframe matches no frame of the video, or none has been painted over.
@@ -79,12 +79,12 @@ def propagation_file(source: Path, choices: Choices) -> Path:
 
 
 def is_propagated(stem: str) -> bool:
-    """Whether the `propagation_file` with this stem exists, so that stills and previews can be rendered."""
+    """Whether keyframe propagation has written the cache file named `stem`, which previews need."""
     return _file(stem).is_file()
 
 
 def keyframe_coverage(stem: str) -> dict[str, Any] | None:
-    """Return where the keyframes are and where another is needed, for the stem of a `propagation_file`."""
+    """Return where the keyframes are and where another is needed, from the cache file `stem`, or None."""
     try:
         coverage = read_keyframes(Path(json.loads(_file(stem).read_text(encoding="utf-8"))["carried"]))
     except (OSError, ValueError, KeyError, TypeError):

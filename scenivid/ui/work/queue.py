@@ -129,7 +129,7 @@ class Queue(ChildRunner):
             return self._update(transition(job, "queued", finished=None, error=None))
 
     def remove(self, user: str, job_id: str, undo: bool = False) -> None:
-        """Delete a job and its result, unless it is running; with `undo`, it can be restored for `UNDO_S`."""
+        """Delete a job and its result, unless it is running; with `undo`, it can be restored for an hour."""
         with self._changed:
             job = self.get(user, job_id)
             if job.state == "running":
@@ -157,7 +157,7 @@ class Queue(ChildRunner):
             return [job for job, _ in self._removed.values() if job.user == user]
 
     def purge(self, user: str | None = None) -> list[Path]:
-        """Delete the removed jobs of `user`, or else all whose `UNDO_S` is over; return their sources."""
+        """Delete `user`'s removed jobs for good, or all removed over an hour ago; return their sources."""
         with self._changed:
             cutoff = self._clock() - UNDO_S
             expired = [

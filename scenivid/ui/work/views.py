@@ -66,7 +66,7 @@ def _transcode(
 
 
 def proxy_info(info: VideoInfo, short_side: int) -> VideoInfo:
-    """Describe a browser copy of a source: 8-bit 4:2:0, with even sides, the shorter at most `short_side`."""
+    """Return the `VideoInfo` of a proxy video: 8-bit 4:2:0, even sides, the shorter at most `short_side`."""
     scale = min(1.0, short_side / min(info.width, info.height))
     width, height = (max(2, 2 * round(side * scale / 2)) for side in (info.width, info.height))
     return replace(info, width=width, height=height, bit_depth=8, chroma="420", alpha=False, names=())
@@ -80,7 +80,7 @@ def resize_clip(clip: Clip, width: int, height: int) -> Clip:
 
 
 def make_views(values: Mapping[str, Any], meter: Meter) -> None:
-    """Write the copies that browsers need, and the `VIEWS` file."""
+    """Transcode a job's source and result where browsers can't play them, and list both in views.json."""
     folder = Path(values["folder"])
     views: dict[str, Any] = {}
     for name in ("source", "result"):
@@ -103,7 +103,7 @@ def make_views(values: Mapping[str, Any], meter: Meter) -> None:
 
 
 def reuse_originals(values: Mapping[str, Any], folder: Path) -> bool:
-    """Return whether the views are ready without transcoding, and write `VIEWS` if both originals play."""
+    """Return whether a job's source and result are playable already, and if so ensure views.json exists."""
     if (folder / VIEWS).is_file():
         return True
     views = {}
@@ -117,12 +117,12 @@ def reuse_originals(values: Mapping[str, Any], folder: Path) -> bool:
 
 
 def _time_range(name: str, values: Mapping[str, Any]) -> tuple[Fraction | None, Fraction | None]:
-    """Return the (start, duration) of a view; for the source, that is the part that was stylized."""
+    """Return the (start, duration) to play: the stylized part of the 'source', or all of the 'result'."""
     return (exact_time(values["start"]), exact_time(values["duration"])) if name == "source" else (None, None)
 
 
 def _original_view(path: Path, start: Fraction | None) -> dict[str, Any] | None:
-    """Return the `VIEWS` entry of a file that browsers can play as it is, or None."""
+    """Return the views.json entry (`file`, time `offset`) if browsers can play `path` as it is, or None."""
     try:
         info = probe(path)
     except (InputError, OSError):
