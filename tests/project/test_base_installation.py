@@ -75,7 +75,7 @@ def _scripts() -> Iterator[Example]:
     """Those that run on the sample clip, except the ones that make the manual's images or need a server."""
     for script in sorted((ROOT / "examples").glob("*.py")):
         line = re.search(rf"python examples/{script.name} (examples/clip.mp4 .*)", script.read_text("utf-8"))
-        if line and not script.stem.startswith(("make_", "use_the_api", "time_the_window")):
+        if line and not script.stem.startswith(("make_", "use_the_api", "time_the_web_ui")):
             yield Example(script, "script", f"{script} {line[1]}")
 
 

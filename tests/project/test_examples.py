@@ -42,7 +42,7 @@ def short(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("script", ["stylize_a_clip.py", "your_own_look.py"])
+@pytest.mark.parametrize("script", ["stylize_a_clip.py", "your_own_style.py"])
 def test_a_script_writes_a_video_with_sound(script: str, short: Path, tmp_path: Path, run: Run) -> None:
     assert run(script, short, tmp_path / "out.mp4")
     with av.open(str(tmp_path / "out.mp4")) as file:
@@ -58,7 +58,7 @@ def test_measuring_prints_a_table(short: Path, tmp_path: Path, run: Run) -> None
 @pytest.mark.slow
 def test_a_network_of_ones_own_is_steadied(short: Path, tmp_path: Path, run: Run) -> None:
     made = [tmp_path / "flickering.mp4", tmp_path / "steady.mp4"]
-    run("steady_any_network.py", short, *made)
+    run("deflicker_any_model.py", short, *made)
     apart = []
     for path in made:
         with av.open(str(path)) as file:

@@ -1,4 +1,4 @@
-"""Measure how long users wait in the web UI: python examples/time_the_window.py [CLIP]
+"""Measure how long users wait in the web UI: python examples/time_the_web_ui.py [CLIP]
 
 Needs the extras ui and dev, and a Chromium. CLIP: two seconds or more; without it, the clip that the page
 offers. Prints the clicks and seconds from the empty page to what is seen or saved, for the screens of a

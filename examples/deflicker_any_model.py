@@ -1,6 +1,6 @@
 """Deflicker your own model: this one posterizes, with brightness that varies from frame to frame.
 
-    python examples/steady_any_network.py examples/clip.mp4 flickering.mp4 deflickered.mp4
+    python examples/deflicker_any_model.py examples/clip.mp4 flickering.mp4 deflickered.mp4
 
 A model is a `Stylizer` with a card and one method; the engine does the rest.
 This example needs the `torch` extra.

@@ -1,6 +1,6 @@
 """Make the manual's images of the styles and their options. Run it again when the weights have changed.
 
-    python examples/make_pictures.py examples/clip.mp4 docs [IMAGE …]
+    python examples/make_images.py examples/clip.mp4 docs [IMAGE …]
 
 The strip shows a frame of the clip and each further image; docs/styles.md credits those of the repository.
 """
@@ -16,8 +16,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
+from deflicker_any_model import FlickeringModel
 from PIL import Image, ImageDraw
-from steady_any_network import FlickeringModel
 
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet

@@ -1,6 +1,6 @@
 """Use scenivid's streaming, timing and audio with your own style: any function of a frame.
 
-python examples/your_own_look.py examples/clip.mp4 out.mp4
+python examples/your_own_style.py examples/clip.mp4 out.mp4
 """
 
 from __future__ import annotations
