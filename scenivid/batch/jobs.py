@@ -181,7 +181,7 @@ def retry_locked_jobs(
 
 
 def pin_model_versions(jobs: Sequence[Job]) -> list[Job]:
-    """Make all jobs of a resumed batch use the model versions that its records or journals name."""
+    """Return the jobs with each style set to the model version that an earlier run of the batch used."""
     versions = {job.settings.style: job.settings.style for job in jobs}
     for job in jobs:
         style = job.settings.style

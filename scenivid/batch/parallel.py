@@ -1,4 +1,4 @@
-"""Runs the jobs of a batch on a worker pool: several files in parallel, and the last ones in parts."""
+"""Runs a batch on a worker pool: one file per worker, and the last files split at their scene cuts."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ def run_on_pool(
     resume: bool = False,
     poll_s: float | None = None,
 ) -> Iterator[Result]:
-    """Run jobs as `run_jobs` does, but on several workers, and yield the results as the jobs end.
+    """Run a batch's jobs on several workers, skipping finished ones, and yield each result as it ends.
 
     While at least as many files are left as there are workers, each worker takes a whole file. The remaining
-    files are split into parts. If a worker dies, another one resumes its job.
+    files are split at scene cuts. If a worker dies, another one resumes its job.
 
     Args:
         on_start: called from several threads.

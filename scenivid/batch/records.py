@@ -78,6 +78,6 @@ def write_record(path: Path, record: JobRecord) -> None:
 
 
 def output_digest(output: Path) -> str:
-    """Return `stat_digest` of an existing output, or an empty string if there is nothing to overwrite."""
+    """Return a digest of an output's file sizes and modification times; empty if it doesn't exist yet."""
     exists = list_images(output) if output.is_dir() else os.path.lexists(output)
     return stat_digest(output) if exists else ""

@@ -75,13 +75,13 @@ class Shard:
 
 @dataclass(frozen=True)
 class Claims:
-    """A `JobLock` that works across machines, by means of claim files."""
+    """Locks batch jobs across machines, with claim files in the shared folder that expire unless touched."""
 
     expires_s: float = EXPIRES_S
 
     @property
     def poll_s(self) -> float:
-        """Seconds between two checks of the claims that other processes hold."""
+        """Seconds between two checks of whether a job that another process has locked is free."""
         return min(5.0, self.expires_s / _HEARTBEATS)
 
     @contextmanager
@@ -118,7 +118,7 @@ class Claims:
         return path
 
     def _has_expired(self, claim: Path) -> bool:
-        """Whether the claim has been observed unchanged for `expires_s`; never true at the first check."""
+        """Whether a job's lock file has been seen unchanged for `expires_s`; never at the first check."""
         now = time.monotonic()
         try:
             # An SMB client writes its own clock into the time, so only changes count. NFS asks the server for
@@ -143,7 +143,7 @@ class Claims:
 def run_shard(
     jobs: Sequence[Job], shard: Shard, claims: Claims, on_start: StartCallback | None = None
 ) -> Iterator[Result]:
-    """Run the jobs of one shard, then what is left of the others, and wait for jobs that others have claimed.
+    """Run the jobs of one shard, then what is left of the others, and wait for jobs running elsewhere.
 
     All jobs are therefore done when the last process ends, even if other processes have died.
 
@@ -156,7 +156,7 @@ def run_shard(
 
 
 def _list_claims(record: Path) -> list[Path]:
-    """List all claims on a job, the newest last."""
+    """List the lock (claim) files of the job with this record, the newest last."""
     # From Python 3.13 on, glob() would return nothing for an unreadable folder instead of raising.
     claims = (path for path in record.parent.iterdir() if path.name.startswith(f"{record.stem}.claim."))
     return sorted(claims, key=_claim_number)

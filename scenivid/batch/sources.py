@@ -178,7 +178,7 @@ class _Scanner:
 
 
 def _sniff(path: Path, has_videos: bool) -> FileKind:
-    """Classify a file that has no usual video or image suffix; `has_videos` is about its folder."""
+    """Classify a file with an unusual suffix by its content; `has_videos` says if its folder has videos."""
     suffix = path.suffix.lower()
     if suffix in _RAW:
         return FileKind("other", "a camera raw file: convert it first")

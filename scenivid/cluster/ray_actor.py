@@ -98,7 +98,7 @@ class PendingWorker:
         folder: Path | None,
         timeout_s: float,
     ) -> None:
-        """Request an actor, which must start within `timeout_s`. `sources` are paths with their `size_of`.
+        """Request an actor, which must start within `timeout_s`. `sources` are paths with their sizes.
 
         Raises:
             OutputError: the output folder can't be written.
@@ -199,7 +199,7 @@ class WorkerActor:
     def check_storage(
         self, sources: list[tuple[Path, int | None]], probe: Path | None, reply: Path | None, token: str
     ) -> str:
-        """Check the sources' sizes, read `token` from `probe` and write `reply`; return the problem or ""."""
+        """Check that this node sees the driver's sources and output folder; return the problem, or ""."""
         node = socket.gethostname()
         for path, size in sources:
             if not path.exists() or size_of(path) != size:

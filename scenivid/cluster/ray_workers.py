@@ -92,7 +92,7 @@ class RayProvider:
             raise
 
     def spawn(self, slot: int) -> Worker | None:
-        """Hand out the workers that were started at first, then replacements as the cluster has capacity."""
+        """Return a worker that has started, or request a replacement; None until the cluster has one."""
         while self._ready:
             if (ready := self._ready.pop()).alive:
                 return ready

@@ -45,7 +45,7 @@ _POLL_S = 0.5
 
 @dataclass(frozen=True)
 class SplitJob:
-    """The video that is stylized in parts. Every task gets it as an argument."""
+    """A video that is split at scene cuts among workers, with its output, settings and work folder."""
 
     source: Path
     output: Path
@@ -54,11 +54,11 @@ class SplitJob:
     fingerprint: Fingerprint
 
     def read_part(self, first: int) -> Journal | None:
-        """Read the journal of the part that begins with frame `first`; None if it has none."""
+        """Read the saved progress of the part of the video that begins at frame `first`; None if none."""
         return read_journal(self.work_folder / _part_folder(first), self.fingerprint)
 
     def open_session(self, journal: Journal, context: WorkerContext, finalize: bool) -> Session:
-        """Open a session that continues `journal`, and with `finalize`, completes the output."""
+        """Open a run that continues the progress in `journal`; with `finalize`, it completes the output."""
         journal.finalize, journal.frames_folder = finalize, self.work_folder / "frames"
         return Session(self.source, self.output, self.settings, journal, cache=context.cache)
 
@@ -78,7 +78,7 @@ class SplitPlan:
 
 @dataclass(frozen=True)
 class _ScanStarted:
-    """The first message of `scan`: the output is open, and every 'auto' setting is resolved."""
+    """Tells the coordinator that the search for scene cuts has begun, and what 'auto' was resolved to."""
 
     resolved: dict[str, Any]
     splittable: bool
@@ -87,7 +87,7 @@ class _ScanStarted:
 
 @dataclass(frozen=True)
 class _PartEnd:
-    """A message of `scan`: the current part ends before this frame. Another follows unless `is_last`."""
+    """Tells the coordinator that a worker's part of the video ends before `frame`; `is_last` at the end."""
 
     frame: int
     is_last: bool = False
@@ -100,7 +100,7 @@ def stylize_in_parts(
     pool: WorkerPool | InlinePool,
     progress: Progress | None = None,
 ) -> Report:
-    """Run `engine.stylize` on the workers of a pool; it raises the same errors."""
+    """Stylize one video on a pool's workers, split at scene cuts. It raises the errors of `stylize`."""
     started = time.perf_counter()
     target = check_output(output, source, settings.overwrite)
     settings = settings_for_resume(target, settings)
@@ -146,7 +146,7 @@ class _Coordinator:
         self._lock = threading.Lock()
 
     def run(self) -> SplitPlan | None:
-        """Run all tasks and return the plan; None if the output can't be written in parts."""
+        """Find the cuts, stylize the parts and join them; return the split, or None if it can't be split."""
         journal = self._journal
         plan = _read_plan(self._job.work_folder) if journal.resolved else None
         if plan is None:
@@ -168,7 +168,7 @@ class _Coordinator:
         return plan
 
     def _on_scan_message(self, message: _ScanStarted | _PartEnd) -> None:
-        """Start each part as soon as the scan has found its end.
+        """Give each part of the video to a worker as soon as the search for cuts has found its end.
 
         If the scanning worker dies, another one scans from the beginning, so messages may be repeated.
         """
@@ -189,7 +189,7 @@ class _Coordinator:
             self._part_start = message.frame
 
     def _start_part(self, first: int, stop: int | None) -> None:
-        """Submit `stylize_part`, unless the part is finished or has already been submitted."""
+        """Submit a task that stylizes frames `first` to `stop`, unless they are done or submitted."""
         if first in self._done:
             return
         journal = self._job.read_part(first)
@@ -225,11 +225,11 @@ class _Coordinator:
 
 
 class _NotSplittable(Exception):
-    """Aborts the session of a scan. On a normal exit, a one-pass writer would complete its output."""
+    """Aborts the search for cuts if the output can't be split; a normal exit would finish the output."""
 
 
 def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
-    """Task: find where the video can be split, and save the plan; None if it can't be written in parts.
+    """Find the scene cuts at which to split the video, and save them; None if the output can't be split.
 
     Args:
         done: number of frames at the beginning that an earlier run has finished; they aren't split.
@@ -270,7 +270,7 @@ def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
 
 
 def stylize_part(context: WorkerContext, job: SplitJob, first: int, stop: int | None) -> Report:
-    """Task: stylize the unfinished frames in `range(first, stop)`, sending the number of finished ones.
+    """Stylize the unfinished frames in `range(first, stop)` in a worker, sending the number that are done.
 
     If `stop` is None, the part is the whole video, and the output is completed too.
     """
@@ -287,7 +287,7 @@ def stylize_part(context: WorkerContext, job: SplitJob, first: int, stop: int | 
 
 
 def join_parts(context: WorkerContext, job: SplitJob, plan: SplitPlan) -> Report:
-    """Task: join the segments of all parts into the output."""
+    """Join the segments that all workers have encoded into the output file, without re-encoding."""
     journal, outcomes = Journal(job.work_folder, job.fingerprint), Outcomes()
     for first in plan.firsts:
         part = job.read_part(first)
@@ -303,12 +303,12 @@ def join_parts(context: WorkerContext, job: SplitJob, plan: SplitPlan) -> Report
 
 
 def _part_folder(first: int) -> str:
-    """Return the subfolder of the part that begins with frame `first`; the first part has none."""
+    """Return the work subfolder for the part of the video that begins at frame `first`; empty for 0."""
     return f"{first:08d}" if first else ""
 
 
 def _read_plan(folder: Path) -> SplitPlan | None:
-    """Read the plan that a complete scan has saved, if any; raise `OutputError` if it is damaged."""
+    """Read the split points that an earlier run has saved, if any; raise `OutputError` if damaged."""
     try:
         values = json.loads((folder / _PLAN_FILE).read_text(encoding="utf-8"))
         end = Boundary(**{**values["end"], "notes": tuple(values["end"]["notes"])})

@@ -50,7 +50,7 @@ _CHANGE_MESSAGES = {
     "grade": "the style's colour grade or LUT has changed",
     "textures": "the style's textures have changed",
     "mask": "the mask has changed",
-    "painted_film": "the painted frames have changed",
+    "painted_film": "the stylized frames have changed",
 }
 """Messages for changed settings whose stored values, such as digests, would mean nothing to a user."""
 

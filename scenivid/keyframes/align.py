@@ -111,7 +111,7 @@ def warp_to_frame(frame: Bitmap, painting: Bitmap, transform: Affine) -> Bitmap:
 
 
 def centred_guesses(frame: Bitmap, painting: Bitmap) -> list[Affine]:
-    """Return the transforms of an unshifted painting: stretched, or cropped or extended at two sides."""
+    """Return initial alignments for a centred painting: stretched, or cropped or extended at two sides."""
     ratio = _aspect_quotient(frame, painting)
     if max(ratio, 1 / ratio) <= _MAX_STRETCH:
         return [_IDENTITY]

@@ -1,4 +1,4 @@
-"""The cache of tracking results: an index for each video and set of keyframes, and a file per interval."""
+"""The disk cache of keyframe tracking results, with a file for each part of a shot between keyframes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _MAX_BYTES = 2 * 10**9
 
 @dataclass(frozen=True)
 class IndexManifest:
-    """The JSON file next to an index, which marks it as complete. The fields are its keys."""
+    """The JSON file that marks a video's cached tracking results as complete. The fields are its keys."""
 
     notes: Sequence[str]
     """The messages about the keyframes, which are logged again when the index is reused."""
@@ -46,7 +46,7 @@ def cache_path(source: Path, settings: StylizeSettings, key: Sequence[object]) -
 
 
 def load_manifest(index: Path) -> IndexManifest | None:
-    """Read the manifest of an index; return None unless the index and all its intervals are cached."""
+    """Read the list of a video's cached tracking files; None unless `index` and all of them exist."""
     with contextlib.suppress(OSError, ValueError, TypeError):
         manifest = IndexManifest(**json.loads(index.with_suffix(".json").read_text(encoding="utf-8")))
         if all(index.with_name(name).is_file() for name in (index.name, *manifest.stretches)):
@@ -55,13 +55,13 @@ def load_manifest(index: Path) -> IndexManifest | None:
 
 
 def save_manifest(manifest: IndexManifest, index: Path) -> None:
-    """Write the manifest of an index, which marks it as complete."""
+    """Write the JSON file next to `index` that marks a video's cached tracking results as complete."""
     with atomic_write(index.with_suffix(".json")) as part:
         part.write_text(json.dumps(asdict(manifest)), encoding="utf-8")
 
 
 def trim(index: Path, manifest: IndexManifest) -> None:
-    """Evict the least recently used entries, except for this index and its intervals."""
+    """Trim the cache to 2 GB, least recently used first, keeping `index` and the files in `manifest`."""
     intervals = [index.with_name(name) for name in manifest.stretches]
     with contextlib.suppress(OSError):  # another run may be trimming, too
         # Rendered frames are evicted first, and an index before the intervals that it refers to.

@@ -1,4 +1,4 @@
-"""Estimates the camera's motion between a frame and an exemplar from their correspondences, by RANSAC."""
+"""Estimates the camera's motion between a frame and a keyframe from their correspondences, by RANSAC."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _MIN_HOMOGRAPHY_INLIERS, _MIN_SIMILARITY_INLIERS = 0.45, 0.2
 
 
 def camera_offsets(offset: Plane, mask: Mask) -> Plane | None:
-    """Fit the camera's motion to the masked offsets, [2, h, w].
+    """Fit the camera's motion to the pixel offsets from a frame to a keyframe, [2, h, w], within `mask`.
 
     Returns:
         The offsets that the camera's motion alone would cause, [2, h, w]; None if no model fits.

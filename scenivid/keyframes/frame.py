@@ -67,7 +67,7 @@ def read_frame(source: Path, time: Fraction, settings: StylizeSettings) -> Still
 
 
 def keyframe_size(height: int, width: int, inference_size: int | str) -> tuple[int, int]:
-    """Return the height and width of the keyframes of a video, for a value of `StylizeSettings.paint`."""
+    """Return the height and width at which a video's keyframes are exported, for an `--inference-size`."""
     named = {"auto": DEFAULT_INFERENCE_SIZE, "full": None}
     return size_for_inference(
         height, width, named[inference_size] if isinstance(inference_size, str) else inference_size
@@ -115,7 +115,7 @@ def save_frame(
 
 
 def write_frame(frame: StillFrame, source: Path, output: Path) -> None:
-    """Write `encode_png(frame, source)` to a file, atomically."""
+    """Write a frame to a PNG file, atomically, with its time and the video's name in text chunks."""
     with atomic.atomic_write(output) as part:
         part.write_bytes(encode_png(frame, source))
 

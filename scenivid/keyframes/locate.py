@@ -155,7 +155,7 @@ def locate_frame(
 
 
 def is_unpainted(frame: Bitmap, painting: Bitmap) -> bool:
-    """Return whether an image equals its frame or is entirely transparent. One small stroke is painting."""
+    """Return whether nothing is painted on an image: it equals its frame, or is entirely transparent."""
     if painting.shape[2] == 4:
         return not painting[..., 3].any()
     difference = cv2.absdiff(frame, painting)
@@ -222,7 +222,7 @@ def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoO
 
 
 def _match(frame: StillFrame, painting: Bitmap, method: str) -> KeyframeMatch | None:
-    """Return None if the painting shows another frame. A layer may hold only strokes, so it passes."""
+    """Align a painting with a frame; None if it shows another one. A transparent image always matches."""
     if painting.shape[2] == 4:
         return KeyframeMatch(frame, None, method)
     alignment = _try_align(frame.image, painting)
@@ -288,7 +288,7 @@ def _search_by_content(
 def _search_range(
     scan: VideoOverview, scores: Sequence[float], best: int, radius_s: Fraction
 ) -> tuple[Fraction, Fraction]:
-    """Return the range of time that covers the best thumbnail and the comparable ones of its shot."""
+    """Return the time range to search frame by frame: around thumbnail `best` and others that score well."""
     times, centre = [*(thumbnail.time for thumbnail in scan.thumbnails), scan.end], scan.thumbnails[best]
     near = [
         index

@@ -1,4 +1,4 @@
-"""Prepares a video for rendering from painted keyframes: locates them, tracks them and writes the index.
+"""Prepares a video for rendering from painted keyframes: finds their frames, and tracks them through it.
 
 The result is cached by the video and the images, so a run that is resumed or repeated gives the same frames.
 """
@@ -58,7 +58,7 @@ class _AlignedKeyframe:
     """255 where the image covers the frame, else 0."""
 
     def to_example(self, size: tuple[int, int], transparent: bool) -> ExamplePair:
-        """Resize to a height and width, and add alpha if any keyframe of the video is `transparent`."""
+        """Return the frame and its painting, resized to `size`; `transparent` adds alpha if it has none."""
         painting, valid = resize_image(self.painting, size), resize_image(self.coverage, size) == 255
         if transparent and painting.shape[2] == 3:
             painting = np.dstack([painting, np.full(size, 255, np.uint8)])
@@ -118,7 +118,7 @@ def _build_index(
     open_progress: ProgressFactory,
     index: Path,
 ) -> cache.IndexManifest:
-    """Locate the images in the video, track them, and write the index."""
+    """Find each painted image's frame, track them, and cache the results, listed in the file `index`."""
     with TemporaryDirectory(prefix="scenivid-") as folder:
         sampler = FrameSampler(Path(folder), settings.paint)
         with open_progress(f"looking through {source.name}", "frames") as progress:

@@ -1,4 +1,4 @@
-"""Divides a video into intervals at its keyframes and cuts, and propagates the keyframes through each.
+"""Propagates painted keyframes through each interval: a part of a shot between keyframes or scene cuts.
 
 Where a large area appears that no keyframe shows, a slightly later frame is synthesized in the keyframes'
 style and tracked like a keyframe, so that the new area doesn't flicker. Small areas are left to
@@ -52,7 +52,7 @@ _NEAR_WORST = 0.97
 
 @dataclass(frozen=True, eq=False)
 class SampledKeyframe:
-    """A painted keyframe, and its entry among the frames to track."""
+    """A painted keyframe with its source frame, and that frame's time and shot."""
 
     sample: SampledFrame
     example: ExamplePair
@@ -66,14 +66,14 @@ class SampledKeyframe:
 
 @dataclass(frozen=True)
 class KeyframeInterval:
-    """Consecutive sampled frames of one shot. A keyframe belongs to the intervals on both of its sides."""
+    """The frames to track in a part of a shot that is bounded by painted keyframes or scene cuts."""
 
     samples: tuple[SampledFrame, ...]
     begins_painted: bool
     ends_painted: bool
 
     def cache_key(self) -> bytes:
-        """Describe the interval for its file's name. The text must not change, or cached files are lost."""
+        """Identify this part of the shot for its cache file's name. Changing the text loses cached files."""
         stops = [f"Stop(time={s.time!r}, shot={s.shot}, name={s.name!r})" for s in self.samples]
         ends = f"begins_painted={self.begins_painted}, ends_painted={self.ends_painted}"
         return f"Stretch(stops=({', '.join(stops)}{',' * (len(stops) == 1)}), {ends})".encode()
@@ -85,11 +85,11 @@ def propagate_keyframes(
     cache_path: Callable[[Sequence[object]], Path],
     progress: Progress,
 ) -> tuple[list[Path], int]:
-    """Track each interval that isn't cached; return the files of all, in order, and how many were cached.
+    """Track each part of a shot between keyframes; return their cache files, and how many were reused.
 
     Args:
         keyframes: in order of time.
-        cache_path: names the file of an interval, given all values that it depends on.
+        cache_path: names the cache file of such a part, given all values that it depends on.
     """
     intervals = list(_split_intervals(sampler, keyframes))
     done, total = 0, sum(len(interval.samples) for interval, _ in intervals)
@@ -117,7 +117,7 @@ def propagate_keyframes(
 
 
 def find_least_certain(files: Sequence[Path]) -> tuple[Fraction, float] | None:
-    """Return the time and `TrackedFrame.unmatched` of the frame that the keyframes cover least, if any."""
+    """Return the time of the frame that the keyframes cover least, and its uncovered fraction; or None."""
     times, unmatched = list[str](), list[float]()
     for file in files:
         with open_archive(file) as entries:
@@ -132,10 +132,10 @@ def find_least_certain(files: Sequence[Path]) -> tuple[Fraction, float] | None:
 
 
 class IntervalPropagator:
-    """Propagates keyframes through one interval. `track` must be exhausted before `exemplars` is read."""
+    """Tracks painted keyframes through one part of a shot. Exhaust `track` before calling `exemplars`."""
 
     def __init__(self, sampler: FrameSampler, synthesizer: KeyframeSynthesizer) -> None:
-        """The synthesizer holds the interval's keyframes in order of time, or similar ones if it has none."""
+        """The synthesizer holds the keyframes that bound this part of the shot, or else similar ones."""
         keyframes = synthesizer.exemplars
         self._sampler, self._synthesizer, self._keyframe_count = sampler, synthesizer, len(keyframes)
         guides = [keyframe.guide for keyframe in keyframes if keyframe.guide is not None]
@@ -150,7 +150,7 @@ class IntervalPropagator:
         """For each exemplar index after the keyframes: the frame to synthesize, and its pixels in use."""
 
     def track(self, interval: KeyframeInterval) -> Iterator[TrackedFrame]:
-        """Yield a tracked frame for each sampled frame, in any order."""
+        """Yield each frame of `interval` with its pixels' positions in the keyframes, in any order."""
         begins, ends = interval.begins_painted, interval.ends_painted
         samples = interval.samples[::-1] if ends and not begins else interval.samples
         first = self._tracker.start_at(0) if begins or ends else self._start_unpainted(samples[0])
@@ -162,7 +162,7 @@ class IntervalPropagator:
             yield self._to_tracked_frame(sample, state)
 
     def exemplars(self) -> Iterator[Exemplar]:
-        """Yield the keyframes, and then synthesize and yield the exemplars that tracking requested."""
+        """Yield the painted keyframes, then those synthesized for the new content that `track` found."""
         yield from self._synthesizer.exemplars
         size = self._synthesizer.exemplars[0].paint.shape[:2]
         for sample, used in self._requests.values():
@@ -182,7 +182,7 @@ class IntervalPropagator:
     def _track_away(
         self, state: TrackingState, samples: Sequence[SampledFrame]
     ) -> Iterator[tuple[SampledFrame, TrackingState]]:
-        """Track away from a known frame, towards a scene cut or an end of the video."""
+        """Track from `state` through `samples`, towards a cut or an end of the video; yield each state."""
         lookahead: Sequence[SampledFrame] = ()
         latest = 0
         for position, sample in enumerate(samples):
@@ -202,7 +202,7 @@ class IntervalPropagator:
     def _track_between(
         self, state: TrackingState, samples: Sequence[SampledFrame]
     ) -> Iterator[tuple[SampledFrame, TrackingState]]:
-        """Track from one keyframe to the next, and switch between the two in `transition_order`.
+        """Track from one keyframe to the next, switching from the first to the second, dark areas first.
 
         Content that only one of the two keyframes shows always comes from that one.
         """
@@ -221,7 +221,7 @@ class IntervalPropagator:
         yield samples[-1], tracker.start_at(1)
 
     def _track_back(self, index: int, samples: Sequence[SampledFrame]) -> None:
-        """Track the exemplar of the last sample back to the first, and store each mapping for later."""
+        """Track keyframe `index` backwards from the last of `samples`; store each one's correspondences."""
         state = self._tracker.start_at(index)
         self._sampler.save_mapping(samples[-1], state.mapping)
         for sample in samples[-2::-1]:
@@ -229,27 +229,27 @@ class IntervalPropagator:
             self._sampler.save_mapping(sample, replace(state.mapping, exact=state.matched))
 
     def _lost(self, state: TrackingState) -> Mask:
-        """Return where no tracked exemplar shows the frame's content, so that it needs synthesis."""
+        """Return the mask of a frame's content that no tracked keyframe shows, which needs synthesis."""
         return (large_areas(~state.matched) | ~in_bounds(state.mapping.offset)) & self._opaque
 
     def _fill_lost(
         self, sample: SampledFrame, state: TrackingState, covered: Mask | None = None
     ) -> TrackingState:
-        """Synthesize the lost areas from this very frame, if enough of them lie outside `covered`."""
+        """Make this frame a synthesized keyframe for its untracked areas outside `covered`, if large."""
         lost = self._lost(state) if covered is None else large_areas(self._lost(state) & ~covered)
         if lost.mean() <= _LOST_FRACTION:
             return state
         return state.replace_where(lost, identity_map(self._size, self._request_synthesis(sample)))
 
     def _request_synthesis(self, sample: SampledFrame) -> int:
-        """Register a frame as an exemplar that `exemplars` will synthesize, and return its index."""
+        """Register a frame to be synthesized later as an extra keyframe, and return its keyframe index."""
         index = self._keyframe_count + len(self._requests)
         self._requests[index] = sample, np.zeros(self._size, np.bool_)
         self._tracker.sources[index] = self._sampler.load_image(sample)
         return index
 
     def _to_tracked_frame(self, sample: SampledFrame, state: TrackingState) -> TrackedFrame:
-        """Build the record to store, and mark the pixels of synthesized exemplars that it refers to."""
+        """Build a frame's tracking result, and mark the pixels of synthesized keyframes that it uses."""
         mapping, (height, width) = state.mapping, self._size
         for index in self._requests.keys() & mapping.used_indices():
             y, x = np.nonzero(mapping.index == index)
@@ -271,7 +271,7 @@ class IntervalPropagator:
 def _split_intervals(
     sampler: FrameSampler, keyframes: Sequence[SampledKeyframe]
 ) -> Iterator[tuple[KeyframeInterval, list[SampledKeyframe]]]:
-    """Yield each interval with the keyframes that are propagated through it."""
+    """Split the shots at their painted keyframes; yield each part with the keyframes to track through it."""
     by_sample = {keyframe.sample: keyframe for keyframe in keyframes}
     for _, shot in groupby(sampler.samples, lambda sample: sample.shot):
         samples = tuple(shot)
@@ -300,7 +300,7 @@ def _most_similar(
 
 
 def _stroke_mask(exemplar: Exemplar, size: tuple[int, int]) -> Mask:
-    """Return where an exemplar has opaque strokes, with a margin, at the tracking size."""
+    """Return the mask of a keyframe's opaque strokes, with a margin, resized to `size`."""
     if exemplar.labels is None:
         return np.zeros(size, np.bool_)
     strokes = resize_image(255 * (exemplar.labels >= OPAQUE_LABEL).view(np.uint8), size)

@@ -128,7 +128,7 @@ class FrameSampler:
         self._folder, self._inference_size, self._last_cells = folder, inference_size, np.zeros(0, np.float32)
 
     def offer(self, pixels: Pixels, small: Bitmap, time: Fraction, shot: int) -> None:
-        """Store a frame, RGB [3, H, W], if it is due, given how much its thumbnail `small` has changed."""
+        """Store a frame, RGB [3, H, W], for tracking if it is time to; sooner if `small` changes quickly."""
         cells = cv2.resize(small, _GRID, interpolation=cv2.INTER_AREA).astype(np.float32)
         if self.samples and self.samples[-1].shot == shot:
             change = np.abs(cells - self._last_cells)
@@ -153,7 +153,7 @@ class FrameSampler:
         return sample
 
     def load_image(self, sample: SampledFrame) -> Bitmap:
-        """Load a frame at the tracking size."""
+        """Load a stored frame, RGB, at the reduced size at which optical flow is estimated."""
         return np.asarray(np.load(self._folder / f"{sample.name}.npy"))
 
     def load_full_image(self, sample: SampledFrame) -> Bitmap:
@@ -177,7 +177,7 @@ def scan_video(
     progress: Progress | None = None,
     sampler: FrameSampler | None = None,
 ) -> VideoOverview:
-    """Read the part of a video that the settings select, and offer each frame to `sampler`, if there is one.
+    """Find the shots of the selected part of a video and take thumbnails; `sampler` picks frames to track.
 
     Raises:
         InputError: the video can't be read.

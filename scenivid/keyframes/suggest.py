@@ -86,7 +86,7 @@ def cell_descriptors(bgr: Bitmap) -> Plane:
 
 
 def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
-    """Return each cell's similarity to its nearest neighbour in `reference`, 0 to 1, [frames, cells]."""
+    """Return how similar each cell of each thumbnail is to any in `reference`, 0 to 1, [frames, cells]."""
     distances = np.empty((len(frames), len(frames[0])), np.float32)
     norms = (reference**2).sum(1)
     for row, cells in zip(distances, frames, strict=True):

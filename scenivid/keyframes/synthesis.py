@@ -95,7 +95,7 @@ class KeyframeSynthesizer:
 
         Args:
             image: RGB, of the examples' size.
-            mask: at the tracking size.
+            mask: at the reduced size at which optical flow is estimated.
         """
         height, width = image.shape[:2]
         paint, guide = np.zeros_like(self.exemplars[0].paint), np.zeros((height, width, 4), np.uint8)
@@ -123,7 +123,7 @@ class KeyframeSynthesizer:
         return Exemplar(paint, guide)
 
     def _decompose(self, example: ExamplePair) -> Exemplar:
-        """Split the regressor's residual on an example into brush texture and labelled strokes."""
+        """Split the paint that the source doesn't predict into brush texture and labelled strokes."""
         predicted = self.model.predict(example.source, np.ones_like(example.valid))
         predicted = predicted.reshape(example.painting.shape)
         paint = np.where(example.valid[..., None], example.painting, predicted.astype(np.uint8))
@@ -140,7 +140,7 @@ class KeyframeSynthesizer:
 
 
 class PatchSource:
-    """The guide channels of a keyframe's source, and the positions in its valid area that are searched."""
+    """The colour, edge and position features of a keyframe's source, in which similar patches are found."""
 
     def __init__(self, image: Bitmap, valid: Mask) -> None:
         self.guide = _guide_channels(image)
@@ -193,7 +193,7 @@ def _training_pixels(example: ExamplePair, count: int) -> tuple[Plane, Plane]:
 
 
 def _label_strokes(paint: Bitmap, unexplained: Mask) -> Bitmap:
-    """Compute `Exemplar.labels`: the largest solid areas of unexplained paint, with anti-aliased borders."""
+    """Label the largest connected areas of paint that the source doesn't explain, [H, W]; 0 elsewhere."""
     solid = cv.morphologyEx(unexplained.any(axis=2).view(np.uint8), cv2.MORPH_OPEN, square(3))
     if paint.shape[2] == 4:  # on a transparent layer, even a thin line is a stroke
         solid |= unexplained[..., 3] & (paint[..., 3] > 0)
@@ -245,7 +245,7 @@ def _voronoi_cells(
 
 
 def _nearest_neighbours(queries: Plane, sources: Sequence[PatchSource]) -> tuple[_Indices, NDArray[np.int16]]:
-    """Find the most similar position (x, y), and its source's index, for each vector of guide channels."""
+    """Find the most similar position (x, y) in `sources`, and its source's index, for each feature vector."""
     positions, indices = np.zeros((len(queries), 2), np.intp), np.zeros(len(queries), np.int16)
     best_error = np.full(len(queries), np.inf, np.float32)
     for index, source in enumerate(sources):

@@ -1,6 +1,6 @@
-"""Tracks a keyframe, and the synthesized exemplars that complete it, from one sampled frame to the next.
+"""Tracks a painted keyframe, and the keyframes synthesized for new content, from frame to frame.
 
-The correspondences with the keyframe (the *anchor*) are tracked everywhere, even where another exemplar is
+The correspondences with the keyframe (the *anchor*) are tracked everywhere, even where another one is
 used. At each step they are smoothed and then registered against the keyframe itself, so drift doesn't
 accumulate, and the keyframe returns wherever the source looks like it again. Errors are in 8-bit levels.
 """
@@ -79,7 +79,7 @@ _NOISE = 2.0
 
 @dataclass(frozen=True, eq=False)
 class TrackingState:
-    """The state of tracking at one frame."""
+    """The correspondences of one frame with the keyframes, and where they are still reliable."""
 
     image: Bitmap
     mapping: Correspondences
@@ -95,13 +95,13 @@ class TrackingState:
 
 
 class Tracker:
-    """Tracks exemplars by their source frames. All images and masks have the tracking size."""
+    """Tracks keyframes by the optical flow of their source frames. All images and masks have one size."""
 
     def __init__(self, sources: Sequence[Bitmap], strokes: Sequence[Mask], figures: Sequence[Bitmap]) -> None:
         """Begin with the source frames of the painted keyframes.
 
         Args:
-            strokes: where each keyframe has opaque strokes, which no synthesized exemplar may replace.
+            strokes: where each keyframe has opaque strokes, which no synthesized keyframe may replace.
             figures: the `figure_mask` of each keyframe if they are transparent; else empty.
         """
         self._dis, self._strokes, self._figures = Dis(Effort.BRISK), strokes, figures
@@ -109,7 +109,7 @@ class Tracker:
         """The source frame of each keyframe and, at higher indices, of each synthesized exemplar in use."""
 
     def start_at(self, index: int) -> TrackingState:
-        """Return the state at an exemplar's own frame."""
+        """Return the tracking state at the frame of keyframe `index`, where each pixel maps to itself."""
         mapping = identity_map(self.sources[index].shape[:2], index)
         anchor = mapping if index < len(self._strokes) else None
         return TrackingState(self.sources[index], mapping, mapping.exact, anchor)
@@ -150,15 +150,15 @@ class Tracker:
         return TrackingState(image, anchor.replace_where(synthesized, mapping), matched, anchor)
 
     def predict(self, mapping: Correspondences) -> Bitmap:
-        """Assemble the frame that `mapping` predicts from the exemplars' source frames."""
+        """Assemble the frame that `mapping` predicts from the keyframes' source frames."""
         return sample_exemplars(self.sources, mapping)
 
     def error(self, image: Bitmap, mapping: Correspondences, side: int = 7) -> Plane:
-        """Return the `local_error` between a frame and its prediction."""
+        """Return the local mean absolute error, 0 to 255, of predicting `image` through `mapping`."""
         return local_error(image, self.predict(mapping), side)
 
     def _smooth(self, image: Bitmap, anchor: Correspondences, confidence: Plane) -> Correspondences:
-        """Remove ripples from the anchor, and fill it in from its surroundings where it doesn't match."""
+        """Smooth the offsets into the painted keyframe, and fill them in where they don't match the frame."""
         inside = in_bounds(anchor.offset)
         trust = np.exp(-np.square(self.error(image, anchor) / _MISMATCH_ERROR))
         if (trust * inside).mean() < 0.05:
@@ -179,7 +179,7 @@ class Tracker:
         return mapping.replace_where(better & (mapping.index == corrected.index), corrected)
 
     def _correct_drift(self, image: Bitmap, anchor: Correspondences, confidence: Plane) -> Correspondences:
-        """Remove the errors that the anchor has accumulated by following the flow from frame to frame."""
+        """Remove the drift that the offsets into the painted keyframe accumulate from frame to frame."""
         refined = self._register(image, self._smooth(image, anchor, confidence), confidence)
         improvement = self.error(image, anchor) - self.error(image, refined)
         anchor = anchor.replace_where(cv2.blur(improvement, (9, 9)) > -_SMOOTHING_TOLERANCE, refined)
@@ -221,13 +221,13 @@ class Tracker:
 
 
 def large_areas(mask: Mask) -> Mask:
-    """Keep the areas of a mask that are large enough to get a synthesized exemplar."""
+    """Remove the areas of a mask that are too small to be worth synthesizing a keyframe for."""
     return np.asarray(cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, square(_MIN_SYNTHESIS_PX)) > 0)
 
 
 @dataclass(frozen=True, eq=False)
 class _MatchErrors:
-    """The differences between a frame and its prediction, at each pixel."""
+    """The colour and structure errors, per pixel, between a frame and the warped source of its keyframes."""
 
     colour: Plane
     structure: Plane

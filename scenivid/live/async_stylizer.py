@@ -90,7 +90,7 @@ class AsyncStylizer:
         self._pending = self._thread.submit(self._stylize, pixels, source)
 
     def _newest_keyframe(self) -> _Keyframe:
-        """Wait for a running inference, and return the newest keyframe."""
+        """Wait for a running inference, and return the newest frame that the model has stylized."""
         self._wait()
         assert self._last is not None
         return self._last

@@ -19,7 +19,7 @@ catching up in a rush."""
 
 @dataclass(frozen=True, eq=False)
 class ReceivedFrame:
-    """A frame with the time at which it was due."""
+    """A frame of a live stream, with the wall-clock time at which it should be shown."""
 
     pixels: npt.NDArray[Any]
     """RGB, uint8, [H, W, 3]."""

@@ -59,7 +59,7 @@ class AdaptiveSize:
         return False
 
     def _best_side(self, seconds: float) -> int:
-        """Return the largest side that should fit the budget, except those that were too slow before."""
+        """Return the largest shorter side that should reach the frame rate, if a frame takes `seconds`."""
         limit = self.side * (_BUDGET_FRACTION * self._budget_s / max(seconds, 1e-6)) ** 0.5  # time ∝ pixels
         sides = [side for side in self._sides if side <= limit and side < self._too_large]
         return sides[-1] if sides else self._sides[0]

@@ -1,4 +1,4 @@
-"""Reads frames from cameras, files and network streams, with the time at which each is due."""
+"""Reads frames from cameras, files and network streams, with the time at which each should be shown."""
 
 from __future__ import annotations
 

@@ -64,11 +64,11 @@ class ColourConversion:
 
     @property
     def changes(self) -> bool:
-        """Whether clips are changed at all."""
+        """Whether the conversion changes any pixels: a LUT is set, or HDR is tone-mapped."""
         return self._lut is not None or self._source.color.hdr
 
     def before(self, clip: Clip) -> Clip:
-        """Convert a source clip for stylization."""
+        """Apply the LUT or the tone mapping, if any, to source frames before they are stylized."""
         if self._lut is not None:
             return self._lut(clip)
         if not self._source.color.hdr:
@@ -80,13 +80,13 @@ class ColourConversion:
         return mapped
 
     def after(self, clip: Clip | StoredClip) -> Clip | StoredClip:
-        """Convert stylized frames for writing. They must be in source order, but frames may be left out."""
+        """Restore HDR to stylized frames for `--hdr keep`. They come in source order; some may be missing."""
         if not self._restores_hdr or isinstance(clip, StoredClip):
             return clip
         return restore_hdr(clip, [self._pop_residual(time) for time in clip.pts], self._source)
 
     def forget(self, clip: Clip | StoredClip) -> None:
-        """Drop the stored HDR residuals of these frames, which won't be written."""
+        """Drop the data that was kept to restore HDR to these frames, which won't be written."""
         while self._residuals and self._residuals[0][0] <= clip.pts[-1]:
             self._residuals.popleft()
 
@@ -130,12 +130,12 @@ def _lut3d_graph(cube_text: str, frame: VideoFrame) -> Graph:
 
 
 def _quantize_curve(curve: Colours | None) -> npt.NDArray[np.uint16] | None:
-    """Convert a curve to a 16-bit table, [3, 65536]."""
+    """Convert a 1D LUT, [65536, 3] in [0, 1], to a uint16 table, [3, 65536]."""
     return None if curve is None else np.rint(curve.T.clip(0, 1) * 65535).astype(np.uint16)
 
 
 def _apply_curve(curve: npt.NDArray[np.uint16] | None, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
-    """Apply a curve to pixels, [T, 3, H, W]."""
+    """Map 16-bit pixels, [T, 3, H, W], through a 1D LUT for each channel; None leaves them unchanged."""
     if curve is None:
         return pixels
     return np.stack([np.take(curve[channel], pixels[:, channel]) for channel in range(3)], axis=1)

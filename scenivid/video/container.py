@@ -179,7 +179,7 @@ def decoder_limits(max_pixels: int) -> dict[str, str]:
 
 
 def decoder_options(stream: VideoStream, max_pixels: int) -> dict[str, str]:
-    """`decoder_limits`, and the chroma position that players assume without a tag: on even columns.
+    """Return decoder options that limit the frame size and site untagged chroma left, as players do.
 
     swscale would assume a position between two columns. The option isn't set where it would override the
     file's own tag (Y4M) or where players assume otherwise (WebP); decoders that know the position override
@@ -270,7 +270,7 @@ class _PatchedFile(io.RawIOBase):
 
     @property
     def excerpt_bytes(self) -> int:
-        """Total size of the excerpts."""
+        """Total size of the parts of the file that can be read before `expose_whole_file` is called."""
         return _EXCERPT_BYTES * len(self._offsets)
 
     def expose_whole_file(self) -> None:

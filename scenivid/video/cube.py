@@ -35,7 +35,7 @@ _VLT_WHITE = 4095
 
 @dataclass(frozen=True, eq=False)
 class CubeFile:
-    """The steps of a LUT for colours in [0, 1], in the order of use; None for a step that it lacks."""
+    """A parsed LUT for colours in [0, 1]: an input curve, a 3D table and an output curve, each optional."""
 
     curve: Colours | None
     """The input curve, sampled at 65536 values from 0 to 1."""
@@ -45,14 +45,14 @@ class CubeFile:
     """Applied after the cube, sampled like `curve`."""
 
     def cube_text(self) -> str:
-        """The cube alone, in the form that every program reads."""
+        """Return the 3D table, without the curves, as the text of a .cube file."""
         assert self.cube is not None
         template = "%.9g %.9g %.9g\n" * len(self.cube)  # at once: there may be millions
         return f"LUT_3D_SIZE {round(len(self.cube) ** (1 / 3))}\n{template % tuple(self.cube.flat)}"
 
 
 def read_cube(path: Path) -> CubeFile:
-    """Read a file in UTF-8 or UTF-16.
+    """Read and parse a .cube or .vlt LUT file, in UTF-8 or UTF-16.
 
     Raises:
         InputError: it can't be read, or is not a valid LUT.
@@ -131,7 +131,7 @@ def _read_size(keywords: dict[str, list[str]], name: str, maximum: int) -> int:
 
 
 def _read_input_range(keywords: dict[str, list[str]], name: str, is_first: bool) -> Limits:
-    """Read Resolve's keyword `name`, or Adobe's DOMAIN keywords, which apply to the first step only."""
+    """Read a LUT's input range from Resolve's keyword `name`, or if `is_first`, from DOMAIN_MIN/MAX."""
     low, high = keywords.get("DOMAIN_MIN", ["0"]), keywords.get("DOMAIN_MAX", ["1"])
     try:
         if name in keywords:

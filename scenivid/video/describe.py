@@ -198,7 +198,7 @@ _DOLBY_VISION_5 = (
 
 
 def _is_dolby_vision_5(stream: VideoStream, frame: VideoFrame, color: ColorInfo) -> bool:
-    """Whether the samples are in Dolby's own colours (IPT), which have no tag."""
+    """Whether the video is Dolby Vision profile 5, whose IPT colour space has no colour tag."""
     if color.tagged or color.hdr:
         return False
     side_data = frame_side_data(frame) or {}

@@ -16,7 +16,7 @@ _SIGNATURES = (b"\xff\xd8\xff", b"\x89PNG", b"GIF8", b"\x1a\x45\xdf\xa3", b"FLV\
 
 
 class FileKind(NamedTuple):
-    """The result of `detect_kind`."""
+    """Whether a file is a video, an image, an animated image or something else."""
 
     category: Literal["video", "image", "animated image", "other"]
     why: str = ""

@@ -58,7 +58,7 @@ def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
 
 @dataclass(frozen=True)
 class VideoScan:
-    """The result of one pass over a video file's packets."""
+    """The description and the frame timestamps of a video file, from one pass over its packets."""
 
     info: VideoInfo
     timeline: Timeline

@@ -40,7 +40,7 @@ def numbered_name(output: Path, number: int) -> str:
 
 
 def check_output(output: Path, source: Path, overwrite: bool) -> Path:
-    """Run `atomic.check_output` on an output and a source, either of which may be a pattern.
+    """Check that an output can be written and isn't the source; either may be a file name pattern.
 
     Returns:
         The path to write; for a pattern, its folder.

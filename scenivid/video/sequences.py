@@ -76,14 +76,14 @@ def _group_by(names: Sequence[str], key: Callable[[str], Hashable]) -> list[list
 
 
 def _split_by_format(names: list[str]) -> list[list[str]]:
-    """Frames may change their format, but the same number twice (0001.png, 0001.jpg) is another sequence."""
+    """Split the names by file suffix if a frame number occurs twice, as in 0001.png and 0001.jpg."""
     if len({_numbers(name) for name in names}) == len(names):
         return [names]
     return _group_by(names, lambda name: name.rpartition(".")[2].lower())
 
 
 def _split_by_variant(names: list[str]) -> list[list[str]]:
-    """Split by a number with few values, for each of which the frames are counted again: cam1_0001.png."""
+    """Split the names by a camera or pass number, as in cam1_0001.png and cam2_0001.png, if they have one."""
     numbers = {name: _numbers(name) for name in names}
     for index in range(len(numbers[names[0]])):
         groups = _group_by(names, partial(lambda index, name: numbers[name][index], index))

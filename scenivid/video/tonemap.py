@@ -168,7 +168,7 @@ def _tonemap_clip(clip: Clip, info: VideoInfo, reversible: bool) -> tuple[Clip, 
 
 
 def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
-    """Rolled-off linear light relative to SDR white, [3, H, W], and the roll-off ratio, [H, W]."""
+    """Convert a PQ or HLG frame to tone-mapped linear light (1 is SDR white); also return the gain map."""
     is_16bit = codes.dtype == np.uint16
     if transfer == "smpte2084":
         light, curve = _pq_tables(is_16bit)
@@ -217,7 +217,7 @@ def _compress_gamut(linear: Array) -> tuple[Array, Array]:
 
 
 def _local_max_gain(gain: Array) -> npt.NDArray[np.float32]:
-    """The maximum gain around each cell, dilated so that interpolation never falls below a cell's own."""
+    """Return the largest gain near each 16 × 16 block; upscaled, it is never below a pixel's own gain."""
     height, width = gain.shape
     rows, columns = -(-height // _CELL), -(-width // _CELL)
     padded = np.pad(gain, ((0, rows * _CELL - height), (0, columns * _CELL - width)), "edge")
@@ -234,13 +234,13 @@ def _apply_matrix(matrix: Array, colours: Array) -> Array:
 
 
 def _quantize(values: Array, is_16bit: bool) -> Array:
-    """[0, 1] to uint8, or uint16."""
+    """Convert values in [0, 1] to uint8, or to uint16 if `is_16bit`."""
     scaled = np.rint(values * np.float32(65535 if is_16bit else 255))
     return scaled.clip(0, 65535 if is_16bit else 255).astype(np.uint16 if is_16bit else np.uint8)
 
 
 def _power(values: Array, exponent: float) -> Array:
-    """As `**`, several times as fast."""
+    """Raise each value to `exponent` with OpenCV, which is several times faster than NumPy."""
     raised: Array = cv2.pow(values.reshape(-1, values.shape[-1]), exponent).reshape(values.shape)
     return raised
 
@@ -258,7 +258,7 @@ def _roll_off_ratio(light: Array) -> Array:
 
 @lru_cache
 def _pq_tables(is_16bit: bool) -> tuple[Array, Array]:
-    """For each code: light relative to SDR white, and the ratio of the roll-off."""
+    """Return two tables by PQ code value: linear light (1 is SDR white), and the tone mapping's gain."""
     light = pq_to_light(_codes(is_16bit))
     return (light / REFERENCE_WHITE).astype(np.float32), _roll_off_ratio(light).astype(np.float32)
 
@@ -275,7 +275,7 @@ def _hlg_ratio() -> Array:
 
 @lru_cache
 def _sdr_table(is_16bit: bool) -> Array:
-    """Light of each code relative to SDR white."""
+    """Return a table from each SDR code value to linear light, where 1 is white."""
     return (_codes(is_16bit) ** _SDR_GAMMA).astype(np.float32)
 
 
@@ -305,7 +305,7 @@ def _codes(is_16bit: bool) -> Array:
 
 @lru_cache
 def _to_bt709(primaries: str) -> Array:
-    """Linear RGB of `primaries` (BT.2020 where unknown: HDR hardly comes in another) to BT.709, [3, 3]."""
+    """Return the matrix, [3, 3], from linear RGB in `primaries` (BT.2020 if unknown) to linear BT.709."""
     source = _to_xyz(_CHROMATICITIES.get(primaries, _CHROMATICITIES["bt2020"]))
     return np.linalg.solve(_to_xyz(_CHROMATICITIES["bt709"]), source).astype(np.float32)
 

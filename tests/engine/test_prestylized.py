@@ -172,7 +172,7 @@ def test_a_run_is_not_resumed_with_another_stylized_video(
     with pytest.raises(Stop):
         scenivid.steady_film(video, stylized, output, replace(ALONE, resume=True), stop)
     (stylized / "0003.png").write_bytes((stylized / "0004.png").read_bytes() + b"\0")
-    with pytest.raises(ConfigError, match="painted frames have changed"):
+    with pytest.raises(ConfigError, match="stylized frames have changed"):
         scenivid.steady_film(video, stylized, output, replace(ALONE, resume=True))
 
 
@@ -254,7 +254,7 @@ def test_frames_are_matched_by_order_or_by_time() -> None:
     few = match_frames(source, 0, 240, frames(237, 24))
     assert few.indices[-4:].tolist() == [236] * 4 and "3 more frames at the end" in few.notes[0]
     more = match_frames(source, 0, 240, frames(243, 24))
-    assert (more.indices == np.arange(240)).all() and "3 painted frames left out" in more.notes[0]
+    assert (more.indices == np.arange(240)).all() and "3 stylized frames left out" in more.notes[0]
     faster = match_frames(source, 0, 240, frames(300, 30)).indices / 30
     assert np.abs(faster - source.seconds).max() <= 0.5 / 30 + 0.002
     with pytest.raises(InputError, match=r"in 5.000 s, and the source 240 in 10.000 s.*--duration 5.000"):

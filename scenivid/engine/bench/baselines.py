@@ -82,7 +82,7 @@ def _random_scene(height: int, width: int) -> npt.NDArray[np.float32]:
 
 
 def measure_machine(quick: bool) -> list[Baseline]:
-    """Measure matrix multiplication in fp32 and, if torch is installed, in bf16; and memory bandwidth."""
+    """Measure the CPU's matrix multiplication rate (fp32, and bf16 with torch) and its memory bandwidth."""
 
     def best_cpu_s(function: Callable[[], object]) -> float:
         function()  # warm-up
@@ -124,7 +124,7 @@ def time_ffmpeg(source: Path) -> float:
 def measure_command(
     command: list[str], environment: Mapping[str, str] | None = None, folder: Path | None = None
 ) -> ResourceUsage:
-    """Run a command to completion, by default in this process's environment and working folder.
+    """Run a command in a subprocess, and measure its CPU time, wall time and peak memory.
 
     Raises:
         RuntimeError: the command failed; the message holds the end of its output.

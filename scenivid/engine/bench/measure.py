@@ -120,7 +120,7 @@ _Timing = TypeVar("_Timing", StageTiming, RunTiming)
 def bench(
     settings: StylizeSettings, quick: bool, announce: Callable[[str], None], repeats: int, clip: Path | None
 ) -> BenchReport:
-    """Run the benchmark on this machine.
+    """Measure the speed of each stage, and the speed and memory of complete runs, at several frame sizes.
 
     Args:
         settings: the style, device, precision, engine and so on; outputs are always H.264.
@@ -227,7 +227,7 @@ def _copy_first_frames(path: Path, copy: Path, frames: int) -> tuple[Path, int]:
 
 
 def _time_run(info: VideoInfo, settings: StylizeSettings, frames: int) -> RunTiming:
-    """Run `scenivid stylize` on one frame, to measure startup, and then on all frames."""
+    """Measure the time per frame and peak memory of `scenivid stylize`, with its startup time subtracted."""
     output = info.path.with_name("whole.mp4")
     command = [sys.executable, "-m", "scenivid", "stylize", str(info.path), str(output)]
     command += ["--overwrite", "--quiet", "--style", settings.style, "--device", settings.device]
@@ -255,7 +255,7 @@ def _time_run(info: VideoInfo, settings: StylizeSettings, frames: int) -> RunTim
 def _fraction_of_peak(
     style: str, model: str, baselines: list[Baseline], timings: list[StageTiming]
 ) -> float | None:
-    """Compute `BenchReport.peak_share`, which needs torch and one of the built-in architectures."""
+    """Return the model's FLOP/s at 960x540 divided by the machine's measured peak; None if unknown."""
     ms = next((t.ms_per_frame for t in timings if t.name == "stylize" and t.size == "960x540"), 0)
     if not ms or model == "none" or Path(model).suffix == ".onnx" or find_spec("torch") is None:
         return None

@@ -17,7 +17,7 @@ _POLL_S = 0.01
 
 
 def main(report: str, command: list[str]) -> int:
-    """Run `command`, write its resource usage to `report`, and return its exit status."""
+    """Run `command`, write its CPU seconds and peak bytes to the file `report`; return its exit status."""
     child = subprocess.Popen(command)
     if hasattr(os, "wait4"):
         _, status, usage = os.wait4(child.pid, 0)

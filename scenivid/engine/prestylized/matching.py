@@ -164,7 +164,7 @@ def _describe(
             f"the last stylized frame is reused for {count_noun(missing, 'more frame')} at the end"
         )
     if dropped:
-        details.append(f"{count_noun(dropped, 'painted frame')} left out")
+        details.append(f"{count_noun(dropped, 'stylized frame')} left out")
     source_hz, stylized_hz = (
         len(video.seconds) / max(video.duration_s, 1e-3) for video in (source, stylized)
     )

@@ -70,7 +70,7 @@ class PrestylizedReader:
 
     @property
     def key_frames(self) -> int | Literal["auto"]:
-        """The value for `StylizeSettings.key_frames`: 'auto' if some frames must be interpolated, else 1."""
+        """The frame interpolation setting: 'auto' if some source frames have no stylized frame, else 1."""
         return 1 if self._match is None or self._match.is_new.all() else "auto"
 
     def has_own_frame(self, pts: Fraction) -> bool:
@@ -119,7 +119,7 @@ class PrestylizedReader:
 def open_prestylized(
     settings: StylizeSettings, source: VideoReader, output: Path | None = None
 ) -> Iterator[PrestylizedReader | None]:
-    """Open `settings.painted_film`, or yield None if it isn't set.
+    """Open the video that another program has stylized, or yield None if the settings name none.
 
     Raises:
         InputError, ConfigError: see `PrestylizedReader`.
@@ -139,7 +139,7 @@ def frame_times(reader: VideoReader, rate_hz: Fraction | None = None, max_step: 
 
     Args:
         rate_hz: a frame rate that overrides the video's own timestamps.
-        max_step: see `sequence_positions`.
+        max_step: file numbers count as frame positions if they rise by at most this much on average.
     """
     info, seconds = reader.info, reader.seconds
     if seconds is None:

@@ -1,1 +1,1 @@
-"""The journal and stage states that a run saves as it goes, so that it can be resumed."""
+"""The progress and the stage states that a run saves after each segment, so that it can be resumed."""

@@ -1,6 +1,6 @@
-"""The work folder of an output: the segments that a run has finished, and the journal for resuming it.
+"""The work folder of an output: its finished segments, and the journal that records them for `--resume`.
 
-    .out.mp4.work/journal.json       the fingerprint, the resolved 'auto' settings and the finished segments
+    .out.mp4.work/journal.json       the source, the settings with 'auto' resolved, and the finished segments
                   000000.data …      the encoded segments; or frames/, for an image sequence
                   00000250.states    the state of the stages after that many frames (see `states`)
 
@@ -51,7 +51,7 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Boundary:
-    """A position between two frames from which a run can be resumed. Its fields are keys in the journal."""
+    """A position between two frames from which a run can be resumed. Its fields are keys in journal.json."""
 
     frames: int
     """Number of frames before the boundary."""
@@ -217,13 +217,13 @@ def has_unfinished_parts(output: Path) -> bool:
 
 
 def count_finished_frames(target: Path) -> int:
-    """Count the frames of `target` that an interrupted run has finished, over all of its parts."""
+    """Count the frames of `target` that an interrupted run has finished, summed over all its workers."""
     journals = (_read_values(path.parent) for path in work_folder(target).rglob(_JOURNAL_FILE))
     return sum(segment["frames"] for journal in journals for segment in journal["pieces"])
 
 
 def interrupted_fingerprint(target: Path) -> Fingerprint | None:
-    """Return the fingerprint of the interrupted run that was writing `target`; None if there is none."""
+    """Return the recorded source and settings of an interrupted run for `target`; None if there is none."""
     try:
         return Fingerprint(**_read_values(work_folder(target))["made"])
     except (OSError, ValueError, TypeError, KeyError):
@@ -231,7 +231,7 @@ def interrupted_fingerprint(target: Path) -> Fingerprint | None:
 
 
 def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
-    """Read the journal in `folder`; None if there is none.
+    """Read the progress that an earlier run has saved in the work folder `folder`; None if there is none.
 
     Raises:
         ConfigError: it was written for another source or other settings.
@@ -280,7 +280,7 @@ def legacy_keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
 
 
 def _outdated_feature(target: Path, current: Fingerprint) -> str | None:
-    """If an earlier release rendered the finished frames differently from this one, say what it did."""
+    """Name what an earlier release rendered differently in the unfinished output, for a warning; or None."""
     if (previous := interrupted_fingerprint(target)) is None:
         return None
     before, now = previous.settings, current.settings

@@ -78,7 +78,7 @@ def save_states(states: object, path: Path) -> None:
 
 
 def load_states(path: Path) -> Any:
-    """Read what `save_states` wrote; raise `CheckpointError` if the file is missing, damaged or foreign."""
+    """Read the stage states that `save_states` wrote; raise `CheckpointError` if the file is unusable."""
     try:
         with safe_open(path, "np") as file:
             structure = file.metadata()[_HEADER_KEY]

@@ -1,4 +1,4 @@
-"""Dense correspondences from the pixels of a frame to positions in the exemplars.
+"""Dense correspondences from the pixels of a frame to positions in painted or synthesized keyframes.
 
 Offsets are propagated from frame to frame instead of colours, so that paint is resampled only once. They are
 discontinuous at object boundaries, and are never interpolated across one.
@@ -28,7 +28,7 @@ _MAP_WIDTH = 128
 
 @dataclass(frozen=True, eq=False)
 class Correspondences:
-    """The exemplar, and the position in it, from which each pixel of a frame takes its paint."""
+    """The keyframe, and the position in it, from which each pixel of a frame takes its paint."""
 
     offset: Plane
     """(u, v) in pixels, from the pixel to its position in an exemplar of the frame's size, [2, h, w]."""
@@ -46,13 +46,13 @@ class Correspondences:
         )
 
     def used_indices(self) -> list[int]:
-        """Return the indices of the exemplars that at least one pixel refers to, in ascending order."""
+        """Return the indices of the keyframes that at least one pixel refers to, in ascending order."""
         low, high = int(self.index.min()), int(self.index.max())
         return [n for n in range(low, high + 1) if n in (low, high) or (self.index == n).any()]
 
 
 def identity_map(size: tuple[int, ...], index: int) -> Correspondences:
-    """Return the correspondences of an exemplar's own frame, whose offsets are zero."""
+    """Return the correspondences that map each pixel to the same position in keyframe `index`."""
     offset = np.zeros((2, *size), np.float32)
     return Correspondences(offset, np.full(size, index, np.int16), np.ones(size, np.bool_))
 
@@ -108,7 +108,7 @@ def sample_exemplars(
     mapping: Correspondences,
     interpolation: int = cv2.INTER_LINEAR,
 ) -> Bitmap:
-    """Assemble a frame from one image for each exemplar, all of the frame's size, as `mapping` directs."""
+    """Assemble a frame by sampling each pixel from `images`, one per keyframe, where `mapping` points."""
     first, *others = mapping.used_indices()
     result = warp(images[first], mapping.offset, interpolation)
     for index in others:
@@ -154,7 +154,7 @@ def _fill(
 
 
 def _sample_mapping(mapping: Correspondences, x: Plane, y: Plane) -> Correspondences:
-    """Like `_sample_by_majority`, but with faster bilinear sampling away from object boundaries."""
+    """Sample correspondences at n sub-pixel positions, bilinearly but never across an object boundary."""
     height, width = mapping.index.shape
     x, y = np.clip(x, 0, width - 1), np.clip(y, 0, height - 1)
     offset = np.stack([sample_points(plane, x, y, cv2.INTER_LINEAR) for plane in mapping.offset])
@@ -201,7 +201,7 @@ def _scale_factors(mapping: Correspondences, flow: Plane) -> Plane:
 
 
 def _boundaries(mapping: Correspondences) -> Mask:
-    """Return where a 3 × 3 neighbourhood covers more than one object or exemplar."""
+    """Return where a 3 × 3 neighbourhood covers more than one object, or refers to several keyframes."""
     kernel = np.ones((3, 3), np.uint8)
     du, dv, di = (cv2.morphologyEx(p, cv2.MORPH_GRADIENT, kernel) for p in (*mapping.offset, mapping.index))
     return np.asarray((du > _DISCONTINUITY_PX) | (dv > _DISCONTINUITY_PX) | (di > 0))

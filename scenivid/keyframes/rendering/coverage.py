@@ -54,9 +54,9 @@ class Keyframes:
 
 
 def read_keyframes(index: Path | None) -> Keyframes | None:
-    """Read the keyframes from the tracking index that `StylizeSettings.carried` names.
+    """Read the keyframes' positions from `index`, the main file of a video's cached tracking results.
 
-    Returns None if there is no index, or if an earlier release wrote it.
+    Returns None if there is no such file, or if an earlier release wrote it.
     """
     if index is None:
         return None

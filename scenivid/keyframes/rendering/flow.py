@@ -85,7 +85,7 @@ def static_background(flow: Plane, confidence: Plane) -> Mask:
 
 
 def pin_background(flow: Plane, confidence: Plane) -> Plane:
-    """Fade the flow to zero on the `static_background`."""
+    """Fade the flow to zero on a plain wall or sky behind the subject, unless the camera moves."""
     gain = np.where(static_background(flow, confidence), np.maximum(4 * confidence - 1, 0), np.float32(1))
     return np.asarray(flow * gain)
 
@@ -115,10 +115,11 @@ def figure_mask(alpha: Bitmap) -> Bitmap:
 
 
 def follow_figure(flow: Plane, image: Bitmap, reference: Bitmap, figure: Bitmap, confidence: Plane) -> Plane:
-    """Extend the flow of a figure's interior over its outline, so that the background doesn't drag it.
+    """Extend the flow inside a figure (a large opaque area of a transparent keyframe) over its outline.
 
     Args:
-        flow: from `image` to `reference`. It is kept where it matches the figure better.
+        flow: from `image` to `reference`. At the outline, the background may have dragged it.
+            It is kept where it matches the figure better.
         figure: the `figure_mask` in `reference`.
     """
     kernel = np.ones((_OUTLINE_PX, _OUTLINE_PX), np.uint8)

@@ -92,11 +92,11 @@ def grow_mask(mask: Bitmap, diameter: int = _GROW_PX) -> Bitmap:
 def redraw(
     image: Bitmap, mapping: Correspondences, exemplars: Mapping[int, Exemplar], model: ColourRegressor
 ) -> Bitmap:
-    """Sample a frame's paint from the exemplars, and redraw it where their sources differ from the frame.
+    """Sample a frame's paint from the keyframes, and redraw it where their sources differ from the frame.
 
     Args:
         image: the frame, RGB, [H, W, 3].
-        exemplars: those that `mapping` refers to, at the frame's size and with guides.
+        exemplars: the keyframes that `mapping` refers to, at the frame's size and with `guide` set.
     """
     paint = sample_exemplars({i: e.paint for i, e in exemplars.items()}, mapping, cv2.INTER_CUBIC)
     guide = sample_exemplars({i: e.guide for i, e in exemplars.items() if e.guide is not None}, mapping)
@@ -134,7 +134,7 @@ def add_brush_texture(colours: Plane, texture: Bitmap) -> Plane:
 
 
 def context_box(left: int, top: int, width: int, height: int) -> tuple[slice, slice]:
-    """Return the rows and columns of a rectangle, extended by the context that the regressor needs."""
+    """Return the rows and columns of a rectangle, plus the margin that predicting its colours needs."""
     rows = slice(max(0, top - CONTEXT_PX), top + height + CONTEXT_PX)
     return rows, slice(max(0, left - CONTEXT_PX), left + width + CONTEXT_PX)
 
@@ -187,7 +187,7 @@ def _keep_strokes_intact(weight: Bitmap, change: Bitmap, labels: Bitmap, inside:
 
 
 def _regions(weight: Bitmap) -> Iterator[tuple[tuple[slice, slice], Mask]]:
-    """Yield the `context_box` of each connected area to redraw, and the mask of that area with its ring."""
+    """Yield a padded bounding box for each connected area to redraw, and the area's dilated mask in it."""
     with_ring = cv2.dilate((weight > 0).view(np.uint8), square(2 * _RING_PX + 1))
     count, labels, stats, _ = cv2.connectedComponentsWithStats(with_ring)
     for label in range(1, count):

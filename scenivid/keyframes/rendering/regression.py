@@ -66,7 +66,7 @@ def pixel_features(image: Bitmap, mask: Mask) -> Plane:
 
 @dataclass(frozen=True, eq=False)
 class ColourRegressor:
-    """A multilayer perceptron from `pixel_features` to colours."""
+    """A multilayer perceptron that predicts a pixel's painted colour from the source around it."""
 
     layers: tuple[Plane, ...]
     """Weights of each layer, [inputs + 1, outputs]; the last row is the bias."""

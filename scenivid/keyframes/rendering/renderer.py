@@ -1,8 +1,8 @@
 """Renders any frame of a video from its tracked keyframes.
 
-Tracked frames are a few tenths of a second apart. A frame between two of them composes their correspondences
-with its optical flow to each, and samples the exemplars once; content that they don't show is redrawn. No
-frame depends on another frame's result.
+Correspondences with the keyframes are stored for *tracked frames*, a few tenths of a second apart. A frame
+between two of them composes their correspondences with its optical flow to each, and samples the keyframes
+once; content that they don't show is redrawn. No frame depends on another frame's result.
 """
 
 from __future__ import annotations
@@ -52,10 +52,10 @@ _DECISIVE_ERROR = 8.0
 
 
 class KeyframeRenderer:
-    """Renders frames from a tracking index. It is thread-safe."""
+    """Renders a video's frames from the cached tracking results of its keyframes. It is thread-safe."""
 
     def __init__(self, path: Path) -> None:
-        """Open an index, or the file of a single interval.
+        """Open the main .npz file of a video's tracking results, or that of one part of a shot.
 
         Raises:
             CheckpointError: the file is missing or damaged.
@@ -87,14 +87,14 @@ class KeyframeRenderer:
         return np.ascontiguousarray(np.moveaxis(result, 2, 0), np.float32) / np.float32(255)
 
     def render(self, image: Bitmap, time: Fraction) -> Bitmap:
-        """Render a frame; the result has the channels of `Exemplar.paint`.
+        """Propagate the painted keyframes to a frame; the result is RGB, or premultiplied RGBA for a layer.
 
         Args:
             image: the source frame, RGB, [H, W, 3].
             time: its presentation time. If that is from another video, the frame is located by its content.
 
         Raises:
-            CheckpointError: an interval's file is missing or damaged.
+            CheckpointError: a file of tracking results is missing or damaged.
         """
         size = image.shape[0], image.shape[1]
         neighbours = self._neighbours(storage.rescale(image, storage.tracking_size(*size)), time)
@@ -115,7 +115,7 @@ class KeyframeRenderer:
     def _interpolate(
         self, image: Bitmap, first: int, second: int, t: float, redraws: bool
     ) -> Correspondences:
-        """Compute the correspondences of a frame at the fraction `t` between two tracked frames."""
+        """Map a frame's pixels to the keyframes, at the fraction `t` between two frames with stored maps."""
         reference, before = self._tracked_frame(first)
         size = image.shape[0], image.shape[1]
         image = storage.rescale(image, reference.shape[:2])
@@ -163,7 +163,7 @@ class KeyframeRenderer:
         return flow, np.where(in_bounds(flow), local_error(image, warp(reference, flow)), np.float32(255))
 
     def _neighbours(self, image: Bitmap, time: Fraction) -> tuple[int, int, float]:
-        """Find the tracked frames before and after a frame, and its position between them, 0 to 1."""
+        """Find the frames with stored tracking results around a frame, and its position between, 0 to 1."""
         distances = np.abs(self._thumbnails - storage.index_thumbnail(image)).mean(axis=(1, 2, 3))
         before = max(0, int(np.searchsorted(self._seconds, float(time) + 1e-6)) - 1)
         after = min(before + 1, len(distances) - 1)

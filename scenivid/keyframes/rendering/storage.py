@@ -1,8 +1,8 @@
 """The .npz files that hold the result of tracking painted keyframes, and the cache of rendered frames.
 
-Each interval has a file with its tracked frames, exemplars and regressor, and depends on no other. An index
-in the same folder lists the tracked frames of all intervals. An interval's file is also an index of itself,
-which is the form that earlier releases wrote.
+Each *interval*, a part of a shot between keyframes or scene cuts, has a self-contained file with its
+keyframes, the correspondences of its tracked frames, and its colour model. An *index* file in the same folder
+lists the tracked frames of all intervals. Earlier releases wrote one interval file, which is its own index.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ _OFFSET_STEPS = 32
 
 @dataclass(frozen=True, eq=False)
 class TrackedFrame:
-    """A frame whose correspondences with the exemplars are known."""
+    """A frame for which the position of each pixel in the painted or synthesized keyframes is known."""
 
     time: Fraction
     """Presentation time in seconds."""
@@ -65,7 +65,7 @@ class TrackedFrame:
 
 
 class FrameCache:
-    """A thread-safe disk cache of rendered frames, so that a new keyframe renders only its own intervals."""
+    """A thread-safe disk cache of rendered frames, so that a new keyframe renders only the frames near it."""
 
     def __init__(self) -> None:
         self._bytes_left = _FRAME_CACHE_BYTES
@@ -98,10 +98,11 @@ def save_interval(
     path: Path,
     model: ColourRegressor | None = None,
 ) -> None:
-    """Write an interval's file, consuming `frames`, in any order, before `exemplars`.
+    """Write the keyframes and tracking results of one part of a shot to an .npz file.
 
     Args:
-        model: without one, nothing is redrawn when the interval is rendered.
+        frames: in any order. They are consumed before `exemplars`, the keyframes.
+        model: predicts the paint where tracking fails; without one, nothing is redrawn.
 
     Raises:
         OutputError: the file can't be written.
@@ -129,11 +130,14 @@ def save_interval(
 
 
 def save_index(intervals: Sequence[Path], keyframes: Keyframes, short_side: int, path: Path) -> None:
-    """Write the index of a video's interval files, which are in order of time and in the same folder.
+    """Write the .npz file that lists a video's keyframes, its tracked frames and the files that hold them.
+
+    Args:
+        intervals: the files that `save_interval` wrote, in order of time and in the folder of `path`.
 
     Raises:
-        CheckpointError: an interval's file is damaged.
-        OutputError: the index can't be written.
+        CheckpointError: one of these files is damaged.
+        OutputError: `path` can't be written.
     """
     columns: dict[str, list[NDArray[Any]]] = {"order": [], "times": [], "glances": []}
     for interval in intervals:
@@ -151,7 +155,7 @@ def save_index(intervals: Sequence[Path], keyframes: Keyframes, short_side: int,
 
 @contextmanager
 def open_archive(path: Path) -> Iterator[Mapping[str, NDArray[Any]]]:
-    """Open an interval's file or an index, and give its arrays by name.
+    """Open an .npz file of keyframe tracking results, and yield its arrays by name.
 
     Raises:
         CheckpointError: the file is missing or damaged.
@@ -164,7 +168,7 @@ def open_archive(path: Path) -> Iterator[Mapping[str, NDArray[Any]]]:
 
 
 def read_tracked_frame(path: Path, number: int) -> tuple[Bitmap, Correspondences]:
-    """Read a tracked frame's reference image, which other frames are matched against, and its mapping."""
+    """Read one frame's tracking result: the image to match nearby frames against, and its correspondences."""
     with open_archive(path) as entries:
         steps, packed = np.cumsum(entries[f"shift{number}"], axis=2, dtype=np.int16), entries[f"key{number}"]
         offset = steps.astype(np.float32) / np.float32(_OFFSET_STEPS)
@@ -172,7 +176,7 @@ def read_tracked_frame(path: Path, number: int) -> tuple[Bitmap, Correspondences
 
 
 def read_exemplar(path: Path, index: int, size: tuple[int, int]) -> Exemplar:
-    """Read an exemplar from an interval's file, and resize it to a height and width."""
+    """Read a painted or synthesized keyframe from a file of tracking results, resized to `size`."""
     with open_archive(path) as entries:
         paint = rescale(entries[f"painting{index}"], size)
         guide, labels = entries.get(f"guide{index}"), entries.get(f"labels{index}")
@@ -182,7 +186,7 @@ def read_exemplar(path: Path, index: int, size: tuple[int, int]) -> Exemplar:
 
 
 def read_regressor(path: Path) -> ColourRegressor | None:
-    """Read the regressor from an interval's file; files of earlier releases have none."""
+    """Read the network that predicts painted colours from a file of tracking results; old files have none."""
     with open_archive(path) as entries:
         arrays = [entries[name] for name in sorted(entries) if name.startswith("model")]
     return ColourRegressor(tuple(arrays[1:]), arrays[0]) if arrays else None
@@ -208,7 +212,7 @@ def upgrade_archive(path: Path) -> None:
 
 
 def index_thumbnail(image: Bitmap) -> Bitmap:
-    """Return the thumbnail by which a frame is recognised, [18, 32, 3]."""
+    """Return the thumbnail, [18, 32, 3], by which a frame's tracking result is found from its content."""
     return np.asarray(cv2.resize(image, (32, 18), interpolation=cv2.INTER_AREA), np.uint8)
 
 

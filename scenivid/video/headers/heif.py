@@ -96,7 +96,7 @@ def _primary_item(pitm: bytes) -> int:
 
 
 def _tile_items(iref: bytes, item: int) -> tuple[int, ...]:
-    """The items that `item` is derived from."""
+    """Return the IDs of the tiles of the grid image `item`, from the body of the `iref` box."""
     id_size = 4 if iref[:1] == b"\1" else 2
     for name, body in _boxes(iref[4:]):
         if name == b"dimg" and _read_uint(body, 0, id_size) == item:

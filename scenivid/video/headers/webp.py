@@ -22,7 +22,7 @@ def animation_header(width: int, height: int, alpha: bool, plays: int = 0) -> by
 
 
 def size_field(length: int) -> bytes:
-    """The size field, at byte 4, of a file of `length` bytes."""
+    """Encode the RIFF size field, which is at byte 4 of a WebP file of `length` bytes."""
     return (length - 8).to_bytes(4, "little")
 
 
@@ -68,7 +68,7 @@ def chunks(data: bytes) -> Iterator[tuple[bytes, bytes]]:
 
 
 def chunk(name: bytes, body: bytes) -> bytes:
-    """A chunk, padded to an even length."""
+    """Encode a RIFF chunk: its name, its size and its body, padded to an even length."""
     return name + len(body).to_bytes(4, "little") + body + bytes(len(body) % 2)
 
 

@@ -136,7 +136,7 @@ class _Crop(NamedTuple):
 
 
 def _letterbox(plane: Plane, frame: VideoFrame, info: VideoInfo, diagnostics: ReadDiagnostics) -> _Crop:
-    """The largest centred box with the aspect ratio of `plane`. Notes the first change of size."""
+    """Return the largest centred box of `plane`'s aspect ratio in the frame; report the first resize."""
     (height, width), size = plane.shape, (info.height, info.width)
     if (height, width) == size:
         return _Crop(0, 0, *size)

@@ -39,7 +39,7 @@ def report_damage(
     settings: ReadSettings,
     diagnostics: ReadDiagnostics,
 ) -> None:
-    """Report damaged or missing data in the frames `window`.
+    """Report damaged or missing data that affects the frames whose indices are in `window`.
 
     Raises:
         InputError: the file is truncated or a packet can't be decoded, and `on_error` is 'stop'; or there is
@@ -94,7 +94,7 @@ def _count_gap_frames(timeline: Timeline, window: range, messages: list[str]) ->
 
 
 def _count_missing_tail(info: VideoInfo, timeline: Timeline) -> int:
-    """Frames between the last one and the end that the header announces."""
+    """Count the frames that are missing between the last one and the end time in the file's header."""
     if timeline.announced_end is None:
         return 0
     missing = (timeline.announced_end - timeline.seconds(len(timeline))) * info.rate_hz

@@ -29,7 +29,7 @@ _log = logging.getLogger(__name__)
 
 
 def decoder_threads() -> int:
-    """Threads of a decoder. FFmpeg would start up to 16, which hold 20 MB each at 2160p and mostly wait."""
+    """Return the thread count for a decoder. FFmpeg would start up to 16, which hold 20 MB each at 2160p."""
     return min(max(2, available_cores()), _MAX_THREADS)
 
 
@@ -150,7 +150,7 @@ class _Deinterlacer:
 
 @dataclass
 class _TelecineDetector:
-    """Looks for 3:2 pulldown: of five steps, one repeats the top field and one the bottom field."""
+    """Detects 3:2 pulldown: in every five frames, one repeats the top field and one the bottom field."""
 
     last: npt.NDArray[Any] | None = None
     repeats: list[tuple[bool, bool]] = field(default_factory=list)

@@ -24,7 +24,7 @@ _FAULT_TOLERANCE = 1e-6
 
 
 def serve(commands: BinaryIO, answers: BinaryIO) -> None:
-    """Answer until `commands` end."""
+    """Run decord for each JSON command until the input ends; the module docstring has the protocol."""
     import decord
     import numpy as np
 

@@ -138,12 +138,12 @@ def _read_clips(
 
 
 def max_buffered_frames(info: VideoInfo) -> int:
-    """The number of frames that fit into `GROUP_BYTES`."""
+    """Return how many decoded RGB frames of this video fit into decord's memory limit, `GROUP_BYTES`."""
     return max(1, GROUP_BYTES // (3 * info.width * info.height))
 
 
 def split_at_keyframes(info: VideoInfo, timeline: Timeline, window: range) -> list[range]:
-    """Split `window` into ranges of at most `GROUP_BYTES`, at keyframes where possible."""
+    """Split a range of frames into ranges that fit decord's memory limit, at keyframes where possible."""
     limit = max_buffered_frames(info)
     keys = set(timeline.keys)
     cuts = [index for index in window if timeline.pts[index] in keys and index > window.start]
@@ -248,7 +248,7 @@ def _read(decord: _Decord, group: range, info: VideoInfo, timeline: Timeline) ->
 
 
 def _rounding_mode(info: VideoInfo) -> int:
-    """Which channels swscale's fast conversion rounds down; see `decord_child`."""
+    """Return the channels that decord rounds down when converting to RGB: 0 none, 1 green, 2 all."""
     if info.chroma not in {"420", "422"} or (info.height if info.rotation in (0, 180) else info.width) % 2:
         return 0  # the fast conversion isn't used
     return 1 if info.color.full_range else 2

@@ -8,7 +8,7 @@ from scenivid.errors import InputError
 
 
 class ReadDiagnostics:
-    """Written by the reader's thread and read by the consumer's."""
+    """Collects the notes for the user and the number of lost frames while a source is being read."""
 
     def __init__(self, path: Path, strict: bool = False, initial: ReadDiagnostics | None = None) -> None:
         """Start with a copy of the notes and the lost frames of `initial`; `path` is for messages."""
@@ -38,7 +38,7 @@ class ReadDiagnostics:
         self.loss(f"damaged: {text}", lost)
 
     def loss(self, text: str, lost: int = 0) -> None:
-        """Like `damage`, but the cause isn't the file itself."""
+        """Report a problem other than damage, such as a file that grew; raises InputError in strict mode."""
         if self.strict:
             raise InputError(f"{self._path}: {text} (without --strict, this is only a warning)")
         self.frames_lost += lost

@@ -25,7 +25,7 @@ from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
 @dataclass(frozen=True)
 class PyavSource:
-    """A video file with a known timeline, from which any range of frames can be decoded."""
+    """A video file whose frame timestamps are known, so that PyAV can decode any range of its frames."""
 
     info: VideoInfo
     timeline: Timeline
@@ -41,7 +41,7 @@ class PyavSource:
         return frames_to_clips(self.frames(window, diagnostics), self.info, batch, diagnostics)
 
     def _timed_frames(self, window: range, diagnostics: ReadDiagnostics) -> Iterator[VideoFrame]:
-        """The frames of the window, in order, with their times."""
+        """Decode the frames whose indices are in `window`, set their pts, and report any that are lost."""
         info, timeline, index = self.info, self.timeline, window.start
         if timeline.from_decoding:
             for frame in self._decode_by_index(timeline, window):
@@ -74,7 +74,7 @@ class PyavSource:
         diagnostics.damage(text + (f", and {lost - 1} more" if lost > 1 else ""), lost)
 
     def _decode_by_pts(self, window: range) -> Generator[VideoFrame, None, int]:
-        """Yield frames while they match the timeline; return the first missing index, or the window's end."""
+        """Yield frames while they have the expected pts; return the index of the first frame not yielded."""
         timeline, index = self.timeline, window.start
         first, last = timeline.pts[window.start], timeline.pts[window.stop - 1]
         packet_times = set(timeline.pts)

@@ -94,7 +94,7 @@ class VideoReader:
 
     @property
     def stores(self) -> bool:
-        """Whether `stored_clips` can be called."""
+        """Whether `stored_clips` can yield this source's frames as 8-bit 4:2:0, without RGB conversion."""
         return self._produce_stored is not None and not self.profile
 
     def stored_clips(self, batch: int) -> Iterator[StoredClip]:

@@ -38,7 +38,7 @@ class Resizer:
 
 
 def _scale_planes(planes: Pixels, size: tuple[int, int], scaler: VideoReformatter) -> Pixels:
-    """Scale the last two axes."""
+    """Resize images, [..., H, W] of uint8 or uint16, to the height and width `size`."""
     height, width = size
     result = np.empty((*planes.shape[:-2], *size), planes.dtype)
     name = "gray" if planes.dtype == np.uint8 else "gray16le"

@@ -15,7 +15,7 @@ ON_ERROR = ("stop", "skip", "keep")
 
 @dataclass(frozen=True)
 class ReadSettings:
-    """The user's choices for reading."""
+    """Options for reading a source: its size limit, deinterlacing, frame rate and handling of damage."""
 
     max_pixels: int = MAX_PIXELS
     """Frames with more pixels than this are rejected from their header, before decoding."""

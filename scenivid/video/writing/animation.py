@@ -74,7 +74,7 @@ class AnimationWriter(VideoWriter):
             )
 
     def _stored_duration(self, begin: Fraction, end: Fraction) -> Fraction:
-        """Seconds between two times as the file stores them."""
+        """Return the seconds between two times after both are rounded to the output's time base."""
         ticks = round((end - self._first) / self._tick) - round((begin - self._first) / self._tick)
         return ticks * self._tick
 

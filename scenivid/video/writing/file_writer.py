@@ -45,7 +45,7 @@ _PRIMING = Fraction(1, 10)
 
 
 class FileWriter(VideoWriter):
-    """Encodes frames and copies the source's other tracks; `open_writer` describes the arguments."""
+    """Writes a video file: encodes the frames and copies the source's other tracks. See `open_writer`."""
 
     def __init__(
         self,

@@ -23,7 +23,7 @@ class VideoWriter(HasBitDepth, ABC):
 
     @property
     def ticks(self) -> dict[str, Any]:
-        """The JSON-serializable timestamp state, for `WorkDirectory.ticks`."""
+        """The JSON-serializable state from which a resumed run continues the output's timestamps."""
         return {}
 
     def skip(self, clip: Clip | StoredClip) -> None:
@@ -38,7 +38,7 @@ class VideoWriter(HasBitDepth, ABC):
 
     @abstractmethod
     def write(self, clip: Clip | StoredClip) -> None:
-        """Append frames of the size given to `open_writer`, of `depth` or in the layout `stored`.
+        """Append frames. They have the output's size, and are RGB of dtype `depth` or 4:2:0 as `stored`.
 
         Raises:
             OutputError: the disk is full, or the encoder or the container refuses.

@@ -105,7 +105,7 @@ Sink = FileSink | StandardOutput
 
 
 class _StreamWriter(VideoWriter):
-    """The base class of writers to a `Sink`."""
+    """The base class of writers that send frames to a file or the standard output as a byte stream."""
 
     def __init__(self, sink: Sink, info: VideoInfo, reason: str) -> None:
         self._sink, self._info = sink, info

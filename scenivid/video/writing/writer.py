@@ -28,7 +28,7 @@ from scenivid.video.writing.video_track.segments import WorkDirectory
 
 @dataclass(frozen=True)
 class WriterSettings:
-    """The user's choices for a result."""
+    """The options for writing an output: its codec, quality, encoder, pixel format and so on."""
 
     codec: str | None = None
     """A name in `CODECS`; None for the container's default."""

@@ -55,7 +55,7 @@ def grid_reader(path: Path, settings: ReadSettings) -> VideoReader:
 
 
 def _read_layout(path: Path, settings: ReadSettings) -> tuple[HeifGrid, VideoInfo, VideoInfo]:
-    """The grid, and descriptions of the whole image and of one tile."""
+    """Return the tile layout of a HEIC or AVIF image, the image's description, and that of one tile."""
     grid = read_grid(path)
     if grid is None:
         raise InputError(

@@ -22,7 +22,7 @@ _SRGB_TOLERANCE = 2
 
 
 class _Conversion(NamedTuple):
-    """From a profile to sRGB."""
+    """The transforms that convert pixels from one ICC profile to sRGB."""
 
     transform: ImageCms.ImageCmsTransform
     """Used for 8-bit images."""
@@ -54,7 +54,7 @@ def read_profile(path: Path) -> bytes:
 
 
 def clip_to_srgb(clip: Clip, profile: bytes) -> Clip:
-    """`to_srgb` for frames."""
+    """Convert each frame of a clip from the ICC profile `profile` to sRGB."""
     converted = np.stack([to_srgb(interleave(frame), profile) for frame in clip.array])
     return Clip(np.moveaxis(converted, 3, 1), clip.pts, clip.durations, clip.opacity)
 

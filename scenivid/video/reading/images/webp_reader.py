@@ -127,6 +127,6 @@ def webp_reader(
 
 
 def _frame_durations_ms(data: bytes) -> tuple[int, ...]:
-    """The duration for which browsers show each frame."""
+    """Return how many milliseconds browsers show each frame of the animated WebP file `data`."""
     stored = (int.from_bytes(body[12:15], "little") for name, body in webp.chunks(data) if name == b"ANMF")
     return tuple(BROWSER_DELAY_MS if length <= FAST_DELAY_MS else length for length in stored)

@@ -28,7 +28,7 @@ def check_integrity(path: Path) -> ContainerIntegrity:
 
 
 def _check_gif(file: BinaryIO, length: int) -> ContainerIntegrity:
-    """Count the images up to the trailer. Encoders fill every data block of an image except the last."""
+    """Check the block structure of a GIF and count its frames. Only a frame's last block may be short."""
     head = file.read(13)
     if len(head) < 13:
         return ContainerIntegrity(intact=False)

@@ -47,7 +47,7 @@ def check_mov(file: BinaryIO, length: int) -> ContainerIntegrity:
 
 
 def find_moov(file: BinaryIO) -> tuple[int, int]:
-    """Offset and size of the index; (0, 0) if there is none."""
+    """Return the offset and size of the moov box (an MP4 or MOV file's index); (0, 0) if there is none."""
     pos, length = 0, file.seek(0, SEEK_END)
     while pos + 8 <= length:
         file.seek(pos)
@@ -136,7 +136,7 @@ def _all_samples_in_chunks(tables: dict[bytes, bytes], count: int) -> bool:
 
 
 def _counts_valid(times: bytes, count: int) -> bool:
-    """Whether no entry of a time table covers more samples than the track has."""
+    """Whether no entry of an stts or ctts box covers more than the track's `count` samples."""
     return not count or all(_uint32(times, pos) <= count for pos in range(8, len(times) - 7, 8))
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class ContainerIntegrity:
-    """What a check has found; the defaults mean that nothing is wrong."""
+    """The result of checking a container file's structure; the defaults mean that nothing is wrong."""
 
     intact: bool = True
     """Whether the structure around the frames is free of corruption."""

@@ -35,7 +35,7 @@ class Discontinuity:
 
 @dataclass(frozen=True)
 class StreamClock:
-    """Turns the times of a file's packets into one continuous time."""
+    """The timestamp discontinuities of a file, with the offsets that make its timestamps continuous."""
 
     discontinuities: tuple[Discontinuity, ...] = ()
     """In file order; empty for nearly every file."""
@@ -60,7 +60,7 @@ def may_restart(container: InputContainer) -> bool:
 
 
 def read_clock(packets: Iterable[Packet[Any]], video_index: int) -> StreamClock:
-    """Find the discontinuities of a file.
+    """Find the points at which a file's timestamps jump, and the offset that removes each jump.
 
     Args:
         packets: of all audio and video tracks, in the order of the file, times as stored.
@@ -112,7 +112,7 @@ def make_continuous(packets: Iterator[Packet[Any]], clock: StreamClock) -> Itera
 
 
 def scan_clock(container: InputContainer, video_index: int) -> StreamClock:
-    """Find the discontinuities of `container` if its format allows any, which reads it to its end."""
+    """Find the timestamp discontinuities of an MPEG stream by reading all of it; other formats have none."""
     if not may_restart(container):
         return StreamClock()
     streams = [*container.streams.video, *container.streams.audio]

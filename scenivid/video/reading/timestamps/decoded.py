@@ -57,7 +57,7 @@ def max_duration(container: InputContainer, stream: VideoStream) -> Fraction | N
 def count_missing_frames(
     path: Path, stream_index: int, integrity: ContainerIntegrity, timeline: Timeline
 ) -> int:
-    """Count the frames that the packets or the index promise, but that `decode_timeline` didn't find."""
+    """Count the frames that the container lists or has packets for, but that decoding didn't produce."""
     decoded = len(timeline) + len(timeline.failures)
     with open_container(path) as container:
         stream = container.streams[stream_index]
@@ -127,7 +127,7 @@ def _count_undecoded(times: list[tuple[int, int]], first_key_pts: int, timeline:
 
 
 def _count_missing_at_end(times: list[tuple[int, int]], length: int | None) -> int:
-    """Frames between the last one and the end of a track whose own header says how long it is.
+    """Count the frames missing between a track's last packet and the end that its header states.
 
     Args:
         times: presentation time and duration of each packet, in the track's ticks.

@@ -140,7 +140,7 @@ def _extrapolate_end(times: list[int | None], step: int) -> list[int | None]:
 
 
 def _best_effort(stamps: Sequence[FrameTimestamps]) -> list[int | None]:
-    """FFmpeg's best effort: of presentation and decoding time, the one that went backwards less often."""
+    """Choose each frame's pts or dts, whichever has gone backwards less often, as FFmpeg does."""
     best: list[int | None] = []
     faulty_pts = faulty_dts = 0
     last_pts = last_dts = -(2**62)
@@ -161,7 +161,7 @@ def _best_effort(stamps: Sequence[FrameTimestamps]) -> list[int | None]:
 
 
 def _interpolate(times: Sequence[int | None], step: int) -> list[int]:
-    """Keep the longest increasing subsequence with a tick for every frame, and interpolate the rest."""
+    """Make timestamps strictly increasing: keep the longest consistent subsequence, interpolate the rest."""
     known = {index: time for index, time in enumerate(times) if time is not None}
     # If each frame has its own tick, time minus index never decreases.
     anchors = _longest_run({index: time - index for index, time in known.items()})

@@ -1,4 +1,4 @@
-"""Reading a stream's timeline from its packets if they are reliable, and otherwise by decoding."""
+"""Reading the timestamps of all frames: from the packets if they are reliable, and otherwise by decoding."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def _timeline_from_packets(
     clock: StreamClock,
     integrity: ContainerIntegrity,
 ) -> Timeline | None:
-    """Build the timeline from the packets' timestamps; None if they are implausible."""
+    """Read the frames' timestamps from the packets, without decoding; None if they are implausible."""
     shown: list[tuple[int, int]] = []
     keys: list[int] = []
     corrupt: list[int] = []

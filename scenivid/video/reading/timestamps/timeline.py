@@ -13,7 +13,7 @@ from scenivid.video.reading.timestamps.clock import StreamClock
 
 @dataclass(frozen=True)
 class Timeline:
-    """Every frame that a stream shows, in presentation order."""
+    """The timestamps of all frames of a video stream, in presentation order, and any damage found."""
 
     time_base: Fraction
     """Unit of all times here, in seconds."""
@@ -62,7 +62,7 @@ class Timeline:
         return range(first, max(first, last))
 
     def keys_before(self, pts: int) -> tuple[int, ...]:
-        """Keyframes at or before `pts`, increasing."""
+        """Return the timestamps of the keyframes at or before `pts`, in increasing order."""
         return self.keys[: bisect_right(self.keys, pts)]
 
 

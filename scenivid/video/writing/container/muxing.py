@@ -78,11 +78,11 @@ class Muxer:
             raise
 
     def begin(self, begin: Fraction | None) -> None:
-        """Start reading the other tracks; see `SourceTracks.begin`."""
+        """Start reading the source's other tracks at `begin` seconds (None: the start); write any cover."""
         self.mux(self._tracks.begin(begin))
 
     def mux(self, packets: Iterable[Packet[Any]]) -> None:
-        """Write packets.
+        """Write encoded packets to the output file.
 
         Raises:
             OutputError: the disk is full, or the container refuses.

@@ -27,7 +27,7 @@ ENCODERS = ("auto", "cpu", "gpu")
 
 @dataclass(frozen=True)
 class SoftwareEncoder:
-    """An encoder on the CPU."""
+    """An FFmpeg encoder that runs on the CPU, with its options and thread limits."""
 
     name: str
     """FFmpeg's name."""

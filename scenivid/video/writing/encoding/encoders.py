@@ -32,7 +32,7 @@ _LARGE = 1280 * 720
 
 @dataclass(frozen=True)
 class Encoding:
-    """How frames are compressed."""
+    """The codec, encoder, pixel format and encoder options that were chosen for an output."""
 
     codec: Codec
     encoder: str
@@ -48,7 +48,7 @@ class Encoding:
 
     @property
     def depth(self) -> Depth:
-        """Pixels that the writer takes: uint8, or uint16 where more than 8 bits are stored."""
+        """The dtype of the pixels to write: uint8, or uint16 if more than 8 bits are stored."""
         return np.uint16 if self.deep else np.uint8
 
     @property

@@ -31,7 +31,7 @@ from scenivid.video.writing.encoding.encoders import Encoding
 
 
 class GifQuantizer:
-    """FFmpeg's palettegen and paletteuse over single frames, so that memory stays bounded."""
+    """Reduces each frame to a GIF palette of its own, with FFmpeg's palettegen and paletteuse."""
 
     def __init__(self, width: int, height: int, time_base: Fraction, alpha: bool = False) -> None:
         """With `alpha`, one palette entry is reserved for pixels that are more than half transparent."""

@@ -58,7 +58,7 @@ def extract_captions(info: VideoInfo, clock: StreamClock) -> list[InputContainer
 
 
 def _collect_words(packets: Iterable[Packet[Any]], probe_frames: int | None) -> dict[int, CaptionWords]:
-    """The caption data of each field: 0, 1 or `_CTA_708`."""
+    """Extract the caption bytes of video packets, by field (0 or 1; 2 for CTA-708) and then by time."""
     fields: dict[int, CaptionWords] = {}
     for number, packet in enumerate(packets):
         if number == probe_frames and not fields:
@@ -74,7 +74,7 @@ def _collect_words(packets: Iterable[Packet[Any]], probe_frames: int | None) -> 
 
 
 def _parse_words(data: bytes) -> Iterator[tuple[int, int, bytes]]:
-    """Ticks after the frame, field and two bytes of each caption word in a packet."""
+    """Yield the delay (in 1/90000 s), the field and the two bytes of each caption code in a packet."""
     for match in _BROADCAST.finditer(data):
         words = data[match.end() : match.end() + 3 * (match[1][0] & 31)]
         for pos in range(0, len(words) - 2, 3):

@@ -66,7 +66,7 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
 
 
 def named_layout(stream: AudioStream) -> str:
-    """The layout of the channels; some sources count them without naming them."""
+    """Return FFmpeg's name of an audio stream's channel layout, turning '6 channels' into '5.1'."""
     name = stream.codec_context.layout.name
     return _UNNAMED_LAYOUTS.get(name, name)
 
@@ -100,7 +100,7 @@ class OutputTrack(ABC):
         """The packets to mux for a packet of the source."""
 
     def finish(self, window: TrimRange) -> Iterator[Packet[Any]]:
-        """The packets to mux after the last one."""
+        """Flush the track, and return the packets that remain to be muxed after the source has ended."""
         return iter(())
 
     def notes(self) -> list[str]:
@@ -135,7 +135,7 @@ class CopiedTrack(OutputTrack):
 
     @staticmethod
     def fits(stream: Stream, muxer: str, first: Packet[Any] | None) -> bool:
-        """Whether FFmpeg writes a whole file with this track and, if it is given, this packet."""
+        """Whether the container format `muxer` can store this track, tested by muxing its `first` packet."""
         try:
             track = CopiedTrack(stream, muxer)
         except (FFmpegError, ValueError):

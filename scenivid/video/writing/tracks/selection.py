@@ -31,7 +31,7 @@ from scenivid.video.writing.tracks.subtitles import ConvertedSubtitles
 
 @dataclass
 class TrackSelection:
-    """The tracks that are written, and how."""
+    """The source's tracks, covers and captions to write, each with how it is copied or converted."""
 
     tracks: dict[int, OutputTrack] = field(default_factory=dict)
     """The tracks written, by their index in the source."""
@@ -180,7 +180,7 @@ def _make_track(stream: Stream, first: Packet[Any] | None, container: ContainerF
 
 
 def _first_packets(path: Path) -> dict[int, Packet[Any]]:
-    """The first packet of each audio track by index; none of a track without any."""
+    """Return the first packet of each audio track, by stream index; empty tracks are left out."""
     packets: dict[int, Packet[Any]] = {}
     with open_container(path, skip_decode=True) as source, contextlib.suppress(FFmpegError, OSError):
         missing = {stream.index: stream for stream in source.streams.audio}

@@ -123,13 +123,13 @@ class SourceTracks:
 
     @property
     def offset_units(self) -> list[int]:
-        """Ticks per second of the tracks that start later than zero."""
+        """The time base denominators of the tracks that start later than zero, for the MP4 timescale."""
         streams = [track.stream for track in self._tracks.values()]
         return [s.time_base.denominator for s in streams if s.time_base and (s.start_time or 0) > 0]
 
     @property
     def cover(self) -> bytes | None:
-        """The cover image that must be added to the index of the finished file, if any."""
+        """The cover image to add to a MOV file after muxing, which FFmpeg can't do; otherwise None."""
         atom = self._container.covers == "atom"
         return next((data for _, data in self._selection.covers), None) if atom else None
 
@@ -156,7 +156,7 @@ class SourceTracks:
         return kept
 
     def add_before(self, output: OutputContainer) -> None:
-        """Add the tracks that come before the video, so that the order stays."""
+        """Add the tracks that precede the video in the source, so that the output keeps their order."""
         self._add(output, range(self._info.stream_index))
 
     def add_after(self, output: OutputContainer, window: TrimRange) -> None:

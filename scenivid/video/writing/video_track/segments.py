@@ -22,7 +22,7 @@ from scenivid.errors import OutputError
 
 @dataclass(frozen=True)
 class Segment:
-    """A finished segment."""
+    """The number, frame count, size and checksum of one encoded segment of an output."""
 
     number: int
     frames: int
@@ -71,7 +71,7 @@ class SegmentFileWriter:
             self._entries.append((len(content), packet.pts, packet.is_keyframe))
 
     def close(self) -> Segment:
-        """Write the index and flush both files to disk.
+        """Write the JSON list of packets, flush it and the data to disk, and describe the segment.
 
         Raises:
             OSError: the disk is full, or the like.
@@ -100,7 +100,7 @@ class SegmentIndex:
 
 
 def read_index(folder: Path, segment: Segment) -> SegmentIndex:
-    """Read and validate a segment's index; raises OutputError if it is damaged."""
+    """Read the size, pts and keyframe flag of a segment's packets; raises OutputError if it is damaged."""
     try:
         entries = json.loads(_index_path(folder, segment).read_text(encoding="utf-8"))
         sizes, pts, keys = zip(*entries, strict=True)

@@ -24,7 +24,7 @@ Times = NDArray[np.int64]
 
 
 class TickCounter:
-    """Converts frame times to integer ticks of the output, and tracks each frame's duration.
+    """Converts frame times to ticks (integer units of the output's time base), and tracks durations.
 
     A frame is shown until the next one begins; the last one for as long as the source says, or else
     as long as the one before it.
@@ -82,7 +82,7 @@ class TickCounter:
         return self._lengths.pop(tick, self.last_length)
 
     def state(self) -> dict[str, Any]:
-        """The JSON-serializable state."""
+        """Return the counter's state as JSON-serializable values, for `restore` in a resumed run."""
         return {
             "exact": self.exact,
             "first": None if self.first is None else str(self.first),
@@ -140,7 +140,7 @@ def packet_timing(groups: Sequence[Times], last_length: int, exact_end: bool) ->
 
 
 def _reorder_depth(group: Times) -> int:
-    """The most positions by which a packet follows its display position in decoding order."""
+    """Return the B-frame delay: the most positions by which a packet is decoded later than it is shown."""
     return int(np.max(np.arange(len(group)) - np.argsort(np.argsort(group))))
 
 
