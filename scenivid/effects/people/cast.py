@@ -18,7 +18,6 @@ from scenivid.effects.people.paints import (
     measure,
     measure_clothes,
     mix,
-    saturate,
     skin_colour,
 )
 from scenivid.effects.people.parsing import Parts, PartsUpdate
@@ -29,8 +28,9 @@ from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, HAIR, HAT, S
 
 MOST_PEOPLE = 12
 """People who get paints of their own; the largest are chosen."""
-_FULL_BEARD_AREA = 1.85, 2.2
-"""In square head units. A moustache with stubble covers up to 1.8, and a full beard 2 to 6."""
+_FULL_BEARD_AREA = 1.85, 2.05
+"""In square head units. A moustache with stubble covers up to 1.8, and a full beard 2 to 6. A chin that is
+much darker than the skin counts as additional area."""
 FAINT_BEARD = 0.025, 0.1
 """The parser gives a thin moustache only such low probabilities; from these on, its colour decides."""
 _STEP = 3
@@ -68,11 +68,7 @@ class Person:
         """The RGB in which one of the classes in `paints` is drawn; `white` is that of `Cast`."""
         if part == SKIN:
             return skin_colour(self.paints[SKIN], self.skin_gains)
-        colour = material_colour(self.paints[part], white)
-        if part == FACIAL_HAIR and SKIN in self.paints:
-            stubble = saturate(self.colour(SKIN, white), 0.8) * 0.86
-            return mix(stubble, colour, self.beard_density)
-        return colour
+        return material_colour(self.paints[part], white)
 
     def reflection(self, grid: View) -> Array:
         """The affine map that mirrors a grid about the line through the mouth and the chin."""
@@ -272,7 +268,11 @@ def _measure_person(person: Person, classes: dict[int, Array], image: _Sampled) 
     skin = image.paint(person.paints.get(SKIN), face, 0.52)
     if skin and skin.observations <= SETTLED and (body := image.paint(None, bare, 0.54)):
         share, gains = 1 / skin.observations, (body.filmed + 0.02) / (skin.filmed + 0.02)
-        full = ramp(beard.sum() / unit**2, *_FULL_BEARD_AREA)
+        chin = beard & (abs(x - person.mouth_x) < 0.45) & (abs(y - 1.45) < 0.15)
+        darkness = (
+            -np.median(unlike_skin(image.tones, classes[SKIN], skin, unit)[chin, 0]) if chin.any() else 0
+        )
+        full = ramp(beard.sum() / unit**2 + 0.7 * ramp(darkness, 0.9, 1.3), *_FULL_BEARD_AREA)
         person = replace(
             person,
             skin_gains=mix(person.skin_gains, gains, share),

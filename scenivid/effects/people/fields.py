@@ -154,11 +154,12 @@ def _skin_shadow(
 
 
 def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Array:
-    """Where facial hair is drawn. The parser includes stubble, so a moustache is told from it by colour."""
-    beard = parts.probabilities[FACIAL_HAIR].copy()
-    window = window_of(beard > FAINT_BEARD[1], round(1.2 * unit))
-    if window is None or person.full_beard == 1:
-        return np.asarray(1.25 * beard)
+    """Where facial hair is solid. The parser includes stubble, so a moustache is told from it by colour."""
+    beard = 1.25 * person.full_beard * parts.probabilities[FACIAL_HAIR]
+    window = window_of(parts.probabilities[FACIAL_HAIR] > FAINT_BEARD[1], round(1.2 * unit))
+    dense = ramp(person.beard_density, 0.25, 0.5) * (1 - person.full_beard)
+    if window is None or not dense:
+        return beard
     shift = translation(window[1].start, window[0].start)
     reflection = compose(invert(shift), compose(person.reflection(parts.grid), shift))
 
@@ -167,21 +168,23 @@ def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Arr
         mirrored = warp_affine(plane, reflection, plane.shape)
         return mix(np.minimum(plane, mirrored), np.maximum(plane, mirrored), share)
 
-    zone = symmetric(fast_blur(np.sqrt(beard[window]), 0.05 * unit + 0.3), 0.6) ** 2
-    zone *= parts.probabilities[SKIN][window] + beard[window]
-    found = ramps(zone, 0.05, 0.35)
-    if dense := ramp(person.beard_density, 0.25, 0.5):
-        skin, colours = person.paints[SKIN], np.dstack([plane[window] for plane in tones])
-        axis = centre_of(person.paints[FACIAL_HAIR]) - centre_of(skin)
-        along = (
-            unlike_skin(colours, parts.probabilities[SKIN][window], skin, unit) @ axis / (axis @ axis + 1e-3)
-        )
-        along = symmetric(fast_blur(along.clip(0, 1), 0.025 * unit + 0.4), 0.4)
-        # A highlight must not make a hole.
-        along = cv.morphologyEx(along, cv2.MORPH_CLOSE, np.ones((2 * int(0.05 * unit) + 1,) * 2, np.uint8))
-        found = mix(found, ramps(zone, *FAINT_BEARD) * ramps(along + 0.18 * zone, 0.5, 0.9), dense)
-    beard[window] = mix(found, 1.25 * beard[window], person.full_beard)
-    return np.asarray(beard)
+    skin, hair = (parts.probabilities[part][window] for part in (SKIN, FACIAL_HAIR))
+    zone = symmetric(fast_blur(np.sqrt(hair), 0.05 * unit + 0.3), 0.6) ** 2 * (skin + hair)
+    paint, colours = person.paints[SKIN], np.dstack([plane[window] for plane in tones])
+    axis = centre_of(person.paints[FACIAL_HAIR]) - centre_of(paint)
+    along = unlike_skin(colours, skin, paint, unit) @ axis / (axis @ axis + 1e-3)
+    along = symmetric(fast_blur(along.clip(0, 1), 0.025 * unit + 0.4), 0.4)
+    # A highlight must not make a hole.
+    along = cv.morphologyEx(along, cv2.MORPH_CLOSE, np.ones((2 * int(0.05 * unit) + 1,) * 2, np.uint8))
+    x, y = person.coordinates(View(compose(parts.grid.matrix, shift), zone.shape))
+    x -= person.mouth_x
+    found = ramps(zone, *FAINT_BEARD) * ramps(along + 0.18 * zone, 0.5, 0.9)
+    for radius in np.hypot(x / 0.95, (y - 1.0) / 0.42), np.hypot(x / 0.42, (y - 1.75) / 0.42):
+        # A moustache or a goatee covers the middle of the face. Other specks are left to the stubble.
+        shape = found * ramps(radius, 1.15, 0.95)
+        area = np.count_nonzero((shape > 0.45) & (abs(x) < 0.4)) / unit**2
+        beard[window] += dense * shape * ramp(area, 0.08, 0.12)
+    return beard
 
 
 def _add_hair(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -10,6 +10,7 @@ import numpy as np
 from scenivid.effects.people.cel import Cel, Mask, stroke
 from scenivid.effects.people.face import JAW, LIP_BOTTOM, LIP_TOP, Face
 from scenivid.effects.people.geometry import Array, Patch, View, bounds, curve, invert, map_points
+from scenivid.effects.people.paints import mix
 from scenivid.effects.people.palette import SKIN_INK, SKIN_SHADOW
 from scenivid.effects.people.parsing import Parts
 from scenivid.effects.people.shapes import Material, Shapes
@@ -19,6 +20,10 @@ from scenivid.imaging.resampling import resize
 
 _CLOTH_SHADOW, _HAIR_SHADOW, _INK = (0.77, 0.76, 0.84), (0.66, 0.63, 0.72), (0.3, 0.26, 0.32)
 """Filters for `Cel.multiply`; shadows are a little bluer than the paint."""
+_STUBBLE = 0.6, 0.6, 0.64
+"""The filter for the densest stubble."""
+_STUBBLE_ROWS = (0.38, 9), (0.58, 15), (0.77, 21), (0.94, 27)
+"""Each row of stubble strokes: its position from the mouth (0) to the jaw (1), and its number of strokes."""
 _AROUND_EYES = [70, 9, 300, 265, 449, 6, 229, 35]
 """Mesh points inside which everything is skin, under the drawn eyes."""
 _JAW_REACH = 1.7
@@ -44,11 +49,8 @@ class Figures:
         """
         self._clear_wisps()
         self._draw_clothes()
-        lower_face, ink = self._draw_skin(faces)
+        lower_face = self._draw_skin(faces)
         beard, _ = self._draw_hair(self.shapes.beard)
-        self.frame.multiply(
-            ink * beard, SKIN_INK, 1 - self.shapes.beard.ink / 0.75
-        )  # lines show through stubble
         _, hair = self._draw_hair(self.shapes.hair)
         # Anime draws the eyes over the tips of a fringe, but not over hair that really hides them.
         lower_face.erase(hair.inside(-0.05 * self.shapes.unit))
@@ -63,8 +65,11 @@ class Figures:
 
     def _distance(self, patch: Patch, like: Mask | None = None) -> Mask:
         """A shape's signed distance in the current frame, in its pixels."""
-        cel, warp = self.frame.through(self.parts.current_grid.matrix), self.parts.warp
-        return cel.image(patch if warp is None else warp.move(patch), 1 / cel.pixel, like)
+        cel = self.frame.through(self.parts.current_grid.matrix)
+        return cel.image(self._moved(patch), 1 / cel.pixel, like)
+
+    def _moved(self, patch: Patch) -> Patch:
+        return patch if self.parts.warp is None else self.parts.warp.move(patch)
 
     def _cover(self, patch: Patch, within: Mask) -> Mask:
         return self._distance(patch, within).inside() * within
@@ -76,8 +81,7 @@ class Figures:
 
     def _clear_wisps(self) -> None:
         """Paint the background over the filmed hair that would show outside the outline."""
-        grid, warp = self.parts.current_grid, self.parts.warp
-        patch = self.shapes.wisps if warp is None else warp.move(self.shapes.wisps)
+        grid, patch = self.parts.current_grid, self._moved(self.shapes.wisps)
         if min(height := len(patch.values), width := patch.values.shape[1]) < 8:
             return
         left, top = max(patch.left - 12, 0), max(patch.top - 12, 0)
@@ -101,8 +105,8 @@ class Figures:
         ink.add(self._cover(self.shapes.lines, cover), 0.85)
         self.frame.multiply(ink, _INK)
 
-    def _draw_skin(self, faces: Faces) -> tuple[Mask, Mask]:
-        """Draw the skin, and return its coverage and that of its lines."""
+    def _draw_skin(self, faces: Faces) -> Mask:
+        """Draw the skin, and return its coverage."""
         region = self.shapes.skin
         edge = self._distance(region.edge)
         cover, ink = edge.inside(self._pen / 2), edge.border(self._pen)
@@ -144,9 +148,22 @@ class Figures:
         ink.add(rims)
         self._paint(cover, region.colour)
         self.frame.multiply(shade, SKIN_SHADOW)
+        self._draw_stubble(faces, cover, ink)
         self.frame.paint(lenses, self.shapes.lens_colour)
         self.frame.multiply(ink, SKIN_INK)
-        return cover, ink
+        return cover
+
+    def _draw_stubble(self, faces: Faces, skin: Mask, ink: Mask) -> None:
+        """Tint the skin, and add short strokes to `ink`. They are attached to the landmarks."""
+        if not self.shapes.stubble.values.size:
+            return
+        density = self.frame.through(self.parts.current_grid.matrix).image(self._moved(self.shapes.stubble))
+        density *= skin
+        self.frame.multiply(density * density, _STUBBLE)
+        for face, _, opacity in faces:
+            head = self.frame.through(face.matrix)
+            strokes = head.shape(*_stubble_strokes(face, max(0.011, 0.5 * head.pixel)))
+            ink.add(strokes * replace(density, values=ramps(density.values, 0.12, 0.6)), 0.85 * opacity)
 
     def _draw_hair(self, region: Material) -> tuple[Mask, Mask]:
         """Draw hair or a beard, and return its coverage and its signed distance."""
@@ -159,6 +176,25 @@ class Figures:
         ink.add(self._cover(self.shapes.lines, cover), 0.8)
         self.frame.multiply(ink, _INK, region.ink)
         return cover, edge
+
+
+def _stubble_strokes(face: Face, half_width: float) -> Array:
+    """Thin diamonds on the upper lip, chin and cheeks that point away from the nose, [n, 4, 2]."""
+    mesh, jaw, lip = face.mesh, curve(face.outline[: len(JAW)]), curve(face.mesh[LIP_TOP])
+    mouth = curve(mesh[LIP_BOTTOM])
+
+    def spaced(path: Array, count: int, margin: float) -> Array:
+        return path[np.linspace(margin * len(path), (1 - margin) * len(path) - 1, count).astype(int)]
+
+    rows = [mix(spaced(mouth, count, 0), spaced(jaw, count, 0.08), share) for share, count in _STUBBLE_ROWS]
+    rows.append(spaced(lip, 10, 0.02) + 0.42 * (mesh[2] - mesh[0]))
+    centres = np.concatenate(rows)
+    x, y, size = np.random.default_rng(0).uniform(-1, 1, (3, len(centres), 1))
+    centres += np.hstack([0.02 * x, 0.025 * y])
+    along = (centres - mesh[6]) * (0.7, 1)
+    along /= np.linalg.norm(along, axis=1, keepdims=True) + 1e-6
+    across, along = along[:, ::-1] * (half_width, -half_width), along * (0.052 + 0.014 * size)
+    return np.stack([centres - along, centres + across, centres + along, centres - across], 1)
 
 
 def shape_jaw(head: Cel, face: Face, amount: float) -> None:

@@ -160,7 +160,7 @@ def material_colour(paint: Paint, white: float) -> Array:
     filmed, styled = paint.filmed * paint.light, paint.styled + 0.005
     luma = float(filmed @ LUMA)
     colour = saturate(mix(filmed, styled * luma / (styled @ LUMA), 0.2) * 1.13, 1.2)
-    return np.asarray((colour + white * ramp(luma, 0.5, 0.0) * np.array([0.085, 0.08, 0.11])).clip(0, 0.97))
+    return np.asarray((colour + white * ramp(luma, 0.5, 0.0) * np.array([0.06, 0.055, 0.08])).clip(0, 0.97))
 
 
 def mix(one: ArrayLike, other: ArrayLike, share: Array | float) -> Array:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.effects.people import fields as channel
-from scenivid.effects.people.cast import Cast, face_zones, ownership
+from scenivid.effects.people.cast import FAINT_BEARD, Cast, face_zones, ownership
 from scenivid.effects.people.geometry import Array, Patch, View, distance, translation, warp_affine, window_of
 from scenivid.effects.people.history import Warp
 from scenivid.effects.people.paints import PAINT_STEPS, centre_of, material_colour, tones_of
@@ -55,6 +55,8 @@ class Shapes:
     """1 where the grid surely shows background."""
     unit: float
     """Pixels of the frame per head unit of the largest person."""
+    stubble: Patch
+    """The density of short facial hair, 0..1."""
 
 
 def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
@@ -85,8 +87,6 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
     hair, beard = (
         (fields[one].clip(-0.15) + 0.15) * shown - 0.15 for one in (channel.HAIR_SHAPE, channel.BEARD_SHAPE)
     )
-    density = max(person.beard_density for person in cast.people)
-    beard = np.minimum(beard, 0.1 * body + 0.3 * density)  # stubble has no silhouette of its own
     visible = hair < 0.05
 
     x, y = cast.people[0].down * 0.15 * unit
@@ -113,7 +113,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
             Patch.edge(beard),
             colours[FACIAL_HAIR],
             Patch.edge(fields[channel.HAIR_SHADOW], beard > 0),
-            ink=0.75 * density,
+            ink=0.75,
         ),
         Material(
             Patch.edge(hair),
@@ -127,6 +127,7 @@ def trace(parts: Parts, fields: Array, cast: Cast) -> Shapes:
         Patch.around(wisps, (wisps > 0) & (hair < 0.03)),
         ramps(parts.person, 0.06, 0.01),
         cast.people[0].unit,
+        _stubble(p[FACIAL_HAIR] * shown, p[SKIN], tones[0], unit),
     )
 
 
@@ -236,6 +237,16 @@ def _clothes(
     reach = fast_blur(cv.dilate(where.astype(np.float32), _NEIGHBOURS, iterations=2)[window], 1.0) - 0.5
     edge = Patch(left, top, np.minimum(distance(body[window]), 6 * reach))
     return Material(edge, material_colour(paints[0], cast.white), Patch.edge(shadow, where), tuple(overlays))
+
+
+def _stubble(beard: Array, skin: Array, brightness: Array, unit: float) -> Patch:
+    """Wherever the parser sees facial hair, and denser where that is darker than the skin nearby."""
+    if (window := window_of(beard > FAINT_BEARD[1], round(0.7 * unit) + 3)) is None:
+        return Patch()
+    zone, brightness = ramps(fast_blur(beard[window], 0.05 * unit + 0.3), 0.03, 0.6), brightness[window]
+    darker = blur_within(brightness, skin[window] ** 4 + 1e-4, 0.3 * unit + 0.5) - brightness
+    density = zone * (0.4 + 0.6 * ramps(blur_within(darker, zone, 0.06 * unit + 0.5), 0.1, 0.55))
+    return Patch(window[1].start, window[0].start, density)
 
 
 def _lenses(glasses: Array, brightness: Array, cast: Cast, unit: float) -> tuple[Patch, Patch]:

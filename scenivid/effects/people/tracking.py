@@ -124,4 +124,11 @@ def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
     for track in sorted(tracks, key=lambda one: (one.missed, one.surprise)):
         if all(np.linalg.norm(_centre(track.face) - _centre(one.face)) > 0.8 * one.face.unit for one in kept):
             kept.append(track)
+    kept = [track for track in kept if not any(_is_phantom(track.face, one.face) for one in kept)]
     return sorted(kept, key=lambda one: -one.face.unit)[:MOST_FACES]
+
+
+def _is_phantom(face: Face, other: Face) -> bool:
+    """Whether a face is a small, turned one on another's chin or neck, as the mesh model sometimes finds."""
+    is_near = np.linalg.norm(_centre(face) - _centre(other)) < 2.5 * other.unit
+    return bool(is_near and face.unit < 0.8 * other.unit and np.cos(face.roll - other.roll) < 0.5)
