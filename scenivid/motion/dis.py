@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 Field = NDArray[np.float32]
 """Optical flow: (u, v) in pixels, [H, W, 2]."""
+FINE_SIDE = 720
+"""Long side, in pixels, at which `Effort.FINE` searches."""
 _SMALLEST = 32
 """Least side in pixels: below it DIS has no pyramid level left to search on."""
 
@@ -33,7 +35,7 @@ class Effort(Enum):
     BRISK = "brisk"
     """Half the gradient steps and stronger refinement, in 0.86 of the time: for motion compensation."""
     FINE = "fine"
-    """`BRISK` with one more pyramid level: for textures, whose lines show the smallest error."""
+    """`BRISK` on frames of `FINE_SIDE` pixels: for textures, whose lines show the smallest error."""
     ROUGH = "rough"
     """OpenCV's preset 'fast': error 0.44 px in a fifth of the time."""
 
@@ -49,8 +51,6 @@ class Dis:
         rough = effort is Effort.ROUGH
         preset = cv2.DISOPTICAL_FLOW_PRESET_FAST if rough else cv2.DISOPTICAL_FLOW_PRESET_MEDIUM
         self._search: Any = cv2.DISOpticalFlow.create(preset)
-        if effort is Effort.FINE:
-            self._search.setFinestScale(0)
         if effort in (Effort.BRISK, Effort.FINE):
             self._search.setGradientDescentIterations(12)
             self._search.setVariationalRefinementDelta(10.0)

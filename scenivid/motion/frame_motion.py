@@ -22,6 +22,8 @@ class PlaneMotion:
     """Confidence in the flow, 0..1, [h, w]."""
     assumed: Plane | None = None
     """The share of the flow that is assumed (see `motion.grain`), 0..1, [h, w]; None for none."""
+    fine: Plane | None = None
+    """The flow as `Effort.FINE` estimated it, at its higher resolution and before any check, [H, W, 2]."""
 
     @cached_property
     def camera(self) -> Homography:

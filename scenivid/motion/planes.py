@@ -10,11 +10,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.colour import LUMA_601, YCBCR_TO_RGB
-from scenivid.imaging.filters import mean3, weighted_sum
-from scenivid.imaging.planes import Plane, Planes, State, cv
+from scenivid.imaging.filters import mean3, to_uint8, weighted_sum
+from scenivid.imaging.planes import Grey, Plane, Planes, State, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import ERROR_SCALE, STILL_PX, STILL_SIDE, working_size
-from scenivid.motion.dis import Dis, Effort
+from scenivid.motion.dis import FINE_SIDE, Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain import ASSUMED_CONFIDENCE
 from scenivid.motion.grain_planes import assume_motion
@@ -31,6 +31,8 @@ class MotionFrame:
 
     rgb: Plane
     """Floats in [0, 1], [3, h, w]."""
+    fine: Grey | None = None
+    """The 8-bit luma at the higher resolution of `Effort.FINE`."""
 
     @cached_property
     def grey(self) -> NDArray[np.uint8]:
@@ -50,6 +52,8 @@ class FlowMatch:
     """How well `moved` explains this frame, 0..1, [h, w]."""
     found: Plane
     """The flow as estimated, before values at the noise level were set to 0."""
+    fine: Plane | None = None
+    """As `PlaneMotion.fine`."""
 
 
 class Matcher:
@@ -63,23 +67,30 @@ class Matcher:
         self._check = Dis(Effort.ROUGH)
         side = self._search.long_side if self._search else STILL_SIDE
         self._size = working_size(height, width, side)
+        self._fine_size = working_size(height, width, FINE_SIDE) if effort is Effort.FINE else None
         self._still_px = STILL_PX * max(self._size) / max(height, width)
 
     def frame(self, source: Planes) -> MotionFrame:
         """Downscale a source frame to the size of the flow."""
         small = [resize(plane, self._size) for plane in (source.luma, *source.chroma)]
         now = np.stack([weighted_sum(small, row) for row in YCBCR_TO_RGB])
-        return MotionFrame(np.clip(now, 0, 1, out=now))
+        fine = None if self._fine_size is None else to_uint8(resize(source.luma, self._fine_size))
+        return MotionFrame(np.clip(now, 0, 1, out=now), fine)
 
     def match(self, one: MotionFrame, other: MotionFrame) -> FlowMatch:
         """Estimate the flow from `one` to `other`."""
         if self._search is None:
             flow = np.zeros((2, *self._size), np.float32)
             return FlowMatch(flow, other.rgb, _similarity(one.rgb, other.rgb), flow)
-        found = _parts(self._search.between(one.grey, other.grey))
+        if one.fine is None or other.fine is None:
+            fine, found = None, _parts(self._search.between(one.grey, other.grey))
+        else:
+            fine = self._search.between(one.fine, other.fine)
+            scales = np.divide(self._size, one.fine.shape, dtype=np.float32)[::-1, None, None]
+            found = _parts(resize(fine, self._size)) * scales
         flow = _zero_noise(found, self._still_px)
         moved = _warp(other.rgb, flow)
-        return FlowMatch(flow, moved, _similarity(one.rgb, moved), found)
+        return FlowMatch(flow, moved, _similarity(one.rgb, moved), found, fine)
 
     def motion(self, one: MotionFrame, other: MotionFrame, match: FlowMatch) -> PlaneMotion:
         """Add a confidence to the match of `one` in `other`, using the flow in the opposite direction."""
@@ -91,7 +102,7 @@ class Matcher:
             confidence = confidence * trip
             if assumed is not None:
                 confidence += assumed * (ASSUMED_CONFIDENCE - confidence)
-        return PlaneMotion(np.moveaxis(flow, 0, 2), confidence, assumed)
+        return PlaneMotion(np.moveaxis(flow, 0, 2), confidence, assumed, match.fine)
 
 
 class MotionAnalyser:
@@ -113,11 +124,13 @@ class MotionAnalyser:
 
     def state(self) -> State:
         """The state, as named arrays; empty before the first frame."""
-        return {} if self._last is None else {"last": self._last.rgb}
+        arrays = {} if self._last is None else {"last": self._last.rgb, "fine": self._last.fine}
+        return {name: array for name, array in arrays.items() if array is not None}
 
     def restore(self, state: State) -> None:
         """Continue from what `state` returned."""
-        self._last = MotionFrame(np.array(state["last"], np.float32)) if state else None
+        fine = np.array(state["fine"], np.uint8) if "fine" in state else None
+        self._last = MotionFrame(np.array(state["last"], np.float32), fine) if state else None
 
 
 def _parts(flow: Plane) -> Plane:

@@ -34,11 +34,13 @@ class TextureMotion:
 
     @classmethod
     def of(cls, motion: PlaneMotion | None, grey: Grey, previous: Grey) -> TextureMotion:
-        """Refine Analyse's flow at the size of `grey`. Plain areas move with the camera."""
+        """Take Analyse's flow, refined if it is coarser than `grey`. Plain areas move with the camera."""
         if motion is None:
             return cls(np.zeros((*grey.shape, 2), np.float32), (0.0, 0.0))
-        now, before = (fast_blur(image * np.float32(1 / 255), 0.7) for image in (grey, previous))
-        flow, detail = cv.merge(refine_flow(*motion.flow_at(grey.shape), now, before, 5e-5)), _detail(grey)
+        flow, detail = motion.fine, _detail(grey)
+        if flow is None or flow.shape[:2] != grey.shape:
+            now, before = (fast_blur(image * np.float32(1 / 255), 0.7) for image in (grey, previous))
+            flow = cv.merge(refine_flow(*motion.flow_at(grey.shape), now, before, 5e-5))
         camera, (x, y) = _camera(motion, flow, detail)
         camera = resize_linear(camera, grey.shape)
         u, v = cv.split(flow - camera)

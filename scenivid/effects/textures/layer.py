@@ -24,11 +24,10 @@ from scenivid.imaging.filters import smoothstep, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv, half_size
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.consistency import working_size
+from scenivid.motion.dis import FINE_SIDE
 
 _SOFT_PIXELS = 960 * 540
 """Working size for frames up to 1440p with a wash or film, which have no fine detail."""
-_FLOW_SIDE = 720
-"""Long side at which the optical flow is refined, in pixels, so that it can carry lines."""
 _FINAL_WEIGHT = 0.85
 """Factor on the history's weight for the finished frame. More would wear down the grain where it moves."""
 _HIGHLIGHTS = 0.62
@@ -60,7 +59,7 @@ class TextureLayer:
         self._state: TextureState | None = None
 
     def __call__(self, scene: Scene, /) -> None:
-        grey = to_uint8(resize(scene.reduced.luma, working_size(*scene.display_size, _FLOW_SIDE)))
+        grey = to_uint8(resize(scene.reduced.luma, working_size(*scene.display_size, FINE_SIDE)))
         textures, canvas, inputs = self._textures, scene.result, self._prepare(scene, grey)
         paint = inputs.image
         if textures.posterize:
