@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -114,6 +115,9 @@ def evaluate_images(
     pairs, warnings = pair_by_name(paths["generated"], paths["content"])
     inception = try_load(load_inception, device, settings.download) if settings.published else None
     lpips = try_load(load_lpips, device, settings.download) if settings.published else None
+    # VGG16 has 553 MB, so it stands in for AlexNet only if it is already cached.
+    needs_vgg = settings.published and lpips is None
+    lpips_vgg = try_load(partial(load_lpips, backbone="vgg"), device, False) if needs_vgg else None
     effnet, done, total = load_efficientnet(device), 0, sum(map(len, paths.values())) + len(pairs)
 
     def advance(count: int) -> None:
@@ -143,7 +147,8 @@ def evaluate_images(
         )
         rows += [Row("fid", "FID", "lower", fid), Row("kid", "KID × 1000", "lower", kid, scale=1000)]
     rows += _agreement_rows(features["generated"], features["content"], pairs)
-    rows += _pairwise_rows([(paths["generated"][i], paths["content"][j]) for i, j in pairs], lpips, advance)
+    pair_paths = [(paths["generated"][i], paths["content"][j]) for i, j in pairs]
+    rows += _pairwise_rows(pair_paths, lpips, lpips_vgg, advance)
     rows.append(_artfid_row(rows))
     counts = len(paths["generated"]), len(paths["style"])
     if min(counts) < _MIN_UNBIASED:
@@ -214,10 +219,13 @@ def _agreement_rows(generated: Tensor, content: Tensor, pairs: Sequence[tuple[in
 
 
 def _pairwise_rows(
-    pairs: Sequence[tuple[Path, Path]], lpips: PairDistance | None, advance: Callable[[int], None]
+    pairs: Sequence[tuple[Path, Path]],
+    lpips: PairDistance | None,
+    lpips_vgg: PairDistance | None,
+    advance: Callable[[int], None],
 ) -> list[Row]:
     """Measure the mean SSIM and LPIPS between each generated image and its content image."""
-    ssim, distance = 0.0, 0.0
+    ssim, distance, network = 0.0, 0.0, lpips or lpips_vgg
     for generated, content in pairs:
         image, source = _read_tensor(generated), _read_tensor(content)
         if image.shape != source.shape:
@@ -225,12 +233,13 @@ def _pairwise_rows(
         if min(image.shape[-2:]) < 32:
             raise DataError(f"{generated} is smaller than 32×32: too small to compare")
         ssim += float(ssim_luma(source.numpy(), image.numpy())[0])
-        distance += float(lpips(image, source)) if lpips else 0.0
+        distance += float(network(image, source)) if network else 0.0
         advance(1)
-    values: dict[str, float | None] = {"generated": distance / len(pairs)} if lpips else {}
+    values: dict[str, float | None] = {"generated": distance / len(pairs)}
     return [
         Row("ssim", "content SSIM (luma)", "higher", {"generated": ssim / len(pairs), "content": 1.0}),
-        Row("lpips", "LPIPS to content", "lower", values, "" if lpips else NOT_AVAILABLE),
+        Row("lpips", "LPIPS to content", "lower", values if lpips else {}, "" if lpips else NOT_AVAILABLE),
+        *([Row("lpips_vgg", "LPIPS (VGG16) to content", "lower", values)] if lpips_vgg else []),
     ]
 
 

@@ -11,7 +11,7 @@ import logging
 from collections.abc import Callable
 from functools import partial
 from importlib.util import find_spec
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 import numpy as np
 import torch
@@ -23,7 +23,7 @@ from torch import Tensor
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.perception import dino, perceptual
-from scenivid.weights.catalogue import ALEXNET, CLIP, DINO, INCEPTION
+from scenivid.weights.catalogue import CLIP, DINO, INCEPTION
 from scenivid.weights.download import fetch_published, load_published
 from scenivid.weights.entry import PublishedWeights
 from scenivid.weights.torch_file import open_script
@@ -71,10 +71,12 @@ def _prefetch(package: str, weights: PublishedWeights, download: bool) -> None:
         fetch_published(weights, download)
 
 
-def load_lpips(device: torch.device, download: bool = True) -> perceptual.PairDistance:
-    """Load LPIPS 0.1 with AlexNet, which gives one distance for each pair of images, [N]."""
-    _prefetch("lpips", ALEXNET, download)
-    network = perceptual.load_lpips("alex", device, download=download)
+def load_lpips(
+    device: torch.device, download: bool = True, backbone: Literal["alex", "vgg"] = "alex"
+) -> perceptual.PairDistance:
+    """Load LPIPS 0.1 with AlexNet or VGG16, which gives one distance for each pair of images, [N]."""
+    _prefetch("lpips", perceptual.LPIPS_BACKBONES[backbone], download)
+    network = perceptual.load_lpips(backbone, device, download=download)
     return torch.no_grad()(lambda first, second: network(first.to(device), second.to(device)).cpu())
 
 

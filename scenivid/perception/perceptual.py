@@ -23,7 +23,7 @@ Distance = Callable[[Tensor, Tensor], Tensor]
 PairDistance = Callable[[Tensor, Tensor], Tensor]
 """Like `Distance`, but with one value for each pair, [N]."""
 DistanceName = Literal["vgg19", "lpips", "efficientnet"]
-_BACKBONES = {"alex": ALEXNET, "vgg": VGG16}
+LPIPS_BACKBONES = {"alex": ALEXNET, "vgg": VGG16}
 
 
 def open_distance(
@@ -62,14 +62,14 @@ def load_lpips(
     """LPIPS 0.1 (Zhang et al. 2018) on AlexNet or VGG16.
 
     Args:
-        weights: torchvision's file of the backbone; None takes torch's cache.
+        weights: torchvision's or timm's file of the backbone; None takes torch's cache.
         download: fetch the file if it isn't there.
 
     Raises:
         DependencyError: the lpips package is missing.
         CheckpointError: the backbone's weights can't be obtained, or are another network's.
     """
-    network, published = _lpips(backbone), _BACKBONES[backbone]
+    network, published = _lpips(backbone), LPIPS_BACKBONES[backbone]
     path, stored = load_published(published, read_state, download, weights)
     names = {name: f"features.{name.split('.', 1)[1]}" for name in network.net.state_dict()}
     missing = [key for key in names.values() if key not in stored]

@@ -23,6 +23,7 @@ from urllib.parse import urlsplit
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
+from scenivid.weights.catalogue import sources
 from scenivid.weights.connection import Urlopen, failure_reason, mirror_url, offline
 from scenivid.weights.entry import PublishedWeights
 
@@ -43,14 +44,7 @@ def fetch_published(weights: PublishedWeights, download: bool = True) -> Path:
     Raises:
         CheckpointError: they are damaged or unavailable; the message says how to install them by hand.
     """
-    if weights.is_cached:
-        return weights.path
-    if not download:
-        raise CheckpointError(f"{weights.name} is not cached: {_advice(weights)}")
-    with download_lock(weights.path):
-        if not weights.is_cached:  # another process may have fetched it meanwhile
-            _download(weights)
-    return weights.path
+    return _fetch_any_source(weights, download).path
 
 
 def fetch_all(required: Iterable[PublishedWeights]) -> None:
@@ -87,7 +81,9 @@ def load_published(
     Raises:
         CheckpointError: as `fetch_published`, or `load` fails on the intact file.
     """
-    path = weights or fetch_published(published, download)
+    if weights is None:
+        published = _fetch_any_source(published, download)
+    path = weights or published.path
     try:
         return path, load(path)
     except CheckpointError as error:
@@ -114,6 +110,25 @@ def download_lock(path: Path) -> Iterator[None]:
             yield
     except OSError as error:
         raise CheckpointError(f"{path.parent} can't be written: {error.strerror or error}") from error
+
+
+def _fetch_any_source(weights: PublishedWeights, download: bool) -> PublishedWeights:
+    """Return a source of these weights that is cached, or else the first one that can be downloaded."""
+    for source in sources(weights):
+        if source.is_cached:
+            return source
+    if not download:
+        raise CheckpointError(f"{weights.name} is not cached: {_advice(weights)}")
+    errors = []
+    for source in sources(weights):
+        try:
+            with download_lock(source.path):
+                if not source.is_cached:  # another process may have fetched it meanwhile
+                    _download(source)
+            return source
+        except CheckpointError as error:
+            errors.append(error)
+    raise CheckpointError("; alternatively, ".join(map(str, errors))) from errors[0]
 
 
 def _download(weights: PublishedWeights) -> None:
@@ -232,5 +247,8 @@ def retrieve(
         if not digest.hexdigest().startswith(sha256):
             raise ValueError(f"damaged: SHA-256 begins with {digest.hexdigest()[:8]}, not {sha256[:8]}")
         partial.replace(path)
+    except urllib.error.HTTPError as error:
+        error.close()  # it holds the connection
+        raise
     finally:
         partial.unlink(missing_ok=True)

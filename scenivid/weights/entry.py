@@ -25,6 +25,8 @@ class PublishedWeights:
     """For a folder, the names of its files, relative to `url` and to `file`. "a|b" means either a or b."""
     commercial: bool | None = None
     """Whether the licence allows commercial use; None if that is unclear."""
+    alternative: str = ""
+    """Name of an entry with the same tensors from another host, used if this one is unavailable."""
 
     @property
     def path(self) -> Path:

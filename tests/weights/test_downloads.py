@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import threading
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -13,7 +14,7 @@ import torch
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
-from scenivid.weights import download
+from scenivid.weights import catalogue, download
 from scenivid.weights.connection import mirror_url
 from scenivid.weights.download import PublishedWeights, fetch_published, load_published, retrieve
 
@@ -223,3 +224,31 @@ def test_a_mirror_replaces_only_hub_urls(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setenv("HF_ENDPOINT", "https://mirror.example/hf/")
     assert mirror_url(hub) == "https://mirror.example/hf/a/b/resolve/main/c.bin"
     assert mirror_url(other) == other
+
+
+@pytest.fixture
+def alternative(weights: PublishedWeights, monkeypatch: pytest.MonkeyPatch) -> PublishedWeights:
+    """A second source of `weights`, in the catalogue as "copy"."""
+    copy = replace(weights, name="copy", url=weights.url.replace("toy.bin", "copy.bin"), file="copy.bin")
+    monkeypatch.setattr(catalogue, "CATALOGUE", (copy,))
+    return copy
+
+
+def test_the_alternative_is_downloaded_if_the_first_source_fails_and_is_then_enough(
+    server: Server, weights: PublishedWeights, alternative: PublishedWeights
+) -> None:
+    weights, server.refusals = replace(weights, alternative="copy"), {"toy.bin": 403}
+    assert fetch_published(weights) == alternative.path and server.asked == 2
+    assert load_published(weights, _read, download=False) == (alternative.path, CONTENT)
+    alternative.path.write_bytes(b"damaged")
+    assert load_published(weights, _read) == (alternative.path, CONTENT) and server.asked == 3
+
+
+def test_the_first_source_is_preferred_and_an_error_names_both(
+    server: Server, weights: PublishedWeights, alternative: PublishedWeights
+) -> None:
+    weights, server.refusals = replace(weights, alternative="copy"), {"toy.bin": 403, "copy.bin": 404}
+    with pytest.raises(CheckpointError, match=r"toy\.bin; alternatively, .*copy\.bin"):
+        fetch_published(weights)
+    server.refusals = {}
+    assert fetch_published(weights) == weights.path and not alternative.is_cached

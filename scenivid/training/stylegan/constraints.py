@@ -45,7 +45,7 @@ class Constraints:
     """LPIPS on VGG16, as in the paper, or the encoder's own feature distance, which needs no further weights.
     """
     lpips_weights: Path | None = None
-    """A local copy of torchvision's VGG16 weights, instead of a download."""
+    """A local copy of torchvision's or timm's VGG16 weights, instead of a download."""
     patch: float = 0.5
     """λ_p: weight of PatchNCE between corresponding patches of a pair."""
     patches: int = 16
