@@ -30,7 +30,7 @@ from scenivid.training.translator.translation import FeatureGenerator, ScheduleV
 
 @dataclass(frozen=True)
 class Recipe:
-    """Settings of one translator training; the defaults are the paper's."""
+    """Settings of one translator training; the defaults are the paper's, except `clip`, `ema` and zoom."""
 
     program: Literal["translator"] = "translator"
     run: RunSettings = RunSettings(steps=1_800_000, sample_every=2000, log_every=100)
@@ -103,6 +103,9 @@ class Recipe:
             raise ConfigError("ema must be in [0, 1), constant in [0, 1], and betas takes two numbers")
         if self.pairs_first and not self.weights.pair_l1 + self.weights.pair_edges:
             raise ConfigError("pairs_first needs weights.pair_l1 or weights.pair_edges")
+        is_contrastive = self.weights.contrast or (self.pairs and self.weights.style_nce)
+        if self.generator == "translator" and is_contrastive and self.translator.blocks < 4:
+            raise ConfigError("translator.blocks must be at least 4: the contrastive losses read layer 16")
         if self.lite.dial:
             raise ConfigError("lite.dial: only `train lite` trains a strength input")
         object.__setattr__(

@@ -40,6 +40,12 @@ def test_it_trains_and_leaves_a_style_with_its_card(data: Path, tmp_path: Path, 
         assert sheet.size == (4 * 34 - 2, 5 * 34 - 2)
 
 
+@pytest.mark.parametrize("blocks", [1, 2, 3])
+def test_too_few_blocks_for_the_contrastive_layers_are_refused(blocks: int) -> None:
+    with pytest.raises(ConfigError, match=r"translator\.blocks must be at least 4"):
+        load_recipe(Recipe, None, [f"translator.blocks={blocks}"])
+
+
 def test_every_network_learns(data: Path) -> None:
     recipe = tiny(data)
     with TranslatorProgram(recipe, open_sets(recipe)) as program:
