@@ -1,0 +1,224 @@
+"""Prepare and measure an ablation of the Scenimefy training in which the correct output is known.
+
+    python train/ablation.py prepare PHOTOS data/ablation
+    python train/ablation.py measure data/ablation runs/ablation --sheet sheet.png
+
+A built-in style is the target domain, so every held-out photo has a true stylization. The training commands
+that come between these two are in train/results/ablation/README.md.
+"""
+
+from __future__ import annotations
+
+import argparse
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from statistics import mean
+
+import cv2
+import numpy as np
+import torch
+import torch.nn.functional as F
+from numpy.typing import NDArray
+from PIL import Image, ImageDraw, ImageOps
+from torch import Tensor
+
+import scenivid
+from scenivid.batch.jobs import find_jobs, run_jobs
+from scenivid.perception.distances import kernel_distance
+from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.perception.perceptual import PairDistance, load_lpips
+from scenivid.styles.stylizer import stylize_images
+from scenivid.styles.zoo import load_style
+from scenivid.training.pairs.segmenters import open_segmenter
+from scenivid.training.pairs.selection import score_pairs
+from scenivid.training.run.log import grid
+from scenivid.training.stylegan.network import load_generator
+from scenivid.training.stylegan.realism import embed, sample
+
+Pixels = NDArray[np.uint8]
+SIDE = 64
+"""Side of all images, in px."""
+HELD_OUT, PAIRS = 128, 100
+SAMPLES = 48
+"""Latents on which the StyleGANs are measured."""
+STYLE = 'base = "retro"\n[textures.film]\ngrain = 0.0\n'
+"""Grain is random, so no network could predict it."""
+BLUR_PX, SHIFT_PX, MISMATCH_EVERY = 0.8, 1.5, 10
+"""Flaws of the pseudo pairs at `SIDE`: σ of the blur, σ of the displacement, and pairs per wrong target."""
+TRANSLATORS = ("start", "unpaired", "pairs", "l1", "paper")
+FINETUNES = ("unconstrained", "constrained", "strong")
+_CPU = torch.device("cpu")
+_SHEET_COLUMNS, _SHEET_CELL_PX, _SHEET_LABEL_PX = 8, 2 * SIDE, 130
+
+
+def prepare(photos: Path, out: Path) -> None:
+    """Split the photos into four disjoint sets: photos/, paintings/, pairs/ and heldout/."""
+    rng = np.random.default_rng(0)
+    files = sorted(photos.glob("*.jpg"))
+    if len(files) < 2 * (HELD_OUT + PAIRS):
+        raise SystemExit(f"{photos} has {len(files)} JPEG files; {2 * (HELD_OUT + PAIRS)} are needed")
+    images = [_read_square(files[index]) for index in rng.permutation(len(files))]
+    held_out, paired, rest = (
+        images[:HELD_OUT],
+        images[HELD_OUT : HELD_OUT + PAIRS],
+        images[HELD_OUT + PAIRS :],
+    )
+    sources, targets = degrade_pairs(paired, stylize(paired), rng)
+    _write(rest[0::2], out / "photos")
+    _write(rest[0::2], out / "identity" / "source")
+    _write(rest[0::2], out / "identity" / "target")
+    _write(stylize(rest[1::2]), out / "paintings")
+    _write(sources, out / "pairs" / "source")
+    _write(targets, out / "pairs" / "target")
+    _write(held_out, out / "heldout" / "source")
+    _write(stylize(held_out), out / "heldout" / "target")
+
+
+def stylize(images: Sequence[Pixels]) -> list[Pixels]:
+    """Apply `STYLE` to each image separately."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        (folder / "style.toml").write_text(STYLE, encoding="utf-8")
+        _write(images, folder / "in")
+        settings = scenivid.StylizeSettings(style=str(folder / "style.toml"))
+        list(run_jobs(find_jobs(folder / "in", folder / "out", settings, "pictures")))
+        return [_read_square(folder / "out" / f"{index:04}.png") for index in range(len(images))]
+
+
+def degrade_pairs(
+    sources: Sequence[Pixels], targets: Sequence[Pixels], rng: np.random.Generator
+) -> tuple[list[Pixels], list[Pixels]]:
+    """Imitate a StyleGAN's pairs: both sides are soft, and targets are warped or belong to another source."""
+    warped = [_warp(target, rng) for target in targets]
+    mixed = [warped[i - 1 if i % MISMATCH_EVERY == 0 else i] for i in range(len(warped))]
+    return [_blur(image) for image in sources], [_blur(image) for image in mixed]
+
+
+def psnr(images: Tensor, truth: Tensor) -> float:
+    """Mean PSNR in dB of images [N, 3, H, W] in [0, 1]."""
+    return float((-10 * (images - truth).square().mean((1, 2, 3)).log10()).mean())
+
+
+def format_row(name: str, runs: Sequence[Sequence[float]], digits: Sequence[int]) -> str:
+    """Format a Markdown row with each metric's mean over the runs, and ± half of its range."""
+    cells = [
+        f"{mean(values):.{n}f}" + (f" ± {(max(values) - min(values)) / 2:.{n}f}" if len(runs) > 1 else "")
+        for values, n in zip(zip(*runs, strict=True), digits, strict=True)
+    ]
+    return f"| {' | '.join([name, *cells])} |"
+
+
+def measure_translators(data: Path, runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
+    """Print the translators' table, and return the held-out images by row, from each arm's first seed."""
+    photos, truth = (_read_folder(data / "heldout" / side) for side in ("source", "target"))
+    outputs = {"photo": [photos]}
+    for arm in TRANSLATORS:
+        if files := sorted(runs.glob(f"{arm}*/style.safetensors")):
+            outputs[arm] = [
+                stylize_images(load_style(str(file), _CPU, smoothing=0.0), photos) for file in files
+            ]
+    print("| | LPIPS to truth | PSNR to truth |\n|---|--:|--:|")
+    for arm, seeds in outputs.items():
+        print(format_row(arm, [(_mean_lpips(lpips, y, truth), psnr(y, truth)) for y in seeds], (3, 1)))
+    return {"photo": photos, "truth": truth} | {arm: seeds[0] for arm, seeds in outputs.items()}
+
+
+def measure_finetunes(data: Path, runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
+    """Print the fine-tuned generators' table, and return their samples of the same latents by row."""
+    files = {name: runs / name / "stylegan2.pt" for name in ("stylegan", *FINETUNES)}
+    samples = {
+        name: sample(load_generator(file), 0, 0, SAMPLES, psi=0.7)
+        for name, file in files.items()
+        if file.is_file()
+    }
+    if not samples:
+        return {}
+    source = samples["stylegan"]
+    truth = _to_tensor(stylize(list((255 * source).round().byte().permute(0, 2, 3, 1).numpy())))
+    rows = {"stylegan": source, "stylegan, stylized": truth} | samples
+    effnet, segmenter = load_efficientnet(), open_segmenter("clusters", _CPU)
+    paintings = embed(_read_folder(data / "paintings"), effnet, 2 * SIDE)
+    print(
+        "\n| | LPIPS within a pair | Agreement | KD-EffNet × 1000 | LPIPS to truth |\n|---|--:|--:|--:|--:|"
+    )
+    for name, images in rows.items():
+        agreement = mean(score.agreement for score in score_pairs(segmenter, source, images))
+        distance = 1000 * kernel_distance(embed(images, effnet, 2 * SIDE), paintings)
+        scores = (_mean_lpips(lpips, images, source), agreement, distance, _mean_lpips(lpips, images, truth))
+        print(format_row(name, [scores], (3, 2, 0, 3)))
+    return rows
+
+
+def write_sheet(rows: dict[str, Tensor], path: Path) -> None:
+    """Write the first images of each row, enlarged and labelled."""
+    cells = [F.interpolate(row[:_SHEET_COLUMNS], _SHEET_CELL_PX, mode="bicubic") for row in rows.values()]
+    pixels = (255 * grid(cells, gap=2)).round().byte().permute(1, 2, 0).numpy()
+    sheet = ImageOps.expand(Image.fromarray(pixels), (_SHEET_LABEL_PX, 0, 0, 0), "white")
+    for index, name in enumerate(rows):
+        position = (6, (index + 0.5) * (_SHEET_CELL_PX + 2))
+        ImageDraw.Draw(sheet).text(position, name, "black", anchor="lm", font_size=14)
+    sheet.save(path, quality=88)
+
+
+def _mean_lpips(lpips: PairDistance, images: Tensor, reference: Tensor) -> float:
+    return float(
+        torch.cat([lpips(*pair) for pair in zip(images.split(8), reference.split(8), strict=True)]).mean()
+    )
+
+
+def _warp(image: Pixels, rng: np.random.Generator) -> Pixels:
+    """Displace the pixels by a smooth random field."""
+    field = cv2.resize(rng.normal(0, SHIFT_PX, (4, 4, 2)), (SIDE, SIDE), interpolation=cv2.INTER_CUBIC)
+    positions = (np.dstack(np.meshgrid(range(SIDE), range(SIDE))) + field).astype(np.float32)
+    x, y = cv2.split(positions)
+    return np.asarray(cv2.remap(image, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT), np.uint8)
+
+
+def _blur(image: Pixels) -> Pixels:
+    return np.asarray(cv2.GaussianBlur(image, (0, 0), BLUR_PX), np.uint8)
+
+
+def _read_square(path: Path) -> Pixels:
+    with Image.open(path) as image:
+        return np.array(ImageOps.fit(image.convert("RGB"), (SIDE, SIDE), Image.Resampling.BICUBIC))
+
+
+def _read_folder(folder: Path) -> Tensor:
+    return _to_tensor([_read_square(path) for path in sorted(folder.glob("*.png"))])
+
+
+def _to_tensor(images: Sequence[Pixels]) -> Tensor:
+    return torch.from_numpy(np.stack(images)).permute(0, 3, 1, 2) / 255
+
+
+def _write(images: Sequence[Pixels], folder: Path) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
+    for index, image in enumerate(images):
+        Image.fromarray(image).save(folder / f"{index:04}.png")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    commands = parser.add_subparsers(dest="command", required=True)
+    preparing = commands.add_parser("prepare", help="write the training data and the held-out set")
+    preparing.add_argument("photos", type=Path, help="folder of JPEG photos")
+    preparing.add_argument("data", type=Path, help="folder to fill")
+    measuring = commands.add_parser("measure", help="print the tables of the finished runs")
+    measuring.add_argument("data", type=Path, help="folder that `prepare` filled")
+    measuring.add_argument("runs", type=Path, help="folder of the runs")
+    measuring.add_argument("--sheet", type=Path, help="image file for a sheet of outputs")
+    args = parser.parse_args()
+    if args.command == "prepare":
+        prepare(args.photos, args.data)
+        return
+    lpips = load_lpips("vgg")
+    with torch.no_grad():
+        rows = measure_translators(args.data, args.runs, lpips)
+        rows |= measure_finetunes(args.data, args.runs, lpips)
+    if args.sheet:
+        write_sheet(rows, args.sheet)
+
+
+if __name__ == "__main__":
+    main()
