@@ -1,11 +1,11 @@
-"""Cost and fidelity of `--quality` on your own clips, compared with FFmpeg alone and with another version.
+"""Cost and fidelity of styles and `--quality` levels on your own clips, compared with FFmpeg alone.
 
-    python eval/quality_levels.py CLIP… [--before TREE] [--side 1080] [--frames 60] [--style NAME]
+    python eval/quality_levels.py CLIP… [--style NAME…] [--quality LEVEL…] [--before TREE] [--frames 60]
 
 Each clip is scaled to a shorter side of --side. The programs run in turns, and the least processor time of
 each counts, because other work on the machine can only add to it. Start-up is measured with a three-frame
-clip and subtracted. PSNR (RGB) and E_warp compare `standard` with `best`, both encoded losslessly.
-TREE is a checkout of another version: `git worktree add TREE COMMIT`.
+clip and subtracted. PSNR (RGB) and E_warp compare lossless results with those of `best` or, with --before,
+with those of the same options in TREE, a checkout of another version: `git worktree add TREE COMMIT`.
 """
 
 from __future__ import annotations
@@ -14,8 +14,9 @@ import argparse
 import os
 import sys
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import chain, product
 from pathlib import Path
 from statistics import fmean
 
@@ -23,7 +24,6 @@ import imageio_ffmpeg
 import numpy as np
 from benchmarks.clips import excerpt
 
-import scenivid
 from scenivid.engine.bench.baselines import ResourceUsage, measure_command
 from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.evaluation.warping import pair_flow, warp_error
@@ -46,54 +46,54 @@ class Program:
     """{source} and {result} are replaced."""
     tree: Path = HERE
 
-    def used(self, source: Path) -> ResourceUsage:
-        """Run it on a clip."""
-        words = [word.format(source=source, result=source.with_name("out.mp4")) for word in self.words]
+    def used(self, source: Path, result: str = "out.mp4") -> ResourceUsage:
+        """Run it on a clip, and write the result next to that."""
+        words = [word.format(source=source, result=source.with_name(result)) for word in self.words]
         return measure_command(words, os.environ | {"PYTHONPATH": str(self.tree)}, self.tree)
 
 
-def programs(style: str, before: Path | None) -> dict[str, Program]:
-    """FFmpeg first, then the other version and the qualities."""
-    x264 = ("-y", "-i", "{source}", "-c:v", "libx264", "-preset", "veryfast", "-crf", "17", "{result}")
-    ours = (
-        sys.executable,
-        *["-m", "scenivid", "stylize", "{source}", "{result}", "--overwrite", "--style"],
-        style,
-    )
-    found = {"FFmpeg": Program((imageio_ffmpeg.get_ffmpeg_exe(), *x264))}
-    if before is not None:
-        found["before"] = Program(ours, before.resolve())
-    return found | {quality: Program((*ours, "--quality", quality)) for quality in QUALITIES}
+def ffmpeg() -> Program:
+    """Decoding and encoding alone."""
+    x264 = "-y -i {source} -c:v libx264 -preset veryfast -crf 17 {result}"
+    return Program((imageio_ffmpeg.get_ffmpeg_exe(), *x264.split()))
+
+
+def stylize(style: str, quality: str, tree: Path = HERE) -> Program:
+    """`scenivid stylize` in a checkout."""
+    words = "-m", "scenivid", "stylize", "{source}", "{result}", "--overwrite"
+    return Program((sys.executable, *words, "--style", style, "--quality", quality), tree.resolve())
 
 
 def costs(
-    chosen: Mapping[str, Program], clip: Path, short: Path, frames: int, rounds: int
-) -> dict[str, ResourceUsage]:
+    programs: Sequence[Program], clip: Path, short: Path, frames: int, rounds: int
+) -> dict[Program, ResourceUsage]:
     """Processor and wall time for each frame of `clip` beyond those of `short`, and the peak memory."""
-    runs: dict[tuple[str, Path], list[ResourceUsage]] = {
-        (name, path): [] for name in chosen for path in (short, clip)
+    runs: dict[tuple[Program, Path], list[ResourceUsage]] = {
+        (program, path): [] for program in programs for path in (short, clip)
     }
     for _ in range(rounds):
-        for (name, path), used in runs.items():
-            used.append(chosen[name].used(path))
+        for (program, path), used in runs.items():
+            used.append(program.used(path))
 
-    def per_frame(name: str, field: str) -> float:
-        whole, start = (min(getattr(used, field) for used in runs[name, path]) for path in (clip, short))
+    def per_frame(program: Program, field: str) -> float:
+        whole, start = (min(getattr(used, field) for used in runs[program, path]) for path in (clip, short))
         return float(whole - start) / (frames - _START)
 
     return {
-        name: ResourceUsage(
-            per_frame(name, "cpu_s"), per_frame(name, "wall_s"), max(u.peak_mb for u in runs[name, clip])
+        program: ResourceUsage(
+            per_frame(program, "cpu_s"),
+            per_frame(program, "wall_s"),
+            max(u.peak_mb for u in runs[program, clip]),
         )
-        for name in chosen
+        for program in programs
     }
 
 
-def fidelity(clip: Path, style: str) -> tuple[float, float]:
-    """The PSNR of `standard` against `best`, and the ratio of their E_warp."""
-    results = [clip.with_name(f"{quality}.y4m") for quality in QUALITIES[:2]]
-    for quality, result in zip(QUALITIES, results, strict=False):
-        scenivid.stylize(clip, result, scenivid.StylizeSettings(style, overwrite=True, quality=quality))
+def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, float]:
+    """The PSNR of a program's result against the reference's, and the ratio of their E_warp."""
+    results = [clip.with_name(name) for name in ("reference.y4m", "result.y4m")]
+    for one, result in zip((reference, program), results, strict=True):
+        one.used(clip, result.name)
     with open_lockstep(results, Window()) as together:
         error = fmean(float(np.mean(np.square(moment.frames[0] - moment.frames[1]))) for moment in together)
     flow, sums, last = Dis(), np.zeros(2), None
@@ -119,26 +119,40 @@ def main() -> None:
     parser.add_argument("--side", type=int, default=1080)
     parser.add_argument("--frames", type=int, default=60)
     parser.add_argument("--rounds", type=int, default=2)
-    parser.add_argument("--style", default="aozora")
+    parser.add_argument("--compared", type=int, default=30, help="frames for PSNR and E_warp; 0 for none")
+    parser.add_argument("--style", nargs="+", default=["aozora"])
+    parser.add_argument("--quality", nargs="+", default=QUALITIES, choices=QUALITIES)
     args = parser.parse_args()
-    chosen = programs(args.style, args.before)
-    others, ratios = list(chosen)[1:], []
-    _line(["Clip", "FFmpeg, ms", *(f"{name}: time, fps, MB" for name in others), "PSNR, dB", "E_warp"])
+    _line(["Clip", "Style", "Quality", "FFmpeg, ms", "Time, fps, MB", "Before", "PSNR, dB", "E_warp"])
     for source in args.clips:
-        info = probe(source)
-        scale = args.side / min(info.width, info.height) / 2
-        size = 2 * round(info.width * scale), 2 * round(info.height * scale)
         with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
-            clip, short = (excerpt(source, Path(work, f"{n}.mp4"), size, n) for n in (args.frames, _START))
-            used = costs(chosen, clip, short, args.frames, args.rounds)
-            psnr, e_warp = fidelity(clip, args.style)
-        ratios.append([used[name].cpu_s / used["FFmpeg"].cpu_s for name in others])
+            _measure(source, Path(work), args)
+
+
+def _measure(source: Path, work: Path, args: argparse.Namespace) -> None:
+    info = probe(source)
+    scale = args.side / min(info.width, info.height) / 2
+    size = 2 * round(info.width * scale), 2 * round(info.height * scale)
+    clips = {
+        n: excerpt(source, work / f"{n}.mp4", size, n) for n in {args.frames, _START, args.compared} if n
+    }
+    trees = [HERE] if args.before is None else [HERE, args.before]
+    runs = {run: [stylize(*run, tree) for tree in trees] for run in product(args.style, args.quality)}
+    used = costs(
+        [ffmpeg(), *chain(*runs.values())], clips[args.frames], clips[_START], args.frames, args.rounds
+    )
+    baseline_s = used[ffmpeg()].cpu_s
+    for (style, quality), programs in runs.items():
         cells = [
-            f"{ratio:.2f}, {1 / used[name].wall_s:.1f}, {used[name].peak_mb:.0f}"
-            for name, ratio in zip(others, ratios[-1], strict=True)
+            f"{one.cpu_s / baseline_s:.2f}, {1 / one.wall_s:.1f}, {one.peak_mb:.0f}"
+            for one in map(used.__getitem__, programs)
         ]
-        _line([source.stem, f"{1000 * used['FFmpeg'].cpu_s:.0f}", *cells, f"{psnr:.1f}", f"{e_warp:.2f}"])
-    _line(["Mean", "", *(f"{ratio:.2f}" for ratio in np.mean(ratios, 0)), "", ""])
+        cells += [""] * (2 - len(cells))
+        reference = stylize(style, "best") if args.before is None else programs[1]
+        if args.compared and reference != programs[0]:
+            psnr, e_warp = fidelity(clips[args.compared], reference, programs[0])
+            cells += [f"{psnr:.1f}", f"{e_warp:.2f}"]
+        _line([source.stem, style, quality, f"{1000 * baseline_s:.0f}", *cells])
 
 
 if __name__ == "__main__":

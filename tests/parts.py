@@ -7,7 +7,10 @@ from __future__ import annotations
 
 import gc
 import os
+import subprocess
 import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -17,6 +20,12 @@ FIRST = ["training", "ui", "video", "engine"]
 """What takes longest begins first."""
 AT_ONCE = 3
 """On two cores: each is to use one, and some wait for what they started."""
+WARM_UP = [
+    ("yuv.mp4", "--inference-size", "360"),
+    ("rgb/", "--style", "watercolor", "--sky", "day", "--inference-size", "360", "--quality", "best"),
+    ("full.mp4", "--quality", "best", "--guard", "on"),
+]
+"""An output and options for each of some runs that use most kernels."""
 
 
 def parts() -> list[list[str]]:
@@ -26,8 +35,29 @@ def parts() -> list[list[str]]:
     return [[str(TESTS / name)] for name in ordered] + [[str(path) for path in TESTS.glob("test_*.py")]]
 
 
+def compile_kernels() -> None:
+    """Fill the cache of kernels, so that no test times out or sees the message about it."""
+    clip = TESTS.parent / "examples" / "clip.mp4"
+    with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(2) as pool:
+
+        def stylize(run: tuple[str, ...]) -> None:
+            command = [
+                sys.executable,
+                "-m",
+                "scenivid",
+                "stylize",
+                str(clip),
+                f"{scratch}/{run[0]}",
+                *run[1:],
+            ]
+            subprocess.run([*command, "--duration", "0.12", "--quiet"], check=True)
+
+        list(pool.map(stylize, WARM_UP))
+
+
 def main() -> int:
     """0 if all pass."""
+    compile_kernels()
     if sys.platform == "linux":  # elsewhere a fork may fail after such libraries were loaded
         import torchvision  # noqa: F401
 

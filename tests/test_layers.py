@@ -46,6 +46,7 @@ ONLY_IN = {
     "click": ("cli/",),
     "decord": ("video/reading/decord_child.py",),
     "fastapi": ("ui/api/", "ui/server.py"),
+    "numba": ("machine/kernels.py",),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("motion/raft.py", "perception/", "training/"),

@@ -13,6 +13,7 @@ from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.filters import blend
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve, resize
+from scenivid.machine.kernels import kernel, lerp
 from scenivid.pixels import Clip, StoredClip
 
 Box = tuple[int, int, int, int]
@@ -124,6 +125,19 @@ class Canvas:
             region *= keep
             region += sampled(plane * alpha)
 
+    def tint(self, left: int, top: int, cover: Plane, opacity: float, matrix: Plane) -> None:
+        """Blend a region of whole chroma pixels towards an affine function of its own colour.
+
+        Args:
+            cover: the weight of the new colour, 0..1, for the pixels from `left` and `top` on, [h, w].
+            matrix: a row for each of Y, Cb and Cr: the factor of its own value, that of Y, and a constant.
+        """
+        cover, matrix = (np.ascontiguousarray(part, np.float32) for part in (cover, matrix))
+        assert (
+            min(left, top) >= 0 and top + len(cover) <= self.size[0] and left + cover.shape[1] <= self.size[1]
+        )
+        _tint(self.luma, self.chroma, left, top, cover, float(opacity), matrix)
+
     def mix(self, other: Canvas, share: Plane | float) -> None:
         """Blend towards a canvas of the same format; `share` is 0..1, a number or [h, w] of any size."""
         weight = np.full((1, 1), share, np.float32) if isinstance(share, float) else share
@@ -131,7 +145,7 @@ class Canvas:
             self.alpha[:] *= 1 - resize(weight, self.size)
             return
         for plane, target in zip((self.luma, *self.chroma), (other.luma, *other.chroma), strict=True):
-            weight = resize(weight, plane.shape)
+            weight = resize(weight, plane.shape) if weight.size > plane.size else weight
             plane[:] = blend(plane, target, weight)
 
     def aligned(self, box: Box) -> Box:
@@ -139,6 +153,36 @@ class Canvas:
         left, top, right, bottom = box
         step = self.step
         return left - left % step, top - top % step, right + -right % step, bottom + -bottom % step
+
+
+@kernel
+def _tint(
+    luma: Plane, chroma: Plane, left: int, top: int, cover: Plane, opacity: float, matrix: Plane
+) -> None:
+    step, (height, width) = len(luma) // chroma.shape[1], cover.shape
+    shares, lights = np.empty(width, np.float32), np.empty(width, np.float32)
+    for y in range(0, height - step + 1, step):
+        upper, lower = luma[top + y, left:], luma[top + y + step - 1, left:]
+        if step == 1:
+            for x in range(width):
+                shares[x], lights[x] = opacity * cover[y, x], upper[x]
+        else:
+            above, below = cover[y], cover[y + 1]
+            for x in range(width // 2):
+                shares[x] = (
+                    0.25 * opacity * (above[2 * x] + above[2 * x + 1] + below[2 * x] + below[2 * x + 1])
+                )
+                lights[x] = 0.25 * (upper[2 * x] + upper[2 * x + 1] + lower[2 * x] + lower[2 * x + 1])
+        for index in range(2):
+            row = chroma[index, (top + y) // step, left // step :]
+            own, of_luma, constant = matrix[index + 1, 0], matrix[index + 1, 1], matrix[index + 1, 2]
+            for x in range(width // step):
+                row[x] = lerp(row[x], own * row[x] + of_luma * lights[x] + constant, shares[x])
+        own, constant = matrix[0, 0] + matrix[0, 1], matrix[0, 2]
+        for line in range(y, y + step):
+            row, weights = luma[top + line, left:], cover[line]
+            for x in range(width):
+                row[x] = lerp(row[x], own * row[x] + constant, opacity * weights[x])
 
 
 @cache

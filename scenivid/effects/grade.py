@@ -4,22 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-import numpy as np
-
 from scenivid.effects.scene import Scene
 from scenivid.imaging import colour
-from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, lut_to_image
+from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
 
 class Grading:
     """Applies a colour grade as a 3D LUT."""
 
     def __init__(self, grade: Callable[[Array], Array]) -> None:
-        self._table = lut_to_image(bake_lut(grade))
+        self._table = pack_lut(bake_lut(grade))
 
     def __call__(self, scene: Scene) -> None:
         canvas = scene.result
-        planes = np.empty((4, *canvas.size), np.float32)
-        planes[:3] = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix, clamped=True)
+        planes = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix)
         apply_to_planes(self._table, planes)
-        canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes[:3], canvas.matrix, canvas.step == 1)
+        canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes, canvas.matrix, canvas.step == 1)

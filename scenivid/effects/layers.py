@@ -48,16 +48,14 @@ def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Lay
     return layers
 
 
-def masking_layers(effects: Effects, drawing: list[Layer]) -> list[Layer]:
+def masking_layers(effects: Effects) -> list[Layer]:
     """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
     layers: list[Layer] = []
     if effects.only is not None:
-        from scenivid.effects.people.layer import People
         from scenivid.effects.people.only import Only
         from scenivid.perception.people_parser import people_parser
 
-        drawn = next((layer for layer in drawing if isinstance(layer, People)), None)
-        layers.append(Only(people_parser(), effects.only, drawn))
+        layers.append(Only(people_parser(), effects.only))
     return layers
 
 

@@ -10,7 +10,7 @@ from scenivid.effects.scene import Scene
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.resampling import resize_linear
+from scenivid.imaging.resampling import add_resized
 from scenivid.motion.consistency import working_size
 
 _GLOW_SIDE = 192
@@ -39,9 +39,7 @@ def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
     scale = luma_of(gain)
     rest = cv.transform(rgb * (gain - cv.merge([scale] * 3)) + offset, canvas.from_rgb)
     for plane, added in zip((canvas.luma, *canvas.chroma), cv.split(rest), strict=True):
-        dense = resize_linear(scale, plane.shape)
-        plane *= dense
-        plane += resize_linear(added, plane.shape, dense)
+        add_resized(plane, added, scale, plane)
 
 
 class Glow:
@@ -66,5 +64,5 @@ class Glow:
         else:
             scene.applied("glow")
         for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
-            plane += resize_linear(part, plane.shape)
+            add_resized(plane, part, out=plane)
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)

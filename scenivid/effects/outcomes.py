@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 Stored = Mapping[str, tuple[int, str] | None]
 """For each effect, None if it was applied to some frame; otherwise the rank and the text of its note."""
+_RECORDING = threading.Lock()
 
 
 @dataclass(eq=False)
@@ -21,8 +23,9 @@ class Outcomes:
 
     def record(self, effect: str, reason: tuple[int, str] | None) -> None:
         """Add the outcome of one frame: None if the effect was applied, otherwise a rank and a note."""
-        before = self._effects.get(effect, reason)
-        self._effects[effect] = None if before is None or reason is None else max(before, reason)
+        with _RECORDING:
+            before = self._effects.get(effect, reason)
+            self._effects[effect] = None if before is None or reason is None else max(before, reason)
 
     def merge(self, stored: Stored | None) -> None:
         """Add the outcomes of other frames of the run; None if they are unknown."""

@@ -19,6 +19,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.outcomes import Outcomes
+from scenivid.effects.turns import Turn
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import halve, resize
@@ -51,6 +52,10 @@ class Scene:
     """Displayed width of one pixel of the canvases divided by its height."""
     outcomes: Outcomes = field(default_factory=Outcomes)
     """What the effects did in the run so far; add to it with `applied` and `skipped`."""
+    turn: Turn = field(default_factory=Turn)
+    """Orders this frame's access to the state of the layers."""
+    detections: dict[str, Any] = field(default_factory=dict)
+    """What layers have found in this frame, for the later ones."""
 
     @property
     def display_size(self) -> tuple[int, int]:
@@ -103,7 +108,11 @@ class Scene:
 
 
 class Layer(Protocol):
-    """One compositing step. It is causal, deterministic, and sees frames in order."""
+    """One compositing step. It is causal and deterministic.
+
+    Several threads call it at once, with consecutive frames. It uses its state only inside
+    `scene.turn.in_order`, and draws outside.
+    """
 
     def __call__(self, scene: Scene, /) -> None:
         """Draw on `scene.result`."""

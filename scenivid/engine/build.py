@@ -134,7 +134,7 @@ def build(request: Request) -> Chain:
         scan: list[Stage] = [PassThrough(shots, name="analyse")]
         return Chain(stages, PlaneBackend(plan.format, shots), scan, plan.threads, resolved, settings.serial)
 
-    composite = _composite(request, overlay)
+    composite = _composite(request, plan, overlay)
     request.notes.extend(plan.notes)
     models = _load_models(request, plan, style)
     resolved |= {
@@ -281,7 +281,7 @@ def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: Sho
     return TensorBackend(plan.format, shots, torch.device(device), plan.batch, models.tile)
 
 
-def _composite(request: Request, keyframes: KeyframeRenderer | None) -> Composite | None:
+def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
     if not (effects := settings.effects) and keyframes is None:
@@ -308,4 +308,6 @@ def _composite(request: Request, keyframes: KeyframeRenderer | None) -> Composit
         settings.consistency,
         request.pixel_aspect,
         request.outcomes,
+        workers=1 if plan.tensors else plan.compositors,
+        batch_workers=plan.compositors,
     )

@@ -36,6 +36,8 @@ _BATCH_PIXELS, _MAX_BATCH = 2**24, 32
 """Limits of `--batch auto`, in pixels and in frames. A larger batch costs memory and gains no speed."""
 _LARGE_PLANES, _LARGE_TENSORS = 2**20, 2**22
 """Pixels in a frame above which only one frame or batch waits between two stages, to save memory."""
+_MAX_COMPOSITORS = 6
+"""More would wait for the steps that run in order, and each needs the memory of a frame in floats."""
 _DIS = ("auto", "dis")
 """The values of `--flow` that mean DIS for planes. Skipping frames and reusing results need it."""
 _NO_TWOS = "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
@@ -103,6 +105,8 @@ class Plan:
     """None runs the model on whole frames."""
     reuse_threads: Threads | None = None
     """Takes the place of `threads` while results are reused."""
+    compositors: int = 1
+    """Number of frames on which effects are drawn at once."""
     guard: bool = False
     consistency: float = 0.0
     blend: float = 1.0
@@ -195,6 +199,7 @@ def make_plan(
         upscaled_size=upscaled,
         reuse=reuse,
         reuse_threads=reuse_threads,
+        compositors=min(device.cores, _MAX_COMPOSITORS),
         guard=settings.guard == "on",
         consistency=consistency,
         blend=min(settings.strength / model.strength, 1.0),

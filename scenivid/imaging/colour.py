@@ -7,7 +7,6 @@ As bytes, limited range holds luma in 16..235 and chroma in 16..240 around 128, 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -15,13 +14,13 @@ import cv2
 import numpy as np
 import numpy.typing as npt
 
-from scenivid.imaging.planes import cv
+from scenivid.imaging.planes import cv, half_size
 from scenivid.imaging.resampling import halve
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import clamp, kernel
 
 Plane = npt.NDArray[Any]
 """One channel of an image, [H, W], or a stack of them."""
-_STRIP = 64 * 1024
-"""Approximate number of pixels that are converted at a time, so that they stay in the processor's cache."""
 
 
 @dataclass(frozen=True)
@@ -89,25 +88,26 @@ def to_planes(rgb: Plane, matrix: Matrix, whole: bool = False) -> tuple[Plane, P
     """RGB to luma and chroma.
 
     Args:
-        rgb: float32 in [0, 1], [3, H, W], contiguous.
+        rgb: float32 in [0, 1], [3, H, W].
         whole: whether chroma keeps the full size (4:4:4).
 
     Returns:
         Luma [H, W] and chroma, [2, H, W], or [2, ⌈H/2⌉, ⌈W/2⌉] of means of 2 × 2 pixels.
     """
-    height, width = rgb.shape[1:]
-    size = (height, width) if whole else (-(-height // 2), -(-width // 2))
-    luma, chroma = np.empty((height, width), np.float32), np.empty((2, *size), np.float32)
-    for rows in _strips(height, width):
-        grey = luma[rows]
-        cv2.addWeighted(rgb[0, rows], matrix.red, rgb[1, rows], matrix.green, 0, dst=grey)
-        cv2.addWeighted(grey, 1, rgb[2, rows], matrix.blue, 0, dst=grey)
-        there = rows if whole else slice(rows.start // 2, -(-rows.stop // 2))
-        light = grey if whole else halve(grey)
-        for out, colour, weight in ((chroma[0], rgb[2], matrix.blue), (chroma[1], rgb[0], matrix.red)):
-            tint = colour[rows] if whole else halve(colour[rows])
-            scale = 0.5 / (1 - weight)
-            cv2.addWeighted(tint, scale, light, -scale, 0, dst=out[there])
+    luma, chroma = _to_planes(np.require(rgb, np.float32, "CW"), matrix.red, matrix.blue)
+    return luma, chroma if whole else np.stack([halve(plane) for plane in chroma])
+
+
+@kernel
+def _to_planes(rgb: Plane, red: float, blue: float) -> tuple[Plane, Plane]:
+    _, height, width = rgb.shape
+    luma, chroma = np.empty((height, width), np.float32), np.empty((2, height, width), np.float32)
+    for y in range(height):
+        for x in range(width):
+            luma[y, x] = red * rgb[0, y, x] + (1.0 - red - blue) * rgb[1, y, x] + blue * rgb[2, y, x]
+        for x in range(width):
+            chroma[0, y, x] = (rgb[2, y, x] - luma[y, x]) * (0.5 / (1.0 - blue))
+            chroma[1, y, x] = (rgb[0, y, x] - luma[y, x]) * (0.5 / (1.0 - red))
     return luma, chroma
 
 
@@ -122,36 +122,29 @@ def to_rgb(luma: Plane, chroma: Plane, matrix: Matrix, clamped: bool = False) ->
     Returns:
         float32, [3, H, W].
     """
-    height, width = luma.shape
-    blue, red = (
-        plane if plane.shape == luma.shape else _upsample_chroma(plane, height, width) for plane in chroma
+    # With an odd frame size, the last sample of subsampled chroma lies half outside the frame.
+    is_half = chroma.shape[1:] == half_size(*luma.shape)
+    height, width = (2 * chroma.shape[1], 2 * chroma.shape[2]) if is_half else luma.shape
+    luma, chroma = (np.require(plane, np.float32, "CW") for plane in (luma, chroma))
+    return _to_rgb(
+        luma, chroma, height, width, matrix.red, matrix.blue, *((0.0, 1.0) if clamped else (-1e9, 1e9))
     )
-    rgb = np.empty((3, height, width), np.float32)
-    for rows in _strips(height, width):
-        grey, (first, second, third) = luma[rows], rgb[:, rows]
-        cv2.addWeighted(grey, 1, red[rows], 2 * (1 - matrix.red), 0, dst=first)
-        cv2.addWeighted(grey, 1, blue[rows], 2 * (1 - matrix.blue), 0, dst=third)
-        cv2.addWeighted(grey, 1 / matrix.green, first, -matrix.red / matrix.green, 0, dst=second)
-        cv2.addWeighted(second, 1, third, -matrix.blue / matrix.green, 0, dst=second)
-        if clamped:
-            np.clip(rgb[:, rows], 0, 1, out=rgb[:, rows])
+
+
+@kernel
+def _to_rgb(
+    luma: Plane, chroma: Plane, height: int, width: int, red: float, blue: float, low: float, high: float
+) -> Plane:
+    rgb, resized = np.empty((3, len(luma), luma.shape[1]), np.float32), resizer(chroma, height, width)
+    for y in range(len(luma)):
+        row = resized_row(resized, y)
+        for x in range(luma.shape[1]):
+            more_blue, more_red = 2.0 * (1.0 - blue) * row[0, x], 2.0 * (1.0 - red) * row[1, x]
+            less_green = (red * more_red + blue * more_blue) * (1.0 / (1.0 - red - blue))
+            rgb[0, y, x] = clamp(luma[y, x] + more_red, low, high)
+            rgb[1, y, x] = clamp(luma[y, x] - less_green, low, high)
+            rgb[2, y, x] = clamp(luma[y, x] + more_blue, low, high)
     return rgb
-
-
-def _strips(height: int, width: int) -> Iterator[slice]:
-    """Divide the rows into strips that fit the processor's cache. All but the last have an even height."""
-    rows = max(2, _STRIP // width // 2 * 2)
-    for top in range(0, height, rows):
-        yield slice(top, min(top + rows, height))
-
-
-def _upsample_chroma(plane: Plane, height: int, width: int) -> Plane:
-    """Upsample chroma by 2. With an odd frame size, its last sample lies half outside the frame."""
-    rows, columns = plane.shape
-    even = cv2.resize(plane, (2 * columns, 2 * rows), interpolation=cv2.INTER_LINEAR)
-    if 0 <= 2 * rows - height <= 1 and 0 <= 2 * columns - width <= 1:
-        return np.ascontiguousarray(even[:height, :width])
-    return cv2.resize(plane, (width, height), interpolation=cv2.INTER_LINEAR)
 
 
 RGB_TO_YCBCR = np.array(

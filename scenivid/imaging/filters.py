@@ -10,14 +10,27 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.resampling import resize
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import clamp, kernel, lerp, pixelwise
 
 
 def smoothstep(values: Any, low: Any, high: Any) -> Plane:
     """0 at `low`, 1 at `high` and smooth in between; `low` may be the larger one."""
+    if np.ndim(values) and not (np.ndim(low) or np.ndim(high)):
+        return _ramps(values, float(low), float(1 / (high - low)), 1.0)
     ramp = np.clip((np.asarray(values, np.float32) - low) / (high - low), 0, 1)
     return np.asarray(ramp * ramp * (3 - 2 * ramp), np.float32)
+
+
+@pixelwise
+def _ramps(values: Plane, start: float, slope: float, smooth: float) -> Plane:
+    out = np.empty_like(values)
+    for i in range(len(out)):
+        share = clamp((values[i] - start) * slope, 0.0, 1.0)
+        out[i] = share * share * (3.0 - 2.0 * share) if smooth else share
+    return out
 
 
 def wide_blur(image: Plane, sigma: float) -> Plane:
@@ -59,8 +72,6 @@ def stairs(edges: Sequence[float], heights: Sequence[float], width: float) -> Pl
 
 _THIRDS = np.full(3, 1 / 3, np.float32)
 """The kernel of `mean3`. A separable filter takes two thirds of the time of `cv2.blur`."""
-_STRIP = 48
-"""Rows that `blend` processes at a time, so that they stay in the processor's cache."""
 
 
 def box_blur(plane: Plane, size: tuple[int, int]) -> Plane:
@@ -75,16 +86,31 @@ def mean3(plane: Plane, out: Plane | None = None) -> Plane:
     return mean
 
 
-def blend(now: Plane, past: Plane, share: Plane, out: Plane | None = None) -> Plane:
-    """Interpolate per pixel: now + share · (past − now). `out` may be `past`."""
-    mixed: Plane = np.empty_like(past) if out is None else out
-    rows = _STRIP if past.ndim == 2 and past.shape == share.shape else len(past)
-    for top in range(0, len(past), rows):
-        part, latest = mixed[top : top + rows], now[top : top + rows]
-        np.subtract(past[top : top + rows], latest, out=part)
-        np.multiply(part, share[top : top + rows], out=part)
-        np.add(part, latest, out=part)
-    return mixed
+def blend(now: Plane, past: Plane, share: Plane, factor: float = 1.0) -> Plane:
+    """Interpolate per pixel: now + factor · share · (past − now). A `share` of [h, w] is resized linearly."""
+    if past.ndim != 2 or share.ndim != 2:
+        return now + np.float32(factor) * share * (past - now)
+    assert now.shape == past.shape
+    now, past, share = (np.ascontiguousarray(plane, np.float32) for plane in (now, past, share))
+    return _blend(now, past, share[None], float(factor))
+
+
+def blend_planes(now: Planes, past: Planes, share: Plane) -> Planes:
+    """`blend` each plane of two frames. The result has a line field only if both have one."""
+    chroma = np.stack([blend(one, other, share) for one, other in zip(now.chroma, past.chroma, strict=True)])
+    line = None if now.line is None or past.line is None else blend(now.line, past.line, share)
+    return Planes(blend(now.luma, past.luma, share), chroma, line)
+
+
+@kernel
+def _blend(now: Plane, past: Plane, shares: Plane, factor: float) -> Plane:
+    height, width = now.shape
+    out, resized = np.empty((height, width), np.float32), resizer(shares, height, width)
+    for y in range(height):
+        share = resized_row(resized, y)
+        for x in range(width):
+            out[y, x] = lerp(now[y, x], past[y, x], factor * share[0, x])
+    return out
 
 
 def weighted_sum(planes: Sequence[Plane], weights: Plane) -> Plane:
@@ -100,9 +126,9 @@ def ramp(value: float | NDArray[Any], start: float, end: float) -> float:
 
 def ramps(values: NDArray[Any], start: float, end: float) -> NDArray[Any]:
     """Apply `ramp` to each element of an array."""
-    scaled: NDArray[Any] = values - float(start)
-    scaled *= float(1 / (end - start))
-    return np.asarray(scaled.clip(0, 1, out=scaled))
+    if values.dtype == np.float32 and values.ndim:
+        return _ramps(values, float(start), float(1 / (end - start)), 0.0)
+    return np.asarray(((values - float(start)) * float(1 / (end - start))).clip(0, 1))
 
 
 def fast_blur(image: NDArray[Any], sigma: float) -> NDArray[Any]:

@@ -1,8 +1,7 @@
-"""Resizing float32 planes with OpenCV."""
+"""Resizing float32 planes and applying fields of a lower resolution to them."""
 
 from __future__ import annotations
 
-import math
 from typing import Any
 
 import cv2
@@ -10,6 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import kernel
 
 AREA_FACTOR = 2.0
 """Downscaling factor from which area averaging is used. Below it, linear sampling is alike and far faster."""
@@ -18,15 +19,6 @@ AREA_FACTOR = 2.0
 def block_means(plane: Plane) -> Plane:
     """Average blocks of 8×8 pixels: [h, w] to [⌈h/8⌉, ⌈w/8⌉]."""
     return resize(plane, (-(-plane.shape[0] // 8), -(-plane.shape[1] // 8)))
-
-
-def block_products(plane: Plane, other: Plane) -> Plane:
-    """`block_means` of the product of two planes, which is never stored."""
-    height, width = plane.shape
-    side = math.gcd(8, height, width)
-    sums = np.einsum("ijk,ijk->ik", plane.reshape(-1, side, width), other.reshape(-1, side, width))
-    means = cv.resize(sums, (width // side, height // side), interpolation=cv2.INTER_AREA) / side
-    return resize(means, (-(-height // 8), -(-width // 8)))
 
 
 def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
@@ -42,15 +34,43 @@ def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
     return other
 
 
-def resize_linear(plane: Plane, size: tuple[int, ...], out: Plane | None = None) -> Plane:
+def resize_linear(plane: Plane, size: tuple[int, ...]) -> Plane:
     """Linear resampling of [h, w] to `size` (height, width)."""
-    other: Plane = cv.resize(plane, (size[1], size[0]), dst=out, interpolation=cv2.INTER_LINEAR)
+    other: Plane = cv.resize(plane, (size[1], size[0]), interpolation=cv2.INTER_LINEAR)
     return other
+
+
+def add_resized(plane: Plane, offset: Plane, gain: Plane | None = None, out: Plane | None = None) -> Plane:
+    """plane · gain + offset, with two fields of one size that are resized linearly. `out` may be `plane`."""
+    out = np.empty_like(plane) if out is None else out
+    assert out.shape == plane.shape
+    _add_resized(plane, np.array([offset] if gain is None else [offset, gain], np.float32), out)
+    return out
+
+
+@kernel
+def _add_resized(plane: Plane, fields: Plane, out: Plane) -> None:
+    height, width = plane.shape
+    resized = resizer(fields, height, width)
+    for y in range(height):
+        row = resized_row(resized, y)
+        if len(fields) == 1:
+            for x in range(width):
+                row[0, x] += plane[y, x]
+        else:
+            for x in range(width):
+                row[0, x] += plane[y, x] * row[1, x]
+        for x in range(width):  # in a loop of its own, as one that may overwrite its input isn't vectorized
+            out[y, x] = row[0, x]
 
 
 def halve(plane: NDArray[Any]) -> NDArray[Any]:
     """Average blocks of 2×2 pixels. An odd side is rounded up by repeating the border."""
-    height, width = plane.shape
-    if height % 2 or width % 2:
-        plane = cv2.copyMakeBorder(plane, 0, height % 2, 0, width % 2, cv2.BORDER_REPLICATE)
-    return cv2.resize(plane, (-(-width // 2), -(-height // 2)), interpolation=cv2.INTER_AREA)
+    plane = pad_to_even(plane)
+    return cv2.resize(plane, (plane.shape[1] // 2, plane.shape[0] // 2), interpolation=cv2.INTER_AREA)
+
+
+def pad_to_even(plane: NDArray[Any]) -> NDArray[Any]:
+    """Repeat the last row or column of a plane where their number is odd."""
+    below, beside = plane.shape[0] % 2, plane.shape[1] % 2
+    return cv2.copyMakeBorder(plane, 0, below, 0, beside, cv2.BORDER_REPLICATE) if below or beside else plane

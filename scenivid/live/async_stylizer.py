@@ -17,7 +17,7 @@ from scenivid.pixels import Pixels, interleave
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 from scenivid.stages.analyse.key_frames import unmatched_fraction
 from scenivid.stages.frame import rgb_to_planes
-from scenivid.stages.interpolate.interpolator import FrameInterpolator, Neighbour
+from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
 
 _MAX_UNEXPLAINED = 0.12
 """A frame with a larger unmatched fraction is not warped from the last output, but waits for the next."""
@@ -42,7 +42,7 @@ class AsyncStylizer:
 
     def __init__(self, style: FrameStylizer, width: int, height: int) -> None:
         self._style = style
-        self._matcher, self._interpolator = Matcher(height, width), FrameInterpolator(height, width)
+        self._matcher = Matcher(height, width)
         self._cuts = CutDetector()
         self._thread = ThreadPoolExecutor(1, "scenivid-inference")
         self._pending: Future[_Keyframe] | None = None
@@ -107,7 +107,7 @@ class AsyncStylizer:
         return _Keyframe(source, planes, stylized, time.monotonic() - start)
 
     def _warp(self, current: MotionFrame, match: FlowMatch, last: _Keyframe) -> Pixels:
-        planes = self._interpolator.draw(current, [Neighbour(match, last.planes, 1.0)])
+        planes = interpolate_frame(current, [Neighbour(match, last.planes, 1.0)])
         rgb = colour.to_rgb(planes.luma, planes.chroma, RGB_MATRIX, clamped=True)
         return interleave(np.rint(rgb * 255).astype(np.uint8))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from functools import cached_property
 
 import cv2
 import numpy as np
@@ -10,43 +10,26 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import clamp, helper, kernel
 from scenivid.motion.warp import CUBIC
 
 ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
 """OpenCV's flags for sampling along a flow."""
-_SECOND = np.array([[1, -2, 1]], np.float32), np.array([[1], [-2], [1]], np.float32)
+_LANES = 8
+"""Pixels in a vector register with AVX2."""
+_AT_BORDER, _STILL = -(2**31), 1 - 2**31
+"""In place of an offset: the pixel's samples are not all inside the source, or its flow is exactly 0."""
 
 
 class FlowSampler:
-    """Warps planes of one height and width along a flow field."""
+    """Warps planes along a flow field, to a height and width. The border is repeated."""
 
-    def __init__(self, size: tuple[int, int], cubic: bool = True) -> None:
-        """`cubic` enables `fetch_cubic`, and then shifts the samples of `fetch` by up to 0.01 pixels."""
-        self._size, self._cubic = size, cubic
-        self._shift = np.zeros((2, *size), np.float32)
-        self._bend = np.zeros((2, *size), np.float32)
+    def __init__(self, flow: Plane | list[Plane], size: tuple[int, ...]) -> None:
+        """`flow` has any size, and is (u, v) in its own pixels, [2, h, w]."""
+        self._flow, self._size = np.ascontiguousarray(flow, np.float32), (size[0], size[1])
 
-    @classmethod
-    def along(cls, flow: Sequence[Plane], size: tuple[int, ...], cubic: bool = True) -> FlowSampler:
-        """A sampler for one flow field, given as u and v of any size."""
-        sampler = cls((size[0], size[1]), cubic)
-        sampler.point(flow)
-        return sampler
-
-    def point(self, flow: Plane | Sequence[Plane]) -> None:
-        """Set the flow field for the next fetches: any size, (u, v) in its own pixels, [2, h, w]."""
-        height, width = flow[0].shape
-        scales = self._size[1] / width, self._size[0] / height
-        for part, scale, shift, bend in zip(flow, scales, self._shift, self._bend, strict=True):
-            part = part * np.float32(scale)
-            if self._cubic:
-                share = part - np.floor(part)
-                less = share - 1
-                resize_linear(cv.multiply(share, less, scale=CUBIC), self._size, bend)
-                part += cv.multiply(share * less, share + less, scale=2 * CUBIC - 1)
-            resize_linear(part, self._size, shift)
-
-    @property
+    @cached_property
     def speed(self) -> Plane:
         """Length of the flow, in pixels a frame, [h, w]."""
         along, down = self._shift
@@ -54,22 +37,116 @@ class FlowSampler:
         speed: Plane = np.sqrt(along * along + down * down)
         return speed
 
-    def fetch(self, plane: Plane, out: Plane | None = None) -> Plane:
-        """Linear sampling, [h, w] or [h, w, c], the border repeated."""
-        fetched: Plane = cv.remap(plane, *self._shift, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
-        return fetched
+    def linear(self, plane: Plane) -> Plane:
+        """Warp [h, w] or [h, w, c] with linear sampling."""
+        warped: Plane = cv.remap(plane, *self._shift, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+        return warped
 
-    def fetch_cubic(self, plane: Plane, out: Plane) -> Plane:
-        """Sample as `motion.warp` does in mode 'cubic', into `out`, which must not be `plane`.
+    def cubic(self, planes: Plane) -> Plane:
+        """Warp [h, w] or [c, h, w] as `motion.warp` does in mode 'cubic'."""
+        return self.cubic_pair(planes, planes[None][:0])[0]
 
-        On one axis, with Δ² the second difference, Catmull-Rom at a fraction f between pixels is linear
-        sampling of p − ½·f(1 − f)·Δ²p. Neighbours move alike, so that Δ² may as well be taken afterwards.
-        Keys' cubic with any −a has −a for ½, and samples at f + (−2a − 1)·f(1 − f)(1 − 2f).
-        """
-        self.fetch(plane, out)
-        for second, bend in zip(_SECOND, self._bend, strict=True):
-            cv.accumulateProduct(cv.filter2D(out, -1, second, borderType=cv2.BORDER_REPLICATE), bend, out)
-        return out
+    def cubic_pair(self, one: Plane, other: Plane) -> tuple[Plane, Plane]:
+        """`cubic` of two arrays of the same height and width, which is faster than two calls."""
+        stacks = [
+            np.ascontiguousarray(part, np.float32).reshape(-1, *one.shape[-2:]) for part in (one, other)
+        ]
+        warped, count = _warp_cubic(stacks[0], stacks[1], self._flow, *self._size), len(stacks[0])
+        return warped[:count].reshape(*one.shape[:-2], *self._size), warped[count:].reshape(
+            *other.shape[:-2], *self._size
+        )
+
+    @cached_property
+    def _shift(self) -> list[Plane]:
+        scales = np.divide(self._size, self._flow.shape[1:], dtype=np.float32)[::-1]
+        return [
+            resize_linear(part * scale, self._size) for part, scale in zip(self._flow, scales, strict=True)
+        ]
+
+
+@kernel
+def _warp_cubic(planes: Plane, more: Plane, flow: Plane, height: int, width: int) -> Plane:
+    """Sample 4×4 pixels of `planes` and of `more` around the end of each flow vector.
+
+    The flow is smooth, so that long runs of pixels have the same whole offset. A run reads consecutive
+    addresses, and is vectorized.
+    """
+    count, rows, columns = len(planes) + len(more), planes.shape[1], planes.shape[2]
+    # A run is written in whole vectors, and the next one overwrites the excess.
+    out, row = np.empty((count, height, width), np.float32), np.empty(width + _LANES, np.float32)
+    flows, shares = resizer(flow, height, width), np.zeros((2, width + _LANES), np.float32)
+    scale_x, scale_y = np.float32(width / flow.shape[2]), np.float32(height / flow.shape[1])
+    offsets, ends = np.empty(width, np.int32), np.empty(width, np.intp)
+    for y in range(height):
+        shift = resized_row(flows, y)
+        for x in range(width):
+            u, v = shift[0, x] * scale_x, shift[1, x] * scale_y
+            shares[0, x], shares[1, x] = u - np.floor(u), v - np.floor(v)
+            left, top = np.int32(x - 1 + np.int32(np.floor(u))), np.int32(y - 1 + np.int32(np.floor(v)))
+            inside = (left >= 0) & (left < columns - 3) & (top >= 0) & (top < rows - 3)
+            inside &= np.int32(top * columns + left) < np.int32((rows - 3) * columns - 3 - _LANES)
+            offset = np.int32(_STILL) if (u == 0.0) & (v == 0.0) else np.int32(top * columns + left - x)
+            offsets[x] = offset if inside else np.int32(_AT_BORDER)
+        runs = 0
+        for x in range(1, width):
+            if offsets[x] != offsets[x - 1]:
+                ends[runs], runs = x, runs + 1
+        ends[runs] = width
+        for index in range(count):
+            plane, start = planes[index] if index < len(planes) else more[index - len(planes)], 0
+            source = plane.ravel()
+            for end in ends[: runs + 1]:
+                if offsets[start] == _STILL:
+                    for at in range(np.uintp(start), np.uintp(end)):
+                        row[at] = plane[y, at]
+                elif offsets[start] != _AT_BORDER:
+                    _sample_run(source, offsets[start], columns, shares, start, end, row)
+                else:
+                    for x in range(start, end):
+                        u, v = shift[0, x] * scale_x, shift[1, x] * scale_y
+                        left, top = x + int(np.floor(u)), y + int(np.floor(v))
+                        row[x] = _sample_clamped(plane, left, top, shares[0, x], shares[1, x])
+                start = end
+            for x in range(width):
+                out[index, y, x] = row[x]
+    return out
+
+
+@helper
+def _sample_run(
+    source: Plane, offset: int, columns: int, shares: Plane, start: int, end: int, row: Plane
+) -> None:
+    stride = np.uintp(columns)  # unsigned indices aren't checked for wrapping around
+    for step in range((end - start + _LANES - 1) // _LANES * _LANES):
+        x, at = np.uintp(start + step), np.uintp(start + step + offset)
+        across, down = _weights(shares[0, x]), _weights(shares[1, x])
+        upper = down[0] * _dot(source, at, across) + down[1] * _dot(source, at + stride, across)
+        at += stride + stride
+        row[x] = upper + down[2] * _dot(source, at, across) + down[3] * _dot(source, at + stride, across)
+
+
+@helper
+def _weights(share: float) -> tuple[float, float, float, float]:
+    """Keys' cubic kernel with a = −`CUBIC`, for a position between the middle two of four pixels."""
+    bend = -CUBIC * share * (1.0 - share)
+    before, after, step = bend * (1.0 - share), bend * share, share * share * (3.0 - 2.0 * share)
+    return before, 1.0 - step - after, step - before, after
+
+
+@helper
+def _dot(source: Plane, at: np.uintp, weights: tuple[float, float, float, float]) -> float:
+    first = weights[0] * source[at] + weights[1] * source[at + np.uintp(1)]
+    return first + weights[2] * source[at + np.uintp(2)] + weights[3] * source[at + np.uintp(3)]  # type: ignore[no-any-return]
+
+
+@helper
+def _sample_clamped(plane: Plane, x: int, y: int, share_x: float, share_y: float) -> float:
+    across, down, total = _weights(share_x), _weights(share_y), 0.0
+    for j in range(4):
+        for i in range(4):
+            row, column = clamp(y + j - 1, 0, len(plane) - 1), clamp(x + i - 1, 0, plane.shape[1] - 1)
+            total += down[j] * across[i] * plane[row, column]
+    return total
 
 
 def refine_flow(u: Plane, v: Plane, now: Plane, before: Plane, damping: float) -> tuple[Plane, Plane]:

@@ -35,7 +35,7 @@ class Stage(Protocol):
     name: str
     """The key under which its time is reported and its state is saved."""
     workers: int = 1
-    """Parts that it may process at once; more than one only if it has no state."""
+    """Parts that it may process at once; more than one only if it has no state, or is a `PooledStage`."""
 
     def __call__(self, part: Any, /) -> Any:
         """Process a part. Parts arrive in order if there is one worker."""
@@ -55,6 +55,14 @@ class BufferingStage(Stage, Protocol):
 
     def flush(self) -> list[Any]:
         """Finish and return the buffered parts, at the end of the video."""
+
+
+@runtime_checkable
+class PooledStage(Stage, Protocol):
+    """A stage with a state and several workers, which orders their access to the state itself."""
+
+    def admit(self, part: Any, /) -> Any:
+        """Receive each part in order, before a worker does, and return it. Not called with one worker."""
 
 
 @runtime_checkable
@@ -124,7 +132,10 @@ def run_stages(
     try:
         for stage in stages:
             step = partial(timed, stage.name, stage if wrap is None else wrap(stage))
-            results = outputs = _map(step, results, 1 if serial else stage.workers)
+            workers = 1 if serial else stage.workers
+            if workers > 1 and isinstance(stage, PooledStage):
+                results = _map(stage.admit, results, 1)
+            results = outputs = _map(step, results, workers)
             if isinstance(stage, BufferingStage):
                 results = outputs = _flatten(outputs, partial(timed, stage.name, stage.flush))
             if not serial:

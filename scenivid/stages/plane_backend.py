@@ -25,15 +25,7 @@ from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.deflicker.planes import PlaneDeflicker
-from scenivid.stages.finish.planes import (
-    ChromaInk,
-    GuideStats,
-    Ink,
-    LumaInk,
-    finish_plane,
-    mean_tint,
-    write_plane,
-)
+from scenivid.stages.finish.planes import Ink, finish_plane, write_plane
 from scenivid.stages.formats import FrameFormat, convert_format, convert_layout, with_pixels
 from scenivid.stages.frame import Frame, rgb_to_planes
 from scenivid.stages.shots import SegmentEdges, ShotTracker, frame_checksum
@@ -187,13 +179,13 @@ class PlaneBackend:
             colours, line = colour.to_rgb(stylized.luma, stylized.chroma, RGB_MATRIX), stylized.line
         else:
             colours, line = stylized[:3], stylized[3] if len(stylized) > 3 else None
-        pens = [LumaInk(line, size, ink, tint) if line is not None and ink > 0 else None for tint in TINT]
+        pens = [Ink(ink, tint, line if ink > 0 else None) for tint in TINT]
         image: Plane = np.empty((3, *size), np.float32)
         if self.format.upscales:
-            stats, full = GuideStats(frame.guide), _luma(source.array[0])
+            full = _luma(source.array[0])
             for plane, out, pen in zip(colours, image, pens, strict=True):
-                finish_plane(plane, stats, full, out, ink=pen)
-        elif any(pens):
+                finish_plane(plane, frame.guide, full, out, ink=pen)
+        elif line is not None and ink > 0:
             for plane, out, pen in zip(colours, image, pens, strict=True):
                 write_plane(plane, out, colour.FLOATS, pen)
         else:
@@ -212,17 +204,16 @@ class PlaneBackend:
         luma_levels, chroma_levels = colour.levels(layout.full_range)
         luma: colour.Plane = np.empty(source.luma.shape[1:], np.uint8)
         chroma: colour.Plane = np.empty(source.chroma.shape[1:], np.uint8)
-        pens: tuple[Ink | None, ...] = (None, None, None)
+        pens = [Ink()] * 3
         if planes.line is not None and ink > 0:
-            luma_pen = LumaInk(planes.line, self.format.size, ink, mean_tint(matrix), luma_levels.scale, True)
-            pens = luma_pen, *ChromaInk.both(luma_pen, matrix, chroma_levels.scale)
+            pens = Ink.for_yuv(planes.line, ink, matrix, chroma.shape[1:])
         if self.format.upscales:
             full, full_levels = source.luma[0], colour.levels(source.layout.full_range)[0]
-            finish_plane(planes.luma, GuideStats(frame.guide), full, luma, full_levels, luma_levels, pens[0])
-            stats = GuideStats(_resize_area(frame.guide, planes.chroma.shape[1:]))
+            finish_plane(planes.luma, frame.guide, full, luma, full_levels, luma_levels, pens[0])
+            guide = _resize_area(frame.guide, planes.chroma.shape[1:])
             half = _resize_area(full, chroma.shape[1:])
             for plane, out, pen in zip(planes.chroma, chroma, pens[1:], strict=True):
-                finish_plane(plane, stats, half, out, full_levels, chroma_levels, pen)
+                finish_plane(plane, guide, half, out, full_levels, chroma_levels, pen)
         else:
             write_plane(planes.luma, luma, luma_levels, pens[0])
             for plane, out, pen in zip(planes.chroma, chroma, pens[1:], strict=True):

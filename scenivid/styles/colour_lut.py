@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.rows import sample_position
+from scenivid.machine.kernels import helper, kernel, lerp4
 from scenivid.machine.lazy import torch
 
 if TYPE_CHECKING:
@@ -17,8 +18,6 @@ if TYPE_CHECKING:
 Array = NDArray[np.float32]
 NODES = 33
 """Number of nodes on each axis of a LUT; enough for 8-bit images."""
-_SLICES = 4 * (NODES - 1) + 1
-"""Number of blue slices in `lut_to_image`: enough that the nearest slice needs no interpolation."""
 
 
 def bake_lut(grade: Callable[[Array], Array]) -> Array:
@@ -43,37 +42,32 @@ def trilinear(cube: Any, rgb: Array) -> Array:
     return np.asarray(result.transpose(2, 0, 1), np.float32)
 
 
-def lut_to_image(lut: Array) -> Array:
-    """Lay out a `bake_lut` result as an image for `cv2.remap`: [green, blue slices side by side, 4].
-
-    The fourth channel is padding: OpenCV samples four channels in half the time of three.
-    """
-    flat = lut.reshape(NODES, -1)
-    positions = np.linspace(0, NODES - 1, _SLICES)
-    below = np.minimum(positions.astype(int), NODES - 2)
-    fraction = (positions - below).astype(np.float32)[:, None]
-    large = (1 - fraction) * flat[below] + fraction * flat[below + 1]
-    slices = large.reshape(_SLICES, NODES, NODES, 3).transpose(1, 0, 2, 3)
-    return np.pad(slices.reshape(NODES, _SLICES * NODES, 3), ((0, 0), (0, 0), (0, 1))).astype(np.float32, "C")
+def pack_lut(lut: Array) -> Array:
+    """Lay out a `bake_lut` result for `look_up`: flat, and padded to four channels."""
+    return np.pad(lut, ((0, 0), (0, 0), (0, 0), (0, 1))).astype(np.float32).ravel()
 
 
+@kernel
 def apply_to_planes(lut: Array, planes: Array) -> None:
-    """Apply a `lut_to_image` LUT in place.
-
-    Args:
-        planes: RGB in [0, 1] and a spare plane, [4, H, W]; complete rows of a contiguous array.
-    """
-    red, green, blue = planes[:3]
-    slices = cv2.addWeighted(blue, _SLICES - 1, blue, 0, 0, dtype=cv2.CV_8U)
-    x = cv2.addWeighted(slices, NODES, red, NODES - 1, 0, dtype=cv2.CV_32F)
-    green *= NODES - 1
-    sample(lut, x, green, planes)
+    """Apply a `pack_lut` LUT in place to the first three of float32 planes, [C, H, W], clamped to [0, 1]."""
+    corners, shares = np.empty(planes.shape[2], np.int32), np.empty((3, planes.shape[2]), np.float32)
+    for y in range(planes.shape[1]):
+        look_up(lut, planes[0, y], planes[1, y], planes[2, y], corners, shares)
 
 
-def sample(image: Array, x: Array, y: Array, out: Array) -> None:
-    """Sample `image`, [h, w, 4], bilinearly at (x, y) into `out`, [4, H, W]. The border is replicated."""
-    pixels = cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    cv2.transpose(pixels.reshape(-1, 4), out.reshape(4, -1))  # in half the time of `split`
+@helper
+def look_up(
+    lut: Array, red: Array, green: Array, blue: Array, corners: NDArray[np.int32], shares: Array
+) -> None:
+    """Map a row through a `pack_lut` LUT in place, trilinearly. The last two are scratch, [w] and [3, w]."""
+    for x in range(len(red)):
+        r, shares[0, x] = sample_position(red[x] * np.float32(NODES - 1), NODES)
+        g, shares[1, x] = sample_position(green[x] * np.float32(NODES - 1), NODES)
+        b, shares[2, x] = sample_position(blue[x] * np.float32(NODES - 1), NODES)
+        corners[x] = 4 * ((b * NODES + g) * NODES + r)
+    for x in range(len(red)):
+        steps = (4, shares[0, x]), (4 * NODES, shares[1, x]), (4 * NODES * NODES, shares[2, x])
+        red[x], green[x], blue[x], _ = lerp4(lut, corners[x], steps)
 
 
 def lut_to_tensor(lut: Array) -> Tensor:

@@ -34,7 +34,7 @@ class GradedStylizer(StylizerWrapper):
     def __init__(self, stylizer: Stylizer, lut: colour_lut.Array) -> None:
         """`lut` is a 33-point 3D LUT, as `colour_lut.bake_lut` returns it."""
         super().__init__(stylizer)
-        self._lut, self._lut_image = lut, colour_lut.lut_to_image(lut)
+        self._lut, self._packed = lut, colour_lut.pack_lut(lut)
         self._lut_tensors: dict[torch.device, Tensor] = {}
 
     def for_size(self, *arguments: Any, **keywords: Any) -> Stylizer:
@@ -46,11 +46,9 @@ class GradedStylizer(StylizerWrapper):
         styled, state = self.stylizer.paint(rgb, cut, state)
         if not np.isfinite(styled.sum()):
             return styled, state
-        planes = np.empty((4, *styled.shape[1:]), np.float32)
-        np.clip(styled[:3], 0, 1, out=planes[:3])
-        colour_lut.apply_to_planes(self._lut_image, planes)
-        planes[3 : len(styled)] = styled[3:]
-        return planes[: len(styled)], state
+        planes = np.array(styled, np.float32, order="C")
+        colour_lut.apply_to_planes(self._packed, planes)
+        return planes, state
 
     def translate(
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None

@@ -218,7 +218,7 @@ def test_only_uses_the_people_that_were_drawn(studio):
     layer, scene = people(studio), studio.scene(Actor(), cut=True)
     layer(scene)
     parsed = studio.parsed
-    Only(studio.parser, "background", layer)(scene)
+    Only(studio.parser, "background")(scene)
     assert studio.parsed == parsed
     assert np.allclose(scene.result.luma[40:150, 90:110], scene.source.luma[40:150, 90:110])
 

@@ -124,7 +124,7 @@ def test_grain_keeps_its_size_through_a_long_zoom():
     zoom, anchor, slopes = TextureMotion(np.dstack([x, y]) * -0.01, (0.0, 0.0)), Anchor(), []
     for frame in range(200):  # seven times the magnification
         if frame % 10 == 0:
-            grain = patterns.deviations(anchor.advected(patterns.tooth(1.0), (90, 160)))
+            grain = anchor.advected(patterns.noise_tile(1.0, False), (90, 160))[0]
             slopes.append(np.diff(grain).std() / grain.std())
         anchor = anchor.moved(zoom)
     assert min(slopes) > 0.65 * slopes[0]

@@ -18,7 +18,7 @@ from scenivid.engine.build import Request, build
 from scenivid.imaging import colour
 from scenivid.imaging.ink import compose
 from scenivid.pixels import Clip, Layout, StoredClip
-from scenivid.stages.finish.planes import ChromaInk, LumaInk, mean_tint, write_plane
+from scenivid.stages.finish.planes import Ink, write_plane
 from scenivid.stages.formats import convert_layout
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.styles.checkpoint import ModelCard
@@ -158,11 +158,9 @@ def test_lines_on_stored_bytes_are_the_lines_of_the_formula() -> None:
     values, tints = colour.to_planes(picture[0].contiguous().numpy(), colour.MATRICES["bt709"])
     luma, chroma = np.empty((64, 96), np.uint8), np.empty((2, 32, 48), np.uint8)
     matrix = colour.MATRICES["bt709"]
-    pen = LumaInk(line[0, 0].numpy(), (64, 96), 0.7, mean_tint(matrix), colour.LIMITED_LUMA.scale, half=True)
+    pen, *inks = Ink.for_yuv(line[0, 0].numpy(), 0.7, matrix, (32, 48))
     write_plane(values, luma, colour.LIMITED_LUMA, pen)
-    for plane, out, ink in zip(
-        tints, chroma, ChromaInk.both(pen, matrix, colour.LIMITED_CHROMA.scale), strict=True
-    ):
+    for plane, out, ink in zip(tints, chroma, inks, strict=True):
         write_plane(plane, out, colour.LIMITED_CHROMA, ink)
     clip = StoredClip(luma[None], chroma[None], layout, (Fraction(0),))
     assert (_rgb(clip) - expected)[..., 22:38, :].abs().max() < 5 / 255

@@ -14,7 +14,6 @@ from torch import Tensor
 import scenivid
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Planes
-from scenivid.imaging.resampling import block_means, block_products
 from scenivid.imaging.tensors import enlarge
 from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.dis import Dis
@@ -151,15 +150,14 @@ def test_planes_equal_the_reference_formulas(whole: bool) -> None:
         assert np.abs(out.line - wanted[0, 3].numpy()).mean() < 1 / 255
 
 
-@pytest.mark.parametrize("step", [(0.5, 0.5), (0.3, 0.1), (3.77, -1.21)])
-def test_planes_are_warped_as_tensors_are(step: tuple[float, float]) -> None:
-    image, flow = scenes.texture(64, 96, grain=4)[:, :1], torch.tensor(step).view(1, 2, 1, 1)
-    flow = flow.expand(1, 2, 64, 96) + 0.05 * scenes.texture(64, 96, 3, grain=30)[:, :2]
-    wanted = warp(image, flow, "cubic")[0, 0].numpy()
-    maps = FlowSampler((64, 96))
-    maps.point(flow[0].contiguous().numpy())
-    moved = maps.fetch_cubic(image[0, 0].numpy(), np.empty((64, 96), np.float32))
-    assert np.abs(moved - wanted)[6:-6, 6:-6].max() < 0.7 / 255
+@pytest.mark.parametrize("step", [(0, 0), (0.5, 0.5), (0.3, 0.1), (3.77, -1.21), (-200, 90)])
+@pytest.mark.parametrize("size", [(64, 96), (5, 9), (2, 3)])
+def test_planes_are_warped_as_tensors_are(step: tuple[float, float], size: tuple[int, int]) -> None:
+    image, flow = torch.rand(1, 3, *size), torch.tensor(step).view(1, 2, 1, 1)
+    flow = flow + 4 * (scenes.texture(64, 96, 3, grain=30)[:, :2, : size[0], : size[1]] - 0.5).clamp(min=0)
+    wanted = warp(image, flow, "cubic")[0].numpy()
+    two, one = FlowSampler(flow[0].numpy(), size).cubic_pair(image[0, :2].numpy(), image[0, 2].numpy())
+    assert np.abs(np.stack([*two, one]) - wanted).max() < 0.01  # `warp` only approximates this cubic
 
 
 @pytest.mark.parametrize("estimator", ["dis", "none"])
@@ -180,13 +178,7 @@ def test_motion_of_planes_equals_that_of_tensors(estimator: str, size: tuple[int
 
 def test_no_filter_is_used_whose_result_depends_on_memory_alignment() -> None:
     package = Path(scenivid.__file__).parent
-    packages = [package / room for room in ("temporal", "flow", "styles", "engine")]
+    packages = [package / room for room in ("motion", "stages", "effects", "styles", "engine")]
     files = [path for room in packages for path in room.rglob("*.py")]
     inexact = re.compile(r"\bcv2?\.(magnitude|cartToPolar|phase|polarToCart)\(")  # seen with OpenCV 5 and IPP
     assert [path.name for path in files if inexact.search(path.read_text())] == []
-
-
-@pytest.mark.parametrize("size", [(64, 96), (540, 96), (30, 44), (33, 48), (4, 4), (2, 2), (1, 9)])
-def test_block_products_equal_the_block_means_of_the_product(size: tuple[int, int]) -> None:
-    one, other = np.random.default_rng(0).random((2, *size), np.float32)
-    np.testing.assert_allclose(block_products(one, other), block_means(one * other), atol=1e-6, strict=True)

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from itertools import pairwise
-
-import cv2
 import numpy as np
 import pytest
 import torch
@@ -17,7 +14,7 @@ from scenivid.imaging.ink import compose
 from scenivid.imaging.tensors import enlarge
 from scenivid.pixels import luma
 from scenivid.stages.finish import planes, tensors
-from scenivid.stages.finish.planes import Bands, GuideStats, finish_plane, size_for_inference
+from scenivid.stages.finish.planes import finish_plane, size_for_inference
 from scenivid.stages.finish.tensors import downscale, finish
 
 
@@ -112,22 +109,11 @@ def test_bytes_of_limited_range_give_the_same_image() -> None:
     guide = np.ascontiguousarray(full.reshape(48, 2, 64, 2).mean((1, 3)))
     painted = 1 - guide
     floats, limited = np.empty((96, 128), np.float32), np.empty((96, 128), np.uint8)
-    finish_plane(painted, GuideStats(guide), full, floats)
+    finish_plane(painted, guide, full, floats)
     source = np.empty_like(limited)
     colour.to_bytes(full, colour.LIMITED_LUMA, source)
-    finish_plane(painted, GuideStats(guide), source, limited, colour.LIMITED_LUMA, colour.LIMITED_LUMA)
+    finish_plane(painted, guide, source, limited, colour.LIMITED_LUMA, colour.LIMITED_LUMA)
     assert np.abs(colour.to_values(limited, colour.LIMITED_LUMA) - floats.clip(-0.05, 1.05)).max() < 3 / 219
-
-
-def test_how_many_rows_are_fitted_at_once_makes_no_difference(monkeypatch: pytest.MonkeyPatch) -> None:
-    full = luma(_scene(180, 256))[0, 0].numpy()
-    guide = np.ascontiguousarray(full.reshape(90, 2, 128, 2).mean((1, 3)))
-    gain, base = planes._fit_plane(1 - guide * guide, GuideStats(guide))
-    monkeypatch.setattr(planes, "_BAND_PIXELS", 128 * 11)
-    for whole, part in zip(
-        (gain, base), planes._fit_plane(1 - guide * guide, GuideStats(guide)), strict=True
-    ):
-        assert np.abs(whole - part).max() < 1e-4
 
 
 def test_a_line_keeps_its_darkness_and_gets_no_wider() -> None:
@@ -150,23 +136,7 @@ def test_downscaling_averages_areas() -> None:
     assert (downscale(deep, (4, 6)) - wanted).abs().max() < 0.01 / 255
 
 
-@pytest.mark.parametrize("size", [(540, 960), (720, 1280), (1080, 1920), (541, 963)])
-def test_bands_are_parts_of_the_whole_enlargement(
-    size: tuple[int, int], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(planes, "_BAND_PIXELS", 12_000)
-    small = np.random.default_rng(0).random((270, 480), np.float32)
-    whole = cv2.resize(small, size[::-1], interpolation=cv2.INTER_LINEAR)
-    bands = Bands(small.shape, size)
-    rows = list(bands)
-    assert rows[0].start == 0 and rows[-1].stop == size[0]
-    assert all(one.stop == other.start for one, other in pairwise(rows))
-    assert len(rows) > 5 or size == (541, 963)
-    for part in rows:
-        assert np.abs(bands.upscale(small, part) - whole[part]).max() < 1e-5
-
-
-@pytest.mark.parametrize("size", [(90, 160), (180, 320), (101, 181)])
+@pytest.mark.parametrize("size", [(90, 160), (180, 320), (101, 181), (68, 120), (135, 240)])
 def test_lines_of_planes_are_the_lines_of_tensors(size: tuple[int, int]) -> None:
     painted, line = texture(45, 80, grain=4), (texture(45, 80, grain=4)[:, :1] * 3 - 1.5).clamp(0, 1)
     guide, full = luma(painted), enlarge(luma(painted), size)
@@ -174,12 +144,3 @@ def test_lines_of_planes_are_the_lines_of_tensors(size: tuple[int, int]) -> None
     large = compose(enlarge(gain, size) * full + enlarge(base, size), enlarge(line, size), 0.8)
     wanted = tensors._sharpen(large, planes.sharpening_radius(size[0] / 45)).clamp(0, 1)
     assert (finish(painted, guide, full, line, 0.8) - wanted).abs().max() < 1 / 255
-
-
-@pytest.mark.parametrize("size", [(90, 160), (150, 250), (101, 181)])
-def test_bands_begin_with_whole_rows_of_half_size_chroma(
-    size: tuple[int, int], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(planes, "_BAND_PIXELS", 1000)
-    for small in ((45, 80), (30, 50)):
-        assert all(rows.start % 2 == 0 for rows in Bands(small, size))

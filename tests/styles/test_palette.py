@@ -10,7 +10,7 @@ import pytest
 from scenivid import StylizeSettings, frames
 from scenivid.engine.fingerprint import weights_digest
 from scenivid.errors import ConfigError
-from scenivid.styles.colour_lut import apply_to_planes, bake_lut, lut_to_image
+from scenivid.styles.colour_lut import apply_to_planes, bake_lut, pack_lut
 from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import PyramidParams
@@ -23,7 +23,7 @@ SKIN = (242, 207, 181), (198, 140, 105), (141, 92, 64), (99, 66, 54), (73, 46, 3
 @pytest.fixture(params=STYLES, scope="module")
 def graded(request):
     """A function that looks colours, [N, 3] in 0..255, up in the style's LUT."""
-    table = lut_to_image(bake_lut(PyramidParams(**card_of(request.param).params).look))
+    table = pack_lut(bake_lut(PyramidParams(**card_of(request.param).params).look))
 
     def lookup(colours):
         planes = np.zeros((4, 1, len(colours)), np.float32)

@@ -105,6 +105,11 @@ class UserMask:
         return notes
 
     def __call__(self, scene: Scene) -> None:
+        with scene.turn.in_order("mask"):
+            kept = self._read(scene)
+        scene.result.mix(scene.source, kept)
+
+    def _read(self, scene: Scene) -> Plane:
         number = self._number(scene.time_s - self._start_s)
         if self._last is None or self._last[0] != number:
             if self._video is None or number < self._video.number:
@@ -116,7 +121,7 @@ class UserMask:
             kept = unselected(frame, self._format)
             self._last = number, resize(kept, scene.result.size)
             _report(scene, kept)
-        scene.result.mix(scene.source, self._last[1])
+        return self._last[1]
 
     def close(self) -> None:
         """Close the file; the next frame opens it again."""

@@ -21,8 +21,9 @@ from scenivid.effects.people.geometry import (
     translation,
     warp_affine,
 )
+from scenivid.imaging.filters import ramps
 from scenivid.imaging.planes import cv
-from scenivid.imaging.resampling import halve
+from scenivid.machine.kernels import clamp, kernel, pixelwise
 
 _LARGE = 60_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -32,6 +33,7 @@ _SOFTEN = np.array([0.14, 0.72, 0.14], np.float32)
 """Widens the edge of a supersampled shape to about `_RAMP`."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
+_UNITE, _ERASE, _MULTIPLY = range(3)
 
 
 @dataclass(frozen=True, eq=False)
@@ -39,37 +41,60 @@ class Mask(Patch):
     """A coverage in 0..1, or a signed distance, on a part of the frame made of whole chroma pixels."""
 
     def __mul__(self, other: Mask) -> Mask:
-        left, top, mine, theirs = self._common(other)
-        return Mask(left, top, mine * theirs)
+        left, top = max(self.left, other.left), max(self.top, other.top)
+        right, bottom = np.min(
+            [np.add((one.left, one.top), one.values.shape[::-1]) for one in (self, other)], 0
+        )
+        window = self.values[top - self.top :, left - self.left :][
+            : max(bottom - top, 0), : max(right - left, 0)
+        ]
+        product = Mask(left, top, window.copy())
+        product._combine(other, _MULTIPLY, 1.0)
+        return product
 
     def inside(self, margin: float = 0.0) -> Mask:
         """The coverage of a shape whose signed distance this is, widened by `margin` pixels."""
-        return replace(self, values=_saturate(self.values * (1 / _RAMP) + (0.5 + margin / _RAMP)))
+        return replace(self, values=ramps(self.values, -margin - _RAMP / 2, -margin + _RAMP / 2))
 
     def border(self, width: float) -> Mask:
         """The coverage of a line along the edge of a shape whose signed distance this is."""
-        cover = np.abs(self.values) * (-1 / _RAMP) + (0.5 + width / 2 / _RAMP)
-        return replace(self, values=_saturate(cover) * min(width / _RAMP, 1) ** 0.5)
+        return replace(self, values=_line(self.values, width, min(width / _RAMP, 1) ** 0.5))
 
     def add(self, other: Mask, opacity: float = 1.0) -> None:
         """Unite another mask with this one, in place and within this one's part."""
-        _, _, mine, theirs = self._common(other)
-        np.maximum(mine, theirs * np.float32(opacity), out=mine)
+        self._combine(other, _UNITE, opacity)
 
     def erase(self, other: Mask, opacity: float = 1.0) -> None:
         """Take another mask away from this one, in place."""
-        _, _, mine, theirs = self._common(other)
-        mine -= mine * (theirs if opacity == 1 else theirs * np.float32(opacity))
+        self._combine(other, _ERASE, opacity)
 
-    def _common(self, other: Mask) -> tuple[int, int, Array, Array]:
-        left, top = max(self.left, other.left), max(self.top, other.top)
-        right = max(min(one.left + one.values.shape[1] for one in (self, other)), left)
-        bottom = max(min(one.top + one.values.shape[0] for one in (self, other)), top)
-        mine, theirs = (
-            one.values[top - one.top : bottom - one.top, left - one.left : right - one.left]
-            for one in (self, other)
-        )
-        return left, top, mine, theirs
+    def _combine(self, other: Mask, operation: int, opacity: float) -> None:
+        if self.values.size and other.values.size:
+            left, top = int(other.left - self.left), int(other.top - self.top)
+            _combine(self.values, np.ascontiguousarray(other.values), left, top, operation, float(opacity))
+
+
+@kernel
+def _combine(values: Array, other: Array, left: int, top: int, operation: int, opacity: float) -> None:
+    """Change `values` where `other`, whose corner is at `left` and `top` of them, overlaps them."""
+    start, stop = max(left, 0), min(left + other.shape[1], values.shape[1])
+    for y in range(max(top, 0), min(top + len(other), len(values))):
+        row, theirs = values[y, start:], other[y - top, start - left :]
+        if operation == _UNITE:
+            for x in range(stop - start):
+                row[x] = max(row[x], opacity * theirs[x])
+        else:
+            constant, slope = (1.0, -opacity) if operation == _ERASE else (0.0, opacity)
+            for x in range(stop - start):
+                row[x] *= constant + slope * theirs[x]
+
+
+@pixelwise
+def _line(distance: Array, width: float, opacity: float) -> Array:
+    cover = np.empty_like(distance)
+    for i in range(len(cover)):
+        cover[i] = opacity * clamp(0.5 + (0.5 * width - abs(distance[i])) * (1.0 / _RAMP), 0.0, 1.0)
+    return cover
 
 
 @dataclass(frozen=True, eq=False)
@@ -139,25 +164,21 @@ class Cel:
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None) -> None:
         """Lay a colour over the frame: RGB, or an RGB image [h, w, 3] in the present coordinates."""
         mask, rgb = mask if within is None else mask * within, np.asarray(colour, np.float32)
-        to_planes = self.canvas.from_rgb * np.array([[1], [self.saturation], [self.saturation]], np.float32)
-        paints = to_planes @ rgb if rgb.ndim == 1 else cv.split(cv.transform(rgb, to_planes))
-        for (region, cover, step), paint in zip(self._regions(mask, opacity), paints, strict=False):
-            if rgb.ndim > 1:
-                pixels = translation(mask.left + (step - 1) / 2, mask.top + (step - 1) / 2) * (step, step, 1)
-                paint = warp_affine(paint, compose(invert(self.matrix), pixels), region.shape)
-            cv.accumulateProduct(paint - region, cover, region)
+        grey = (rgb @ self.canvas.from_rgb[0])[..., None]
+        rgb = grey + np.float32(self.saturation) * (rgb - grey)
+        if rgb.ndim == 1:
+            self._tint(mask, opacity, np.outer(self.canvas.from_rgb @ rgb, (0, 0, 1)))
+        elif mask.values.size:
+            matrix = compose(invert(self.matrix), translation(mask.left, mask.top))
+            image = warp_affine(rgb, matrix, mask.values.shape)
+            box = mask.left, mask.top, mask.left + mask.values.shape[1], mask.top + len(mask.values)
+            self.canvas.over(box, image, mask.values * np.float32(opacity * self.opacity))
 
     def multiply(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Darken whatever paint is there, about as a filter of this RGB colour would."""
         gain, *tint = self.canvas.from_rgb @ np.asarray(colour, np.float32)
-        if not (regions := self._regions(mask, opacity)):
-            return
-        (luma, cover, _), *chroma = regions
-        lit = luma if self.canvas.step == 1 else halve(luma)
-        for (region, share, _), shift in zip(chroma, tint, strict=True):
-            change = cv.addWeighted(region, float(gain**0.6 - 1), lit, float(shift * self.saturation), 0)
-            cv.accumulateProduct(change, share, region)
-        cv.accumulateProduct(luma * (gain - 1), cover, luma)
+        chroma = [(gain**0.6, shift * self.saturation, 0) for shift in tint]
+        self._tint(mask, opacity, np.array([(gain, 0, 0), *chroma]))
 
     def fill(
         self, outline: ArrayLike, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None
@@ -166,29 +187,13 @@ class Cel:
         if opacity >= 0.01:
             self.paint(self.shape(outline), colour, opacity, within)
 
-    def _regions(self, mask: Mask, opacity: float) -> list[tuple[Array, Array, int]]:
-        """The part of each plane under a mask, with its coverage and its pixels' size."""
-        opacity *= self.opacity
-        if not mask.values.size or opacity < 0.01:
-            return []
-        cover, step = mask.values if opacity == 1 else mask.values * np.float32(opacity), self.canvas.step
-        coarse = cover if step == 1 else halve(cover)
-        planes = (self.canvas.luma, cover, 1), *((plane, coarse, step) for plane in self.canvas.chroma)
-        return [
-            (plane[mask.top // size :, mask.left // size :][: len(share), : share.shape[1]], share, size)
-            for plane, share, size in planes
-        ]
+    def _tint(self, mask: Mask, opacity: float, matrix: Array) -> None:
+        if mask.values.size and opacity * self.opacity >= 0.01:
+            self.canvas.tint(int(mask.left), int(mask.top), mask.values, opacity * self.opacity, matrix)
 
     def _box(self, points: Array) -> Box | None:
         box = bounds(points, self.canvas.size, 1)
         return box and self.canvas.aligned(box)
-
-
-def _saturate(values: Array) -> Array:
-    """Clamp to 0..1 in place; twice as fast as NumPy's clip."""
-    if values.size:
-        cv.threshold(cv.threshold(values, 1, 1, cv2.THRESH_TRUNC, values)[1], 0, 0, cv2.THRESH_TOZERO, values)
-    return values
 
 
 def stroke(path: Array, widths: Sequence[float], scale: float = 1.0) -> Array:

@@ -80,10 +80,7 @@ class Warp:
 
     def carry(self, planes: Array) -> Array:
         """`fetch` for planes [n, h, w] that are warped again and again, and must stay sharp."""
-        carried = np.empty((len(planes), *self.grid.size), np.float32)
-        for plane, out in zip(planes, carried, strict=True):
-            self._sampler.fetch_cubic(plane, out)
-        return carried
+        return FlowSampler([self.u, self.v], self.grid.size).cubic(planes)
 
     def move(self, patch: Patch) -> Patch:
         """A part of a plane of the previous grid, on this one."""
@@ -121,10 +118,6 @@ class Warp:
     @cached_property
     def _ranges(self) -> list[tuple[float, float]]:
         return [cv.minMaxLoc(part)[:2] for part in (self.u, self.v)]
-
-    @cached_property
-    def _sampler(self) -> FlowSampler:
-        return FlowSampler.along((self.u, self.v), self.grid.size)
 
 
 def filter_into(history: Array, seen: Array, weight: Array) -> None:

@@ -71,10 +71,27 @@ class People:
         self._frames = 0
 
     def __call__(self, scene: Scene, /) -> None:
+        source = scene.displayed
+        frame = Cel(scene.result, invert(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
+        with scene.turn.in_order("people"):
+            drawing = self._track(scene, source, frame)
+        scene.detections["people"] = drawing and drawing.parts
+        if drawing is None:
+            scene.skipped("faces", "No face was drawn: no person was found.")
+            return
+        self._draw(drawing, replace(frame, saturation=drawing.cast.saturation))
+        self._report(scene, drawing.tracks)
+
+    def state(self) -> object:
+        return self.drawing, self._frames
+
+    def restore(self, state: Any, /) -> None:
+        self.drawing, self._frames = state
+
+    def _track(self, scene: Scene, source: Canvas, frame: Cel) -> PeopleState | None:
         if scene.cut:
             self.drawing, self._frames = None, 0
-        source, before = scene.displayed, self.drawing
-        frame = Cel(scene.result, invert(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
+        before = self.drawing
         for _ in range(2):
             quarters = _quarters(self.drawing)
             parser, parts = upright(self._parser, quarters), before.parts if before else None
@@ -84,17 +101,7 @@ class People:
             if before is not None or _quarters(self.drawing) == quarters:
                 break
         self._frames += 1
-        if self.drawing is None:
-            scene.skipped("faces", "No face was drawn: no person was found.")
-            return
-        self._draw(self.drawing, replace(frame, saturation=self.drawing.cast.saturation))
-        self._report(scene, self.drawing.tracks)
-
-    def state(self) -> object:
-        return self.drawing, self._frames
-
-    def restore(self, state: Any, /) -> None:
-        self.drawing, self._frames = state
+        return self.drawing
 
     def _next(
         self, before: PeopleState | None, update: PartsUpdate, source: Canvas, frame: Cel

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
 from scenivid.effects.people.geometry import View, compose, invert, warp_affine
-from scenivid.effects.people.layer import People
 from scenivid.effects.people.parsing import Parser, Parts, parse
 from scenivid.effects.scene import Scene
 from scenivid.imaging.filters import ramps
@@ -16,9 +15,9 @@ from scenivid.imaging.filters import ramps
 class Only:
     """Restores the source outside the people, or inside them."""
 
-    def __init__(self, parser: Parser, stylized: str, drawn: People | None = None) -> None:
-        """`stylized` is 'people' or 'background'. If people are `drawn`, that layer has found them."""
-        self._parser, self._stylized, self._drawn = parser, stylized, drawn
+    def __init__(self, parser: Parser, stylized: str) -> None:
+        """`stylized` is 'people' or 'background'."""
+        self._parser, self._stylized = parser, stylized
         self._parts: Parts | None = None
         self._frames = 0
 
@@ -43,10 +42,11 @@ class Only:
         self._parts, self._frames = state
 
     def _find(self, scene: Scene) -> Parts | None:
-        if self._drawn is not None:
-            return self._drawn.drawing.parts if self._drawn.drawing else None
-        if scene.cut:
-            self._parts, self._frames = None, 0
-        update = parse(self._parser, scene.displayed, scene.motion, self._parts, self._frames)
-        self._parts, self._frames = update.parts if update else None, self._frames + 1
-        return self._parts
+        if "people" in scene.detections:  # they were drawn
+            return cast(Parts | None, scene.detections["people"])
+        with scene.turn.in_order("only"):
+            if scene.cut:
+                self._parts, self._frames = None, 0
+            update = parse(self._parser, scene.displayed, scene.motion, self._parts, self._frames)
+            self._parts, self._frames = update.parts if update else None, self._frames + 1
+            return self._parts

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -67,12 +68,15 @@ class Sky:
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
         self._segmenter, self._optional = segmenter, sky == "auto"
         self._shot: SkyState | None = None
+        self._rendering = threading.Lock()  # backdrops have caches
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
-        shot = self._shot = self._advance(
-            self._shot if _continues(self._shot, scene) else None, scene, highlights
-        )
+        if scene.motion is not None:
+            _ = scene.motion.camera  # fitted here, where it holds up no other frame
+        with scene.turn.in_order("sky"):
+            before = self._shot if _continues(self._shot, scene) else None
+            shot = self._shot = self._advance(before, scene, highlights)
         assert shot.hours is not None
         palette, opacity = palette_at(shot.hours), shot.presence.opacity
         if not self._optional:
@@ -141,7 +145,8 @@ class Sky:
         scene.applied("sky")
         rows = len(matte.alphas[0])
         view = SkyView.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
-        sky = self._backdrop.render(shot.layout, shot.hours, view, result)
+        with self._rendering:
+            sky = self._backdrop.render(shot.layout, shot.hours, view, result)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         matte.unmix(scene.source, result)

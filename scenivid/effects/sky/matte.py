@@ -9,17 +9,17 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
-from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.canvas import Canvas
-from scenivid.imaging.colour import FULL_LUMA, to_values
-from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.filters import smoothstep, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import clamp, kernel, lerp
 
 _CHROMA = 1.1
 """Weight of a chroma difference relative to one in luma."""
@@ -27,6 +27,9 @@ _NOISE = 0.026
 """Colour distance that sensor noise and compression explain."""
 _WIRE = 0.035
 """Darkness, relative to its surroundings, from which a thin structure is kept."""
+_STEP = 0.5 / 255
+"""Transparency below which a pixel is all sky."""
+_CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
 @dataclass(frozen=True, eq=False)
@@ -35,26 +38,29 @@ class Matte:
 
     alphas: tuple[Plane, Plane]
     """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
-    mixed: tuple[NDArray[np.intp], NDArray[np.intp]]
-    """Flat indices of the pixels of each that are neither 0 nor 1."""
-    behind: list[Plane]
-    """Y, Cb and Cr of the source's sky in these rows, continued behind the foreground."""
     colour: Plane
-    """The same as RGB at the size of the analysis, continued over the whole frame."""
+    """The source's sky as RGB at the size of the analysis, continued over the whole frame."""
 
     def unmix(self, source: Canvas, result: Canvas) -> None:
         """Give partly transparent pixels the foreground's own colour, so that the old sky leaves no fringe.
 
         It is solved from: source = alpha * sky + (1 - alpha) * foreground.
         """
-        ranges = (0, 1), (-0.15, 0.15)
-        for alpha, mixed, planes, limits in zip(self.alphas, self.mixed, ((0,), (1, 2)), ranges, strict=True):
-            share = alpha.take(mixed)
-            for index in planes:
-                filmed, styled = ((canvas.luma, *canvas.chroma)[index] for canvas in (source, result))
-                own = (filmed.take(mixed) - share * self.behind[index].take(mixed)) / (1 - share)
-                before = styled.take(mixed)
-                styled.put(mixed, before + np.minimum(5 * share, 1) * (np.clip(own, *limits) - before))
+        behind = cv.split(cv.transform(self.colour, source.from_rgb))
+        _unmix(result.luma, source.luma, self.alphas[0], behind[0][None], 0.0, 1.0)
+        for styled, filmed, sky in zip(result.chroma, source.chroma, behind[1:], strict=True):
+            _unmix(styled, filmed, self.alphas[1], sky[None], -0.15, 0.15)
+
+
+@kernel
+def _unmix(styled: Plane, filmed: Plane, alpha: Plane, behind: Plane, low: float, high: float) -> None:
+    skies = resizer(behind, len(styled), styled.shape[1])
+    for y in range(len(alpha)):
+        sky = resized_row(skies, y)
+        for x in range(alpha.shape[1]):
+            share = alpha[y, x]
+            own = clamp((filmed[y, x] - share * sky[0, x]) / max(1.0 - share, _STEP), low, high)
+            styled[y, x] = lerp(styled[y, x], own, min(5.0 * share, 1.0) if share < 1.0 - _STEP else 0.0)
 
 
 @dataclass(frozen=True, eq=False)
@@ -79,7 +85,7 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     Returns:
         None if no part of the frame is surely sky.
     """
-    (height, width), (total, _), side = source.size, probability.shape, max(probability.shape)
+    (height, _), (total, _), side = source.size, probability.shape, max(probability.shape)
     found = np.flatnonzero(probability.max(axis=1) > 0.35)
     used = min(total, -(-(int(found[-1]) + side // 20) // 8) * 8) if len(found) else 0
     fields = _fields(small[:used], probability[:used], side, source.from_rgb) if used else None
@@ -88,30 +94,55 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     last = int(np.flatnonzero(fields.most.max(axis=1) > 0)[-1])
     rows, step = min(min(last + 2, used) * height // total // source.step * source.step, height), source.step
 
-    def spread(field: NDArray[Any], step: int = 1) -> NDArray[Any]:
-        scales = {"fx": width / step / field.shape[1], "fy": height / step / total}
-        dense: NDArray[Any] = cv.resize(field[: last + 3], None, **scales, interpolation=cv2.INTER_LINEAR)
-        return dense[: rows // step]
+    def whole(field: Plane) -> Plane:
+        return np.asarray(cv.copyMakeBorder(field, 0, total - used, 0, 0, cv2.BORDER_REPLICATE))
 
-    def levels(field: Plane) -> NDArray[Any]:
-        return spread(cv.convertScaleAbs(field, alpha=255))
-
-    sky_luma, *sky_chroma = cv.split(cv.transform(fields.colour, source.from_rgb))
-    behind = [spread(sky_luma), *(spread(plane, step) for plane in sky_chroma)]
-    luma, (blue, red) = source.luma[:rows], source.chroma[:, : rows // step]
-    tint = cv.addWeighted(cv.absdiff(blue, behind[1]), _CHROMA, cv.absdiff(red, behind[2]), _CHROMA, 0)
+    colour = whole(fields.colour)
+    sky_luma, *sky_chroma = cv.split(cv.transform(colour, source.from_rgb))
     # Codecs smear chroma into the sky, which would leave a fringe.
-    margin = spread(fields.other, step) - cv.erode(tint, cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3)))
-    margin = resize(margin, luma.shape)
-    margin -= cv.absdiff(luma, behind[0])
-    alpha = cv.multiply(margin, spread(255 / (fields.other - fields.same)), dtype=cv2.CV_8U)
-    floor = cv.multiply(_unless_thin(luma, max(height, width)), levels(fields.least), scale=1 / 255)
-    alpha = cv.multiply(cv.max(alpha, floor), levels(fields.most), scale=1 / 255)
-    both = alpha, resize(alpha, blue.shape)
-    alphas = (to_values(one, FULL_LUMA) for one in both)
-    mixed = (np.flatnonzero(cv.inRange(one, 1, 254) > 0) for one in both)
-    colour = cv.copyMakeBorder(fields.colour, 0, total - used, 0, 0, cv2.BORDER_REPLICATE)
-    return Matte((next(alphas), next(alphas)), (next(mixed), next(mixed)), behind, colour)
+    tint = cv.erode(_tint(source.chroma, np.stack(sky_chroma), rows // step), _CROSS)
+    luma, slope = source.luma[:rows], 1 / (fields.other - fields.same)
+    around = cv.morphologyEx(to_uint8(luma), cv2.MORPH_CLOSE, _square(max(2, max(source.size) / 400)))
+    stack = np.stack([sky_luma, *map(whole, (fields.other, slope, fields.least, fields.most))])
+    alpha = _alpha(luma, around, tint[None], stack, height)
+    return Matte((alpha, resize(alpha, tint.shape)), colour)
+
+
+@kernel
+def _tint(chroma: Plane, sky: Plane, rows: int) -> Plane:
+    """The distance of the chroma from the sky's, in the upper rows."""
+    _, height, width = chroma.shape
+    out, skies = np.empty((rows, width), np.float32), resizer(sky, height, width)
+    for y in range(rows):
+        row = resized_row(skies, y)
+        for x in range(width):
+            out[y, x] = _CHROMA * (abs(chroma[0, y, x] - row[0, x]) + abs(chroma[1, y, x] - row[1, x]))
+    return out
+
+
+@kernel
+def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, height: int) -> Plane:
+    """The matte of the upper rows of a frame of this height.
+
+    Args:
+        around: the luma without thin dark structures, by a morphological closing.
+        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least` and `most`, for the whole frame.
+    """
+    rows, width = luma.shape
+    out, tints, resized = (
+        np.empty((rows, width), np.float32),
+        resizer(tint, rows, width),
+        resizer(fields, height, width),
+    )
+    for y in range(rows):
+        field, chroma = resized_row(resized, y), resized_row(tints, y)
+        for x in range(width):
+            alike = (field[1, x] - chroma[0, x] - abs(luma[y, x] - field[0, x])) * field[2, x]
+            level = np.float32(around[y, x])
+            darkness = (level - 255.0 * luma[y, x]) / min(level + 20.0, 255.0)
+            plain = clamp(1.0 - 2.3 * (darkness - _WIRE), 0.0, 1.0)
+            out[y, x] = clamp(alike, plain * field[3, x], 1.0) * field[4, x]
+    return out
 
 
 def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fields | None:
@@ -147,15 +178,6 @@ def _grow(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:
     for _ in range(side // 24):
         grown = cv.min(cv.dilate(grown, _square(1)), passable)
     return np.asarray(np.maximum(sky, cv.dilate(grown, _square(2)) / np.float32(255)), np.float32)
-
-
-def _unless_thin(luma: Plane, side: int) -> NDArray[np.uint8]:
-    """255 for plain sky and clouds, falling to 0 on thin dark structures (a morphological black-hat)."""
-    levels = cv.convertScaleAbs(luma, alpha=255)
-    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, _square(max(2, side / 400)))
-    darkness = cv.divide(cv.subtract(around, levels), cv.add(around, 20), scale=255)
-    kept: NDArray[np.uint8] = cv.addWeighted(darkness, -2.3, darkness, 0, 255 * (1 + 2.3 * _WIRE))
-    return kept
 
 
 def _normalized_convolution(values: Plane, weight: Plane, sigma: float) -> Plane:

@@ -60,8 +60,8 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
         found = resize(found, size)
         return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure))
     motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
-    sampler = FlowSampler.along(cv.split(motion.flow), size, cubic=False)
-    probability, latest = sampler.fetch(before.probability), sampler.fetch(before.latest)
+    sampler = FlowSampler(cv.split(motion.flow), size)
+    probability, latest = sampler.linear(before.probability), sampler.linear(before.latest)
     age, sure = before.age + 1, before.sure
     changed, moving = _disturbances(motion, size)
     stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, moving))

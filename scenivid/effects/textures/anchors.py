@@ -7,7 +7,6 @@ turn as they become distorted (Neyret 2003, "Advected Textures"), so its grain k
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 
 import cv2
@@ -16,7 +15,9 @@ import numpy as np
 from scenivid.effects.textures.history import TextureMotion
 from scenivid.imaging.filters import gaussian_blur, smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.resampling import resize
+from scenivid.imaging.rows import resized_row, resizer, sample_position
+from scenivid.machine.kernels import kernel, lerp, lerp4
 from scenivid.motion.sampler import ALONG_FLOW
 
 _SLIP = 0.3, 0.7
@@ -25,8 +26,6 @@ _STRAIN = 0.32
 """Distortion that a set of coordinates accumulates between its renewal and its full weight."""
 _FASTEST = 1 / 24
 """Largest progress of a cross-fade per frame."""
-_MARGIN = 32
-"""Pixels by which local motion usually differs from the camera's, at most."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,30 +67,38 @@ class Anchor:
         tile = cv.getRectSubPix(tile_over(tile, (2 * side + 1, 2 * side + 1)), (side, side), (x, y))
         return tile_over(tile, size)
 
-    def advected(self, tile: Grey, size: tuple[int, int]) -> Grey:
-        """A square tile of noise, [n, n] or [n, n, c], repeated over a frame as the scene has moved it."""
-        if not self.drifts:
-            return tile_over(tile, size)
-        # Sampling is far faster inside an image than across its border, so the tile is repeated first.
-        start = np.array(
-            [(shift * size[1] - _MARGIN) % len(tile) + _MARGIN for shift in self.shift], np.float32
-        )
-        across, down = (
-            len(tile) * math.ceil((side + _MARGIN + at) / len(tile))
-            for side, at in zip(size[::-1], start, strict=True)
-        )
-        sheet = tile_over(tile, (down, across))
-        old, new = (
-            cv.remap(
-                sheet,
-                resize_linear(drift * size[1] + start, size),
-                None,
-                ALONG_FLOW,
-                borderMode=cv2.BORDER_WRAP,
-            )
-            for drift in self.drifts
-        )
-        return np.asarray(cv.addWeighted(old, 1 - self.fade, new, self.fade, 0), np.uint8)
+    def advected(self, tile: Plane, size: tuple[int, int]) -> Plane:
+        """A `patterns.noise_tile`, repeated over a frame as the scene has moved it, [4, *size]."""
+        side = len(tile) - 1
+        start = np.array([shift * size[1] % side for shift in self.shift], np.float32)
+        drifts = self.drifts or (np.zeros((1, 1, 2), np.float32),) * 2
+        offsets = np.concatenate([np.moveaxis(drift * size[1] + start, 2, 0) for drift in drifts])
+        return _advect(tile.ravel(), side, np.ascontiguousarray(offsets, np.float32), float(self.fade), *size)
+
+
+@kernel
+def _advect(tile: Plane, side: int, offsets: Plane, fade: float, height: int, width: int) -> Plane:
+    """Sample a periodic tile at two sets of coordinates, whose offsets are [4, h, w], and cross-fade them."""
+    out, resized = np.empty((4, height, width), np.float32), resizer(offsets, height, width)
+    corners, shares = np.empty((2, width), np.int32), np.empty((4, width), np.float32)
+    period, stride = np.float32(side), 4 * (side + 1)
+    for y in range(height):
+        offset = resized_row(resized, y)
+        for layer in range(2):
+            for x in range(width):
+                u, v = (
+                    offset[2 * layer, x] + np.float32(np.int32(x)),
+                    offset[2 * layer + 1, x] + np.float32(y),
+                )
+                left, shares[2 * layer, x] = sample_position(u - period * np.floor(u / period), side + 1)
+                top, shares[2 * layer + 1, x] = sample_position(v - period * np.floor(v / period), side + 1)
+                corners[layer, x] = top * stride + 4 * left
+        for x in range(width):
+            old = lerp4(tile, corners[0, x], ((4, shares[0, x]), (stride, shares[1, x])))
+            new = lerp4(tile, corners[1, x], ((4, shares[2, x]), (stride, shares[3, x])))
+            for c in range(4):
+                out[c, y, x] = lerp(old[c], new[c], fade)
+    return out
 
 
 def tile_over(tile: Grey, size: tuple[int, int]) -> Grey:

@@ -9,7 +9,7 @@ from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Film
 from scenivid.imaging.filters import gaussian_blur, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.resampling import add_resized, resize, resize_linear
 
 _HALO = "#ff6030"
 """Light that the film's base reflects exposes mainly its red layer."""
@@ -34,13 +34,8 @@ def draw_film(canvas: Canvas, inputs: TextureInput, film: Film) -> None:
         cv.addWeighted(gaussian_blur(plane, pixel / canvas.step), 0.92 * gain, tint, 1, 0, dst=plane)
     lifted = 1 - inputs.skin * smoothstep(luma, 0.06, 0.25)
     veil = resize_linear(glow[0] * halo + black[0] * lifted, size)
-    offset = resize_linear(veil + inputs.tooth("scene") * (0.02 * film.grain), canvas.size)
-    np.multiply(
-        gaussian_blur(canvas.luma, min(0.3 + 0.5 * pixel, 1.3)),
-        resize_linear(gain - veil, canvas.size),
-        out=canvas.luma,
-    )
-    np.add(canvas.luma, offset, out=canvas.luma)
+    offset = cv.scaleAdd(inputs.noise("scene")[0], 0.02 * film.grain, veil)
+    add_resized(gaussian_blur(canvas.luma, min(0.3 + 0.5 * pixel, 1.3)), offset, gain - veil, canvas.luma)
 
 
 def _halo(luma: Plane, scale: float) -> Plane:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from scenivid.effects.turns import Turn
 from scenivid.imaging.filters import blend, fast_blur, gaussian_blur, smoothstep, sobel_magnitude, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
@@ -55,7 +56,7 @@ class History:
     """Blends named planes of one frame with those of the previous frame, and collects them for the next."""
 
     def __init__(
-        self, luma: Plane, past: Mapping[str, Plane], motion: TextureMotion | None, weight: float
+        self, luma: Plane, past: Mapping[str, Plane], motion: TextureMotion | None, weight: float, turn: Turn
     ) -> None:
         """Compute the history's weight at each pixel.
 
@@ -64,23 +65,24 @@ class History:
             past: `kept` of the previous frame.
             motion: None at a cut.
             weight: of the history where the flow explains the frame, 0..1.
+            turn: of this frame, by which `filter` waits until `past` has its plane.
         """
         self.kept: dict[str, Plane] = {"luma": luma}
         self._past, self._motion = past, motion if weight > 0 else None
-        self._samplers: dict[tuple[int, ...], FlowSampler] = {}
-        self._weights: dict[tuple[int, ...], Plane] = {}
+        self._turn = turn
         if self._motion is None:
             return
+        self._flow = np.ascontiguousarray(np.moveaxis(self._motion.flow, 2, 0))
         # This plane is filtered like the others, so it shows all the error that their history has gathered.
         before = self._warp(past["luma"])
         error = cv.subtract(before, luma)
         fine, broad = np.abs(error), np.abs(wide_blur(error, 3))
         worst = cv.dilate(np.maximum(fine / _MISMATCH[0], broad / _MISMATCH[1]), None)
         # What moves is resampled in each frame and loses sharpness, so its history is kept shorter.
-        speed = np.add(*cv.split(np.abs(self._motion.flow)))
+        speed = np.abs(self._flow).sum(0)
         limit = resize_linear(weight * (1 - 0.12 * np.minimum(speed / 2, 1)), luma.shape)
         self._weight = limit * np.maximum(1 - worst * worst, 0)
-        self.kept["luma"] = blend(luma, before, self._weight, before)
+        self.kept["luma"] = blend(luma, before, self._weight)
 
     def filter(self, name: str, plane: Plane, factor: float = 1.0) -> Plane:
         """A plane of any size, blended with its history. Neither it nor the result may be modified later.
@@ -88,19 +90,14 @@ class History:
         Args:
             factor: on the weight of the history.
         """
-        if self._motion is not None:
-            if plane.shape not in self._weights:
-                self._weights[plane.shape] = resize(self._weight, plane.shape)
-            before = self._warp(self._past[name])
-            plane = blend(plane, before, self._weights[plane.shape] * np.float32(factor), before)
-        self.kept[name] = plane
+        with self._turn.in_order(name):
+            if self._motion is not None:
+                plane = blend(plane, self._warp(self._past[name]), self._weight, factor)
+            self.kept[name] = plane
         return plane
 
     def _warp(self, plane: Plane) -> Plane:
-        assert self._motion is not None
-        if plane.shape not in self._samplers:
-            self._samplers[plane.shape] = FlowSampler.along(cv.split(self._motion.flow), plane.shape)
-        return self._samplers[plane.shape].fetch_cubic(plane, np.empty_like(plane))
+        return FlowSampler(self._flow, plane.shape).cubic(plane)
 
 
 def _detail(grey: Grey) -> Plane:

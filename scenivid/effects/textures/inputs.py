@@ -39,7 +39,7 @@ class TextureInput:
     anchor: Anchor
     """The position of patterns that move with the scene."""
     history: History
-    _teeth: dict[str, Plane] = field(default_factory=dict)
+    _noise: dict[str, Plane] = field(default_factory=dict)
 
     @property
     def scale(self) -> float:
@@ -71,10 +71,10 @@ class TextureInput:
         """The anchor for a texture's `anchor` parameter."""
         return self.anchor if to == "scene" else Anchor()
 
-    def tooth(self, to: str) -> Plane:
-        """The height of the paper at the working size, with a mean of 0 and a variance of 1."""
-        if to not in self._teeth:
-            self._teeth[to] = patterns.deviations(
-                self.anchored(to).advected(patterns.tooth(self.scale), self.image.size)
+    def noise(self, to: str, with_stains: bool = False) -> Plane:
+        """The paper's height, and the three `patterns.stains` if they are asked for first, [4, h, w]."""
+        if to not in self._noise:
+            self._noise[to] = self.anchored(to).advected(
+                patterns.noise_tile(self.scale, with_stains), self.image.size
             )
-        return self._teeth[to]
+        return self._noise[to]

@@ -22,7 +22,7 @@ from scenivid.effects.textures.screentone import draw_screentone
 from scenivid.effects.textures.wash import draw_paper, draw_wash
 from scenivid.imaging.filters import smoothstep, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv, half_size
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.resampling import add_resized, resize, resize_linear
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import FINE_SIDE
 
@@ -40,7 +40,7 @@ class TextureState:
     """What the layer remembers from one frame of a shot to the next."""
 
     planes: dict[str, Plane]
-    """The filtered planes of the previous frame, by name."""
+    """The filtered planes of the previous frame, by name. They are added while that frame is drawn."""
     grey: Grey
     """The source at the size of the optical flow."""
     anchor: Anchor
@@ -81,9 +81,6 @@ class TextureLayer:
         if textures.follow_flow:  # other patterns would be smeared
             _deflicker(canvas, inputs)
         np.clip(canvas.luma, 0, 1, out=canvas.luma)
-        self._state = TextureState(
-            inputs.history.kept, grey, inputs.anchor, inputs.exposure, inputs.haze, inputs.colourless
-        )
 
     def state(self) -> object:
         return self._state
@@ -99,28 +96,29 @@ class TextureLayer:
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
         colours = np.abs(image.chroma[:, ::4, ::4]).sum(0)
         colourless = float(smoothstep(np.quantile(colours, 0.99), 0.03, 0.012))
-        past, motion, anchor = self._state, None, Anchor()
-        # Earlier releases stored the state of a stopped run in pixels that weren't square.
-        fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, image.chroma.shape[1:])
-        if past is not None and fits and not scene.cut:
-            motion = TextureMotion.of(scene.motion, grey, past.grey)
-            anchor = past.anchor.moved(motion)
-            # All fall quickly, so that a shot that fades in from black soon looks right.
-            exposure, haze, colourless = (
-                before + (0.02 if now > before else 0.15) * (now - before)
-                for now, before in (
-                    (exposure, past.exposure),
-                    (haze, past.haze),
-                    (colourless, past.colourless),
-                )
-            )
         cast = 0.2 if self._textures.screentone else 0.1  # missed skin would be hatched or black
+        hues, luma = skin_likeness(scene.small, cast), resize(image.luma, image.chroma.shape[1:])
+        with scene.turn.in_order("textures"):
+            past, motion, anchor = self._state, None, Anchor()
+            # Earlier releases stored the state of a stopped run in pixels that weren't square.
+            fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, luma.shape)
+            if past is not None and fits and not scene.cut:
+                motion = TextureMotion.of(scene.motion, grey, past.grey)
+                anchor = past.anchor.moved(motion)
+                # All fall quickly, so that a shot that fades in from black soon looks right.
+                exposure, haze, colourless = (
+                    before + (0.02 if now > before else 0.15) * (now - before)
+                    for now, before in (
+                        (exposure, past.exposure),
+                        (haze, past.haze),
+                        (colourless, past.colourless),
+                    )
+                )
+            history = History(luma, past.planes if past else {}, motion, self._weight, scene.turn)
+            self._state = TextureState(history.kept, grey, anchor, exposure, haze, colourless)
         # The hue of nearly black pixels is noise.
-        likeness = skin_likeness(scene.small, cast) * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
-        history = History(
-            resize(image.luma, image.chroma.shape[1:]), past.planes if past else {}, motion, self._weight
-        )
-        skin = np.clip(history.filter("skin", resize(likeness, image.chroma.shape[1:])), 0, 1)
+        likeness = hues * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)
+        skin = np.clip(history.filter("skin", resize(likeness, luma.shape)), 0, 1)
         return TextureInput(image, skin, exposure, haze, colourless, anchor, history)
 
 
@@ -128,8 +126,8 @@ def _deflicker(canvas: Canvas, inputs: TextureInput) -> None:
     """Blend the finished frame with its history at the working size: sharp lines amplify any jitter."""
     planes = zip((canvas.luma, *canvas.chroma), (inputs.image.luma, *inputs.image.chroma), strict=True)
     for name, (plane, small) in zip(("final Y", "final Cb", "final Cr"), planes, strict=True):
-        now = resize(plane, small.shape).copy()
-        plane += resize_linear(inputs.history.filter(name, now, _FINAL_WEIGHT) - now, plane.shape)
+        now = plane.copy() if plane.shape == small.shape else resize(plane, small.shape)
+        add_resized(plane, inputs.history.filter(name, now, _FINAL_WEIGHT) - now, out=plane)
 
 
 def _downscale(canvas: Canvas, display_size: tuple[int, int], pixels: int) -> Canvas:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-import cv2
 import numpy as np
 
 from scenivid.imaging.filters import smoothstep, to_uint8
@@ -25,7 +24,6 @@ def tooth(scale: float) -> Grey:
     return _stored(_noise(1, (0.8, 0.8), (1.5 * scale, 1.0), (3 * scale, 0.35)))
 
 
-@lru_cache(2)
 def stains(scale: float) -> Grey:
     """How a wash dries, [SIDE, SIDE, 3]: the density of its pigment, and the x and y of its edges' wobble."""
     density = _noise(2, (6 * scale, 0.22), (16 * scale, 0.5), (45 * scale, 1.0)) * 0.8
@@ -81,9 +79,13 @@ def hatching(spacing: float) -> Grey:
     return to_uint8(threshold.astype(np.float32))
 
 
-def deviations(noise: Grey) -> Plane:
-    """Samples of a noise tile in standard deviations from its mean."""
-    return np.asarray(cv.addWeighted(noise, 1 / _LEVELS, noise, 0, -128 / _LEVELS, dtype=cv2.CV_32F))
+@lru_cache(2)
+def noise_tile(scale: float, with_stains: bool) -> Plane:
+    """`tooth`, and `stains` or zeros, in standard deviations, padded by wrapping, [n, n, 4]."""
+    levels = np.dstack(
+        [tooth(scale), stains(scale) if with_stains else np.full((SIDE, SIDE, 3), 128, np.uint8)]
+    )
+    return np.asarray((np.pad(levels, ((0, 1), (0, 1), (0, 0)), "wrap") - np.float32(128)) / _LEVELS)
 
 
 def _noise(seed: int, *octaves: tuple[float, float]) -> Plane:

@@ -8,7 +8,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Pen
-from scenivid.imaging.filters import gaussian_blur, to_uint8, wide_blur
+from scenivid.imaging.filters import gaussian_blur, ramps, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.sampler import ALONG_FLOW
@@ -37,15 +37,14 @@ def draw_pen(canvas: Canvas, inputs: TextureInput, pen: Pen, opacity: float) -> 
     # Thresholding after the enlargement gives sharp lines at any resolution.
     # A higher level gives thinner lines, which a small frame needs.
     level = 0.22 + (0.52 - 0.3 * inputs.scale) / max(pen.weight, 1) ** 1.5
-    steep = 255 * 1.6 * canvas.size[0] / size[0]
-    cover = np.multiply(
-        to_uint8(lines, steep, 128 - level * steep),
-        np.float32(opacity / 255),
-        dtype=np.float32,
+    blur = size[0] / canvas.size[0] / 3.2
+    canvas.tint(
+        0,
+        0,
+        ramps(lines, level - blur, level + blur),
+        opacity,
+        np.outer(canvas.planes_of(pen.color), (0, 0, 1)),
     )
-    for plane, ink in zip((canvas.luma, *canvas.chroma), canvas.planes_of(pen.color), strict=True):
-        cover = resize(cover, plane.shape)
-        cv.accumulateProduct(np.float32(ink) - plane, cover, plane)
 
 
 def _borders(inputs: TextureInput) -> Plane:

@@ -76,7 +76,7 @@ def _tones(inputs: TextureInput, count: int) -> Plane:
     # In wide, even areas one tone fades into the next, since a hard border would wander across them.
     slope = sobel_magnitude(small)
     share = smoothstep(wide_blur(np.minimum(slope, 0.08), 6 * inputs.scale) * inputs.scale, 0.003, 0.013)
-    error = 0.92 * (blend(airbrushed, hard, resize_linear(share, size)) - luma)
+    error = 0.92 * (blend(airbrushed, hard, share) - luma)
     bias = skin * wide_blur(resize(error, skin.shape) * skin, 25 * inputs.scale)
     luma += error
     lighter = (0.4 - 0.2 * skin) * smoothstep(

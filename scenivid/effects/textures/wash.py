@@ -12,6 +12,7 @@ from scenivid.effects.textures.parameters import Paper, Wash
 from scenivid.imaging.filters import gaussian_blur, smoothstep, sobel_magnitude, stairs, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.machine.kernels import clamp, pixelwise
 from scenivid.motion.sampler import ALONG_FLOW
 
 _GLAZES = stairs([0.06, 0.19, 0.37, 0.57, 0.76, 0.92], [0, 0.12, 0.28, 0.47, 0.67, 0.85, 1.02], 0.025)
@@ -23,8 +24,7 @@ _DARKS = 0.038, -0.008
 def draw_wash(image: Canvas, inputs: TextureInput, wash: Wash) -> Canvas:
     """An image of the working size as transparent washes on white."""
     scale, half = inputs.scale, inputs.skin.shape
-    stains = inputs.anchored(wash.anchor).advected(patterns.stains(scale), image.size)
-    pigment, x, y = map(patterns.deviations, cv.split(stains))
+    tooth, pigment, x, y = inputs.noise(wash.anchor, with_stains=True)
     beige = smoothstep(inputs.hues[1], 0.055, 0.03) * smoothstep(resize(image.luma, half), 0.35, 0.5)
     skin = np.maximum(inputs.skin * (1 - beige), 0.7 * inputs.colourless)
     skin = resize_linear(gaussian_blur(skin, 2 * scale), image.size)
@@ -34,12 +34,8 @@ def draw_wash(image: Canvas, inputs: TextureInput, wash: Wash) -> Canvas:
     )
     glazed = _glaze(value, skin, scale)
     pooled = gaussian_blur(np.clip(gaussian_blur(glazed, 3.2 * scale) - glazed, 0, 0.024), 0.9 * scale + 0.3)
-    painted = np.clip(glazed * (1 - wash.pooling * 10.5 * pooled * (1 + 0.3 * x)), 0, 1)
-    painted = np.clip(inputs.history.filter("wash", painted), 0, 1)
-    # Pigment density as in Bousseau et al. 2006: C' = C − (C − C²)(d − 1)
-    density = 0.3 * pigment - wash.granulation * 0.105 * inputs.tooth(wash.anchor) * (1 + 0.2 * y)
-    density *= (1 - 0.3 * skin) * (0.8 + 0.4 * painted)
-    painted -= painted * (1 - painted) * density
+    painted = inputs.history.filter("wash", _pool(glazed, pooled, x, wash.pooling))
+    painted = _granulate(painted, pigment, tooth, y, skin, wash.granulation)
 
     now, was, plain, x, y = (resize(plane, half) for plane in (painted, image.luma, value, x, y))
     # Colour is as strong as the pigment is dense.
@@ -60,7 +56,7 @@ def draw_paper(canvas: Canvas, display_size: tuple[int, int], inputs: TextureInp
     """Multiply the frame by a sheet of paper that is lit from the upper left."""
     white, *tints = canvas.planes_of(paper.color)
     slope = np.array([[-1, -1, 0], [-1, 0, 1], [0, 1, 1]], np.float32) * (0.01 * paper.tooth)
-    relief = cv.filter2D(inputs.tooth(paper.anchor), -1, slope, delta=white)
+    relief = cv.filter2D(inputs.noise(paper.anchor)[0], -1, slope, delta=white)
     luma = resize(canvas.luma, canvas.chroma.shape[1:])
     for plane, tint in zip(canvas.chroma, tints, strict=True):
         cv.addWeighted(plane, white, luma, tint, 0, dst=plane)
@@ -75,10 +71,42 @@ def draw_paper(canvas: Canvas, display_size: tuple[int, int], inputs: TextureInp
 
 def _lighten(luma: Plane, inputs: TextureInput, skin: Plane, lit: float) -> Plane:
     """Lighten the image, since the paper shines through the paint. Skin keeps most of its depth."""
-    midtones = 0.5 * inputs.exposure**0.7 * (1 - skin * np.minimum(1.2 - 0.5 * luma, 1.1))
     shadows = 0.15 * (1 - 0.7 * inputs.colourless) * (1 - gaussian_blur(inputs.figure, 3 * inputs.scale))
-    floor = lit * (0.075 + resize_linear(shadows, luma.shape) * (1 - luma))
-    return np.asarray(0.97 * luma + floor * (1 - luma) + midtones * luma * (1.1 - luma), np.float32)
+    return _lift(luma, skin, resize_linear(shadows, luma.shape), inputs.exposure**0.7, lit)
+
+
+@pixelwise
+def _lift(luma: Plane, skin: Plane, shadows: Plane, gain: float, lit: float) -> Plane:
+    out = np.empty_like(luma)
+    for i in range(len(out)):
+        midtones = 0.5 * gain * (1.0 - skin[i] * min(1.2 - 0.5 * luma[i], 1.1))
+        floor = lit * (0.075 + shadows[i] * (1.0 - luma[i]))
+        out[i] = 0.97 * luma[i] + floor * (1.0 - luma[i]) + midtones * luma[i] * (1.1 - luma[i])
+    return out
+
+
+@pixelwise
+def _pool(glazed: Plane, pooled: Plane, noise: Plane, amount: float) -> Plane:
+    """Darken the edges of layers, where pigment collects."""
+    out = np.empty_like(glazed)
+    for i in range(len(out)):
+        out[i] = clamp(glazed[i] * (1.0 - amount * 10.5 * pooled[i] * (1.0 + 0.3 * noise[i])), 0.0, 1.0)
+    return out
+
+
+@pixelwise
+def _granulate(
+    painted: Plane, pigment: Plane, tooth: Plane, noise: Plane, skin: Plane, amount: float
+) -> Plane:
+    """Vary the pigment's density d as in Bousseau et al. 2006: C' = C − (C − C²)(d − 1)."""
+    out = np.empty_like(painted)
+    for i in range(len(out)):
+        value, density = (
+            clamp(painted[i], 0.0, 1.0),
+            0.3 * pigment[i] - amount * 0.105 * tooth[i] * (1.0 + 0.2 * noise[i]),
+        )
+        out[i] = value - value * (1.0 - value) * density * (1.0 - 0.3 * skin[i]) * (0.8 + 0.4 * value)
+    return out
 
 
 def _glaze(value: Plane, skin: Plane, scale: float) -> Plane:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -12,6 +14,7 @@ from scenivid.effects.layers import drawing_layers, face_models, masking_layers,
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import ANALYSIS_SIDE, Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
+from scenivid.effects.turns import Turn
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.tensors import enlarge
 from scenivid.motion.consistency import Motion, working_size
@@ -21,8 +24,8 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.formats import convert_format
-from scenivid.stages.frame import Frame
-from scenivid.stages.pipeline import Closeable
+from scenivid.stages.frame import Frame, with_state
+from scenivid.stages.pipeline import Closeable, PooledStage
 
 if TYPE_CHECKING:
     from scenivid.stages.batches import Batch
@@ -32,10 +35,10 @@ _FULL_FROM = 0.5
 """`--strength` from which skies, faces and glow are opaque. Textures fade over the whole range."""
 
 
-class Composite:
-    """Apply the layers to finished frames."""
+class Composite(PooledStage):
+    """Apply the layers to finished frames, several at once. The result doesn't depend on how many."""
 
-    name, workers = "composite", 1
+    name = "composite"
 
     def __init__(
         self,
@@ -48,6 +51,8 @@ class Composite:
         consistency: float = DEFAULT_CONSISTENCY,
         pixel_aspect: float = 1.0,
         outcomes: Outcomes | None = None,
+        workers: int = 1,
+        batch_workers: int = 1,
     ) -> None:
         """Load what the layers need.
 
@@ -56,6 +61,8 @@ class Composite:
             overlay: transparent keyframes, which lie on top of all that is drawn.
             ink, consistency: the options of those names, which textures follow too.
             pixel_aspect, outcomes: as in `Scene`.
+            workers: the number of single frames that are composited at once.
+            batch_workers: the same for the frames of a batch.
 
         Raises:
             InputError: a sky file can't be used.
@@ -64,7 +71,7 @@ class Composite:
         faces = face_models(notes) if effects.faces > 0 else None
         self.has_face_models = faces is not None
         self._drawing = drawing_layers(effects, faces)
-        self._masking = masking_layers(effects, self._drawing)
+        self._masking = masking_layers(effects)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:
             self._masking.append(mask)
@@ -74,18 +81,36 @@ class Composite:
         self._overlay = overlay
         self._pixel_aspect, self._outcomes = pixel_aspect, outcomes or Outcomes()
         self._started = False
+        self.workers, self._batch_workers = workers, batch_workers
+        self._last_turn: Turn | None = None
+        self._turns: dict[int, tuple[Turn, bool]] = {}
+        self._follows_segment = False
+
+    def admit(self, frame: Frame) -> Frame:
+        """Give a frame its turn. A frame that follows a segment waits until that segment's state is saved."""
+        if not frame.skipped:
+            self._last_turn = Turn(self._last_turn)
+            self._turns[frame.number] = self._last_turn, self._follows_segment
+            self._follows_segment = frame.segment.ends
+        return frame
 
     def __call__(self, part: Frame | Batch) -> Frame | Batch:
-        if isinstance(part, Frame) and part.skipped:
+        if not isinstance(part, Frame):
+            return with_state(replace(part, result=self._batch(part)), self)
+        if part.skipped:
             return part
-        if isinstance(part, Frame):
-            assert part.result is not None
+        assert part.result is not None
+        turn, waits = self._turns.pop(part.number, None) or (Turn(), False)
+        try:
+            if waits:
+                turn.wait_for_earlier_frames()
             motion = part.step_motion or part.motion
-            done = self._frame(part.source, part.result, part.cut, part.number, motion, *part.letterboxed)
-            part = replace(part, result=done)
-        else:
-            part = replace(part, result=self._batch(part))
-        return replace(part, segment=part.segment.with_state(self.name, self.state))
+            done = self._frame(
+                turn, part.source, part.result, part.cut, part.number, motion, *part.letterboxed
+            )
+            return with_state(replace(part, result=done), self)
+        finally:
+            turn.end()
 
     def state(self) -> object:
         layers = *self._drawing, *self._textures, *self._masking
@@ -99,7 +124,8 @@ class Composite:
                 layer.restore(saved)
 
     def close(self) -> None:
-        """Close the files that layers have open."""
+        """Close the files that layers have open, and forget the frames that were never composited."""
+        self._last_turn, self._turns = None, {}
         for layer in self._masking:
             if isinstance(layer, Closeable):
                 layer.close()
@@ -109,20 +135,26 @@ class Composite:
         assert result is not None
         if batch.ready is not None:
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
-        pixels, opacities = np.empty_like(result.array), []
-        motion = (batch.step_motion or batch.motion) if self._tracks else None
-        motions = [None] * len(pixels) if motion is None else _download(motion)
-        for index, (cut, letterboxed) in enumerate(zip(batch.cuts, batch.letterboxed, strict=True)):
-            source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
-            done = self._frame(source, styled, cut, batch.number + index, motions[index], letterboxed)
-            assert isinstance(done, Clip)
-            pixels[index] = done.array[0]
-            if done.opacity is not None:
-                opacities.append(done.opacity)
-        return Clip(pixels, result.pts, result.durations, np.concatenate(opacities) if opacities else None)
+        motion, count = (batch.step_motion or batch.motion) if self._tracks else None, len(batch.cuts)
+        motions = [None] * count if motion is None else _download(motion)
+
+        def composite(index: int, turn: Turn) -> Any:
+            try:
+                source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
+                about = batch.cuts[index], batch.number + index, motions[index], batch.letterboxed[index]
+                return self._frame(turn, source, styled, *about)
+            finally:
+                turn.end()
+
+        turns = accumulate(range(count - 1), lambda previous, _: Turn(previous), initial=Turn())
+        with ThreadPoolExecutor(self._batch_workers, "scenivid-worker") as pool:
+            clips = list(pool.map(composite, range(count), turns))
+        opacity = None if clips[0].opacity is None else np.concatenate([clip.opacity for clip in clips])
+        return Clip(np.concatenate([clip.array for clip in clips]), result.pts, result.durations, opacity)
 
     def _frame(
         self,
+        turn: Turn,
         source: Clip | StoredClip,
         styled: Clip | StoredClip,
         cut: bool,
@@ -132,7 +164,8 @@ class Composite:
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
             source = convert_format(source, None, styled.layout)
-        cut, self._started = cut or not self._started, True
+        with turn.in_order("start"):
+            cut, self._started = cut or not self._started, True
         result = Canvas.of(styled)
         scene = Scene(
             Canvas.of(source) if self._reads_source else result,
@@ -144,6 +177,7 @@ class Composite:
             motion=None if cut else motion,
             pixel_aspect=self._pixel_aspect,
             outcomes=self._outcomes,
+            turn=turn,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)

@@ -1,19 +1,17 @@
-"""The formulas of `tensors.deflicker` for luma and chroma planes on a CPU, with OpenCV.
-
-Nothing here is compiled at run time, and every large operation releases the GIL.
-"""
+"""The formulas of `tensors.deflicker` for luma and chroma planes on a CPU."""
 
 from __future__ import annotations
 
 import numpy as np
 
-from scenivid.imaging.filters import blend, mean3
-from scenivid.imaging.planes import Plane, Planes, State, check_finite, cv, planes_from_state, planes_to_state
-from scenivid.imaging.resampling import block_means, block_products, resize_linear
+from scenivid.imaging.filters import blend, blend_planes, mean3
+from scenivid.imaging.planes import Plane, Planes, State, check_finite, planes_from_state, planes_to_state
+from scenivid.imaging.resampling import add_resized, block_means, resize
+from scenivid.imaging.rows import mean3_row, resized_row, resizer
+from scenivid.machine.kernels import clamp, kernel
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker.tensors import BLOCK, MIN_DETAIL, sharpening_gain
-from scenivid.stages.deflicker.weights import HistoryWeights, Mix, Warper
+from scenivid.stages.deflicker.weights import HistoryWeights
 
 
 class PlaneDeflicker:
@@ -24,17 +22,15 @@ class PlaneDeflicker:
 
     def __init__(self, height: int, width: int, consistency: float) -> None:
         """`consistency` is as in `tensors.deflicker`."""
-        self._size, self._blocks = (height, width), (-(-height // BLOCK), -(-width // BLOCK))
+        blocks = -(-height // BLOCK), -(-width // BLOCK)
         self._consistency = consistency
-        self._warper = Warper()
-        self._weights = HistoryWeights(height, width, consistency, self._warper)
-        self._block_sampler = FlowSampler(self._blocks, cubic=False)
+        self._weights = HistoryWeights(height, width, consistency)
         self._mean: Planes | None = None
         self._output: Planes | None = None
-        self._contrast = np.full((*self._blocks, 4), MIN_DETAIL, np.float32)
+        self._contrast = np.full((*blocks, 4), MIN_DETAIL, np.float32)
 
     def step(self, source: Planes, styled: Planes, motion: PlaneMotion | None, cut: bool) -> Planes:
-        """Deflicker `styled` in place, and return it. Both frames are kept, so don't modify them afterwards.
+        """Return the deflickered frame. It and both inputs are kept, so don't modify them afterwards.
 
         Args:
             source: the frame before stylization.
@@ -49,15 +45,15 @@ class PlaneDeflicker:
         mean, output = self._mean, self._output
         if cut or motion is None or mean is None or output is None or _shapes(mean) != _shapes(styled):
             self._weights.begin(source)
-            self._mean = Planes(*(plane.copy() for plane in styled.arrays))
-            self._contrast = np.full_like(self._contrast, MIN_DETAIL)
-        elif (mix := self._weights.step(source, motion)) is None:
-            for plane, out in zip(output.arrays, styled.arrays, strict=True):
-                np.copyto(out, plane)
-        else:
-            self._mean = self._blend(self._warper.advance(mean, mix.gain), styled, mix)
-        self._output = styled
-        return styled
+            self._mean, self._contrast = styled, np.full_like(self._contrast, MIN_DETAIL)
+            output = styled
+        elif (mix := self._weights.step(source, motion)) is not None:
+            self._mean = mean = blend_planes(styled, mix.relight(mix.warper.advance(mean)), mix.keep)
+            contrast = mix.warper.linear(self._contrast)
+            luma, self._contrast = _sharpen(mean.luma, styled.luma, contrast, mix.keep_blocks)
+            output = Planes(luma, mean.chroma, None if mean.line is None else mean.line.clip(0, 1))
+        self._output = output
+        return output
 
     def state(self) -> State:
         """The state, as named arrays that aren't copied; empty before the first frame."""
@@ -72,44 +68,50 @@ class PlaneDeflicker:
         self._mean, self._output = planes_from_state(state), planes_from_state(state, "output ")
         self._contrast = np.array(state.get("contrast", self._contrast), np.float32)
 
-    def _blend(self, mean: Planes, styled: Planes, mix: Mix) -> Planes:
-        """Blend the frame into the warped mean, which is returned, and write the output into `styled`."""
-        keep = resize_linear(mix.keep, self._size)
-        blend(styled.luma, mean.luma, keep, mean.luma)
-        for now, out in zip(styled.chroma, mean.chroma, strict=True):
-            blend(now, out, keep if out.shape == keep.shape else mix.keep, out)
-        np.copyto(styled.chroma, mean.chroma)
-        if styled.line is not None and mean.line is not None:
-            np.clip(blend(styled.line, mean.line, keep, mean.line), 0, 1, out=styled.line)
-        if mix.flow is not None:
-            self._block_sampler.point(mix.flow)
-            self._contrast = self._block_sampler.fetch(self._contrast)
-        self._contrast = _sharpen(mean.luma, styled.luma, self._contrast, mix.keep_blocks)
-        return mean
 
-
-def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> Plane:
-    """Overwrite `styled` with `mean`, sharpened to match it. Returns the new regression sums, [h, w, 4]."""
-    bands, targets = _bands(mean), _bands(styled)
-    pairs = zip(bands, targets, strict=True)
-    sums = [block_products(factor, band) for band, target in pairs for factor in (target, band)]
+def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> tuple[Plane, Plane]:
+    """Return `mean`, sharpened to match `styled`, and the new regression sums, [h, w, 4]."""
+    detail, target = (add_resized(plane, -block_means(plane)) for plane in (mean, styled))
+    sums = [resize(plane, keep.shape) for plane in _regression_sums(detail, target, len(keep))]
     regression = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
-    gain = sharpening_gain(regression[..., ::2], regression[..., 1::2])
-    np.copyto(styled, mean)
-    for index, (band, scratch) in enumerate(zip(bands, targets, strict=True)):
-        cv.accumulateProduct(
-            band, resize_linear(np.ascontiguousarray(gain[..., index]), mean.shape, scratch), styled
-        )
-    np.clip(styled, 0, 1, out=styled)
-    return regression
+    gains = sharpening_gain(regression[..., ::2], regression[..., 1::2])
+    return _amplify(mean, detail, np.ascontiguousarray(gains.transpose(2, 0, 1))), regression
 
 
-def _bands(plane: Plane) -> tuple[Plane, Plane]:
-    """Split the detail within blocks into what a 3×3 box blur keeps, and the rest."""
-    fine = resize_linear(block_means(plane), plane.shape)
-    cv.subtract(plane, fine, dst=fine)
-    soft = mean3(fine)
-    return soft, cv.subtract(fine, soft, dst=fine)
+@kernel
+def _regression_sums(detail: Plane, target: Plane, blocks: int) -> Plane:
+    """As `tensors._regression_sums` for both bands, but only down each row of blocks, [4, blocks, w]."""
+    height, width = detail.shape
+    sums, soft = np.zeros((4, blocks, width), np.float32), np.empty((2, width), np.float32)
+    padded, weight = np.empty(width + 2, np.float32), np.float32(blocks / height)
+    for y in range(height):
+        mean3_row(detail, y, padded, soft[0])
+        mean3_row(target, y, padded, soft[1])
+        block = y * blocks // height
+        for x in range(width):
+            sums[0, block, x] += weight * soft[0, x] * soft[1, x]
+            sums[1, block, x] += weight * soft[0, x] * soft[0, x]
+        for x in range(width):
+            fine = detail[y, x] - soft[0, x]
+            sums[2, block, x] += weight * fine * (target[y, x] - soft[1, x])
+            sums[3, block, x] += weight * fine * fine
+    return sums
+
+
+@kernel
+def _amplify(mean: Plane, detail: Plane, gains: Plane) -> Plane:
+    """m + κ₁ m₁ + κ₂ m₂, where m₁ is what a 3×3 box blur keeps of the detail, and m₂ is the rest."""
+    height, width = mean.shape
+    out, resized = np.empty((height, width), np.float32), resizer(gains, height, width)
+    padded, soft = np.empty(width + 2, np.float32), np.empty(width, np.float32)
+    for y in range(height):
+        mean3_row(detail, y, padded, soft)
+        gain = resized_row(resized, y)
+        for x in range(width):
+            out[y, x] = clamp(
+                mean[y, x] + gain[0, x] * soft[x] + gain[1, x] * (detail[y, x] - soft[x]), 0.0, 1.0
+            )
+    return out
 
 
 def _shapes(planes: Planes) -> list[tuple[int, ...]]:

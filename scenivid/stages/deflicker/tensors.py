@@ -126,7 +126,7 @@ def deflicker(
     if motion.assumed is not None:
         trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
     trust = torch.minimum(trust, mean3(trust))
-    age = next_age(warp(memory.age, flow), trust)
+    age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=MAX_AGE)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))
 
     mean = torch.lerp(planes, history, enlarge(keep, (now.shape[-2], now.shape[-1])))
@@ -151,11 +151,6 @@ def blend_rates(consistency: float) -> tuple[float, float]:
     hundreds of frames or, where it is resampled in each of them, become blurred.
     """
     return _STILL_FLOOR ** (consistency**_STILL_POWER), _MOVING_FLOOR ** (consistency**_MOVING_POWER)
-
-
-def next_age(age: Array, trust: Array) -> Array:
-    """The age of the history after one more frame. It falls back to 1 as the trust in it falls to 0."""
-    return (age.clip(min=1) * trust + 1).clip(max=MAX_AGE)
 
 
 def light_ratio(now: Array, before: Array) -> Array:

@@ -5,31 +5,66 @@ This depends on the source alone, not on the stylized frames.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 
 from scenivid.imaging.colour import rgb_to_ycbcr, ycbcr_to_rgb
 from scenivid.imaging.filters import blend, mean3
 from scenivid.imaging.planes import Plane, Planes, State, cv, half_size
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.resampling import add_resized, resize, resize_linear
+from scenivid.imaging.rows import mean3_row
+from scenivid.machine.kernels import exp, kernel
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain_planes import drift_check
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker import tensors as formulas
-from scenivid.stages.deflicker.tensors import BLOCK, GAIN_BLURS, LIGHT_BLURS, MOVING_PX, blend_rates
+from scenivid.stages.deflicker.tensors import BLOCK, GAIN_BLURS, LIGHT_BLURS, MAX_AGE, MOVING_PX, blend_rates
 
 _STATE_KEYS = "reference", "light", "age", "grey", "source luma", "source chroma"
 """Keys of the state; `tensors.DeflickerState` describes the arrays."""
+
+
+class Warper:
+    """Warps planes of any size by one frame's flow."""
+
+    def __init__(self, flow: Plane | None) -> None:
+        """`flow` is as in `FlowSampler`; None if nothing moves."""
+        self._flow = flow
+        self._samplers: dict[tuple[int, ...], FlowSampler] = {}
+
+    def speed(self, size: tuple[int, ...]) -> Plane:
+        """`FlowSampler.speed` for planes of this height and width."""
+        return np.zeros(size, np.float32) if self._flow is None else self._sampler(size).speed
+
+    def linear(self, plane: Plane) -> Plane:
+        """Warp [h, w] or [h, w, c] with linear sampling. Returns the plane itself if nothing moves."""
+        return plane if self._flow is None else self._sampler(plane.shape[:2]).linear(plane)
+
+    def cubic(self, one: Plane, other: Plane) -> tuple[Plane, Plane]:
+        """As `FlowSampler.cubic_pair`; the results are new arrays."""
+        if self._flow is None:
+            return one.copy(), other.copy()
+        return self._sampler(one.shape[-2:]).cubic_pair(one, other)
+
+    def advance(self, history: Planes) -> Planes:
+        """Warp a history onto the current frame, into new arrays."""
+        luma, line = self.cubic(
+            history.luma, history.luma[None][:0] if history.line is None else history.line
+        )
+        return Planes(luma, self.cubic(history.chroma, history.chroma[:0])[0], line if len(line) else None)
+
+    def _sampler(self, size: tuple[int, ...]) -> FlowSampler:
+        assert self._flow is not None
+        return self._samplers.setdefault(size, FlowSampler(self._flow, size))
 
 
 @dataclass(frozen=True, eq=False)
 class Mix:
     """How the history is warped onto a frame and blended with it."""
 
-    flow: Plane | None
-    """From the frame to the previous one, (u, v) in pixels of this field, [2, h, w]; None: no motion."""
+    warper: Warper
     gain: Plane
     """Factor by which the lighting of each block has changed, RGB, [⌈H/8⌉, ⌈W/8⌉, 3]."""
     keep: Plane
@@ -37,69 +72,24 @@ class Mix:
     keep_blocks: Plane
     """The mean of `keep` in each block."""
 
-
-class Warper:
-    """Warps planes of any size by one flow field, with one coordinate map for each size. Not thread-safe."""
-
-    def __init__(self) -> None:
-        self._flow: Plane | None = None
-        self._samplers: dict[tuple[int, ...], FlowSampler] = {}
-        self._current: set[tuple[int, ...]] = set()
-
-    def set_flow(self, flow: Plane | None) -> None:
-        """Set the flow for the next calls, as in `FlowSampler.point`; None if nothing moves."""
-        self._flow, self._current = flow, set()
-
-    def speed(self, size: tuple[int, ...]) -> Plane | None:
-        """`FlowSampler.speed` for planes of this height and width; None if nothing moves."""
-        return None if (sampler := self._sampler_for(size)) is None else sampler.speed
-
-    def linear(self, plane: Plane) -> Plane:
-        """Warp a plane, [h, w], with linear sampling. Returns the plane itself if nothing moves."""
-        return plane if (sampler := self._sampler_for(plane.shape)) is None else sampler.fetch(plane)
-
-    def cubic(self, planes: Plane) -> Plane:
-        """Warp planes, [..., h, w], with cubic sampling, into a new array."""
-        size = planes.shape[-2:]
-        if (sampler := self._sampler_for(size)) is None:
-            return planes.copy()
-        warped = np.empty_like(planes)
-        for plane, out in zip(planes.reshape(-1, *size), warped.reshape(-1, *size), strict=True):
-            sampler.fetch_cubic(plane, out)
-        return warped
-
-    def advance(self, history: Planes, gain: Plane | None = None) -> Planes:
-        """Warp a history onto the current frame and multiply it by `Mix.gain`, into new arrays."""
-        warped = Planes(*map(self.cubic, history.arrays))
-        if gain is not None and (gain != 1).any():
-            planes = warped.luma, *warped.chroma
-            low = np.dstack([resize(plane, gain.shape[:2]) for plane in planes])
-            factor = rgb_to_ycbcr(gain)[..., 0]
-            offset = rgb_to_ycbcr(ycbcr_to_rgb(low) * (gain - 1)) - (factor - 1)[..., None] * low
+    def relight(self, history: Planes) -> Planes:
+        """Multiply a warped history by `gain` in place, and return it."""
+        if (self.gain != 1).any():
+            planes = history.luma, *history.chroma
+            low = np.dstack([resize(plane, self.gain.shape[:2]) for plane in planes])
+            factor = rgb_to_ycbcr(self.gain)[..., 0]
+            offset = rgb_to_ycbcr(ycbcr_to_rgb(low) * (self.gain - 1)) - (factor - 1)[..., None] * low
             for index, plane in enumerate(planes):
-                cv.multiply(plane, resize_linear(factor, plane.shape), dst=plane)
-                cv.add(plane, resize_linear(np.ascontiguousarray(offset[..., index]), plane.shape), dst=plane)
-        return warped
-
-    def _sampler_for(self, size: tuple[int, ...]) -> FlowSampler | None:
-        if self._flow is None:
-            return None
-        if size not in self._samplers:
-            self._samplers[size] = FlowSampler((size[0], size[1]))
-        if size not in self._current:
-            self._samplers[size].point(self._flow)
-            self._current.add(size)
-        return self._samplers[size]
+                add_resized(plane, offset[..., index], factor, plane)
+        return history
 
 
 class HistoryWeights:
     """Computes the `Mix` of consecutive frames. Not thread-safe."""
 
-    def __init__(self, height: int, width: int, consistency: float, warper: Warper) -> None:
-        """`warper` is set to each frame's flow, so that the caller can use it afterwards."""
+    def __init__(self, height: int, width: int, consistency: float) -> None:
         self._half, self._blocks = half_size(height, width), (-(-height // BLOCK), -(-width // BLOCK))
         self._rates = blend_rates(consistency)
-        self._warper, self._block_sampler = warper, FlowSampler(self._blocks, cubic=False)
         self._state: dict[str, Plane] = {}
 
     def begin(self, source: Planes) -> None:
@@ -115,12 +105,8 @@ class HistoryWeights:
             return None
         grey_now = resize(source.luma, self._half)
         flow = np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0))
-        light, moves = self._light(grey_now, source.chroma), bool(flow.any())
-        reference, light_before = state["reference"], state["light"]
-        self._warper.set_flow(flow if moves else None)
-        if moves:
-            self._block_sampler.point(flow)
-            reference, light_before = map(self._block_sampler.fetch, (reference, light_before))
+        light, warper = self._light(grey_now, source.chroma), Warper(flow if flow.any() else None)
+        reference, light_before = warper.linear(state["reference"]), warper.linear(state["light"])
 
         confidence = cv.sqrt(resize(motion.confidence, self._half))
         gain = _light_gain(light, reference, resize(confidence, self._blocks))
@@ -128,18 +114,18 @@ class HistoryWeights:
         grey = state.pop("grey", None)  # the source's recursive mean, kept only while motion is assumed
         if motion.assumed is not None:
             grey = resize(state["source luma"], self._half) if grey is None else grey
-            grey = self._warper.linear(grey)
+            grey = warper.linear(grey)
             trust *= drift_check(grey_now - grey, motion.assumed)
-        keep, state["age"] = self._history_weight(
-            trust, self._warper.linear(state["age"]), self._warper.speed(self._half)
-        )
+        age, speed = warper.linear(state["age"]), warper.speed(self._half)
+        still, moving = self._rates
+        keep, state["age"] = _history_weight(trust, age, speed, still, math.log(moving / still))
         if motion.assumed is not None and grey is not None:
             state["grey"] = blend(grey_now, grey, keep)
         keep_blocks = resize(keep, self._blocks)
         state["reference"] = blend(light, reference * gain, keep_blocks[..., None])
         state["light"] = blend(light, light_before, keep_blocks[..., None])
         state |= {"source luma": source.luma, "source chroma": source.chroma}
-        return Mix(flow if moves else None, gain, keep, keep_blocks)
+        return Mix(warper, gain, keep, keep_blocks)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""
@@ -157,16 +143,28 @@ class HistoryWeights:
             light = mean3(light)
         return light
 
-    def _history_weight(self, trust: Plane, age: Plane, speed_px: Plane | None) -> tuple[Plane, Plane]:
-        """Return the weight of the history and its new age, both at half size."""
-        trust = np.minimum(trust, mean3(trust))
-        age = formulas.next_age(age, trust)
-        still, moving = self._rates
-        rate: Any = np.float32(still)
-        if speed_px is not None:
-            ramp = np.minimum(speed_px * np.float32(2 / MOVING_PX), 1)
-            rate = np.float32(still) * cv.exp(ramp * np.float32(np.log(moving / still)))
-        return trust * (1 - np.maximum(1 / age, rate)), age
+
+@kernel
+def _history_weight(
+    trust: Plane, age: Plane, speed: Plane, still: float, log_ratio: float
+) -> tuple[Plane, Plane]:
+    """Return the weight of the history and its new age, both at half size.
+
+    Args:
+        speed: of the flow, in half-size pixels.
+        still, log_ratio: the first of `blend_rates`, and the logarithm of the second divided by it.
+    """
+    height, width = trust.shape
+    keep, new_age = np.empty((height, width), np.float32), np.empty((height, width), np.float32)
+    padded, mean = np.empty(width + 2, np.float32), np.empty(width, np.float32)
+    for y in range(height):
+        mean3_row(trust, y, padded, mean)
+        for x in range(width):
+            share = min(trust[y, x], mean[x])
+            frames = min(max(age[y, x], 1.0) * share + 1.0, MAX_AGE)
+            rate = still * exp(log_ratio * min(speed[y, x] * (2.0 / MOVING_PX), 1.0))
+            keep[y, x], new_age[y, x] = share * (1.0 - max(1.0 / frames, rate)), frames
+    return keep, new_age
 
 
 def _equal(plane: Plane, other: Plane) -> bool:

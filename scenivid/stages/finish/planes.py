@@ -1,6 +1,5 @@
-"""The formulas of `tensors.finish` for single planes on a CPU, computed in bands of rows.
+"""The formulas of `tensors.finish` for single planes on a CPU, as kernels.
 
-A band and its intermediate results fit the processor's cache; whole planes at full size don't.
 The browser app reads the public constants by their names; see web/export_styles.py.
 
 Outlines follow `ink.compose`. For luma, and for any plane of RGB:  Y' = Y · (1 − a · (1 − t − l·Y)).
@@ -10,18 +9,15 @@ For chroma, with F = Y + δ for each of R, G and B, and neglecting squares of δ
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Protocol
 
-import cv2
 import numpy as np
 
 from scenivid.imaging.colour import FLOATS, Levels, Matrix, Plane
-from scenivid.imaging.filters import box_blur
 from scenivid.imaging.ink import LOCAL, TINT
-from scenivid.imaging.resampling import halve
+from scenivid.imaging.resampling import pad_to_even
+from scenivid.imaging.rows import mean3_row, repeat_ends, resized_row, resizer
+from scenivid.machine.kernels import clamp, helper, kernel
 from scenivid.styles.card import RESIZE_THRESHOLD
 
 WINDOW = 3
@@ -42,10 +38,7 @@ CRISP = 0.8
 added."""
 AROUND = 0.75, 3
 """Radius of that neighbourhood in pixels: a multiple of the upscaling factor, and its maximum."""
-_MIN_INK = 1 / 1024
-"""Ink below this is skipped: it darkens by less than half a step of 8 bits."""
-_BAND_PIXELS = 96 * 1024
-"""Approximate number of pixels in a band: as many as fit the processor's cache."""
+_NO_PLANES = np.empty((0, 1, 1), np.float32)
 
 
 def size_for_inference(height: int, width: int, short_side: int | None) -> tuple[int, int]:
@@ -61,178 +54,59 @@ def size_for_inference(height: int, width: int, short_side: int | None) -> tuple
     return 2 * max(1, round(height * scale / 2)), 2 * max(1, round(width * scale / 2))
 
 
-class Bands:
-    """Splits an upscaled plane into bands of rows, which give the same result as upscaling it at once."""
+@dataclass(frozen=True, eq=False)
+class Ink:
+    """How outlines are drawn on a plane. The default draws none."""
 
-    def __init__(self, small: tuple[int, int], size: tuple[int, int]) -> None:
-        """`small` and `size` are the height and width before and after upscaling."""
-        self.size, self._small = size, small
-        divisor = math.gcd(small[0], size[0])
-        self._unit, self._small_unit = size[0] // divisor, small[0] // divisor
-        """The shortest run of rows that aligns in both planes, after and before upscaling."""
-        self._units = max(1, _BAND_PIXELS // (size[1] * self._unit))
-        if self._unit % 2 and self._units * self._unit < size[0]:
-            self._units = max(2, self._units // 2 * 2)  # whole rows of half-size chroma
-
-    def __iter__(self) -> Iterator[slice]:
-        """The rows of each band."""
-        rows = self._units * self._unit
-        for top in range(0, self.size[0], rows):
-            yield slice(top, min(top + rows, self.size[0]))
-
-    def _source_rows(self, rows: slice) -> tuple[int, int]:
-        """The range of rows of the small plane from which these rows are computed, with a margin."""
-        first, last = rows.start // self._unit, rows.stop // self._unit
-        return max(0, (first - 1) * self._small_unit), min(self._small[0], (last + 1) * self._small_unit)
-
-    def rows_of(self, small: Plane, rows: slice) -> Plane:
-        """Select, from an array indexed by small rows, the entries on which these rows depend."""
-        return small[slice(*self._source_rows(rows))]
-
-    def upscale(self, plane: Plane, rows: slice) -> Plane:
-        """Upscale a small plane linearly, and return these rows."""
-        begin, end = self._source_rows(rows)
-        above = rows.start - begin // self._small_unit * self._unit
-        size = (self.size[1], (end - begin) // self._small_unit * self._unit)
-        large: Plane = cv2.resize(plane[begin:end], size, interpolation=cv2.INTER_LINEAR)
-        return large[above : above + rows.stop - rows.start]
-
-
-class GuideStats:
-    """Local mean and variance of the downscaled source luma, which all stylized planes share."""
-
-    def __init__(self, guide: Plane) -> None:
-        """`guide`: float32 in [0, 1], [h, w]."""
-        self.guide = guide
-        half, square = _halves(guide, guide)
-        self.mean = _mean(half)
-        self.variance = _variance(square, self.mean)
-
-
-class Ink(Protocol):
-    """Draws outlines on a plane, band by band."""
-
-    def __call__(self, values: Plane, rows: slice) -> Plane | None:
-        """Return what to add to the values of these rows, in a new array; None for nothing."""
-
-
-def mean_tint(matrix: Matrix) -> float:
-    """The luma of `ink.TINT`: the fraction of white that remains under a full line."""
-    return TINT[0] * matrix.red + TINT[1] * matrix.green + TINT[2] * matrix.blue
-
-
-class LumaInk:
-    """Draws a line field on luma or on a plane of RGB, and records what `ChromaInk` needs."""
-
-    def __init__(
-        self,
-        line: Plane,
-        size: tuple[int, int],
-        ink: float,
-        tint: float,
-        scale: float = 1,
-        half: bool = False,
-    ) -> None:
-        """Prepare a line field, [h, w] float32 in [0, 1], for a plane of height and width `size`.
-
-        Args:
-            ink: darkness of the lines, 0 to 1.
-            tint: the fraction of white that remains under a full line.
-            scale: the value of white in the plane.
-            half: whether to record `attenuation` and `coverage`.
-        """
-        self._amount = line * np.float32(ink)
-        self._bands, self._is_full_size = Bands(line.shape, size), line.shape == size
-        self._rows_with_ink = self._amount.max(axis=1) > _MIN_INK
-        self._tint, self._scale = tint, scale
-        self._half = half
-        sides = tuple(-(-side // 2) for side in size) if half else (0, 0)
-        self.attenuation: Plane = np.zeros(sides, np.float32)
-        """a · (1 − t − 2·l·Y) at half size."""
-        self.coverage: Plane = np.zeros(sides, np.float32)
-        """a · Y at half size."""
-
-    def __call__(self, values: Plane, rows: slice) -> Plane | None:
-        if not self._bands.rows_of(self._rows_with_ink, rows).any():
-            return None
-        amount = self._amount[rows] if self._is_full_size else self._bands.upscale(self._amount, rows)
-        opacity = 1 - self._tint
-        if self._half:
-            half_rows = slice(rows.start // 2, -(-rows.stop // 2))
-            size = (self.attenuation.shape[1], half_rows.stop - half_rows.start)
-            half_amount = cv2.resize(amount, size, interpolation=cv2.INTER_AREA)
-            half_values = cv2.resize(values, size, interpolation=cv2.INTER_AREA)
-            cv2.multiply(half_amount, half_values, dst=self.coverage[half_rows], scale=1 / self._scale)
-            cv2.addWeighted(
-                half_amount, opacity, self.coverage[half_rows], -2 * LOCAL, 0, dst=self.attenuation[half_rows]
-            )
-        added = cv2.addWeighted(values, LOCAL / self._scale, values, 0, -opacity)
-        cv2.multiply(added, values, dst=added)
-        return cv2.multiply(added, amount, dst=added)
-
-
-@dataclass(frozen=True)
-class ChromaInk:
-    """Draws on half-size chroma the lines that were drawn on luma."""
-
-    luma: LumaInk
-    shade: float
-    """Chroma that a full line on white adds."""
+    amount: float = 0.0
+    """Darkness of the lines, 0 to 1."""
+    tint: float = 0.0
+    """t in the formulas: the fraction of white that remains under a full line."""
+    line: Plane | None = None
+    """For luma or a plane of RGB: the line field, float32 in [0, 1], [h, w]."""
+    halves: Plane | None = None
+    """a and Y at the size of the chroma, [2, H/2, W/2]. Luma adds them up, and chroma reads them."""
+    shade: float = 0.0
+    """For chroma: t_F − t, which a full line on white adds."""
 
     @classmethod
-    def both(cls, luma: LumaInk, matrix: Matrix, scale: float) -> tuple[ChromaInk, ChromaInk]:
-        """Create the drawers for Cb and Cr, for planes that store a value of 1 as `scale`."""
-        mean = mean_tint(matrix)
-        blue = (TINT[2] - mean) * 0.5 / (1 - matrix.blue)
-        red = (TINT[0] - mean) * 0.5 / (1 - matrix.red)
-        return cls(luma, blue * scale), cls(luma, red * scale)
-
-    def __call__(self, values: Plane, rows: slice) -> Plane | None:
-        added = cv2.multiply(values, self.luma.attenuation[rows])
-        return cv2.addWeighted(added, -1, self.luma.coverage[rows], self.shade, 0, dst=added)
+    def for_yuv(cls, line: Plane, amount: float, matrix: Matrix, chroma_size: tuple[int, ...]) -> list[Ink]:
+        """The inks of Y, Cb and Cr, which must be drawn in this order."""
+        tint = TINT[0] * matrix.red + TINT[1] * matrix.green + TINT[2] * matrix.blue
+        shades = (TINT[2] - tint) * 0.5 / (1 - matrix.blue), (TINT[0] - tint) * 0.5 / (1 - matrix.red)
+        halves = np.zeros((2, *chroma_size), np.float32)
+        return [cls(amount, tint, line, halves), *(cls(amount, tint, None, halves, one) for one in shades)]
 
 
 def finish_plane(
     stylized: Plane,
-    stats: GuideStats,
+    guide: Plane,
     full: Plane,
     out: Plane,
     full_levels: Levels = FLOATS,
     out_levels: Levels = FLOATS,
-    ink: Ink | None = None,
+    ink: Ink = Ink(),
 ) -> None:
     """Upscale one stylized plane, [h, w] float32, into `out`; see `tensors.finish`.
 
     Args:
+        guide: luma of the source at the size of `stylized`, float32 in [0, 1].
         full: luma of the full-size source, [H, W], float32 or uint8.
         out: [H, W], float32 or uint8; the latter is rounded and clamped.
         full_levels, out_levels: the scale and offset of the values in `full` and `out`.
-        ink: draws outlines; it gets the values multiplied by the scale of `out_levels`.
     """
-    gain, base = _fit_plane(stylized, stats)
-    # scale · (gain · (full − its offset) / its scale + base), as one product and one sum
-    gain *= np.float32(out_levels.scale / full_levels.scale)
-    cv2.addWeighted(base, out_levels.scale, gain, -full_levels.offset, 0, dst=base)
-    bands = Bands(stylized.shape, full.shape)
-    for rows in bands:
-        values = bands.upscale(gain, rows)
-        cv2.multiply(values, full[rows], dst=values, dtype=cv2.CV_32F)
-        cv2.add(values, bands.upscale(base, rows), dst=values)
-        _write_band(values, rows, out, out_levels, ink)
-    _sharpen(out, sharpening_radius(full.shape[0] / stylized.shape[0]))
+    assert stylized.shape == guide.shape and full.shape == out.shape
+    stylized, guide = np.ascontiguousarray(stylized), np.ascontiguousarray(guide)
+    gains = _gains(pad_to_even(stylized), pad_to_even(guide))
+    fields = _fit(stylized, guide, gains, 1 / full_levels.scale, float(full_levels.offset))
+    _write(
+        fields, np.require(full, None, "CW"), sharpening_radius(len(full) / len(guide)), out, out_levels, ink
+    )
 
 
-def write_plane(stylized: Plane, out: Plane, levels: Levels, ink: Ink | None = None) -> None:
+def write_plane(stylized: Plane, out: Plane, levels: Levels, ink: Ink = Ink()) -> None:
     """Write a plane that was stylized at full size into `out`, with its outlines."""
-    for rows in Bands(stylized.shape, stylized.shape):
-        _write_band(stylized[rows] * np.float32(levels.scale), rows, out, levels, ink)
-
-
-def _write_band(values: Plane, rows: slice, out: Plane, levels: Levels, ink: Ink | None) -> None:
-    added = None if ink is None else ink(values, rows)
-    weight, added = (0, values) if added is None else (1, added)
-    dtype = cv2.CV_8U if out.dtype == np.uint8 else cv2.CV_32F
-    cv2.addWeighted(values, 1, added, weight, levels.offset, dst=out[rows], dtype=dtype)
+    _write(np.ascontiguousarray(stylized)[None], out[:0], 0, out, levels, ink)
 
 
 def sharpening_radius(factor: float) -> int:
@@ -240,85 +114,172 @@ def sharpening_radius(factor: float) -> int:
     return min(AROUND[1], max(1, round(AROUND[0] * factor)))
 
 
-def _fit_plane(stylized: Plane, stats: GuideStats) -> tuple[Plane, Plane]:
-    """As `tensors._fit`, for one plane."""
-    height, width = stylized.shape
-    gain: Plane = cv2.resize(_gain(stylized, stats), (width, height), interpolation=cv2.INTER_LINEAR)
-    base = np.empty_like(stylized)
-    step = max(2, _BAND_PIXELS // width)
-    for top in range(0, height, step):
-        rows = slice(top, min(top + step, height))
-        padded = slice(max(0, top - 1), min(rows.stop + 1, height))
-        steep = _steepen(stylized[padded])[top - padded.start :][: rows.stop - top]
-        cv2.subtract(steep, cv2.multiply(gain[rows], stats.guide[rows]), dst=base[rows])
-    return gain, base
+def _write(fields: Plane, full: Plane, radius: int, out: Plane, levels: Levels, ink: Ink) -> None:
+    line = _NO_PLANES if ink.line is None else np.ascontiguousarray(ink.line)[None]
+    pen = line, _NO_PLANES if ink.halves is None else ink.halves, float(ink.amount), ink.tint, ink.shade
+    rounding, *limits = (0.5, 0.0, 255.0) if out.dtype == np.uint8 else (0.0, -1e9, 1e9)
+    _render(fields, full, *pen, radius, levels.scale, levels.offset + rounding, *limits, out)
 
 
-def _gain(stylized: Plane, stats: GuideStats) -> Plane:
-    """The gain g of the guided filter, for each cell of 2×2 pixels."""
-    half, square, product = _halves(stylized, stylized, stats.guide)
-    mean = _mean(half)
-    variance = _variance(square, mean)
-    slope = _mean(product)
-    scratch = cv2.multiply(mean, stats.mean)
-    covariance = cv2.subtract(slope, scratch, dst=mean)
-    np.add(stats.variance, np.float32(NOISE), out=scratch)
-    cv2.divide(covariance, scratch, dst=slope)
-    trust: Plane = cv2.multiply(covariance, slope, dst=covariance)
-    variance += np.float32(NOISE)
-    cv2.divide(trust, variance, dst=trust)
-    low, high = FOLLOWS
-    cv2.addWeighted(trust, 1 / (high - low), trust, 0, -low / (high - low), dst=trust)
-    np.clip(trust, 0, 1, out=trust)
-    np.clip(slope, -MOST, MOST, out=slope)
-    cv2.addWeighted(trust, -2 * BOOST, trust, 0, 3 * BOOST, dst=scratch)
-    slope *= scratch
-    trust *= trust
-    slope *= trust
-    return slope
+@kernel
+def _gains(stylized: Plane, guide: Plane) -> Plane:
+    """The gain g of the guided filter for each cell of 2×2 pixels, [1, h/2, w/2]."""
+    height, width = len(guide) // 2, guide.shape[1] // 2
+    gains = np.empty((1, height, width), np.float32)
+    cells, columns = np.empty((WINDOW, 5, width + 2), np.float32), np.empty((5, width + 2), np.float32)
+    for y in range(-1, height + 1):
+        top, sums = 2 * clamp(y, 0, height - 1), cells[(y + 1) % WINDOW]
+        _cell_sums(stylized[top], stylized[top + 1], stylized[top], stylized[top + 1], sums[0], sums[2])
+        _cell_sums(guide[top], guide[top + 1], guide[top], guide[top + 1], sums[1], sums[3])
+        _cell_sums(guide[top], guide[top + 1], stylized[top], stylized[top + 1], sums[1], sums[4])
+        if y < 1:
+            continue
+        for moment in range(5):
+            for x in range(width + 2):
+                total = cells[0, moment, x] + cells[1, moment, x] + cells[2, moment, x]
+                columns[moment, x] = total * (1 / 36)
+        for x in range(width):
+            mean, guide_mean = _sum3(columns[0], x), _sum3(columns[1], x)
+            variance = max(_sum3(columns[2], x) - mean * mean, 0.0) + NOISE
+            guide_variance = max(_sum3(columns[3], x) - guide_mean * guide_mean, 0.0) + NOISE
+            covariance = _sum3(columns[4], x) - mean * guide_mean
+            slope = covariance / guide_variance
+            trust = clamp((slope * covariance / variance - FOLLOWS[0]) / (FOLLOWS[1] - FOLLOWS[0]), 0.0, 1.0)
+            gains[0, y - 1, x] = BOOST * clamp(slope, -MOST, MOST) * trust * trust * (3.0 - 2.0 * trust)
+    return gains
 
 
-def _halves(plane: Plane, *factors: Plane) -> list[Plane]:
-    """Means of 2×2 pixels of a plane, and of its product with each factor. Odd sides are rounded up."""
-    height, width = plane.shape
-    halves = [np.empty((-(-height // 2), -(-width // 2)), np.float32) for _ in range(1 + len(factors))]
-    step = max(2, _BAND_PIXELS // width // 2 * 2)
-    for top in range(0, height, step):
-        rows = slice(top, min(top + step, height))
-        parts = [plane[rows], *(cv2.multiply(plane[rows], other[rows]) for other in factors)]
-        for part, half in zip(parts, halves, strict=True):
-            half[top // 2 : -(-rows.stop // 2)] = halve(part)
-    return halves
+@helper
+def _cell_sums(
+    top: Plane, bottom: Plane, other_top: Plane, other_bottom: Plane, sums: Plane, products: Plane
+) -> None:
+    """Sum two rows of a plane, and their products with another's, in cells. The results are padded by one."""
+    for x in range(len(top) // 2):
+        a, b, c, d = top[2 * x], top[2 * x + 1], bottom[2 * x], bottom[2 * x + 1]
+        upper = a * other_top[2 * x] + b * other_top[2 * x + 1]
+        sums[x + 1], products[x + 1] = (
+            a + b + c + d,
+            upper + c * other_bottom[2 * x] + d * other_bottom[2 * x + 1],
+        )
+    repeat_ends(sums, 1)
+    repeat_ends(products, 1)
 
 
-def _variance(square: Plane, mean: Plane) -> Plane:
-    """Variance in each window, from the cells' mean squares and the windows' means."""
-    variance = _mean(square)
-    variance -= mean * mean
-    return np.maximum(variance, 0, out=variance)
+@helper
+def _sum3(row: Plane, x: int) -> float:
+    return row[x] + row[x + 1] + row[x + 2]  # type: ignore[no-any-return]
 
 
-def _sharpen(plane: Plane, radius: int) -> None:
-    """Push pixels away from the local midrange, but not out of the local range, which avoids halos."""
-    low, high = _range(plane, radius)
-    middle = cv2.addWeighted(low, 0.5, high, 0.5, 0)
-    cv2.addWeighted(plane, 1 + CRISP, middle, -CRISP, 0, dst=plane)
-    cv2.max(plane, low, dst=plane)
-    cv2.min(plane, high, dst=plane)
+@kernel
+def _fit(stylized: Plane, guide: Plane, cell_gains: Plane, unit: float, offset: float) -> Plane:
+    """g and p' − g·s, [2, h, w], for a full-size luma that is stored as S / `unit` + `offset`."""
+    height, width = guide.shape
+    fields, gains = np.empty((2, height, width), np.float32), resizer(cell_gains, height, width)
+    ranges, mean = np.empty((2, width + 2), np.float32), np.empty(width, np.float32)
+    for y in range(height):
+        gain, row, base = resized_row(gains, y)[0], stylized[y], fields[1, y]
+        mean3_row(stylized, y, ranges[0], mean)
+        _local_range(stylized, max(y - 1, 0), min(y + 1, height - 1), 1, ranges)
+        for x in range(width):
+            low, high = _range3(ranges, x)
+            steep = clamp(row[x] + STEEPEN * (row[x] - mean[x]), low, high)
+            base[x] = steep - gain[x] * (guide[y, x] + unit * offset)
+        for x in range(width):
+            fields[0, y, x] = gain[x] * unit
+    return fields
 
 
-def _steepen(image: Plane) -> Plane:
-    steep = _mean(image, 3)
-    cv2.addWeighted(image, 1 + STEEPEN, steep, -STEEPEN, 0, dst=steep)
-    low, high = _range(image)
-    return cv2.min(cv2.max(steep, low, dst=steep), high, dst=steep)
+@helper
+def _local_range(rows: Plane, first: int, last: int, radius: int, ranges: Plane) -> None:
+    """Prepare `ranges`, [2, w + 2·radius], so that `_range3` covers these rows and `radius` to either side.
+
+    Row numbers wrap around, for a ring buffer.
+    """
+    width, low, high = rows.shape[1], ranges[0, radius:], ranges[1, radius:]
+    top, middle, bottom = (
+        rows[first % len(rows)],
+        rows[min(first + 1, last) % len(rows)],
+        rows[last % len(rows)],
+    )
+    for x in range(width):
+        low[x], high[x] = min(top[x], middle[x], bottom[x]), max(top[x], middle[x], bottom[x])
+    for y in range(first + 2, last):
+        row = rows[y % len(rows)]
+        for x in range(width):
+            low[x], high[x] = min(low[x], row[x]), max(high[x], row[x])
+    repeat_ends(ranges[0], radius)
+    repeat_ends(ranges[1], radius)
+    for _ in range(radius - 1):
+        for x in range(ranges.shape[1] - 2):
+            ranges[0, x] = min(ranges[0, x], ranges[0, x + 1], ranges[0, x + 2])
+        for x in range(ranges.shape[1] - 2):
+            ranges[1, x] = max(ranges[1, x], ranges[1, x + 1], ranges[1, x + 2])
 
 
-def _range(image: Plane, radius: int = 1) -> tuple[Plane, Plane]:
-    """Minimum and maximum of each square neighbourhood, with the border repeated."""
-    square, edge = np.ones((2 * radius + 1,) * 2, np.uint8), cv2.BORDER_REPLICATE
-    return cv2.erode(image, square, borderType=edge), cv2.dilate(image, square, borderType=edge)
+@helper
+def _range3(ranges: Plane, x: int) -> tuple[float, float]:
+    low, high = ranges[0], ranges[1]
+    return min(low[x], low[x + 1], low[x + 2]), max(high[x], high[x + 1], high[x + 2])
 
 
-def _mean(plane: Plane, side: int = WINDOW) -> Plane:
-    return box_blur(plane, (side, side))
+@kernel
+def _render(
+    fields: Plane,
+    full: Plane,
+    line: Plane,
+    halves: Plane,
+    ink: float,
+    tint: float,
+    shade: float,
+    radius: int,
+    scale: float,
+    offset: float,
+    lowest: float,
+    highest: float,
+    out: Plane,
+) -> None:
+    """Upscale `fields` with `full` as the guide unless that is empty, draw outlines, sharpen and quantize."""
+    height, width = out.shape
+    large, lines = resizer(fields, height, width), resizer(line, height, width)
+    window, ranges = (
+        np.empty((2 * radius + 1, width), np.float32),
+        np.empty((2, width + 2 * radius), np.float32),
+    )
+    for y in range(height + radius):
+        if y < height:
+            values, field = window[y % len(window)], resized_row(large, y)
+            if len(full):
+                for x in range(width):
+                    values[x] = field[0, x] * np.float32(full[y, x]) + field[1, x]
+            else:
+                for x in range(width):
+                    values[x] = field[0, x]
+            if len(line):
+                _ink_luma(values, resized_row(lines, y)[0], ink, tint, halves, y // 2)
+            elif len(halves):
+                for x in range(width):
+                    amount, luma = halves[0, y, x], halves[1, y, x]
+                    values[x] += amount * (luma * shade - values[x] * (1.0 - tint - 2.0 * LOCAL * luma))
+        if y < radius:
+            continue
+        values, row = window[(y - radius) % len(window)], out[y - radius]
+        if radius:
+            _local_range(window, max(y - 2 * radius, 0), min(y, height - 1), radius, ranges)
+            for x in range(width):
+                low, high = _range3(ranges, x)
+                sharp = clamp(values[x] + CRISP * (values[x] - 0.5 * (low + high)), low, high)
+                row[x] = clamp(sharp * scale + offset, lowest, highest)
+        else:
+            for x in range(width):
+                row[x] = clamp(values[x] * scale + offset, lowest, highest)
+
+
+@helper
+def _ink_luma(values: Plane, line: Plane, ink: float, tint: float, halves: Plane, y: int) -> None:
+    """Draw lines on a row, and add its share to row y of `Ink.halves`."""
+    if len(halves) and y < halves.shape[1]:
+        for x in range(min(len(values) // 2, halves.shape[2])):
+            halves[0, y, x] += 0.25 * ink * (line[2 * x] + line[2 * x + 1])
+            halves[1, y, x] += 0.25 * (values[2 * x] + values[2 * x + 1])
+    for x in range(len(values)):
+        values[x] *= 1.0 - ink * line[x] * (1.0 - tint - LOCAL * values[x])

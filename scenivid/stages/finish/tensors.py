@@ -14,9 +14,6 @@ Finally, all edges are made as narrow as if they had been stylized at full size.
 within r pixels, three quarters of the upscaling factor:
 
     out ← clamp(out + 0.8·(out − (min + max) / 2), min, max)
-
-On a CPU this costs about as much as decoding: ten passes over p, twenty over a quarter of it, and ten at full
-size, six of which are on bytes.
 """
 
 from __future__ import annotations
@@ -74,12 +71,11 @@ def finish(
         return _sharpen(large, cpu.sharpening_radius(size[0] / guide.shape[-2])).clamp(0, 1)
     out = np.empty((*stylized.shape[:2], *size), np.float32)
     for n, channels in enumerate(stylized.float().numpy()):
-        stats = cpu.GuideStats(guide[n, 0].float().contiguous().numpy())
-        luma = full[n, 0].float().contiguous().numpy()
-        field = None if line is None else line[n, 0].float().contiguous().numpy()
+        small, luma = guide[n, 0].float().numpy(), full[n, 0].float().numpy()
+        field = None if line is None else line[n, 0].float().numpy()
         for c, plane in enumerate(channels):
-            pen = None if field is None else cpu.LumaInk(field, size, ink, TINT[c])
-            cpu.finish_plane(np.ascontiguousarray(plane), stats, luma, out[n, c], ink=pen)
+            pen = cpu.Ink() if field is None else cpu.Ink(ink, TINT[c], field)
+            cpu.finish_plane(plane, small, luma, out[n, c], ink=pen)
     return torch.from_numpy(out).clamp_(0, 1)
 
 

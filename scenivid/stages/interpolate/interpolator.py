@@ -16,11 +16,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.colour import RGB_TO_YCBCR
-from scenivid.imaging.filters import box_blur, weighted_sum
-from scenivid.imaging.planes import Plane, Planes, cv, half_size
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.filters import blend_planes, box_blur, weighted_sum
+from scenivid.imaging.planes import Plane, Planes, cv
+from scenivid.imaging.resampling import add_resized
 from scenivid.motion.planes import FlowMatch, MotionFrame
-from scenivid.motion.sampler import FlowSampler
+from scenivid.stages.deflicker.weights import Warper
 
 _LIGHT_WINDOW = (9, 9)
 """Size, in pixels, of the window over which the residual counts as a change of lighting."""
@@ -45,46 +45,22 @@ class Neighbour:
     """Its weight where both key frames match equally well; above 0."""
 
 
-class FrameInterpolator:
-    """Interpolates frames of one size. Not thread-safe."""
-
-    def __init__(self, height: int, width: int) -> None:
-        sizes = (height, width), half_size(height, width)
-        self._samplers = {size: (FlowSampler(size), FlowSampler(size)) for size in sizes}
-
-    def draw(self, frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Planes:
-        """Interpolate a frame from the previous key frame alone, or from those on both sides."""
-        first, last = neighbours[0], neighbours[-1]
-        residual, confidence, weight = frame.rgb - first.match.moved, first.match.likeness, None
-        if last is not first:
-            before, after = (key.weight * (key.match.likeness + _MIN_WEIGHT) for key in neighbours)
-            weight = after / (before + after)
-            residual += weight * (first.match.moved - last.match.moved)
-            confidence = confidence + weight * (last.match.likeness - confidence)
-        for samplers in self._samplers.values():
-            for sampler, key in zip(samplers, neighbours, strict=False):
-                sampler.point(key.match.flow)
-        correction = _correction(residual, confidence)
-        images = [key.stylized for key in neighbours]
-        luma = self._blend([key.luma for key in images], weight, correction[0])
-        np.clip(luma, 0, 1, out=luma)
-        chroma = [self._blend([key.chroma[i] for key in images], weight, correction[i + 1]) for i in (0, 1)]
-        lines = [key.line for key in images if key.line is not None]
-        line = self._blend(lines, weight) if len(lines) == len(images) else None
-        return Planes(luma, np.stack(chroma), None if line is None else np.clip(line, 0, 1, out=line))
-
-    def _blend(self, planes: list[Plane], weight: Plane | None, correction: Plane | None = None) -> Plane:
-        """Warp one plane of each key frame and blend them; `weight` is that of the second."""
-        size = planes[0].shape
-        warped = [
-            sampler.fetch_cubic(plane, np.empty_like(plane))
-            for plane, sampler in zip(planes, self._samplers[size], strict=False)
-        ]
-        out = warped[0]
-        if weight is not None:
-            resized = resize_linear(weight, size)
-            out = cv.blendLinear(warped[0], warped[1], 1 - resized, resized)
-        return out if correction is None else cv.add(out, resize(correction, size), dst=out)
+def interpolate_frame(frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Planes:
+    """Interpolate a frame from the previous key frame alone, or from those on both sides."""
+    first, last = neighbours[0], neighbours[-1]
+    residual, confidence = frame.rgb - first.match.moved, first.match.likeness
+    out = Warper(first.match.flow).advance(first.stylized)
+    if last is not first:
+        before, after = (key.weight * (key.match.likeness + _MIN_WEIGHT) for key in neighbours)
+        weight = after / (before + after)
+        residual += weight * (first.match.moved - last.match.moved)
+        confidence = confidence + weight * (last.match.likeness - confidence)
+        out = blend_planes(out, Warper(last.match.flow).advance(last.stylized), weight)
+    for plane, correction in zip((out.luma, *out.chroma), _correction(residual, confidence), strict=True):
+        add_resized(plane, correction, out=plane)
+    for plane in (out.luma, *out.arrays[2:]):
+        np.clip(plane, 0, 1, out=plane)
+    return out
 
 
 def _correction(residual: Plane, confidence: Plane) -> Plane:

@@ -9,7 +9,7 @@ import numpy as np
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import Matcher, MotionFrame
 from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.interpolate.interpolator import FrameInterpolator, Neighbour
+from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
 from scenivid.stages.pipeline import BufferingStage
 
 _KeyFrame = tuple[MotionFrame, Planes]
@@ -22,7 +22,7 @@ class Interpolate(BufferingStage):
     name = "interpolate"
 
     def __init__(self, size: tuple[int, int]) -> None:
-        self._matcher, self._interpolator = Matcher(*size), FrameInterpolator(*size)
+        self._matcher = Matcher(*size)
         self._previous: _KeyFrame | None = None
         self._buffer: list[Frame] = []
 
@@ -61,4 +61,4 @@ class Interpolate(BufferingStage):
             )
         if not neighbours:
             return replace(frame, choice=None, failed=(0,))
-        return replace(frame, choice=None, stylized=self._interpolator.draw(choice.frame, neighbours))
+        return replace(frame, choice=None, stylized=interpolate_frame(choice.frame, neighbours))

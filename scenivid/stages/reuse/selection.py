@@ -22,9 +22,10 @@ from numpy.typing import NDArray
 from scenivid.imaging.filters import blend
 from scenivid.imaging.planes import Plane, Planes, State, cv, half_size, planes_from_state, planes_to_state
 from scenivid.imaging.resampling import resize
+from scenivid.machine.kernels import kernel
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.stages.deflicker.tensors import BLOCK, MOVING_PX
-from scenivid.stages.deflicker.weights import HistoryWeights, Mix, Warper
+from scenivid.stages.deflicker.weights import HistoryWeights, Mix
 from scenivid.stages.reuse.tiles import TILE_WIDTH, TileGrid, TileRegion
 
 _TILE_TOLERANCE, _BLOCK_TOLERANCE = 2.5, 8.0
@@ -51,10 +52,8 @@ class TileUpdate:
     mix: Mix
     regions: tuple[TileRegion, ...] | None
     """Where the model runs; None for the whole frame."""
-    history_weight: Plane
-    """Weight of the model's output in the history, within the regions."""
-    output_weight: Plane
-    """Weight of the model's output in this frame's output."""
+    weights: Plane
+    """Weight of the model's output in the history, and in this frame's output, [2, h, w]."""
     correction: Planes
     """The lag that remains in the output, to be added to it."""
 
@@ -65,8 +64,7 @@ class TileSelector:
     def __init__(self, grid: TileGrid, consistency: float, tolerance: float) -> None:
         """`tolerance`: root mean square of the lag that may remain in a frame, in [0, 1]."""
         self._grid, self._half, self._tolerance = grid, half_size(*grid.size), tolerance
-        self._warper = Warper()
-        self._weights = HistoryWeights(*grid.size, consistency, self._warper)
+        self._weights = HistoryWeights(*grid.size, consistency)
         self._copy: Planes | None = None
         self._lag: Planes | None = None
         self._decay = np.ones(self._half, np.float32)
@@ -88,33 +86,33 @@ class TileSelector:
             return None
         if np.mean(np.square(mix.gain - 1)) < _MIN_GAIN**2:
             mix = replace(mix, gain=np.ones_like(mix.gain))
-        current = self._halve(source)
-        copy, lag = self._warper.advance(self._copy, mix.gain), self._warper.advance(self._lag)
+        current, warper = self._halve(source), mix.warper
+        copy, lag = (
+            Planes(*planes)
+            for planes in zip(*map(warper.cubic, self._copy.arrays, self._lag.arrays), strict=True)
+        )
+        mix.relight(copy)
         change = Planes(current.luma - copy.luma, current.chroma - copy.chroma)
-        for new, old in zip((change.luma, *change.chroma), (lag.luma, *lag.chroma), strict=True):
-            blend(new, old, resize(mix.keep, old.shape), old)
-        decay, rate = self._warper.linear(self._decay) * mix.keep, 1 - mix.keep
-        history_weight = cv.max(rate, cv.addWeighted(decay, -_CATCH_UP, decay, 0, _CATCH_UP))
-        output_weight = cv.max(rate, history_weight * np.float32(_IMMEDIATE))
-        resamplings = self._warper.linear(self._resamplings).copy()
-        if (speed := self._warper.speed(resamplings.shape)) is not None:
-            resamplings += np.minimum(speed * np.float32(BLOCK / MOVING_PX), 1)
+        keep = resize(mix.keep, change.chroma.shape[1:])
+        chroma = [blend(new, old, keep) for new, old in zip(change.chroma, lag.chroma, strict=True)]
+        lag = Planes(blend(change.luma, lag.luma, mix.keep), np.stack(chroma))
+        resamplings = warper.linear(self._resamplings)
+        resamplings = resamplings + np.minimum(
+            warper.speed(resamplings.shape) * np.float32(BLOCK / MOVING_PX), 1
+        )
         regions = self._grid.regions(*self._choose_tiles(lag, resamplings, current))
-        correction = Planes(lag.luma.copy(), lag.chroma.copy())
+        chosen = np.zeros(self._half, np.bool_)
         for region in self._grid.or_all(regions):
-            region.crop(decay, 2)[:] = 1
-            tile_resamplings = region.crop(resamplings, BLOCK)
-            tile_resamplings *= 1 - resize(region.crop(history_weight, 2), tile_resamplings.shape)
-            for step, *planes in zip(
-                (2, 4), change.arrays, copy.arrays, lag.arrays, correction.arrays, strict=True
-            ):
-                added, history, remaining, output = (region.crop(plane, step) for plane in planes)
-                output -= added * resize(region.crop(output_weight, 2), added.shape[-2:])
-                added *= resize(region.crop(history_weight, 2), added.shape[-2:])
-                history += added
-                remaining -= added
+            region.crop(chosen, 2)[:] = True
+        decay, weights = _inference_weights(warper.linear(self._decay), mix.keep, chosen)
+        quarter = np.stack([resize(weight, keep.shape) for weight in weights])
+        resamplings *= 1 - resize(quarter[0], resamplings.shape)
+        correction = Planes(
+            _absorb(change.luma[None], weights, copy.luma[None], lag.luma[None])[0],
+            _absorb(change.chroma, quarter, copy.chroma, lag.chroma),
+        )
         self._copy, self._lag, self._decay, self._resamplings = copy, lag, decay, resamplings
-        return TileUpdate(mix, regions, history_weight, output_weight, correction)
+        return TileUpdate(mix, regions, weights, correction)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""
@@ -162,6 +160,35 @@ class TileSelector:
         below, right = rows * down - blocks.shape[0], columns * across - blocks.shape[1]
         padded: Plane = cv.copyMakeBorder(blocks, 0, below, 0, right, cv2.BORDER_REFLECT)
         return padded.reshape(rows, down, columns, across)
+
+
+@kernel
+def _inference_weights(decay: Plane, keep: Plane, chosen: NDArray[np.bool_]) -> tuple[Plane, Plane]:
+    """Return the new decay, and `TileUpdate.weights`, which are 0 where the model doesn't run."""
+    height, width = keep.shape
+    new_decay, weights = np.empty((height, width), np.float32), np.empty((2, height, width), np.float32)
+    for y in range(height):
+        for x in range(width):
+            remaining, rate = decay[y, x] * keep[y, x], 1.0 - keep[y, x]
+            weight = max(rate, _CATCH_UP * (1.0 - remaining))
+            new_decay[y, x] = 1.0 if chosen[y, x] else remaining
+            weights[0, y, x] = weight if chosen[y, x] else 0.0
+            weights[1, y, x] = max(rate, _IMMEDIATE * weight) if chosen[y, x] else 0.0
+    return new_decay, weights
+
+
+@kernel
+def _absorb(change: Plane, weights: Plane, copy: Plane, lag: Plane) -> Plane:
+    """Move the history's share of `change` from `lag` to `copy`, and return the lag that the output has."""
+    count, height, width = change.shape
+    correction = np.empty((count, height, width), np.float32)
+    for c in range(count):
+        for y in range(height):
+            for x in range(width):
+                correction[c, y, x] = lag[c, y, x] - change[c, y, x] * weights[1, y, x]
+                copy[c, y, x] += change[c, y, x] * weights[0, y, x]
+                lag[c, y, x] -= change[c, y, x] * weights[0, y, x]
+    return correction
 
 
 def _near_skin(blue: Plane, red: Plane) -> NDArray[np.bool_]:

@@ -8,11 +8,12 @@ from functools import partial
 import numpy as np
 
 from scenivid.imaging import colour
-from scenivid.imaging.planes import Plane, Planes, State, cv, is_finite, planes_from_state, planes_to_state
-from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.imaging.planes import Plane, Planes, State, is_finite, planes_from_state, planes_to_state
+from scenivid.imaging.resampling import add_resized
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import kernel
 from scenivid.motion.dis import Effort
 from scenivid.pixels import PlanarImage, StoredClip
-from scenivid.stages.deflicker.weights import Warper
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.frame import Frame, rgb_to_planes, with_state
 from scenivid.stages.pipeline import Stage
@@ -112,7 +113,7 @@ class DeflickerTiles(Stage):
 
     def __init__(self, stylize: StylizeTiles) -> None:
         """`stylize` is called again for the whole frame after one on which the model has failed."""
-        self._stylize, self._warper = stylize, Warper()
+        self._stylize = stylize
         self._history: Planes | None = None
         self._output: Planes | None = None
 
@@ -124,8 +125,7 @@ class DeflickerTiles(Stage):
         elif frame.cut or self._history is None:
             self._history = self._output = frame.patches[0]
         elif frame.update is not None:
-            self._warper.set_flow(frame.update.mix.flow)
-            self._history = self._warper.advance(self._history, frame.update.mix.gain)
+            self._history = frame.update.mix.relight(frame.update.mix.warper.advance(self._history))
             self._output = self._blend(self._history, frame.update, frame.patches)
         return with_state(replace(frame, planes=None, update=None, patches=(), stylized=self._output), self)
 
@@ -139,26 +139,32 @@ class DeflickerTiles(Stage):
 
     def _blend(self, history: Planes, update: TileUpdate, patches: tuple[Planes, ...]) -> Planes:
         """Blend the patches into the warped history, in place. Returns the frame's output."""
-        luma, chroma = (
-            resize_linear(update.correction.luma, history.luma.shape),
-            np.empty_like(history.chroma),
-        )
-        luma += history.luma
+        chroma = np.empty_like(history.chroma)
         for old, lag, out in zip(history.chroma, update.correction.chroma, chroma, strict=True):
-            cv.scaleAdd(resize_linear(lag, out.shape), _CHROMA_RESPONSE, old, out)
-        output = Planes(luma, chroma, None if history.line is None else history.line.clip(0, 1))
+            add_resized(old, lag * np.float32(_CHROMA_RESPONSE), out=out)
+        line = None if history.line is None else history.line.clip(0, 1)
+        output = Planes(add_resized(history.luma, update.correction.luma), chroma, line)
         for region, patch in zip(self._stylize.grid.or_all(update.regions), patches, strict=True):
-            weights = region.crop(update.history_weight, 2), region.crop(update.output_weight, 2)
-            resized: dict[tuple[int, ...], list[Plane]] = {}
-            for new, *targets in zip(_channels(patch), _channels(history), _channels(output), strict=True):
-                views = [region.crop(target, 1 if target.shape == luma.shape else 2) for target in targets]
-                size = views[0].shape
-                if size not in resized:
-                    resized[size] = [resize(weight, size) for weight in weights]
-                change = cv.subtract(new[: size[0], : size[1]], views[0])
-                for view, weight in zip(views, resized[size], strict=True):
-                    cv.accumulateProduct(change, weight, view)
+            weights = np.ascontiguousarray(region.crop(update.weights, 2))
+            for new, old, out in zip(_channels(patch), _channels(history), _channels(output), strict=True):
+                step = 1 if old.shape == history.luma.shape else 2
+                height, width = region.crop(old, step).shape
+                new = np.ascontiguousarray(new[:height, :width])
+                _blend_patch(new, weights, region.top // step, region.left // step, old, out)
         return output
+
+
+@kernel
+def _blend_patch(patch: Plane, weights: Plane, top: int, left: int, history: Plane, output: Plane) -> None:
+    """Add a patch's difference from the history to the history and to the output, with their `weights`."""
+    height, width = patch.shape
+    resized = resizer(weights, height, width)
+    for y in range(height):
+        weight, old, out = resized_row(resized, y), history[top + y, left:], output[top + y, left:]
+        for x in range(width):
+            change = patch[y, x] - old[x]
+            old[x] += weight[0, x] * change
+            out[x] += weight[1, x] * change
 
 
 def _channels(planes: Planes) -> list[Plane]:

@@ -1,4 +1,4 @@
-"""Runs a Pyramid network (see `styles.pyramid.network`) without PyTorch, in OpenVINO and OpenCV."""
+"""Runs a Pyramid network (see `styles.pyramid.network`) without PyTorch, in OpenVINO and kernels."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.colour import Matrix, to_planes
-from scenivid.imaging.oklab import exp
-from scenivid.imaging.resampling import halve
+from scenivid.imaging.planes import half_size, is_finite
+from scenivid.imaging.rows import resized_row, resizer, sample_position
+from scenivid.machine.kernels import clamp, exp, kernel, lerp, lerp4
 from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.card import ModelCard
-from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, lut_to_image, sample
+from scenivid.styles.colour_lut import Array, bake_lut, look_up, pack_lut
 from scenivid.styles.int8 import quantize
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.openvino_stylizer import ArrayWeights
@@ -22,8 +23,6 @@ from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPL
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade
 
-_BAND = 144 * 1280
-"""Approximate number of pixels in each band of rows that is post-processed at once."""
 _AVX2 = 11
 """OpenCV's CPU_AVX2, which has no name in Python."""
 
@@ -38,55 +37,44 @@ class CompiledPyramid(Stylizer):
         self.card = ModelCard(name, "pyramid")
         self._size, self._network = size, network
         self._source_weight, self._shading, self._patches = params.kept, params.shading, params.patches
-        self._lut = lut_to_image(bake_lut(params.look))
+        self._lut = pack_lut(bake_lut(params.look))
         self._plane_luts: dict[Matrix, Array] = {}
         self._local = threading.local()
 
     def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
-        return self._stylize(rgb, self._lut), None
+        out = np.empty((4, *self._size), np.float32)
+        self._stylize(rgb, self._lut, out[0], out[1:3], out[3])
+        return out, None
 
     def paint_planes(self, rgb: PlanarImage, matrix: Matrix) -> tuple[PlanarImage, PlanarImage, PlanarImage]:
         """Luma and chroma are linear in RGB, so the conversion is baked into the LUT."""
         if matrix not in self._plane_luts:
-            *colours, spare = cv2.split(self._lut)
-            luma, chroma = to_planes(np.stack(colours), matrix, whole=True)
-            self._plane_luts[matrix] = np.dstack([luma, *chroma, spare])
-        luma, blue, red, line = self._stylize(rgb, self._plane_luts[matrix])
-        # Views would keep the full-size chroma in memory.
-        return luma.copy(), np.stack([halve(blue), halve(red)]), line.copy()
+            luma, chroma = to_planes(
+                np.ascontiguousarray(self._lut.reshape(1, -1, 4).T[:3]), matrix, whole=True
+            )
+            self._plane_luts[matrix] = np.hstack([luma, *chroma, luma]).ravel()
+        luma, line = np.empty(self._size, np.float32), np.empty(self._size, np.float32)
+        chroma = np.zeros((2, *half_size(*self._size)), np.float32)
+        self._stylize(rgb, self._plane_luts[matrix], luma, chroma, line)
+        return luma, chroma, line
 
-    def _stylize(self, rgb: PlanarImage, lut: Array) -> Array:
-        """Stylize a frame. The result, [4, H, W], has the LUT's three output channels and the line field."""
-        height, width = self._size
-        rgb = pad_planes(rgb, MULTIPLE)
-        levels = [rgb]
+    def _stylize(self, rgb: PlanarImage, lut: Array, first: Array, others: Array, line: Array) -> None:
+        """Stylize a frame into the outputs of `_render`."""
+        levels = [np.ascontiguousarray(pad_planes(rgb, MULTIPLE), np.float32)]
         for _ in range(LEVELS):
             levels.append(rescale(levels[-1], 0.5))
-        fine, coarse = self._heads([rgb, *levels[2:]])
-        flat = levels[3]
-        for size, head in ((levels[2], coarse), (levels[1], fine)):
-            flat = rescale(flat, 2)
-            _lerp(flat, size, head[0])
-            flat += head[1:4]
+        fine, coarse = self._heads([levels[0], *levels[2:]])
+        if not (is_finite(fine) and is_finite(coarse)):  # kernels would hide the failure
+            first[:] = others[:] = line[:] = np.nan
+            return
+        flat = _mix(_mix(levels[3], levels[2], coarse), levels[1], fine)
         fields = fine[4:]
-        offset, weights = fields[:2], fields[3:5]
-        offset.clip(-MAX_OFFSET, MAX_OFFSET, out=offset)
-        offset *= 0.5  # in half-resolution pixels
-        np.divide(1, 1 + exp(-weights.clip(-30, 30)), out=weights)
-        detail, ink = weights
-        ink *= 1 - detail
-        if self._source_weight:
-            detail += self._source_weight * (1 - detail)
+        _activate(fields.reshape(6, -1), float(self._source_weight))
         if self._shading:
-            flat = cel_shade(flat, ink / np.square(1 + np.square(fields[5:])), self._shading)
+            flat = cel_shade(flat, fields[4] / np.square(1 + np.square(fields[5:])), self._shading)
         if self._patches:
             flat = flatten_patches(flat, self._patches)
-        half, styled = cv2.merge([*flat, flat[0]]), np.empty((4, *rgb.shape[1:]), np.float32)
-        step = 2 * max(1, _BAND // width // 2)
-        for top in range(0, height, step):
-            rows = slice(top, top + step)
-            self._render_band(styled[:, rows], rgb[:, rows], top, half, fields, lut)
-        return np.ascontiguousarray(styled[:, :height, :width])
+        _render(levels[0], cv2.merge([*flat, flat[0]]).ravel(), fields, lut, first, others, line)
 
     def _heads(self, images: list[Array]) -> list[Array]:
         """Run `unet` and return its outputs, which this thread's next call overwrites."""
@@ -94,49 +82,95 @@ class CompiledPyramid(Stylizer):
             self._local.request = self._network.create_infer_request()
         request = self._local.request
         for image, tensor in zip(images, request.input_tensors, strict=True):
-            padded = tensor.data[0]
-            cv2.merge(list(image), padded[1:-1, 1:-1])
-            padded[[0, -1]] = padded[[1, -2]]
-            padded[:, [0, -1]] = padded[:, [1, -2]]
-            padded -= MID_GREY
+            _interleave(image, tensor.data[0].reshape(len(image[0]) + 2, -1))
         return [output[0] for output in request.infer(share_outputs=True).values()]
 
-    def _render_band(self, band: Array, frame: Array, top: int, half: Any, fields: Array, lut: Array) -> None:
-        """Render the band of output rows that begins at `top`.
 
-        Args:
-            frame: the same rows of the source frame.
-            half: the complete flat image at half resolution, [h, w, 4], for `sample`.
-            fields: offset (x, y), side, detail, ink and distance, [6, h, w].
-        """
-        _, rows, columns = band.shape
-        x, y, side, detail, ink, distance = _upsample_rows(fields, top, rows)
-        side /= 1 + np.abs(side)
-        x *= side
-        x += np.arange(columns, dtype=np.float32) / 2 - 0.25
-        y *= side
-        y += np.arange(top, top + rows, dtype=np.float32)[:, None] / 2 - 0.25
-        sample(half, x, y, band)
-        flat = band[:3]
-        _lerp(flat, frame, detail)
-        np.clip(flat, 0, 1, out=flat)
-        apply_to_planes(lut, band)
-        distance *= distance
-        distance += 1
-        distance *= distance
-        np.divide(ink, distance, out=band[3])
+@kernel
+def _interleave(image: Array, out: Array) -> None:
+    """Write [3, h, w] minus `MID_GREY` as channels-last rows with a repeated border, [h + 2, 3·(w + 2)]."""
+    _, height, width = image.shape
+    for y in range(height + 2):
+        source, row = clamp(y - 1, 0, height - 1), out[y]
+        for x in range(width):
+            row[3 * x + 3] = image[0, source, x] - MID_GREY
+            row[3 * x + 4] = image[1, source, x] - MID_GREY
+            row[3 * x + 5] = image[2, source, x] - MID_GREY
+        for channel in range(3):
+            row[channel], row[channel - 3] = row[channel + 3], row[channel - 6]
 
 
-def _upsample_rows(planes: Array, top: int, rows: int) -> Array:
-    """Upsample by 2 only the `rows` output rows that begin at `top`."""
-    first = max(top // 2 - 1, 0)
-    upsampled: Array = rescale(planes[:, first : (top + rows) // 2 + 1], 2)
-    return upsampled[:, top - 2 * first :][:, :rows]
+@kernel
+def _mix(coarse: Array, level: Array, head: Array) -> Array:
+    """lerp(coarse ↑, level, gain) + shift, with the gain and the shift in the first four planes of `head`."""
+    _, height, width = level.shape
+    out, enlarged = np.empty((3, height, width), np.float32), resizer(coarse, height, width)
+    for y in range(height):
+        row = resized_row(enlarged, y)
+        for c in range(3):
+            for x in range(width):
+                out[c, y, x] = lerp(row[c, x], level[c, y, x], head[0, y, x]) + head[c + 1, y, x]
+    return out
 
 
-def _lerp(planes: Array, targets: Array, weight: Array) -> None:
-    for plane, target in zip(planes, targets, strict=True):
-        cv2.accumulateProduct(target - plane, weight, plane)
+@kernel
+def _activate(fields: Array, source_weight: float) -> None:
+    """Turn the network's offset (x, y), side, detail, ink and distance, [6, n], into those of `_render`."""
+    for axis in range(2):
+        for i in range(fields.shape[1]):
+            fields[axis, i] = 0.5 * clamp(fields[axis, i], -MAX_OFFSET, MAX_OFFSET)  # in half-size pixels
+    for i in range(fields.shape[1]):
+        detail = 1.0 / (1.0 + exp(-fields[3, i]))
+        fields[3, i], fields[4, i] = (
+            lerp(detail, 1.0, source_weight),
+            (1.0 - detail) / (1.0 + exp(-fields[4, i])),
+        )
+
+
+@kernel
+def _render(
+    frame: Array, half: Array, fields: Array, lut: Array, first: Array, others: Array, line: Array
+) -> None:
+    """Compute the last four formulas of `pyramid.network`.
+
+    Args:
+        frame: the padded source, [3, H, W].
+        half: the flat image at half its size, with four interleaved channels and flattened.
+        first, others: receive the LUT's outputs, [h, w] and [2, h, w]. If `others` has half the size,
+            the means of 2×2 pixels are added to it.
+    """
+    (_, rows, columns), (height, width) = fields.shape, line.shape
+    enlarged, corners = resizer(fields, 2 * rows, 2 * columns), np.empty(2 * columns, np.int32)
+    shares, rgb = np.empty((3, 2 * columns), np.float32), np.empty((3, 2 * columns), np.float32)
+    for y in range(height):
+        field = resized_row(enlarged, y)
+        for x in range(width):
+            side = field[2, x] / (1.0 + abs(field[2, x]))
+            left, shares[0, x] = sample_position(
+                field[0, x] * side + 0.5 * np.float32(np.int32(x)) - 0.25, columns
+            )
+            top, shares[1, x] = sample_position(field[1, x] * side + 0.5 * np.float32(y) - 0.25, rows)
+            corners[x] = 4 * (top * columns + left)
+        for x in range(width):
+            steps = (4, shares[0, x]), (4 * columns, shares[1, x])
+            rgb[0, x], rgb[1, x], rgb[2, x], _ = lerp4(half, corners[x], steps)
+        for c in range(3):
+            for x in range(width):
+                rgb[c, x] = lerp(rgb[c, x], frame[c, y, x], field[3, x])
+        look_up(lut, rgb[0, :width], rgb[1, :width], rgb[2, :width], corners, shares)
+        for x in range(width):
+            spread = 1.0 + field[5, x] * field[5, x]
+            first[y, x], line[y, x] = rgb[0, x], field[4, x] / (spread * spread)
+        for c in range(2):
+            if others.shape[1:] == line.shape:
+                for x in range(width):
+                    others[c, y, x] = rgb[c + 1, x]
+                continue
+            if width % 2:
+                rgb[c + 1, width] = rgb[c + 1, width - 1]
+            weight = 0.5 if y == height - 1 and height % 2 else 0.25
+            for x in range(others.shape[2]):
+                others[c, y // 2, x] += weight * (rgb[c + 1, 2 * x] + rgb[c + 1, 2 * x + 1])
 
 
 def pyramid_graph(weights: ArrayWeights[PyramidParams], size: tuple[int, int], int8: bool = False) -> Any:

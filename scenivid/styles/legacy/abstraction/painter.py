@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.pixels import PlanarImage, pad_planes
-from scenivid.styles.colour_lut import apply_to_planes, lut_to_image
+from scenivid.styles.colour_lut import apply_to_planes, pack_lut
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.sequential import SequentialPainter, convolution
@@ -27,7 +27,7 @@ class AbstractionPainter(SequentialPainter):
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: AbstractionParams) -> None:
         super().__init__(name, size, network, params)
-        self._kept, self._table = params.kept, lut_to_image(colour_table(params.look))
+        self._kept, self._table = params.kept, pack_lut(colour_table(params.look))
 
     def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
@@ -50,9 +50,7 @@ class AbstractionPainter(SequentialPainter):
                 np.clip(plane, 0, 1, out=plane)
                 cv2.addWeighted(plane, 1 - self._kept, source, self._kept, 0, dst=plane)
         np.clip(painted, 0, 1, out=painted)
-        line = painted[3].copy()
         apply_to_planes(self._table, painted)
-        painted[3] = line
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
 

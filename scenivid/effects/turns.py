@@ -1,0 +1,42 @@
+"""Lets several threads composite consecutive frames, while the steps that have a state still run in order."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+
+class Turn:
+    """One frame's place in the sequence. A turn must be ended, or the following frames wait forever."""
+
+    def __init__(self, previous: Turn | None = None) -> None:
+        self._previous = previous
+        self._passed: set[str] = set()
+        self._ended = False
+        self._changed = threading.Condition()
+
+    @contextmanager
+    def in_order(self, step: str) -> Iterator[None]:
+        """Run a block once all earlier frames have left their block of that name, or have ended."""
+        self._wait_for(step)
+        yield
+        with self._changed:
+            self._passed.add(step)
+            self._changed.notify_all()
+
+    def wait_for_earlier_frames(self) -> None:
+        """Block until all earlier frames have ended."""
+        self._wait_for(None)
+
+    def end(self) -> None:
+        """Wait for the earlier frames, and then release the later ones from every step."""
+        self.wait_for_earlier_frames()
+        with self._changed:
+            self._ended, self._previous = True, None
+            self._changed.notify_all()
+
+    def _wait_for(self, step: str | None) -> None:
+        if (previous := self._previous) is not None:
+            with previous._changed:
+                previous._changed.wait_for(lambda: previous._ended or step in previous._passed)

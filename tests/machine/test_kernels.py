@@ -1,0 +1,94 @@
+"""Compiling and caching kernels."""
+
+import os
+import subprocess
+import sys
+
+import numpy as np
+import pytest
+
+from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise
+
+PROGRAM = """
+import logging, sys, numpy as np
+from constants import GAIN
+from scenivid.machine.kernels import kernel
+
+@kernel
+def scale(values):
+    return values[0] * GAIN
+
+logging.basicConfig(level=logging.INFO)
+print(scale(np.ones(1, np.float32)))
+logging.info("whole library: %s", "numba.np.linalg" in sys.modules)
+"""
+
+
+@pixelwise
+def _exp(powers):
+    out = np.empty_like(powers)
+    for i in range(len(out)):
+        out[i] = exp(powers[i])
+    return out
+
+
+@kernel
+def _tenth(value):
+    return 0.1 * value
+
+
+@kernel
+def _trilinear(pixels):
+    return lerp4(pixels, 4, ((4, 0.25), (12, 0.5), (24, 0.9)))
+
+
+def test_literals_and_arguments_are_float32():
+    assert _tenth(3.0) == np.float32(0.1) * np.float32(3)
+
+
+def test_the_exponential_is_accurate_and_any_layout_is_accepted():
+    powers = np.linspace(-8, 8, 600).reshape(20, 30).T[::2]
+    np.testing.assert_allclose(_exp(powers), np.exp(powers), rtol=1e-5)
+    assert 0 <= _exp(np.float32([-1e9]))[0] < 1e-12
+
+
+def test_the_vector_interpolation_equals_its_python_version():
+    pixels = np.random.default_rng(0).random(48, np.float32)
+    np.testing.assert_allclose(_trilinear(pixels), _trilinear.__wrapped__(pixels), atol=1e-6)
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Start a program with one kernel, whose constant is in another file."""
+
+    def start(gain, prelude=""):
+        (tmp_path / "constants.py").write_text(f"GAIN = {gain}")
+        if prelude or not (tmp_path / "program.py").exists():
+            (tmp_path / "program.py").write_text(prelude + PROGRAM)
+        environment = {name: value for name, value in os.environ.items() if name != "NUMBA_CACHE_DIR"}
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+        return subprocess.Popen([sys.executable, "-B", tmp_path / "program.py"], env=environment, **pipes)
+
+    return start
+
+
+def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start, tmp_path):
+    outputs = [process.communicate() for process in [start(2.0), start(2.0)]]
+    assert [out for out, _ in outputs] == ["2.0\n"] * 2
+    assert sorted("Compiling" in messages for _, messages in outputs) == [False, True]
+    assert sorted("whole library: True" in messages for _, messages in outputs) == [False, True]
+    assert start(3.0).communicate()[0] == "3.0\n"
+    for file in tmp_path.glob("__pycache__/*.nbc"):
+        file.write_bytes(file.read_bytes()[:100])
+    assert start(3.0).communicate()[0] == "3.0\n"
+
+
+def test_kernels_run_where_no_folder_is_writable(start):
+    prelude = """
+import tempfile
+def refuse(*arguments, **keywords):
+    raise PermissionError
+tempfile.TemporaryFile = refuse
+"""
+    out, messages = start(2.0, prelude).communicate()
+    assert out == "2.0\n" and "NUMBA_CACHE_DIR" in messages
