@@ -18,7 +18,7 @@ from safetensors.numpy import save
 
 from scenivid.errors import CheckpointError
 from scenivid.machine.atomic import atomic_write
-from scenivid.styles.card import ModelCard, card_metadata, check_safetensors, is_pickle, read_card
+from scenivid.styles.card import ModelCard, card_metadata, is_pickle, read_card
 from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
 from scenivid.styles.openvino_stylizer import load_without_torch, read_arrays
 from scenivid.styles.paths import installed_file, models_dir
@@ -43,10 +43,9 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
     name = check_name(as_name if as_name is not None else _name_from(path))
     target = (dest_dir or models_dir()) / f"{name}.safetensors"
     try:
-        check_safetensors(path)
-        card = read_card(path) if _has_card(path) else None
-    except CheckpointError:
-        if not _is_pickled(path):
+        card = read_card(path)
+    except CheckpointError as exc:
+        if not _is_pickled(path) and "without a scenivid model card" not in str(exc):
             raise
         card = None
     if card is not None and find_spec("torch") is None and load_without_torch(path, "fp32", 1.0) is not None:
@@ -130,16 +129,6 @@ def _is_pickled(path: Path) -> bool:
             return is_pickle(file.read(16))
     except OSError:
         return False
-
-
-def _has_card(path: Path) -> bool:
-    try:
-        read_card(path)
-    except CheckpointError as exc:
-        if "without a scenivid model card" in str(exc):
-            return False
-        raise
-    return True
 
 
 def _name_from(path: Path) -> str:

@@ -63,6 +63,8 @@ class OpenVinoStylizer(Stylizer):
     params_type: ClassVar[Callable[..., Any]]
     """Builds a `Params` from a card's `params`. It also has `dial` and `line`, and `spans` if it supports
     int8."""
+    weights_type: ClassVar[Callable[..., Any]] = ArrayWeights
+    """Holds the params and the arrays, and applies a strength to them."""
     graph: ClassVar[Any]
     """Builds the openvino.Model from the weights, the frame size and whether to use int8."""
     compiled_type: ClassVar[Callable[..., Stylizer]]
@@ -109,7 +111,7 @@ class OpenVinoStylizer(Stylizer):
         except (ConfigError, TypeError, ValueError):
             return None
         arrays = read_arrays(path)
-        return ArrayWeights(params, arrays) if arrays_match(params.shapes(), arrays) else None
+        return cls.weights_type(params, arrays) if arrays_match(params.shapes(), arrays) else None
 
     def compile(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
         """Return a stylizer with the network compiled for frames of `size`, (height, width)."""

@@ -12,14 +12,20 @@ import shutil
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal
 
+import numpy as np
 import torch
+from PIL import Image
 
+from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
 from scenivid.machine.atomic import atomic_write
 from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.pixels import Bitmap
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.names import canonical_name, check_name
 from scenivid.styles.paths import installed_file, models_dir
@@ -27,8 +33,10 @@ from scenivid.styles.zoo import entries
 from scenivid.training.data.images import ImageEntry
 from scenivid.training.learn.data import LearningData, gather_data
 from scenivid.training.learn.folder import RunFolder
-from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function
-from scenivid.training.learn.recipe import EXAMPLES, PHOTOS, examples_recipe
+from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function, stylize_image
+from scenivid.training.learn.pairs import AlignedPair, gather_pairs, list_images
+from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS, examples_recipe, pairs_recipe
+from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 from scenivid.training.run.log import save_png
 from scenivid.training.run.loop import Progress
 from scenivid.training.style.examples import MAX_EXAMPLES
@@ -44,6 +52,8 @@ _FLICKER_COST, _MAX_FLICKER_FRACTION = 1.0, 0.1
 _SHEET_EVERY_S = 60.0
 _MAX_TRAINING_PHOTOS = 64
 """Photographs that are trained on. The frozen starting model prevents overfitting, so more add little."""
+_MAX_EVALUATED = 3
+"""Pairs that are measured and shown on the contact sheet."""
 
 
 @dataclass(frozen=True)
@@ -247,6 +257,60 @@ def install(style: Path, name: str) -> None:
         shutil.copyfile(style, part)
 
 
+def learn_style_from_pairs(
+    before: Path,
+    after: Path,
+    settings: LearnSettings,
+    began: float | None = None,
+    on_progress: TimeProgress | None = None,
+) -> LearnedStyle:
+    """Learn the mapping from the images in `before` to those in `after`, and install it as a style.
+
+    The same call again resumes a stopped run.
+
+    Args:
+        settings: `minutes` includes measuring; `photos` and `ink` have no effect here.
+        began: `time.monotonic()` at which the time limit started; None for now.
+
+    Raises:
+        ConfigError: the name is taken or invalid, the starting style is unknown, or OUT holds another run.
+        DataError: there are no pairs, or a painting doesn't match its frame.
+    """
+    began = time.monotonic() if began is None else began
+    start, folder = check_settings(settings), settings.folder
+    pairs, notes = gather_pairs(before, after)
+    for note in notes:
+        _log.warning("%s", note)
+    files = (*list_images(before), *list_images(after))
+    run = RunFolder(folder, files, (start, settings.seed), began)
+    run.clear(PAIRS)
+    for number, pair in enumerate(pairs):
+        _save_bitmap(pair.before, folder / PAIRS / "source" / f"{number:04d}.png")
+        _save_bitmap(pair.after, folder / PAIRS / "target" / f"{number:04d}.png")
+    recipe = replace(
+        run.recipe(partial(pairs_recipe, folder, start)),
+        description=f"Trained on {len(pairs)} painted frame{'s' if len(pairs) > 1 else ''}: {after.name}",
+        data=(f"pairs: {before.name}, {after.name}; licence: {settings.licence or 'not given'}",),
+    )
+    evaluate, measuring = (
+        partial(_evaluate_pairs, pairs[:_MAX_EVALUATED], folder / "sheet.png"),
+        time.monotonic(),
+    )
+    psnr_start = evaluate(recipe.start or ANCHOR)
+    limits = "Trained only on its pairs; other subjects are painted like whatever they resemble."
+    card = {"limits": limits, "notes": "; ".join(notes)}
+    reserve_s = 2 * (time.monotonic() - measuring)
+    style = train_style(run, recipe, settings, reserve_s, on_progress, card, evaluate)
+    metrics = {
+        "start": recipe.start,
+        "steps": read_checkpoint(folder / CHECKPOINT)["step"],
+        "psnr_start": psnr_start,
+        "psnr_learnt": evaluate(style),
+        "held_out": "nothing: the figures are measured on the training pairs",
+    }
+    return finish_style(style, settings, metrics, notes)
+
+
 def _collect_metrics(
     measured: Mapping[str, Mapping[str, float]], data: LearningData, clip: Path | None, style: Path
 ) -> dict[str, Any]:
@@ -262,3 +326,21 @@ def _collect_metrics(
         else f"{len(data.held_out_photos)} photographs; pictures are those learnt from"
     )
     return metrics
+
+
+def _evaluate_pairs(pairs: Sequence[AlignedPair], sheet: Path, style: str | Path) -> float:
+    """Write a contact sheet of original, painting and result; return the PSNR to the paintings, in dB."""
+    settings, models, rows, errors = StylizeSettings(style=str(style)), ModelCache(), [], []
+    width = 3 * max(pair.before.shape[1] for pair in pairs)
+    for pair in pairs:
+        result = stylize_image(settings, models, pair.before)
+        errors.append(np.square(result - pair.after.astype(float)).mean())
+        row = np.hstack([pair.before, pair.after, result])
+        rows.append(np.pad(row, ((0, 4), (0, width - row.shape[1]), (0, 0)), constant_values=255))
+    _save_bitmap(np.vstack(rows), sheet)
+    return round(float(10 * np.log10(255**2 / max(1e-9, float(np.mean(errors))))), 2)
+
+
+def _save_bitmap(image: Bitmap, path: Path) -> None:
+    with atomic_write(path) as part:
+        Image.fromarray(image).save(part, "PNG", compress_level=1)

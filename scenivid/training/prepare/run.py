@@ -11,8 +11,8 @@ import json
 import logging
 import math
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import closing
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -111,7 +111,9 @@ def run(
         _plan(recipe, out, DatasetStore(out, recipe.format, recipe.shard))
         return out
     fetch_weights(weights_of(recipe))
-    with _lock_folder(out), capture_stop_signals() as signals:
+    with locks.hold(out / ".lock") as locked, capture_stop_signals() as signals:
+        if not locked:
+            raise OutputError(f"another run is writing {out}: wait for it, or choose another --out")
         store = DatasetStore(out, recipe.format, recipe.shard)
         tasks = _plan(recipe, out, store)
         _check_settings(recipe, out)
@@ -356,12 +358,3 @@ def _check_settings(recipe: Recipe, out: Path) -> None:
             )
     out.mkdir(parents=True, exist_ok=True)
     path.write_text(json.dumps(to_dict(recipe), indent=2) + "\n", encoding="utf-8")
-
-
-@contextmanager
-def _lock_folder(out: Path) -> Iterator[None]:
-    """Keep other runs from writing to the folder."""
-    with locks.hold(out / ".lock") as locked:
-        if not locked:
-            raise OutputError(f"another run is writing {out}: wait for it, or choose another --out")
-        yield

@@ -54,7 +54,7 @@ def test_a_style_is_learned_and_kept_and_resumes_until_ctrl_c(
     examples, settings = inputs
     learned = learn_style(examples, settings)
     card = read_card(learned.path)
-    assert "mine" in zoo.installed() and learned.usage.endswith("--style mine")
+    assert zoo.find("mine").is_file() and learned.usage.endswith("--style mine")
     assert card.architecture == "pyramid" and card.licence == "CC0"
     assert "look1.png, look2.png" in card.description and learned.sheet.is_file()
     assert card.figures["colour_distance_learnt"] < 0.7 * card.figures["colour_distance_start"]
@@ -73,7 +73,7 @@ def test_a_style_is_learned_and_kept_and_resumes_until_ctrl_c(
     moved = replace(settings, minutes=30, out=settings.folder.rename(tmp_path / "moved"))
     with pytest.raises(Cancelled, match="run the same command to resume"):
         learn_style(examples, moved, ctrl_c)
-    assert "mine" in zoo.installed() and step_of(moved) > 1
+    assert zoo.find("mine").is_file() and step_of(moved) > 1
 
 
 @pytest.mark.slow

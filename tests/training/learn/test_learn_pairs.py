@@ -12,9 +12,8 @@ from paintings import repainted, save, scene
 from scenivid.errors import ConfigError, DataError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import read_card
-from scenivid.training.learn.from_pairs import learn_style_from_pairs
 from scenivid.training.learn.pairs import gather_pairs
-from scenivid.training.learn.run import LearnSettings
+from scenivid.training.learn.run import LearnSettings, learn_style_from_pairs
 
 
 def pairs_of(folder: Path, count: int = 2) -> tuple[Path, Path]:
@@ -54,7 +53,7 @@ def test_a_style_is_learned_from_pairs_and_resumes(
 ) -> None:
     settings, folders = LearnSettings("mine", minutes=0.001, out=tmp_path / "run"), pairs_of(tmp_path)
     learned = learn_style_from_pairs(*folders, settings)
-    assert "mine" in zoo.installed() and learned.sheet.is_file() and learned.usage.endswith("--style mine")
+    assert zoo.find("mine").is_file() and learned.sheet.is_file() and learned.usage.endswith("--style mine")
     card = read_card(learned.path)
     assert card.architecture == "pyramid" and card.figures["steps"] == 1
     assert card.figures["psnr_learnt"] > card.figures["psnr_start"] + 6  # the LUT is fitted before any step

@@ -17,9 +17,9 @@ from scenivid.styles.paths import built_in_dir
 from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.style import procedural
+from scenivid.training.style.program import Student
 from scenivid.training.style.recipe import Emphasis, Recipe
 from scenivid.training.style.run import run
-from scenivid.training.style.student import Student
 
 RECIPES = Path(__file__).resolve().parents[3] / "train" / "recipes"
 

@@ -1,11 +1,101 @@
-"""The network of model version 4."""
+"""The network of model version 4 (see `network`), and its form without torch, in OpenVINO and OpenCV."""
+
+from __future__ import annotations
 
 from typing import Any
 
+import cv2
+import numpy as np
+
+from scenivid.pixels import PlanarImage, pad_planes
+from scenivid.styles.colour_lut import apply_to_planes, pack_lut
 from scenivid.styles.families import Family
-from scenivid.styles.legacy.abstraction.painter import AbstractionPainter, abstraction_graph
-from scenivid.styles.legacy.abstraction.shape import AbstractionParams
-from scenivid.styles.openvino_stylizer import OpenVinoStylizer
+from scenivid.styles.legacy.abstraction.look import colour_table
+from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
+from scenivid.styles.legacy.sequential import SequentialPainter, convolution
+from scenivid.styles.openvino_stylizer import ArrayWeights, OpenVinoStylizer
+
+_PLANES = 4
+"""Red, green, blue and the line field."""
+
+
+class AbstractionPainter(SequentialPainter):
+    """Runs `abstraction_graph`."""
+
+    architecture = "abstraction"
+
+    def __init__(self, name: str, size: tuple[int, int], network: Any, params: AbstractionParams) -> None:
+        super().__init__(name, size, network, params)
+        self._kept, self._table = params.kept, pack_lut(colour_table(params.look))
+
+    def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
+        height, width = self._size
+        rgb = pad_planes(rgb, COARSE)
+        drawn, *share = self._drawn(rgb)
+        rows, columns = drawn.shape[:2]
+        painted = np.empty((_PLANES, rows * FINE, columns * FINE), np.float32)
+        # Two pixels side by side move as one number of 8 bytes.
+        pairs = drawn.view(np.float64).reshape(rows, columns, _PLANES, FINE)
+        painted.view(np.float64).reshape(_PLANES, rows, FINE, columns)[:] = pairs.transpose(2, 0, 3, 1)
+        shares = [cv2.resize(one[0], painted.shape[:0:-1]) for one in share]
+        detail = np.empty_like(painted[0])
+        for plane, source in zip(painted, rgb, strict=False):
+            half = cv2.resize(source, (columns, rows), interpolation=cv2.INTER_AREA)
+            cv2.add(plane, cv2.resize(half, plane.shape[::-1]), dst=plane)
+            for one in shares:
+                cv2.subtract(source, plane, dst=detail)
+                cv2.accumulateProduct(detail, one, plane)
+            if self._kept:
+                np.clip(plane, 0, 1, out=plane)
+                cv2.addWeighted(plane, 1 - self._kept, source, self._kept, 0, dst=plane)
+        np.clip(painted, 0, 1, out=painted)
+        apply_to_planes(self._table, painted)
+        return np.ascontiguousarray(painted[:, :height, :width]), None
+
+
+def abstraction_graph(
+    weights: ArrayWeights[AbstractionParams], size: tuple[int, int], int8: bool = False
+) -> Any:
+    """An openvino.Model: frames, [1, 3, H, W] with sides that are multiples of 4, to what is added to them
+    halved and enlarged, [1, H/2, W/2, 16] in the order of `pixel_shuffle`; and, if the network says it, how
+    much of the frame's own detail stays, [1, 1, H/2, W/2].
+
+    Args:
+        size: of the frames.
+        int8: whether all convolutions but the first multiply whole numbers; needs `AbstractionParams.spans`.
+    """
+    import openvino
+    from openvino import opset13 as op
+
+    params = weights.params
+    rows, columns = (-(-side // COARSE) * COARSE for side in size)
+    frame = op.parameter([1, 3, rows, columns], np.float32, name="frame")
+    count = iter(range(len(params.layers())))
+
+    def convolved(y: Any, number: int, part: slice = slice(None), bend: bool = False) -> Any:
+        return convolution(y, weights, number, int8, bend, part)
+
+    def separable(y: Any, times: int) -> Any:
+        for _ in range(times):
+            y = convolved(convolved(y, next(count)), next(count), bend=True)
+        return y
+
+    fine = separable(convolved(frame, next(count), bend=True), params.before)
+    half = op.avg_pool(fine, [2, 2], [0, 0], [0, 0], [2, 2], True)
+    far = convolved(separable(half, params.far), next(count))
+    size_ = op.constant(np.array([rows // FINE, columns // FINE], np.int64))
+    far = op.interpolate(
+        far, size_, "linear_onnx", "sizes", coordinate_transformation_mode="half_pixel",
+        axes=op.constant(np.array([2, 3], np.int64)),
+    )  # fmt: skip
+    drawn = separable(op.add(fine, far), params.after)
+    last = next(count)
+    # Apart: 17 channels together take half as long again as 16 and one.
+    planes = convolved(drawn, last, slice(DRAWN))
+    parts = [op.transpose(planes, op.constant(np.array([0, 2, 3, 1], np.int64)))]
+    if params.fine:
+        parts.append(convolved(drawn, last, slice(DRAWN, None)))
+    return openvino.Model(parts, [frame], "abstraction")
 
 
 class _Graph(OpenVinoStylizer):

@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 from scenivid.machine.cores import Threads
-from scenivid.styles.card import ModelCard
 from scenivid.styles.families import Family
 from scenivid.styles.interface import Stylizer
-from scenivid.styles.legacy.lite.extended_planes import extended_size
-from scenivid.styles.legacy.lite.graph import LiteWeights, lite_graph, read_lite
-from scenivid.styles.legacy.lite.painter import LitePainter
-from scenivid.styles.legacy.lite.shape import MULTIPLE, LiteParams
+from scenivid.styles.legacy.lite.graph import LiteWeights, lite_graph
+from scenivid.styles.legacy.lite.painter import LitePainter, extended_size
+from scenivid.styles.legacy.lite.shape import MULTIPLE, LiteParams, receptive_radius
 from scenivid.styles.openvino_stylizer import OpenVinoStylizer
-from scenivid.styles.tiling import MIN_TILE, windows
+from scenivid.styles.tiling import MIN_TILE, round_up, windows
 
 _ALIKE = 51 * MULTIPLE
 """Pixels in a line from which on OpenVINO adds up bfloat16 in one and the same order. Where a convolution of
@@ -22,13 +19,11 @@ stride 2 gives 50 in a line or fewer, its kernel is another; the last such convo
 
 
 class _Graph(OpenVinoStylizer):
-    @classmethod
-    def read(cls, path: Path, card: ModelCard) -> LiteWeights | None:
-        return read_lite(path, card)
+    params_type, weights_type = LiteParams, LiteWeights
 
     def compile(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
         """Tiles are wider where the window around one would be narrower than both the frame and `_ALIKE`."""
-        whole, reach = extended_size(size), -(-self.weights.radius // MULTIPLE) * MULTIPLE
+        whole, reach = extended_size(size), round_up(receptive_radius(self.weights.params), MULTIPLE)
         side = max(*whole, MIN_TILE) if tile is None else tile
         tiles = list(windows(*whole, side, reach, MULTIPLE, _ALIKE))
         short = self.precision == "bf16"
@@ -37,8 +32,7 @@ class _Graph(OpenVinoStylizer):
 
 
 def _network(params: Any) -> Any:
-    from scenivid.styles.legacy.lite.first_release import OldLite, OldLiteParams
-    from scenivid.styles.legacy.lite.network import Lite
+    from scenivid.styles.legacy.lite.network import Lite, OldLite, OldLiteParams
 
     if len(params.get("widths", ())) == 4:  # the first release's, which has no line field
         return OldLite(OldLiteParams(**params))

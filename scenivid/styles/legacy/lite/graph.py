@@ -10,16 +10,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.errors import ConfigError
-from scenivid.styles.card import ModelCard
-from scenivid.styles.legacy.lite.shape import SLOPE, LiteParams, receptive_radius
-from scenivid.styles.openvino_stylizer import arrays_match, read_arrays
+from scenivid.styles.legacy.lite.shape import SLOPE, LiteParams
 
 Array = NDArray[np.float32]
 _ENLARGED = np.array([[0.25, 0.75, 0], [0, 0.75, 0.25]])
@@ -36,39 +32,18 @@ class LiteWeights:
     arrays: Mapping[str, Array]
     """By the names of `Lite.state_dict`."""
 
-    @property
-    def radius(self) -> int:
-        """Farthest pixel that an output pixel depends on."""
-        return receptive_radius(self.params)
-
     def with_strength(self, strength: float) -> LiteWeights:
         """As `Lite.with_strength`: the network without a dial that paints at this strength."""
         if not self.params.dial:
             return self
         restraint, fixed = np.float32(1 - strength), dict(self.arrays)
-        names = [name for name, _, _, _ in _convolutions(self.params)]
+        names = [name for name, _, _, _ in self.params.convolutions()]
         for index, name in enumerate(names):
             gain, shift = self.arrays[f"dial_gain.{index}"], self.arrays[f"dial_shift.{index}"]
             scale = (1 + restraint * gain) * np.float32(strength if name in ("out", "cover", "tone.4") else 1)
             fixed[f"{name}.weight"] = self.arrays[f"{name}.weight"] * scale[:, None, None, None]
             fixed[f"{name}.bias"] = self.arrays[f"{name}.bias"] * scale + restraint * shift
         return LiteWeights(self.params, fixed)
-
-
-def read_lite(path: Path, card: ModelCard) -> LiteWeights | None:
-    """The weights of a Lite network in its present shape; None if the file holds anything else.
-
-    Raises:
-        CheckpointError: the file is damaged.
-    """
-    if card.architecture != "lite" or len(card.params.get("widths", ())) == 4:
-        return None
-    try:
-        params = LiteParams(**card.params)
-    except (ConfigError, TypeError, ValueError):  # torch's reader says what is wrong
-        return None
-    arrays = read_arrays(path)
-    return LiteWeights(params, arrays) if arrays_match(_shapes(params), arrays) else None
 
 
 def lite_graph(weights: LiteWeights, size: tuple[int, int], short: bool) -> Any:
@@ -106,7 +81,7 @@ class _Graph:
         self._op: Any = opset13
         self._params, self._arrays = weights.params, weights.arrays
         self._size, self._unit = size, unit
-        self._strides = {name: stride for name, _, _, stride in _convolutions(weights.params)}
+        self._strides = {name: stride for name, _, _, stride in weights.params.convolutions()}
 
     def result(self, image: Any, base: Any = None) -> Any:
         op, params = self._op, self._params
@@ -236,47 +211,3 @@ def _enlarging(places: int) -> Array:
     for colour in range(3):
         weight[4 * colour : 4 * colour + 4, colour] = np.kron(_ENLARGED, _ENLARGED).reshape(4, 3, 3)
     return weight
-
-
-def _convolutions(params: LiteParams) -> list[tuple[str, tuple[int, int], int, int]]:
-    """Name, channels out and in, kernel and stride of each, in the order of `Lite`'s modules."""
-    quarter, eighth, sixteenth = params.widths
-    head = params.head
-
-    def blocks(name: str, width: int, count: int) -> list[tuple[str, tuple[int, int], int, int]]:
-        parts = [f"{name}.{index}.{part}" for index in range(count) for part in ("first", "second")]
-        return [(part, (width, width), 3, 1) for part in parts]
-
-    tone = [
-        ("tone.0", (params.tone, 3), 2, 2),
-        ("tone.2", (params.tone, params.tone), 1, 1),
-        ("tone.4", (3, params.tone), 1, 1),
-    ]
-    return [
-        ("stem", (quarter, 3), 8, 4),
-        *blocks("encode4", quarter, params.encode_blocks[0]),
-        ("down8", (eighth, quarter), 2, 2),
-        *blocks("encode8", eighth, params.encode_blocks[1]),
-        ("down16", (sixteenth, eighth), 2, 2),
-        *blocks("middle", sixteenth, len(params.middle_dilations)),
-        ("up8", (eighth, sixteenth), 1, 1),
-        *blocks("decode8", eighth, params.decode_blocks[1]),
-        ("up4", (quarter, eighth), 1, 1),
-        *blocks("decode4", quarter, params.decode_blocks[0]),
-        ("up2", (4 * head, quarter), 1, 1),
-        ("head", (head, head), 3, 1),
-        ("glance", (head, 3), 4, 2),
-        ("cover", (4, head), 3, 1),
-        ("out", (16 if params.line else 12, head), 3, 1),
-        *(tone if params.tone else []),
-    ]
-
-
-def _shapes(params: LiteParams) -> dict[str, tuple[int, ...]]:
-    """Those of such a network's weights."""
-    wanted: dict[str, tuple[int, ...]] = {}
-    for index, (name, channels, kernel, _) in enumerate(_convolutions(params)):
-        wanted |= {f"{name}.weight": (*channels, kernel, kernel), f"{name}.bias": channels[:1]}
-        if params.dial:
-            wanted |= {f"dial_gain.{index}": channels[:1], f"dial_shift.{index}": channels[:1]}
-    return wanted

@@ -53,6 +53,48 @@ class LiteParams:
         if min(*self.encode_blocks, *self.decode_blocks) < 0 or min(self.middle_dilations, default=1) < 1:
             raise ConfigError("lite: block counts must be at least 0 and dilations at least 1")
 
+    def convolutions(self) -> list[tuple[str, tuple[int, int], int, int]]:
+        """Name, channels out and in, kernel and stride of each, in the order of `Lite`'s modules."""
+        quarter, eighth, sixteenth = self.widths
+        head = self.head
+
+        def blocks(name: str, width: int, count: int) -> list[tuple[str, tuple[int, int], int, int]]:
+            parts = [f"{name}.{index}.{part}" for index in range(count) for part in ("first", "second")]
+            return [(part, (width, width), 3, 1) for part in parts]
+
+        tone = [
+            ("tone.0", (self.tone, 3), 2, 2),
+            ("tone.2", (self.tone, self.tone), 1, 1),
+            ("tone.4", (3, self.tone), 1, 1),
+        ]
+        return [
+            ("stem", (quarter, 3), 8, 4),
+            *blocks("encode4", quarter, self.encode_blocks[0]),
+            ("down8", (eighth, quarter), 2, 2),
+            *blocks("encode8", eighth, self.encode_blocks[1]),
+            ("down16", (sixteenth, eighth), 2, 2),
+            *blocks("middle", sixteenth, len(self.middle_dilations)),
+            ("up8", (eighth, sixteenth), 1, 1),
+            *blocks("decode8", eighth, self.decode_blocks[1]),
+            ("up4", (quarter, eighth), 1, 1),
+            *blocks("decode4", quarter, self.decode_blocks[0]),
+            ("up2", (4 * head, quarter), 1, 1),
+            ("head", (head, head), 3, 1),
+            ("glance", (head, 3), 4, 2),
+            ("cover", (4, head), 3, 1),
+            ("out", (16 if self.line else 12, head), 3, 1),
+            *(tone if self.tone else []),
+        ]
+
+    def shapes(self) -> dict[str, tuple[int, ...]]:
+        """Of the weights, by name."""
+        wanted: dict[str, tuple[int, ...]] = {}
+        for index, (name, channels, kernel, _) in enumerate(self.convolutions()):
+            wanted |= {f"{name}.weight": (*channels, kernel, kernel), f"{name}.bias": channels[:1]}
+            if self.dial:
+                wanted |= {f"dial_gain.{index}": channels[:1], f"dial_shift.{index}": channels[:1]}
+        return wanted
+
 
 def receptive_radius(params: LiteParams) -> int:
     """Radius in pixels of what one output pixel of `Lite(params)` depends on, over all phases of the grid."""

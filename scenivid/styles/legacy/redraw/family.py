@@ -1,14 +1,116 @@
-"""The network of model versions 2 and 3."""
+"""The network of model versions 2 and 3 (see `network`), and its form without torch.
+
+There, NumPy paints the small pictures, and OpenVINO runs the convolutions.
+"""
+
+from __future__ import annotations
 
 from typing import Any
 
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.imaging.oklab import smooth_step
+from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.families import Family
-from scenivid.styles.legacy.redraw.painter import RedrawPainter, redraw_graph
-from scenivid.styles.legacy.redraw.shape import RedrawParams
-from scenivid.styles.openvino_stylizer import OpenVinoStylizer
+from scenivid.styles.legacy.redraw.look import paint_small
+from scenivid.styles.legacy.redraw.shape import (
+    AROUND,
+    EDGE,
+    FAINT,
+    FULL,
+    NARROW,
+    SHRUNK,
+    STRONG,
+    WEAK,
+    WIDE,
+    RedrawParams,
+)
+from scenivid.styles.legacy.sequential import SequentialPainter, convolution
+from scenivid.styles.openvino_stylizer import ArrayWeights, OpenVinoStylizer
 
 MOST = 2.0
 """The network finds shapes at a quarter of the frame's size, so small frames are enlarged, by up to this."""
+Array = NDArray[np.float32]
+_RISE = np.asarray(smooth_step(np.linspace(0, 1, 256), 0, 1), np.float32)
+"""`smooth_step` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
+
+_INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
+"""The frame within the enlarged small picture, in rows and columns."""
+
+
+class RedrawPainter(SequentialPainter):
+    """Runs `redraw_graph`."""
+
+    architecture = "redraw"
+
+    def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
+        height, width = self._size
+        rgb = pad_planes(rgb, SHRUNK)
+        rows, columns = rgb.shape[1] // SHRUNK, rgb.shape[2] // SHRUNK
+        seen = [cv2.resize(plane, (columns, rows), interpolation=cv2.INTER_AREA) for plane in rgb]
+        wide = np.stack([cv2.copyMakeBorder(plane, *(EDGE,) * 4, cv2.BORDER_REPLICATE) for plane in seen])
+        small = paint_small(wide, self._params.look)
+        drawn = self._drawn(small)[0][EDGE:-EDGE, EDGE:-EDGE]
+        painted = np.empty((4, rows * SHRUNK, columns * SHRUNK), np.float32)
+        flat = painted[:3]
+        # Four pixels side by side move as one number of 16 bytes, in a third of the time.
+        four = drawn.view(np.complex128).reshape(rows, columns, 3, SHRUNK)
+        flat.view(np.complex128).reshape(3, rows, SHRUNK, columns)[:] = four.transpose(2, 0, 3, 1)
+        for plane, coarse in zip(flat, small, strict=True):
+            enlarged = cv2.resize(coarse, None, fx=SHRUNK, fy=SHRUNK)
+            cv2.add(plane, enlarged[_INNER, _INNER], dst=plane)
+        lost = _luma(rgb) - _luma(flat)
+        lost -= cv2.resize(cv2.resize(lost, (columns, rows), interpolation=cv2.INTER_AREA), lost.shape[::-1])
+        shares = np.maximum(self._params.look.fine * _RISE, self._params.detail)
+        flat += lost * _looked_up(shares, _blurred(np.abs(lost), *AROUND), WEAK, STRONG)
+        np.clip(flat, 0, 1, out=flat)
+        painted[3] = _lines(_luma(flat))
+        return np.ascontiguousarray(painted[:, :height, :width]), None
+
+
+def _lines(luma: Array) -> Array:
+    """The dark sides of edges."""
+    return _looked_up(_RISE, _blurred(luma, *WIDE) - _blurred(luma, *NARROW), FAINT, FULL)
+
+
+def _looked_up(table: Array, value: Array, low: float, high: float) -> Array:
+    """Its first entry for values up to `low`, its last from `high` on."""
+    gain = 255 / (high - low)
+    place = cv2.addWeighted(value, gain, value, 0, -low * gain, dtype=cv2.CV_8U)
+    return np.asarray(cv2.LUT(place, table), np.float32)
+
+
+def _blurred(plane: Array, sigma: float, reach: int) -> Array:
+    blurred = cv2.GaussianBlur(plane, (2 * reach + 1,) * 2, sigma, borderType=cv2.BORDER_REPLICATE)
+    return np.asarray(blurred, np.float32)
+
+
+def _luma(rgb: Array) -> Array:
+    luma = cv2.addWeighted(rgb[0], 0.299, rgb[1], 0.587, 0)
+    return np.asarray(cv2.scaleAdd(rgb[2], 0.114, luma), np.float32)
+
+
+def redraw_graph(weights: ArrayWeights[RedrawParams], size: tuple[int, int], int8: bool = False) -> Any:
+    """An openvino.Model: small pictures, [1, 3, h, w], to what is added to them enlarged, [1, h, w, 48] in
+    the order of `pixel_shuffle`. Added in the graph, it would have to be put into another order first.
+
+    Args:
+        size: of the frames.
+        int8: whether all convolutions but the first multiply whole numbers; needs `RedrawParams.spans`.
+    """
+    import openvino
+    from openvino import opset13 as op
+
+    rows, columns = (-(-side // SHRUNK) + 2 * EDGE for side in size)
+    small = y = op.parameter([1, 3, rows, columns], np.float32, name="small")
+    last = len(weights.arrays) // 2 - 1
+    for number in range(last + 1):
+        depthwise = weights.arrays[f"convolutions.{number}.weight"].shape[1] == 1
+        y = convolution(y, weights, number, int8, bend=number < last and not depthwise)
+    drawn = op.transpose(y, op.constant(np.array([0, 2, 3, 1], np.int64)))
+    return openvino.Model([drawn.output(0)], [small], "redraw")
 
 
 class _Graph(OpenVinoStylizer):
