@@ -7,19 +7,18 @@ motion.
 from __future__ import annotations
 
 import contextlib
-import os
 from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
 
 from scenivid.errors import ConfigError, OutputError
-from scenivid.machine import atomic
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.headers import webp
 from scenivid.video.info import VideoInfo
 from scenivid.video.writing.images.image_writer import encode_image, frames_only_notes, pixel_aspect_notes
 from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.stream_writer import FileSink
 from scenivid.video.writing.video_track.track import TickCounter
 
 _TOO_SHORT = Fraction(1, 100)
@@ -117,19 +116,14 @@ class WebpWriter(VideoWriter):
         self.notes += pixel_aspect_notes(info, ".webp")
         if info.bit_depth > 8 and not info.color.hdr:
             self.notes.append(".webp stores 8 bits")
-        self._target, self._info, self._overwrite = target, info, overwrite
+        self._target, self._info = target, info
         crf = _DEFAULT_CRF if crf is None else crf
         self._quality = 101 if crf == 0 else round(100 - crf)  # 101 is lossless
         self._ticks = TickCounter(MILLISECOND, None, Fraction(0), info.rate_hz)
         self._pending: tuple[bytes, int] | None = None
-        self._part = atomic.create_temp_file(target)
-        try:
-            with atomic.output_errors(target):
-                self._file = self._part.open("wb")
-                self._file.write(webp.animation_header(info.width, info.height, info.alpha, info.plays))
-        except BaseException:
-            atomic.discard(self._part)
-            raise
+        header = webp.animation_header(info.width, info.height, info.alpha, info.plays)
+        self._file, self._file_bytes = FileSink(target, overwrite), len(header)
+        self._file.write(header)
 
     def write(self, clip: Clip | StoredClip) -> None:
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth:
@@ -146,8 +140,7 @@ class WebpWriter(VideoWriter):
             if kind is None:
                 self._finish()
         finally:
-            self._file.close()
-            atomic.discard(self._part)
+            self._file.abandon()
 
     def _finish(self) -> None:
         self._flush()
@@ -155,12 +148,9 @@ class WebpWriter(VideoWriter):
             raise OutputError(f"{self._target} can't be written: the source has no frames")
         if not self._ticks.exact:
             self.notes.append(".webp has a time base of 1 ms: timestamps are rounded to it")
-        with atomic.output_errors(self._target):
-            file_bytes = self._file.seek(0, os.SEEK_END)
-            self._file.seek(4)
-            self._file.write(webp.size_field(file_bytes))
-            self._file.close()
-        atomic.publish(self._part, self._target, self._overwrite)
+        self._file.seek(4)
+        self._file.write(webp.size_field(self._file_bytes))
+        self._file.finish()
 
     def _flush(self) -> None:
         """Write the pending frame, whose duration is known once the next one has arrived."""
@@ -169,7 +159,7 @@ class WebpWriter(VideoWriter):
         still, tick = self._pending
         self._pending = None
         data = webp.animation_frame(still, self._info.width, self._info.height, self._ticks.take_length(tick))
-        with atomic.output_errors(self._target):
-            self._file.write(data)
-            if self._file.tell() > _MAX_FILE_BYTES:
-                raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")
+        self._file.write(data)
+        self._file_bytes += len(data)
+        if self._file_bytes > _MAX_FILE_BYTES:
+            raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")

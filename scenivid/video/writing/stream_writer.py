@@ -49,6 +49,10 @@ class FileSink:
         with atomic.output_errors(self._target):
             self._file.write(data)
 
+    def seek(self, offset: int) -> None:
+        with atomic.output_errors(self._target):
+            self._file.seek(offset)
+
     def flush(self) -> None:
         """Do nothing: the file is not read before it is finished."""
 

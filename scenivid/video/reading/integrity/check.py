@@ -1,4 +1,4 @@
-"""Choosing the check for a file's container, and the checks of GIF, PNG, FLV, Ogg, ASF and AVI."""
+"""Choosing the check for a file's container, and the checks of all containers but MP4 and MOV."""
 
 from __future__ import annotations
 
@@ -8,11 +8,30 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import BinaryIO
 
+import numpy as np
+import numpy.typing as npt
+
 from scenivid.video.headers.animation import skip_palette
-from scenivid.video.reading.integrity.matroska import check_matroska
+from scenivid.video.headers.ebml import read_element_header
 from scenivid.video.reading.integrity.mov import check_mov
-from scenivid.video.reading.integrity.mpeg import PACK_START, check_program_stream, check_transport_stream
 from scenivid.video.reading.integrity.result import ContainerIntegrity
+
+_SYNC_BYTE = 0x47
+"""First byte of every packet (ISO/IEC 13818-1)."""
+_PACKETS_PER_READ = 40_000
+_UNIT_START, _SCRAMBLED, _ADAPTED, _PAYLOAD = 0x40, 0xC0, 0x20, 0x10
+"""Packet flags: payload unit start, scrambling, adaptation field, payload."""
+# IDs of elements (RFC 9559).
+_SEGMENT, _CLUSTER, _TRACKS = 0x18538067, 0x1F43B675, 0x1654AE6B
+_GROUP, _BLOCK, _SIMPLE_BLOCK = 0xA0, 0xA1, 0xA3
+_BLOCKS = {_GROUP, _SIMPLE_BLOCK}
+_TRACK_ENTRY, _TRACK_NUMBER, _TRACK_TYPE = 0xAE, 0xD7, 0x83
+_VIDEO_TRACK = 1
+"""Value of TrackType for video."""
+_TOP = {0x114D9B74, 0x1549A966, _TRACKS, _CLUSTER, 0x1C53BB6B, 0x1941A469, 0x1043A770, 0x1254C367}
+_IN_CLUSTER = {0xE7, 0x5854, 0xA7, 0xAB, 0xA3, 0xA0, 0xAF, 0xEC, 0xBF}
+_MAX_ELEMENTS = 2_000_000
+"""The check stops after this many elements, about as many as a day-long recording has."""
 
 
 def check_integrity(path: Path) -> ContainerIntegrity:
@@ -25,6 +44,141 @@ def check_integrity(path: Path) -> ContainerIntegrity:
                 file.seek(0)
                 return check(file, length)
     return ContainerIntegrity()
+
+
+def _check_matroska(file: BinaryIO, length: int) -> ContainerIntegrity:
+    """Check that all elements are valid and that every block belongs to a declared track.
+
+    Video blocks are counted, because FFmpeg stops silently at a block that it can't parse.
+    """
+    header = read_element_header(file)
+    if header is None:
+        return ContainerIntegrity(intact=False)
+    file.seek(header[1] or 0, 1)
+    segment = read_element_header(file)
+    if segment is None or segment[0] != _SEGMENT:
+        return ContainerIntegrity(intact=False)
+    begin, size = file.tell(), segment[1]
+    complete = size is None or begin + size <= length
+    end = length if size is None else min(length, begin + size)
+    tracks: dict[int, int] = {}
+    block_counts: Counter[int | None] = Counter()
+    for _ in range(_MAX_ELEMENTS):
+        pos = file.tell()
+        if pos >= end:
+            video_tracks = [number for number, kind in tracks.items() if kind == _VIDEO_TRACK]
+            frames = block_counts[video_tracks[0]] if len(video_tracks) == 1 else None
+            return ContainerIntegrity(complete=complete, closed=pos == end, frames=frames)
+        element = read_element_header(file)
+        if element is None or element[0] not in _TOP | _IN_CLUSTER:
+            return ContainerIntegrity(intact=False, complete=complete)
+        name, size = element
+        if name == _CLUSTER:  # descend into it
+            continue
+        if size is None:
+            return ContainerIntegrity(intact=False, complete=complete)
+        body = file.tell()
+        if name == _TRACKS:
+            tracks = _read_track_types(file, body + size)
+        elif name in _BLOCKS and tracks:
+            number, payload_bytes = _read_block_header(file, name, size)
+            if number is not None and number not in tracks:
+                return ContainerIntegrity(intact=False, complete=complete)
+            block_counts[number] += payload_bytes > 0 and body + size <= end
+        file.seek(body + size)
+    return ContainerIntegrity(complete=complete)
+
+
+def _read_track_types(file: BinaryIO, end: int) -> dict[int, int]:
+    """Map each track number to its type, reading up to the offset `end`."""
+    entries: list[dict[int, int]] = []
+    while file.tell() < end and (element := read_element_header(file)) is not None:
+        name, size = element
+        if name == _TRACK_ENTRY:  # descend into it
+            entries.append({})
+            continue
+        body = file.read(min(size or 0, 8))
+        if entries:
+            entries[-1].setdefault(name, int.from_bytes(body, "big"))
+        file.seek((size or 0) - len(body), 1)
+    return {track[_TRACK_NUMBER]: track.get(_TRACK_TYPE, 0) for track in entries if _TRACK_NUMBER in track}
+
+
+def _read_block_header(file: BinaryIO, name: int, size: int) -> tuple[int | None, int]:
+    """Read a block's track number and payload size; the track is None if a group starts with no block."""
+    if name == _GROUP:
+        child = read_element_header(file)
+        if child is not None and child[0] != _BLOCK:
+            return None, 0
+        size = 0 if child is None else child[1] or 0
+    first = file.read(1)
+    width = 9 - first[0].bit_length() if first else 9
+    if width > 8:
+        return 0, 0  # no track has this number
+    number = int.from_bytes(first + file.read(width - 1), "big") ^ 1 << 7 * width
+    return number, size - width - 3  # a time and flags
+
+
+def _check_transport_stream(file: BinaryIO, length: int) -> ContainerIntegrity:
+    """Find packets without a sync byte between intact ones, and frames without a start code."""
+    head = file.read(400)
+    size = 188 if head[188:189] == b"G" else 192
+    file.seek(0)
+    intact, lost_sync = True, False
+    valid_starts: Counter[int] = Counter()
+    invalid_starts: Counter[int] = Counter()
+    while chunk := file.read(size * _PACKETS_PER_READ):
+        packets = np.frombuffer(chunk, np.uint8)
+        packets = packets[: len(packets) // size * size].reshape(-1, size)[:, size - 188 :]
+        synced = packets[:, 0] == _SYNC_BYTE
+        if (lost_sync and synced.any()) or (np.diff(synced.astype(np.int8)) > 0).any():
+            intact = False
+        lost_sync = lost_sync or not synced.all()
+        for pid, valid in _unit_starts(packets[synced & (packets[:, 1] & _UNIT_START > 0)]):
+            (valid_starts if valid else invalid_starts)[pid] += 1
+    # PSI tables have no start code, so a PID with mostly invalid starts is not a media track.
+    if any(invalid_starts[pid] and valid_starts[pid] > invalid_starts[pid] for pid in valid_starts):
+        intact = False
+    return ContainerIntegrity(intact=intact, closed=length % size == 0)
+
+
+def _unit_starts(packets: npt.NDArray[np.uint8]) -> list[tuple[int, bool]]:
+    """The PID of each of these unit-start packets, and whether its payload has a start code."""
+    starts = []
+    for packet in packets:
+        flags = int(packet[3])
+        if flags & _SCRAMBLED or not flags & _PAYLOAD:
+            continue
+        pos = 4 + (1 + int(packet[4]) if flags & _ADAPTED else 0)
+        pid = (int(packet[1]) & 0x1F) << 8 | int(packet[2])
+        starts.append((pid, packet[pos : pos + 3].tobytes() == b"\0\0\1"))
+    return starts
+
+
+_PACK_START = b"\0\0\1\xba"
+"""First bytes of each pack."""
+_END = 0xB9
+"""Stream ID of the end code (ISO/IEC 13818-1)."""
+_TAIL_BYTES = 2**20
+"""The last pack must start this close to the end, since packs are at most 0.7 s apart."""
+
+
+def _check_program_stream(file: BinaryIO, length: int) -> ContainerIntegrity:
+    """Check that the last packets are complete; earlier damage shows only when decoding."""
+    file.seek(max(0, length - _TAIL_BYTES))
+    data = file.read()
+    pos = data.rfind(_PACK_START)
+    while pos >= 0 and data[pos : pos + 3] == _PACK_START[:3] and pos + 3 < len(data):
+        kind = data[pos + 3]
+        if kind == _END:
+            pos += 4
+        elif kind != _PACK_START[3]:
+            pos += 6 + int.from_bytes(data[pos + 4 : pos + 6], "big")
+        elif data[pos + 4 : pos + 5] < b"\x40":  # MPEG-1
+            pos += 12
+        else:
+            pos += 14 + (int.from_bytes(data[pos + 13 : pos + 14], "big") & 7)
+    return ContainerIntegrity(closed=pos <= len(data))
 
 
 def _check_gif(file: BinaryIO, length: int) -> ContainerIntegrity:
@@ -206,7 +360,7 @@ def _is_fourcc(name: bytes) -> bool:
 
 
 _CHECKS: tuple[tuple[Callable[[bytes], bool], Callable[[BinaryIO, int], ContainerIntegrity]], ...] = (
-    (lambda head: head[:4] == b"\x1a\x45\xdf\xa3", check_matroska),
+    (lambda head: head[:4] == b"\x1a\x45\xdf\xa3", _check_matroska),
     (lambda head: head[:4] == b"RIFF", _check_riff),
     (lambda head: head[4:8] in {b"ftyp", b"moov", b"mdat", b"wide", b"free", b"skip"}, check_mov),
     (lambda head: head[:16] == _ASF_HEADER, _check_asf),
@@ -214,9 +368,9 @@ _CHECKS: tuple[tuple[Callable[[bytes], bool], Callable[[BinaryIO, int], Containe
     (lambda head: head[:4] == b"\x89PNG", _check_png),
     (lambda head: head[:4] == b"FLV\x01", _check_flv),
     (lambda head: head[:4] == b"OggS", _check_ogg),
-    (lambda head: head[:4] == PACK_START, check_program_stream),
+    (lambda head: head[:4] == _PACK_START, _check_program_stream),
     (
         lambda head: head[:1] == b"G" == head[188:189] or head[4:5] == b"G" == head[196:197],
-        check_transport_stream,
+        _check_transport_stream,
     ),
 )

@@ -30,7 +30,9 @@ _MAX_SAMPLE_BYTES = 0x3FFFFFFF
 
 
 @dataclass(frozen=True)
-class _Box:
+class Box:
+    """A box, or atom, of an MP4 or MOV file."""
+
     name: bytes
     body: bytes
     intact: bool
@@ -84,9 +86,9 @@ def _check_moov(body: bytes) -> ContainerIntegrity:
     return ContainerIntegrity(intact=intact, indexed_frames=None if intact else max(counts, default=None))
 
 
-def _walk_boxes(name: bytes, body: bytes) -> Iterator[tuple[bytes, list[_Box], bool]]:
+def _walk_boxes(name: bytes, body: bytes) -> Iterator[tuple[bytes, list[Box], bool]]:
     """Yield each container box's name, its children, and whether a required child is missing."""
-    children = list(_boxes(body))
+    children = list(child_boxes(body))
     names = {box.name for box in children}
     yield name, children, any(not (options & names) for options in _REQUIRED_CHILDREN.get(name, ()))
     for box in children:
@@ -94,20 +96,21 @@ def _walk_boxes(name: bytes, body: bytes) -> Iterator[tuple[bytes, list[_Box], b
             yield from _walk_boxes(box.name, box.body)
 
 
-def _boxes(body: bytes) -> Iterator[_Box]:
+def child_boxes(body: bytes) -> Iterator[Box]:
+    """Yield the boxes in the body of another, up to the first that doesn't fit into it."""
     pos = 0
     while pos + 8 <= len(body):
         size, name = _uint32(body, pos), body[pos + 4 : pos + 8]
         if size == 0 and not any(body[pos:]):  # QuickTime ends some lists with zeros
             return
         if size < 8 or pos + size > len(body):
-            yield _Box(name, body[pos + 8 :], False)
+            yield Box(name, body[pos + 8 :], False)
             return
-        yield _Box(name, body[pos + 8 : pos + size], True)
+        yield Box(name, body[pos + 8 : pos + size], True)
         pos += size
 
 
-def _table_fits(box: _Box) -> bool:
+def _table_fits(box: Box) -> bool:
     """Whether a table is large enough for the entries that it announces."""
     entry_bytes = _ENTRY_BYTES.get(box.name)
     return entry_bytes is None or 8 + _uint32(box.body, 4) * entry_bytes <= len(box.body)

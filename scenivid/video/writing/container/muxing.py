@@ -1,8 +1,14 @@
-"""Muxing encoded video packets with the other tracks, and verifying the finished file."""
+"""Muxing encoded video packets with the other tracks, and verifying the finished file.
+
+The index of a QuickTime or MP4 file is patched where FFmpeg's muxer falls short.
+FFmpeg writes cover art only to MP4. For MOV we add it where iTunes puts it and FFmpeg finds it, in
+moov/udta/meta/ilst/covr. Format: QuickTime File Format Specification, "Movie Atoms" and "User Data Atoms".
+"""
 
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Iterable
 from fractions import Fraction
 from pathlib import Path
@@ -18,11 +24,17 @@ from scenivid.video.container import TEXT_ERRORS, skip_decode_options
 from scenivid.video.formats import MATROSKA, ContainerFormat, mux_options
 from scenivid.video.headers.animation import set_last_apng_delay
 from scenivid.video.info import VideoInfo
+from scenivid.video.reading.integrity.mov import child_boxes, find_moov
 from scenivid.video.writing.container.matroska import set_pixel_aspect
-from scenivid.video.writing.container.quicktime import add_cover, remove_vexu_box
 from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks
 from scenivid.video.writing.video_track.track import AddVideoStream
+
+_PNG = b"\x89PNG"
+_JPEG_KIND, _PNG_KIND = 13, 14
+"""Well-known types of metadata values (QuickTime File Format Specification)."""
+
+_VEXU = re.compile(rb"vexu(?=\0\0\0.(?:proj|eyes))", re.DOTALL)
 
 
 class Muxer:
@@ -158,3 +170,52 @@ def count_displayed_frames(container: av.container.InputContainer) -> int:
         packet.size > 0 and packet.pts is not None and not packet.is_discard
         for packet in container.demux(stream)
     )
+
+
+def add_cover(path: Path, image: bytes) -> bool:
+    """Add a JPEG or PNG cover to a finished file whose index comes last.
+
+    Returns:
+        False if the index is not last; the file is then unchanged.
+
+    Raises:
+        OSError: the file can't be read or written.
+    """
+    with path.open("r+b") as file:
+        pos, size = find_moov(file)
+        if not size or pos + size != path.stat().st_size:
+            return False
+        file.seek(pos)
+        moov = file.read(size)
+        file.seek(pos)
+        file.write(_with_cover(moov, image))
+        return True
+
+
+def remove_vexu_box(path: Path) -> None:
+    """Disable the extra 3D box that FFmpeg writes for Apple's players: it omits the frame packing.
+
+    Raises:
+        OSError: the file can't be read or written.
+    """
+    with path.open("r+b") as file:
+        pos, size = find_moov(file)
+        file.seek(pos)
+        if match := _VEXU.search(file.read(size)):
+            file.seek(pos + match.start())
+            file.write(b"free")
+
+
+def _with_cover(moov: bytes, image: bytes) -> bytes:
+    kind = _PNG_KIND if image.startswith(_PNG) else _JPEG_KIND
+    data = _atom(b"data", kind.to_bytes(4, "big") + bytes(4) + image)
+    handler = _atom(b"hdlr", bytes(8) + b"mdirappl" + bytes(9))
+    meta = _atom(b"meta", bytes(4) + handler + _atom(b"ilst", _atom(b"covr", data)))
+    boxes = list(child_boxes(moov[8:]))
+    kept = b"".join(_atom(box.name, box.body) for box in boxes if box.name != b"udta")
+    user_data = b"".join(box.body for box in boxes if box.name == b"udta")
+    return _atom(b"moov", kept + _atom(b"udta", user_data + meta))
+
+
+def _atom(name: bytes, body: bytes) -> bytes:
+    return (8 + len(body)).to_bytes(4, "big") + name + body
