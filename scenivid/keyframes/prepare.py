@@ -1,14 +1,20 @@
 """Prepares a video for rendering from painted keyframes: finds their frames, and tracks them through it.
 
 The result is cached by the video and the images, so a run that is resumed or repeated gives the same frames.
+The cache has a file for each part of a shot between keyframes.
 """
 
 from __future__ import annotations
 
+import contextlib
+import hashlib
+import json
 import logging
+import os
+import shutil
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -17,10 +23,10 @@ from tempfile import TemporaryDirectory
 import cv2
 import numpy as np
 
+from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, join_names
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes import cache
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
 from scenivid.keyframes.locate import (
     ASPECT_TOLERANCE,
@@ -31,10 +37,12 @@ from scenivid.keyframes.locate import (
 )
 from scenivid.keyframes.propagate import SampledKeyframe, find_least_certain, propagate_keyframes
 from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
-from scenivid.keyframes.rendering.storage import save_index
+from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX, save_index
 from scenivid.keyframes.scan import THUMBNAIL_SIDE, FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.keyframes.synthesis import ExamplePair
+from scenivid.machine.atomic import atomic_write
+from scenivid.machine.paths import cache_dir
 from scenivid.pixels import Bitmap
 from scenivid.training.learn.pairs import align_pair, list_images, read_keyframe
 
@@ -44,6 +52,12 @@ _MIN_COVERAGE = 0.6
 """Fraction of a shot's content that the keyframes must cover; below it, another keyframe is recommended."""
 _MAX_LISTED_SHOTS = 4
 _log = logging.getLogger(__name__)
+_DIGEST_SALT = 7
+"""Part of every digest. It must not change: a resumed run recognises its inputs across releases by them."""
+_METHOD_VERSION = "v8"
+"""Videos that were cached by another version of the tracking method are tracked again."""
+_MAX_CACHE_BYTES = 2 * 10**9
+"""Size to which the cache is trimmed before each run."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -94,12 +108,12 @@ def keyframe_settings(
     """
     source, paths = Path(source), sorted(list_images(Path(painted)), key=_save_order)
     contents = [part for path in paths for part in (path.name, path.read_bytes())]
-    index = cache.cache_path(source, settings, contents)
-    if manifest := cache.load_manifest(index):
+    index = cache_path(source, settings, contents)
+    if manifest := load_manifest(index):
         _log_notes([*manifest.notes, "these keyframes were already tracked in an earlier run"])
     else:
-        cache.save_manifest(manifest := _build_index(source, paths, settings, shown, index), index)
-    cache.trim(index, manifest)
+        save_manifest(manifest := _build_index(source, paths, settings, shown, index), index)
+    trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     style = over if over is not None and keyframes and keyframes.transparent else str(index)
     return replace(settings, style=style, carried=index)
@@ -111,13 +125,68 @@ def format_time(seconds: Fraction | float) -> str:
     return f"{int(minutes)}:{rest:06.3f}"
 
 
+@dataclass(frozen=True)
+class IndexManifest:
+    """The JSON file that marks a video's cached tracking results as complete. The fields are its keys."""
+
+    notes: Sequence[str]
+    """The messages about the keyframes, which are logged again when the index is reused."""
+    stretches: Sequence[str]
+    """Names of the interval files that the index refers to."""
+
+
+def cache_path(source: Path, settings: StylizeSettings, key: Sequence[object]) -> Path:
+    """Return the cache file for a video, the settings that affect its decoding, and the values in `key`."""
+    decoding = (settings.start, settings.duration, settings.paint, settings.lut, settings.reading)
+    digest = hashlib.sha256()
+    for part in (_DIGEST_SALT, str(source), stat_digest(source), repr(decoding), *key):
+        data = part if isinstance(part, bytes) else repr(part).encode()
+        digest.update(f"{len(data)} ".encode() + data)
+    return cache_dir() / "painted" / f"{digest.hexdigest()[:24]}.{_METHOD_VERSION}.npz"
+
+
+def load_manifest(index: Path) -> IndexManifest | None:
+    """Read the list of a video's cached tracking files; None unless `index` and all of them exist."""
+    with contextlib.suppress(OSError, ValueError, TypeError):
+        manifest = IndexManifest(**json.loads(index.with_suffix(".json").read_text(encoding="utf-8")))
+        if all(index.with_name(name).is_file() for name in (index.name, *manifest.stretches)):
+            return manifest
+    return None
+
+
+def save_manifest(manifest: IndexManifest, index: Path) -> None:
+    """Write the JSON file next to `index` that marks a video's cached tracking results as complete."""
+    with atomic_write(index.with_suffix(".json")) as part:
+        part.write_text(json.dumps(asdict(manifest)), encoding="utf-8")
+
+
+def trim_cache(index: Path, manifest: IndexManifest) -> None:
+    """Trim the cache to 2 GB, least recently used first, keeping `index` and the files in `manifest`."""
+    intervals = [index.with_name(name) for name in manifest.stretches]
+    with contextlib.suppress(OSError):  # another run may be trimming, too
+        # Rendered frames are evicted first, and an index before the intervals that it refers to.
+        for used in (*(file.with_suffix(FRAME_CACHE_SUFFIX) for file in intervals), index, *intervals):
+            if used.exists():
+                os.utime(used)
+        size, entries = 0, [*index.parent.glob("*.npz"), *index.parent.glob(f"*{FRAME_CACHE_SUFFIX}")]
+        for entry in sorted(entries, key=lambda path: -path.stat().st_mtime_ns):
+            size += sum(file.stat().st_size for file in (entry.iterdir() if entry.is_dir() else [entry]))
+            if size <= _MAX_CACHE_BYTES or entry in (index, *intervals):
+                continue
+            if entry.is_dir():
+                shutil.rmtree(entry)
+            else:
+                entry.with_suffix(".json").unlink(missing_ok=True)
+                entry.unlink()
+
+
 def _build_index(
     source: Path,
     paths: Sequence[Path],
     settings: StylizeSettings,
     open_progress: ProgressFactory,
     index: Path,
-) -> cache.IndexManifest:
+) -> IndexManifest:
     """Find each painted image's frame, track them, and cache the results, listed in the file `index`."""
     with TemporaryDirectory(prefix="scenivid-") as folder:
         sampler = FrameSampler(Path(folder), settings.paint)
@@ -137,8 +206,8 @@ def _build_index(
         notes += _describe_unpainted_shots(scan, aligned, transparent)
         _log_notes(notes)
         with open_progress("following the painting", "frames") as progress:
-            cache_path = partial(cache.cache_path, source, settings)
-            files, reused = propagate_keyframes(sampler, sampled, cache_path, progress)
+            interval_path = partial(cache_path, source, settings)
+            files, reused = propagate_keyframes(sampler, sampled, interval_path, progress)
     if reused:
         _log.info("%d of %d intervals between keyframes are unchanged and reused", reused, len(files))
     uncertain = None
@@ -146,7 +215,7 @@ def _build_index(
         time = worst[0] - scan.first_pts
         uncertain = UncertainFrame(float(time), scan.number_at(time), round(worst[1], 3))
     save_index(files, Keyframes(tuple(placed), uncertain, transparent), min(size), index)
-    return cache.IndexManifest(notes, [file.name for file in files])
+    return IndexManifest(notes, [file.name for file in files])
 
 
 def _log_notes(notes: Sequence[str]) -> None:

@@ -115,7 +115,7 @@ class AccessControl:
 
     def _rejection(self, scope: Scope, headers: Headers) -> tuple[int, str] | None:
         host = headers.get("host", "")
-        if not self._is_own_host(_hostname(host)):
+        if not self._is_own_host(urlsplit(f"//{host}").hostname or ""):
             return 403, f"unknown host {host[:80]!r}: start the server with --name, or use its IP address"
         if scope["method"] not in _SAFE_METHODS:
             origin = headers.get("origin")
@@ -266,11 +266,6 @@ def _is_ip_address(name: str) -> bool:
 @cache
 def _machine_name() -> str:
     return socket.gethostname().partition(".")[0].lower()
-
-
-def _hostname(host: str) -> str:
-    """Strip the port from a Host header."""
-    return urlsplit(f"//{host}").hostname or ""
 
 
 def _add_headers(headers: MutableHeaders) -> None:

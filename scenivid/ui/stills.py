@@ -147,14 +147,11 @@ class StillRenderer:
         def render() -> Still:
             read = partial(_read_frame, source, at, long_side)
             clip = _cached(self._frames, frame_key, read, _CACHED_FRAMES)
+            if thumbnail or small:
+                clip = _downscale(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
             with open_at(source, None) if settings.effects.mask else nullcontext() as reader:
-                return self._render(
-                    _thumbnail(clip) if thumbnail or small else clip,
-                    settings,
-                    _FULL_SIZE_LONG_SIDE if whole else LONG_SIDE,
-                    cached_probe(source.path).sample_aspect,
-                    reader,
-                )
+                aspect = cached_probe(source.path).sample_aspect
+                return self._render(clip, settings, long_side if whole else LONG_SIDE, aspect, reader)
 
         key = user, frame_key, options, thumbnail or small, settings.carried
         with self._exclusive(thumbnail), _without_folders(files):
@@ -268,7 +265,7 @@ def image_as_jpeg(path: Path) -> bytes:
     """Convert an image to a JPEG for the browser; raise `InputError` if it can't be read."""
     with open_video(path) as reader:
         clip = next(iter(reader.clips(1)))
-    return encode_jpeg(_downscale(clip, 2 * LONG_SIDE / max(clip.array.shape[2:])))
+    return encode_jpeg(_fit(clip, 2 * LONG_SIDE))
 
 
 def _cached(cache: OrderedDict[_K, _T], key: _K, render: Callable[[], _T], max_size: int) -> _T:
@@ -324,10 +321,6 @@ def _decode_frame(source: SourceFile, begin: Fraction, last: float) -> tuple[Cli
 
 def _fit(clip: Clip, long_side: int) -> Clip:
     return _downscale(clip, long_side / max(clip.array.shape[2:]))
-
-
-def _thumbnail(clip: Clip) -> Clip:
-    return _downscale(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
 
 
 def _downscale(clip: Clip, scale: float) -> Clip:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.camera import camera_offsets
+from scenivid.keyframes.tracker import camera_offsets
 
 SIZE = (120, 180)
 ALL = np.ones(SIZE, np.bool_)

@@ -27,9 +27,8 @@ from scenivid.errors import InputError, OutputError
 from scenivid.live import sources
 from scenivid.live.controls import LiveControls
 from scenivid.live.loop import LiveSettings, Status, _Statistics, run_live
-from scenivid.live.reader import LatestFrameReader, ReceivedFrame
 from scenivid.live.server import LiveServer
-from scenivid.live.sources import LiveFrame, display_name, open_stream
+from scenivid.live.sources import LatestFrameReader, LiveFrame, ReceivedFrame, display_name, open_stream
 from scenivid.styles.checkpoint import ModelCard
 
 SETTINGS = StylizeSettings(style="none", device="cpu")

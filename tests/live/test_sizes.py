@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scenivid.live.sizes import SIDES, AdaptiveSize
+from scenivid.live.loop import SIDES, AdaptiveSize
 
 
 def settle(sizes: AdaptiveSize, pixels_a_second: float, frames: int = 600) -> list[int]:

@@ -12,10 +12,9 @@ from starlette.concurrency import run_in_threadpool
 
 from scenivid.errors import ConfigError, InputError, OutputError, ScenividError, one_line
 from scenivid.ui.api.jobs import add_jobs
-from scenivid.ui.api.messages import read_json, user_of
+from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, json_body, read_json, user_of
 from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.saved_styles import add_saved_styles
-from scenivid.ui.api.schemas import JOB_OPTIONS, SOURCE, json_body
 from scenivid.ui.api.uploads import add_uploads
 from scenivid.ui.disk import free_space, usage
 from scenivid.ui.error_hints import explain_error

@@ -10,8 +10,7 @@ from fastapi.responses import FileResponse, Response, StreamingResponse
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.errors import ConfigError, InputError
-from scenivid.ui.api.messages import inline_file, read_json, user_of
-from scenivid.ui.api.schemas import JOB_OPTIONS, SOURCE, json_body
+from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, inline_file, json_body, read_json, user_of
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size

@@ -16,15 +16,20 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame
 from scenivid.ui.api.messages import (
+    FLAG,
+    JOB_OPTIONS,
+    SECONDS,
+    SOURCE,
     attachment,
+    file_body,
     inline_file,
+    json_body,
     json_object,
     parse_time,
     read_body,
     read_json,
     user_of,
 )
-from scenivid.ui.api.schemas import FLAG, JOB_OPTIONS, SECONDS, SOURCE, file_body, json_body
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.face_models import FaceModels
 from scenivid.ui.service import UiService, split_request

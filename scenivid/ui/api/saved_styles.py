@@ -11,8 +11,18 @@ from fastapi.responses import FileResponse, Response
 from starlette.concurrency import run_in_threadpool
 
 from scenivid.ui import saved_styles
-from scenivid.ui.api.messages import attachment, inline_file, parse_time, read_json, user_of
-from scenivid.ui.api.schemas import JOB_OPTIONS, SECONDS, SOURCE, TEXT, json_body
+from scenivid.ui.api.messages import (
+    JOB_OPTIONS,
+    SECONDS,
+    SOURCE,
+    TEXT,
+    attachment,
+    inline_file,
+    json_body,
+    parse_time,
+    read_json,
+    user_of,
+)
 from scenivid.ui.service import UiService, split_request
 from scenivid.ui.storage import clean_name
 

@@ -14,8 +14,7 @@ from starlette.requests import ClientDisconnect
 
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.ui import uploads
-from scenivid.ui.api.messages import read_json, user_of
-from scenivid.ui.api.schemas import FLAG, TEXT, file_body, json_body
+from scenivid.ui.api.messages import FLAG, TEXT, file_body, json_body, read_json, user_of
 from scenivid.ui.disk import in_use
 from scenivid.ui.service import UiService
 from scenivid.ui.storage import UPLOAD

@@ -12,14 +12,14 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 from scenivid.errors import InputError, one_line
 from scenivid.ui.storage import new_id
 from scenivid.ui.work.child import Child, ChildRunner, Spawn
+from scenivid.ui.work.jobs import JobState
 
 _MAX_TASKS = 100
-TaskState = Literal["queued", "running", "stopped", "failed", "done"]
 """Tasks whose state is kept; older finished ones are dropped, with their previews."""
 _WORKERS = {"views": 2, "moving": 2, "learning": 1, "flicker": 1, "wipe": 1, "upright": 1}
 """Concurrent tasks of each kind. The API calls a video preview "moving", and propagation "learning"."""
@@ -42,7 +42,7 @@ class BackgroundTask:
     folder: Path
     """Where its output is written."""
     values: Mapping[str, Any]
-    state: TaskState = "queued"
+    state: JobState = "queued"
     error: str | None = None
     progress: Mapping[str, Any] | None = None
     watched: bool = False
@@ -90,13 +90,14 @@ class BackgroundTasks(ChildRunner):
         with self._changed:
             for task in self._tasks.values():
                 same = (task.user, task.kind, task.key) == (user, kind, key)
-                if same and task.state in ("queued", "running", "done") and not self._stopping(task):
+                stopping = task.state == "running" and task.id in self._stop_requested
+                if same and task.state in ("queued", "running", "done") and not stopping:
                     return self._keep_alive(task)
             if kind in _TRANSIENT:
                 for task in list(self._tasks.values()):
                     if (task.user, task.kind) == (user, kind) and task.state in ("queued", "running"):
                         self._stop(task)
-            state: TaskState = "done" if done else "queued"
+            state: JobState = "done" if done else "queued"
             task_id = new_id()
             folder = folder / task_id if kind in _TRANSIENT else folder
             task = BackgroundTask(
@@ -129,9 +130,6 @@ class BackgroundTasks(ChildRunner):
         before = waiting.index(task.id) if task.id in waiting else 0
         self._tasks[task.id] = replace(task, polled_at=self._clock(), before=before)
         return self._tasks[task.id]
-
-    def _stopping(self, task: BackgroundTask) -> bool:
-        return task.state == "running" and task.id in self._stop_requested
 
     def _abandoned(self, task: BackgroundTask) -> bool:
         return task.watched and self._clock() - task.polled_at > ABANDON_S
@@ -175,7 +173,7 @@ class BackgroundTasks(ChildRunner):
                 self._changed.wait()
             return None
 
-    def _run(self, task: BackgroundTask) -> tuple[TaskState, str | None]:
+    def _run(self, task: BackgroundTask) -> tuple[JobState, str | None]:
         task.folder.mkdir(parents=True, exist_ok=True)
         with self._changed:
             if task.id in self._stop_requested or self._closing:

@@ -139,10 +139,6 @@ class JobStore:
         """Return the run's final report, or None if it hasn't finished."""
         return _json(self.folder(job) / REPORT)
 
-    def flicker(self, job: UiJob) -> dict[str, Any] | None:
-        """Return the flicker metrics, or None if they haven't been measured."""
-        return _json(self.folder(job) / FLICKER)
-
     def as_json(self, job: UiJob) -> dict[str, Any]:
         """Serialize a job for the API, without any server path that the user didn't name."""
         done = job.state == "done"
@@ -174,7 +170,7 @@ class JobStore:
             "size": self.result(job).stat().st_size if done else None,
             "notes": [strip_folders(note, *folders) for note in notes],
             **{name: report.get(name) for name in ("frames", "seconds", "keyframes")},
-            "flicker": self.flicker(job) if done else None,
+            "flicker": _json(self.folder(job) / FLICKER) if done else None,
         }
 
 

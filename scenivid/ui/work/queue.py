@@ -174,16 +174,16 @@ class Queue(ChildRunner):
         if job.state != "running":
             return job
         if self.jobs.result(job).exists():  # it appears only when it is complete
-            return self._save(transition(job, "done", finished=self._clock()))
-        return self._save(transition(job, "queued"))
-
-    def _save(self, job: UiJob) -> UiJob:
+            job = transition(job, "done", finished=self._clock())
+        else:
+            job = transition(job, "queued")
         self.jobs.save(job)
         return job
 
     def _update(self, job: UiJob) -> UiJob:
         """Save a job and wake the workers. The caller holds the lock."""
-        self._jobs[job.id] = self._save(job)
+        self.jobs.save(job)
+        self._jobs[job.id] = job
         self._changed.notify_all()
         return job
 
