@@ -43,7 +43,7 @@ _PRELOADED = (
     "scenivid.cli.commands.styles",
     "scenivid.cli.commands.stylize",
     "scenivid.cli.workers",
-    "scenivid.cli.forecast",
+    "scenivid.cli.render",
     "scenivid.cli.progress",
     "scenivid.cluster.split",
     "scenivid.styles.onnx.stylizer",

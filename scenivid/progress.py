@@ -170,16 +170,12 @@ class Meter:
 
 
 class ParallelMeter:
-    """A `Meter` for files processed in parallel; may be called from any thread."""
+    """A `Meter` of frames for files processed in parallel; may be called from any thread."""
 
     def __init__(
-        self,
-        show: ProgressDisplay,
-        unit: str = "frames",
-        files: int = 1,
-        clock: Callable[[], float] = time.monotonic,
+        self, show: ProgressDisplay, files: int = 1, clock: Callable[[], float] = time.monotonic
     ) -> None:
-        self._show, self._unit, self._files, self._clock = show, unit, files, clock
+        self._show, self._files, self._clock = show, files, clock
         self._lock = threading.Lock()
         self._start = clock()
         self._estimator = RateEstimator()
@@ -212,7 +208,7 @@ class ParallelMeter:
             rate = done / seconds if seconds > 0 else None
             number, files = self._finished_files, self._files
             self._show(
-                ProgressState(name, self._unit, done, done, rate, 0.0, seconds, number, files, finished=True)
+                ProgressState(name, "frames", done, done, rate, 0.0, seconds, number, files, finished=True)
             )
 
     def _state(self) -> ProgressState:
@@ -230,7 +226,7 @@ class ParallelMeter:
         name = names[0] if len(names) == 1 else f"{names[0]} and {len(names) - 1} more"
         number = min(self._files, self._finished_files + 1)
         return ProgressState(
-            name, self._unit, done, total, rate, eta, now - self._start, number, self._files, overall_eta
+            name, "frames", done, total, rate, eta, now - self._start, number, self._files, overall_eta
         )
 
 

@@ -16,6 +16,7 @@ from scenivid.batch.jobs import (
     pin_model_versions,
     retry_locked_jobs,
 )
+from scenivid.batch.shards import Claims
 from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.dispatch import stylize_video
 from scenivid.engine.session import Progress
@@ -27,9 +28,7 @@ def run_on_pool(
     pool: WorkerPool,
     on_start: StartCallback | None = None,
     on_end: Callable[[int, Job, bool], None] | None = None,
-    lock: JobLock = local_lock,
-    resume: bool = False,
-    poll_s: float | None = None,
+    claims: Claims | None = None,
 ) -> Iterator[Result]:
     """Run a batch's jobs on several workers, skipping finished ones, and yield each result as it ends.
 
@@ -39,12 +38,13 @@ def run_on_pool(
     Args:
         on_start: called from several threads.
         on_end: called after each attempt with the job's index, the job, and whether it failed.
-        lock, resume: see `JobRunner`; `lock` must be picklable.
-        poll_s: seconds between retries of jobs that other processes have locked; None skips such jobs.
+        claims: for a shard, which resumes interrupted jobs and waits for those that other processes have
+            locked; None skips locked jobs.
 
     Raises:
         Cancelled, KeyboardInterrupt: after the pool has been closed.
     """
+    lock, resume = claims or local_lock, claims is not None
 
     def run(index: int, job: Job) -> Result | None:
         result: Result | None = None
@@ -77,7 +77,7 @@ def run_on_pool(
                 locked.append(futures[future])
             else:
                 yield result
-        yield from retry_locked_jobs(locked, run, poll_s)
+        yield from retry_locked_jobs(locked, run, claims.poll_s if claims else None)
     except BaseException:
         pool.close()
         raise

@@ -10,12 +10,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, count, pairwise
 from pathlib import Path
-from typing import Literal
+from typing import Literal, NamedTuple
 
-from scenivid.errors import ConfigError, join_names
+from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
-from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
-from scenivid.video.kinds import FileKind, detect_kind, is_text
+from scenivid.video.container import open_container, video_stream
+from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
+from scenivid.video.open import probe
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
 
@@ -42,6 +43,9 @@ _MAX_MEAN_STEP = 4
 """Unevenly numbered files count as a sequence if their numbers rise by at most this much on average."""
 _MAX_LISTED = 5
 """Largest number of names that one log message lists."""
+_HEADER_BYTES = 512
+_SIGNATURES = (b"\xff\xd8\xff", b"\x89PNG", b"GIF8", b"\x1a\x45\xdf\xa3", b"FLV\x01", b"OggS", b"\0\0\1\xba")
+"""First bytes of image and video files; MP4, AVI and WebP have their signatures at an offset."""
 
 
 @dataclass(frozen=True)
@@ -243,6 +247,52 @@ def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> l
             taken.add(target)
         targets.append(target)
     return targets
+
+
+class FileKind(NamedTuple):
+    """Whether a file is a video, an image, an animated image or something else."""
+
+    category: Literal["video", "image", "animated image", "other"]
+    why: str = ""
+    """For the category 'other': what the file is instead, in words for the user."""
+
+
+def detect_kind(path: Path) -> FileKind:
+    """Classify a file by its content, even if it is damaged: cameras and players use many suffixes.
+
+    Raises:
+        OSError: it can't be read.
+    """
+    with path.open("rb") as file:
+        head = file.read(_HEADER_BYTES)
+    if is_text(head):
+        return FileKind("other", "an empty file" if not head else "text")
+    has_signature = head.startswith(_SIGNATURES) or head[4:8] == b"ftyp" or head[8:12] in (b"AVI ", b"WEBP")
+    kind_if_damaged = FileKind("image" if head.startswith(_SIGNATURES[:2]) else "video")
+    unrecognised = FileKind("other", "neither a video nor an image")
+    try:
+        container = open_container(path)
+    except InputError:
+        return kind_if_damaged if has_signature else unrecognised
+    with container:
+        try:
+            video_stream(container, path)
+        except InputError:
+            kinds = {stream.type for stream in container.streams}
+            return FileKind("other", "audio only") if "audio" in kinds else unrecognised
+    try:
+        info = probe(path)
+    except InputError:
+        return kind_if_damaged if has_signature else unrecognised
+    if info.codec in ANIMATED_CODECS:
+        return FileKind("animated image")
+    still = info.container.endswith("_pipe") or info.container in ("image2", "frames") or info.frames == 1
+    return FileKind("image" if still else "video")
+
+
+def is_text(head: bytes) -> bool:
+    """Whether `head` is the beginning of a text file; an empty file counts as one."""
+    return all(byte >= 32 or byte in b"\t\n\r\f" for byte in head) and b"\xff" not in head
 
 
 def _free_path(path: Path, suffix: str, taken: set[Path]) -> Path:

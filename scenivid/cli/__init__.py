@@ -142,12 +142,9 @@ def _run(words: list[str], debug: bool) -> int:
         defaults = {} if _HELP_OPTIONS & {*words} or _COMPLETION in os.environ else read_defaults(COMMANDS)
         status = cli.main(args=words, prog_name="scenivid", standalone_mode=False, default_map=defaults)
         return status if isinstance(status, int) else 0
-    except click.UsageError as error:
+    except click.ClickException as error:  # its status is 2 for wrong usage, and otherwise 1
         error.show()
-        return 2
-    except click.ClickException as error:
-        error.show()
-        return 1
+        return error.exit_code
     except (KeyboardInterrupt, click.Abort):
         say(_STOPPED, "stopped")
         return INTERRUPTED

@@ -1,25 +1,34 @@
-"""Renders one video and prints the outcome, for the commands `stylize` and `deflicker`."""
+"""Renders one video for `stylize` and `deflicker`, and prints a long run's forecast and the outcome."""
 
 from __future__ import annotations
 
 import json
 import math
+import sys
+import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.progress import show_progress
+from scenivid.cli.progress import ProgressCallback, show_progress
 from scenivid.cli.stopping import NOTHING_LEFT, resume_hint
 from scenivid.cli.workers import open_pool
-from scenivid.errors import count_noun
+from scenivid.errors import ScenividError, count_noun
+from scenivid.progress import RateEstimator, describe_duration
+from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
     from scenivid.engine import StylizeSettings
     from scenivid.engine.run import Report
 
 _DRAFT_ADVICE = "--quality draft can make this faster, at a lower resolution"
+_MIN_S, _MIN_FRAMES = 5.0, 4
+"""Seconds and frames after the first progress report that make the rate reliable enough for a forecast."""
+_LONG_S = 180.0
+"""A forecast is printed only if at least this many seconds remain."""
 
 
 def render_video(
@@ -36,7 +45,6 @@ def render_video(
     Raises:
         click.UsageError: an option can't be combined with a pipe.
     """
-    from scenivid.cli.forecast import with_forecast
     from scenivid.dispatch import stylize_video
     from scenivid.machine.devices import is_cpu
 
@@ -110,6 +118,38 @@ def default_output(source: Path, style: str, codec: str | None) -> Path:
     return source.parent / f"{name}-{Path(style).stem}{suffix}"
 
 
+def with_forecast(
+    progress: ProgressCallback,
+    source: Path,
+    reading: ReadSettings,
+    clock: Callable[[], float] = time.monotonic,
+    advice: str | None = None,
+) -> ProgressCallback:
+    """Wrap `progress` so that it also prints the forecast for a long run, followed by `advice`."""
+    first: tuple[float, int] | None = None
+    estimator = RateEstimator()
+    pending = sys.stderr.isatty() and terminal.is_human_readable()
+
+    def update(done: int, expected: int | None) -> None:
+        nonlocal first, pending
+        progress(done, expected)
+        if not pending or expected is None:
+            return
+        now = clock()
+        rate = estimator.update(now, done)
+        first = first or (now, done)
+        if rate is None or now - first[0] < _MIN_S or done - first[1] < _MIN_FRAMES:
+            return
+        pending = False
+        frame_s = 1 / rate
+        if frame_s * (expected - done) >= _LONG_S:
+            terminal.say(_forecast_text(source, reading, frame_s, expected - done), "forecast")
+            if advice is not None:
+                terminal.say(advice, "forecast")
+
+    return update
+
+
 def _resume_hint(output: Path, resume: bool) -> str:
     """Describe what remains if the run is stopped now, and how to resume it."""
     from scenivid.engine.segments.journal import count_finished_frames
@@ -123,3 +163,15 @@ def _resume_hint(output: Path, resume: bool) -> str:
         return "no segment was finished yet: the same command starts from the beginning"
     verb = "is" if frames == 1 else "are"
     return f"{count_noun(frames, 'frame')} {verb} kept; run the same command to resume"
+
+
+def _forecast_text(source: Path, reading: ReadSettings, frame_s: float, remaining: int) -> str:
+    from scenivid.video.open import probe
+
+    text = f"{source.name} will be done in about {describe_duration(frame_s * remaining)}"
+    try:
+        info = probe(source, reading)
+    except ScenividError:  # a pipe
+        return text
+    minute = describe_duration(frame_s * 60 * float(info.rate_hz))
+    return f"a minute of {min(info.width, info.height)}p footage takes about {minute} on this machine: {text}"

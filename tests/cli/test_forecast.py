@@ -10,7 +10,7 @@ import pytest
 from small_runs import make_clip
 
 from scenivid.cli import terminal
-from scenivid.cli.forecast import with_forecast
+from scenivid.cli.render import with_forecast
 from scenivid.progress import describe_duration
 from scenivid.video.reading.settings import ReadSettings
 

@@ -107,22 +107,11 @@ def command(
             progress_display() as show,
         ):
             meter, parallel_meter = Meter(show, files=len(jobs)), ParallelMeter(show, files=len(jobs))
-            outcomes: Iterator[Result]
             if pool is not None:
                 from scenivid.batch.parallel import run_on_pool
 
-                if own_shard is None:
-                    outcomes = run_on_pool(jobs, pool, on_start, on_end)
-                else:
-                    outcomes = run_on_pool(
-                        own_shard.order(jobs),
-                        pool,
-                        on_start,
-                        on_end,
-                        claims,
-                        resume=True,
-                        poll_s=claims.poll_s,
-                    )
+                ordered = jobs if own_shard is None else own_shard.order(jobs)
+                outcomes = run_on_pool(ordered, pool, on_start, on_end, claims if own_shard else None)
             elif own_shard is None:
                 outcomes = run_jobs(jobs, begun=on_start)
             else:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -45,28 +46,16 @@ _HEADINGS = {
 )
 @json_option
 def command(
-    style: str,
-    device: str,
-    precision: str,
-    engine: str,
-    paint: int | str,
-    quick: bool,
-    repeats: int,
-    clip: Path | None,
-    plot_path: Path | None,
-    as_json: bool,
+    quick: bool, repeats: int, clip: Path | None, plot_path: Path | None, as_json: bool, **options: Any
 ) -> None:
     """Benchmark each stage and whole runs from 640x360 to 3840x2160, and the machine's peak FLOP/s."""
-    from typing import Any, cast
-
-    from scenivid.engine.bench import bench, plot
+    from scenivid.engine.bench.measure import bench
+    from scenivid.engine.bench.plot import plot
     from scenivid.engine.settings import StylizeSettings
     from scenivid.machine.processor import Processor
     from scenivid.progress import describe_duration
 
-    settings = StylizeSettings(
-        style, device=device, precision=precision, engine=engine, paint=cast(Any, paint)
-    )
+    settings = StylizeSettings(**options)
     result = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
     if plot_path is not None:
         with atomic.atomic_write(plot_path) as part:

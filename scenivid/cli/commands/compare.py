@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -35,34 +35,13 @@ from scenivid.cli.parameters import NonEmptyPath, Seconds
 @click.option("--duration", type=Seconds(), help="Stop after this duration.")
 @setting_option("overwrite")
 @shared_options("strip-location")
-def command(
-    first: Path,
-    second: Path,
-    output: Path,
-    stacked: bool,
-    wipe: bool,
-    upright: bool,
-    duration: Fraction | None,
-    overwrite: bool,
-    strip_location: bool,
-) -> None:
+def command(first: Path, second: Path, output: Path, **options: Any) -> None:
     """Write a before/after video that shows A and B side by side, with the height and audio of A."""
     from scenivid.video.compare import compare
 
-    if stacked and wipe:
+    if options["stacked"] and options["wipe"]:
         raise click.UsageError("--stacked can't be combined with --wipe")
-    notes = compare(
-        first,
-        second,
-        output,
-        stacked=stacked,
-        wipe=wipe,
-        upright=upright,
-        duration=duration,
-        overwrite=overwrite,
-        strip_location=strip_location,
-    )
-    for note in notes:
+    for note in compare(first, second, output, **options):
         terminal.say(note)
     if str(output) != "-":  # otherwise stdout carries the video
         terminal.out(str(output))

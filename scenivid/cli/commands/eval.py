@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -63,31 +63,14 @@ _HEADINGS = {
 )
 @json_option
 def flicker(
-    source: Path,
-    styled: Path,
-    per_frame: Path | None,
-    flow: str,
-    flow_weights: Path | None,
-    start: Fraction | None,
-    duration: Fraction | None,
-    long_side: int | None,
-    device: str,
-    report: Path | None,
-    as_json: bool,
+    source: Path, styled: Path, per_frame: Path | None, report: Path | None, as_json: bool, **options: Any
 ) -> None:
     """Measure the flicker of a stylized video, with fidelity metrics that expose blur or frozen frames."""
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
     from scenivid.evaluation.report import write_report
     from scenivid.evaluation.summary import describe_flicker
 
-    settings = FlickerSettings(
-        flow=flow,
-        flow_weights=flow_weights,
-        start=start,
-        duration=duration,
-        long_side=long_side,
-        device=device,
-    )
+    settings = FlickerSettings(**options)
     with show_progress("measuring") as progress:
         result = evaluate_flicker(source, styled, per_frame, settings, progress)
     terminal.say(describe_flicker(result), "verdict")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -44,14 +45,7 @@ EXAMPLES = (
 @json_option
 @progress_options
 def command(
-    source: Path,
-    output: Path | None,
-    at: Fraction | None,
-    suggest: int | None,
-    paint: int | str,
-    lut: Path | None,
-    overwrite: bool,
-    as_json: bool,
+    source: Path, output: Path | None, at: Fraction | None, suggest: int | None, as_json: bool, **options: Any
 ) -> None:
     """Export frames of INPUT as PNG, to paint over and use as keyframes with `stylize --painted`.
 
@@ -63,7 +57,7 @@ def command(
 
     if (at is None) == (suggest is None):
         raise click.UsageError("choose a frame with --at TIME, or use --suggest N")
-    settings = StylizeSettings(paint=paint, lut=lut, overwrite=overwrite)  # type: ignore[arg-type]
+    settings = StylizeSettings(**options)
     if suggest is None:
         path, frame = save_frame(source, at or Fraction(0), output, settings)
         exported = [(path, frame.time)]

@@ -6,7 +6,6 @@ import json
 import re
 import time
 from dataclasses import asdict
-from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -190,24 +189,14 @@ def export(name: str, output: Path) -> None:
 @setting_option("device")
 @setting_option("overwrite")
 def sheet(
-    source: Path,
-    output: Path,
-    at: Fraction,
-    styles: tuple[str, ...],
-    strength: float,
-    ink: float | None,
-    width: int,
-    columns: int | None,
-    labels: bool,
-    device: str,
-    overwrite: bool,
+    source: Path, output: Path, strength: float, ink: float | None, device: str, **options: Any
 ) -> None:
     """Write a contact sheet that shows an image or a video frame in every style."""
     from scenivid.engine.settings import StylizeSettings
     from scenivid.engine.sheet import SheetSettings, sheet
 
     settings = StylizeSettings(**without_style_defaults({"strength": strength, "ink": ink}), device=device)
-    names = sheet(source, output, SheetSettings(styles, at, width, columns, labels, settings, overwrite))
+    names = sheet(source, output, SheetSettings(look=settings, **options))
     terminal.out(f"{output}: {', '.join(names)}")
 
 
@@ -286,8 +275,7 @@ def learn(
         raise click.UsageError("give example IMAGES, or --pairs BEFORE AFTER")
     if pairs is not None and options["photos"] is not None:
         raise click.UsageError("--photos can't be combined with --pairs, which provides its own originals")
-    from scenivid.training.learn.from_pairs import learn_style_from_pairs
-    from scenivid.training.learn.run import LearnSettings, learn_style
+    from scenivid.training.learn.run import LearnSettings, learn_style, learn_style_from_pairs
 
     settings = LearnSettings(**options, minutes=minutes or LearnSettings.minutes)
     with show_progress(settings.name, unit="s", resumed=True) as report:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 import click
@@ -46,18 +47,7 @@ _HEADINGS = {
               help="Additional host name to accept, for example behind a proxy; repeatable.")  # fmt: skip
 @click.option("--open/--no-open", "browse", default=None,
               help="Open the web UI in a browser. [default: on a desktop]")  # fmt: skip
-def command(
-    host: str,
-    phone: bool,
-    port: int,
-    folders: tuple[Path, ...],
-    home: Path | None,
-    at_once: int,
-    device: str,
-    multi_user: bool,
-    names: tuple[str, ...],
-    browse: bool | None,
-) -> None:
+def command(host: str, phone: bool, browse: bool | None, **options: Any) -> None:
     """Start the web UI and its HTTP API. All processing happens on this machine.
 
     Jobs keep running when the browser is closed, and resume when the server is restarted.
@@ -67,7 +57,6 @@ def command(
     from scenivid.ui.server import ServerSettings, serve
 
     host = "0.0.0.0" if phone and host == "127.0.0.1" else host
-    settings = ServerSettings(host, port, folders, home, at_once, device, multi_user, names)
 
     def on_ready(address: str) -> None:
         terminal.say(
@@ -85,4 +74,4 @@ def command(
         if browse or (browse is None and sys.stderr.isatty() and has_desktop()):
             open_browser(address)
 
-    serve(settings, on_ready)
+    serve(ServerSettings(host, **options), on_ready)
