@@ -59,7 +59,7 @@ _PUBLISHED = {"clip": CLIP, "dino": DINO, "vgg19": VGG19}
 
 @dataclass(frozen=True)
 class Recipe:
-    """Settings of one fine-tuning run; the defaults are the paper's where it states them."""
+    """Settings of one fine-tuning run; train/recipes/paper-finetune.toml is closest to the authors'."""
 
     program: Literal["finetune"] = "finetune"
     run: RunSettings = RunSettings(steps=1000, sample_every=100)

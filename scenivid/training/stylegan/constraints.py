@@ -26,8 +26,8 @@ from scenivid.training.stylegan.network import Generator
 
 @dataclass(frozen=True)
 class Constraints:
-    """Weights of the semantic losses, which the paper doesn't state. With all at 0, fine-tuning is
-    unconstrained."""
+    """Weights of the semantic losses. With all at 0, fine-tuning is unconstrained. The defaults of
+    `perceptual` and `patch` are ours; paper-finetune.toml has the authors' lower values."""
 
     encoder: EncoderName = "clip"
     weights: Path | None = None

@@ -81,7 +81,7 @@ def test_recipes_parse(name: str) -> None:
 
 def test_the_paper_s_recipe_freezes_and_averages_as_it_says() -> None:
     gan = load_recipe(Recipe, RECIPES / "paper-finetune.toml").gan
-    assert (gan.batch, gan.trained_blocks, gan.frozen_d_layers, gan.ada_target) == (8, 4, 3, 0.6)
+    assert (gan.batch, gan.trained_blocks, gan.frozen_d_layers, gan.ada_target) == (8, 3, 4, 0.6)
     assert gan.ema == pytest.approx(0.5 ** (32 / 10_000))
 
 
@@ -96,7 +96,7 @@ def test_the_paper_s_recipe_has_the_paper_s_losses_and_no_other() -> None:
     )
     assert min(stored.semantic, stored.perceptual, stored.patch) > 0
     assert recipe.gan.augment == "ada" and recipe.gan.ada_images == 500_000
-    assert stored == Recipe().constraints
+    assert stored == replace(Recipe().constraints, perceptual=0.01, patch=0.05)
 
 
 def test_lpips_is_used_if_requested_and_missing_weights_fail_early(
