@@ -82,7 +82,8 @@ def slip_px(photo: Array, move: Callable[[float], Array]) -> float:
         )
         frames.append(np.clip(seen + noise.integers(-3, 4, seen.shape, np.int16), 0, 255).astype(np.uint8))
     results = [
-        cv.cvtColor(one, cv2.COLOR_RGB2GRAY) for one, _ in scenivid.frames(frames, replace(DAY, style="none"))
+        cv.cvtColor(one, cv2.COLOR_RGB2GRAY)
+        for one, _ in scenivid.frames(frames, replace(DAY, style="none", sky_drift=0))
     ]
     sky = cv.erode((sky_of(frames[0]) > 0.9).astype(np.uint8), np.ones((31, 31), np.uint8))
     corners, worst = cv.goodFeaturesToTrack(results[0], 200, 0.05, 10, mask=sky), 0.0

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from functools import cache
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from scenivid.effects.scene import Layer
 from scenivid.effects.settings import Effects
 from scenivid.errors import CheckpointError
-from scenivid.imaging.planes import Plane
 
 if TYPE_CHECKING:
     from scenivid.effects.sky.presence import Segmenter
@@ -21,7 +20,9 @@ def drawing_layers(effects: Effects, faces: PeopleModels | None) -> list[Layer]:
     if effects.sky is not None:
         from scenivid.effects.sky.layer import Sky
 
-        layers.append(Sky(effects.sky, sky_segmenter()))
+        layers.append(
+            Sky(effects.sky, sky_segmenter(), effects.sky_seed, effects.sky_drift, effects.sky_eager)
+        )
     if effects.faces > 0:
         from scenivid.effects.people.layer import People
         from scenivid.perception.people_parser import people_parser
@@ -77,12 +78,7 @@ def face_models(notes: list[str]) -> PeopleModels | None:
 @cache
 def sky_segmenter() -> Segmenter:
     """The built-in sky segmenter, loaded once for all runs of a process."""
-    from scenivid.perception.sky import SkySegmenter, has_sky
+    from scenivid.effects.sky.detection import detect_sky
+    from scenivid.perception.sky import SkySegmenter
 
-    network = SkySegmenter()
-
-    def segment(rgb: Plane) -> tuple[Plane, bool]:
-        probability = network(rgb)
-        return probability, has_sky(probability)
-
-    return segment
+    return partial(detect_sky, SkySegmenter())

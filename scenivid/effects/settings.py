@@ -19,6 +19,12 @@ class Effects:
 
     sky: str | Path | None = None
     """'auto', 'day', 'dusk', 'night' or an image file; None keeps the source's sky."""
+    sky_seed: int = 0
+    """0 composes the sky from the source's weather, and any other number at random."""
+    sky_drift: float = 1.0
+    """The speed of the clouds, relative to the usual one."""
+    sky_eager: bool = False
+    """Whether a doubtful sky is replaced too."""
     glow: float = 0.0
     """Strength of bloom and diffusion, 0..1."""
     faces: float = 0.0
@@ -43,4 +49,4 @@ class Effects:
         return self.sky is not None or self.faces > 0 or self.only is not None or bool(self.textures)
 
     def __bool__(self) -> bool:
-        return self != Effects()
+        return self.draws or self.only is not None or self.mask is not None

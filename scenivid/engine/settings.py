@@ -201,6 +201,12 @@ class StylizeSettings:
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
         help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
              " [default: source; at most 540p for video with --quality draft]")
+    sky_seed: int = option(0, "Style", "integer", 0, 2**31,
+        help="0 paints the source's weather; every other number gives another composition of clouds.")
+    sky_drift: float = option(1.0, "Style", "number", 0, 20,
+        help="Speed of the painted clouds; 0 stops them, and the twinkling of stars.")
+    sky_detect: str = option("careful", "Style", choices=("careful", "eager"),
+        help="eager also replaces a sky that the model is unsure of.")
     # The style as read from its file. It is not a field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
         look: ResolvedStyle = _UNRESOLVED
@@ -287,6 +293,9 @@ class StylizeSettings:
         _, grade = self._grades
         return Effects(
             sky=None if self.sky == "keep" else self.sky,
+            sky_seed=self.sky_seed,
+            sky_drift=self.sky_drift,
+            sky_eager=self.sky_detect == "eager",
             glow=self.glow or 0.0,
             faces=self.face_strength if self.faces == "anime" else 0.0,
             only=self.only,

@@ -122,8 +122,8 @@ class _Kernel(_Helper):
 def _load_without_compiler(dispatcher: Any, signature: tuple[Any, ...]) -> bool:
     """Load cached code; False if there is none.
 
-    `Dispatcher.compile` does that too, but first imports Numba's whole library and SciPy, which takes two
-    thirds of the start-up time. This uses Numba's internals, and leaves the work to `compile` if they change.
+    Numba's `compile` does that too, but first imports its whole library and SciPy, which more than doubles
+    the loading time. This uses Numba's internals, and leaves the work to `compile` if they change.
     """
     try:
         from numba.core.compiler_lock import global_compiler_lock

@@ -57,7 +57,7 @@ def test_an_effect_looks_as_it_does_with_square_pixels(tmp_path, name, aspect):
     assert right < 0.6 * stretched  # what remains is the error of resampling
 
 
-@pytest.mark.parametrize("name", ["day", "wash"])
+@pytest.mark.parametrize("name", ["wash", "screentone"])
 def test_a_state_that_an_earlier_release_stored_in_squeezed_pixels_starts_a_new_shot(name):
     rgb, resumed = _squeezed(HILLS, 2), LAYERS[name](None)
     _drawn(resumed, rgb, 1.0)

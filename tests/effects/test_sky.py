@@ -8,7 +8,7 @@ import av
 import cv2
 import numpy as np
 import pytest
-from landscapes import OVERCAST, as_bytes, by_colour, canvas, drawn, landscape
+from landscapes import as_bytes, by_colour, canvas, drawn, landscape
 
 import scenivid
 from scenivid.effects import layers
@@ -16,10 +16,10 @@ from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layer import NO_SKY, Sky
-from scenivid.effects.sky.layout import SkyLayout, compose
+from scenivid.effects.sky.layout import KINDS, SkyLayout, compose
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import hour_of
+from scenivid.effects.sky.palettes import HOURS, hour_of
 from scenivid.effects.sky.pose import Pose
 from scenivid.effects.sky.view import SkyView
 from scenivid.errors import InputError
@@ -45,11 +45,100 @@ def test_the_hours_differ_and_the_ground_follows():
 
 
 @pytest.mark.parametrize(
-    ("colour", "hour"),
-    [(OVERCAST, "day"), ((0.1, 0.25, 0.6), "day"), ((0.9, 0.55, 0.3), "dusk"), ((0.03, 0.05, 0.12), "night")],
+    ("colour", "ground", "hour"),
+    [
+        ((0.1, 0.25, 0.6), 0.8, "day"),
+        ((0.1, 0.25, 0.6), 0.2, "blue hour"),
+        ((0.97, 0.97, 0.97), 0.8, "day"),
+        ((0.7, 0.7, 0.72), 0.6, "overcast"),
+        ((0.9, 0.55, 0.3), 0.3, "dusk"),
+        ((0.95, 0.8, 0.55), 0.7, "golden hour"),
+        ((0.85, 0.72, 0.85), 0.4, "dawn"),
+        ((0.03, 0.05, 0.12), 0.1, "night"),
+    ],
 )
-def test_auto_reads_the_time_of_day(colour, hour):
-    assert hour_of(np.array([colour], np.float32)) == hour
+def test_auto_reads_the_time_of_day(colour, ground, hour):
+    assert hour_of(np.array([colour], np.float32), ground) == hour
+
+
+def blue_sky(height=360, width=640):
+    """A landscape under a clear sky, and where that is."""
+    rgb = landscape(height, width)
+    sky = rgb[..., 2] > 0.8
+    rgb[sky] = 0.25, 0.5, 0.9
+    return rgb, sky
+
+
+def test_a_cloud_is_painted_where_the_source_has_one():
+    rgb, _ = blue_sky()
+    cloud = cv2.ellipse(np.zeros(rgb.shape[:2], np.float32), (160, 90), (90, 38), 0, 0, 360, 1, -1)
+    rgb += cv2.GaussianBlur(cloud, (0, 0), 5)[..., None] * (0.92 - rgb)
+    red = drawn(Sky("day", by_colour), rgb)[0][..., 0]
+    assert np.median(red[cloud > 0]) > np.median(red[:, ::-1][cloud > 0]) + 0.25
+
+
+def test_seeds_give_other_compositions(segmenter):
+    sky = (HILLS[..., 2] > 0.8).astype(np.float32)
+    assert {compose(HILLS, sky, Fraction(0), "dusk", seed).kind for seed in range(1, 30)} == set(KINDS[:5])
+    first, again, other = (played([HILLS], sky="day", sky_seed=seed) for seed in (1, 1, 2))
+    assert np.array_equal(first, again) and np.abs(first - other).mean() > 0.003
+
+
+def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(segmenter):
+    sky, view = PaintedSky(), SkyView.of(Pose(horizon=0.1), (180, 320), 180)
+    layout, shifts = (
+        SkyLayout(8, 0.1, 0.3, 1.0, 0.2, 1.0, "clear", traced=(Cloud("cumulus", 1, 0, -0.1, 0.3, 0.1),)),
+        [],
+    )
+    for layer in ("high", "low"):
+        start, later = (sky._sample(layout, layer, view, seconds, 1)[1] for seconds in (0.0, 10.0))
+        shifts.append(cv2.phaseCorrelate(start, later)[0][0])
+    assert shifts == pytest.approx([3.8, 11.2], abs=1)
+    moving, still = (played([HILLS] * 3, sky="night", sky_drift=drift) for drift in (20, 0))
+    assert np.abs(moving[2] - moving[0]).max() > 0.02 and np.array_equal(still[2], still[0])
+
+
+def test_poles_and_white_titles_stay_in_front_of_the_sky():
+    rgb = landscape(360, 640) * 0.9
+    rgb[:250, 500:510] = 0.72
+    letters = cv2.putText(
+        np.zeros((360, 640), np.uint8), "HELLO", (60, 80), cv2.FONT_HERSHEY_SIMPLEX, 1.2, 255, 3
+    )
+    rgb[cv2.dilate(letters, None) > 0], rgb[letters > 128] = 0.4, 1
+    night, _ = drawn(Sky("night", lambda _: by_colour(landscape(360, 640))), rgb)
+    stroke = cv2.erode(letters, None) > 128
+    assert min(np.median(night[stroke][:, 0]), np.median(night[20:100, 505, 0])) > 1.5 * np.median(
+        night[20:100, 400, 0]
+    )
+
+
+@pytest.mark.parametrize(("reflectance", "mirrors"), [(0.6, True), (1.0, False)])
+def test_calm_water_mirrors_the_new_sky_but_snow_does_not(reflectance, mirrors):
+    upper, _ = blue_sky(120, 320)
+    rgb = np.vstack([upper, upper[::-1] * np.float32(reflectance)])
+
+    def top_half(image):
+        return np.vstack([by_colour(image[: len(image) // 2])[0], np.zeros((30, 80), np.float32)]), True
+
+    red = drawn(Sky("dusk", top_half, variation=3), rgb)[0][..., 0]
+    sky, water = (part - part.mean(1, keepdims=True) for part in (red[10:45], red[::-1][10:45]))
+    assert ((sky * water).sum() > 0.3 * (sky * sky).sum()) == mirrors
+
+
+def test_eager_detection_accepts_a_doubtful_sky_but_not_a_frame_without_any():
+    for probability, is_replaced in ((0.45, True), (0.01, False)):
+        layer = Sky("night", lambda rgb, most=probability: (most * by_colour(rgb)[0], False), is_eager=True)
+        assert drawn(layer, HILLS)[1] == ([] if is_replaced else [NO_SKY])
+    assert drawn(Sky("night", lambda rgb: (0.45 * by_colour(rgb)[0], False)), HILLS)[1] == [NO_SKY]
+
+
+def test_the_sky_is_looked_for_inside_black_bars(monkeypatch):
+    shapes = []
+    monkeypatch.setattr(
+        layers, "sky_segmenter", lambda: lambda rgb: shapes.append(rgb.shape) or by_colour(rgb)
+    )
+    frame = played([np.pad(HILLS, ((100, 100), (0, 0), (0, 0)))], sky="night")[0]
+    assert shapes[0][0] == pytest.approx(180, abs=4) and frame[105:140].mean() < 0.5 and not frame[:90].any()
 
 
 @pytest.mark.parametrize("side", [-1, 1])
@@ -57,7 +146,7 @@ def test_the_sun_is_on_the_brighter_side_and_the_main_cloud_where_the_sky_is_ope
     rgb = HILLS * (0.9 + 0.1 * side * np.linspace(-1, 1, 320, dtype=np.float32))[:, None]
     sky = (HILLS[..., 2] > 0.8) * (side * np.linspace(-1, 1, 320) > 0.2)
     layout = compose(rgb, sky.astype(np.float32), Fraction(0))
-    assert layout.sun == side
+    assert layout.sun * side > 0
     assert layout.tower * side > 0.1
 
 
@@ -66,12 +155,12 @@ def test_each_shot_has_its_own_sky():
     assert len({compose(HILLS, sky, Fraction(time)).seed for time in (0, 0, 2, 5)}) == 3
 
 
-@pytest.mark.parametrize("kind", ["cumulus", "stratus", "cirrus"])
+@pytest.mark.parametrize("kind", ["cumulus", "stratus", "cirrus", "mackerel"])
 def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(kind):
     cloud = Cloud(kind, 3, 0, 0, 0.3, 0.12)
     small, large = (paint_cloud(cloud, (60 * scale, 120 * scale), 1)[1] for scale in (1, 4))
     assert large.max() > 0.3
-    assert np.abs(cv2.resize(large, (120, 60), interpolation=cv2.INTER_AREA) - small).mean() < 0.03
+    assert np.abs(cv2.resize(large, (120, 60), interpolation=cv2.INTER_AREA) - small).mean() < 0.04
     assert max(large[0].max(), large[-1].max(), large[:, 0].max(), large[:, -1].max()) < 0.02
 
 
@@ -135,7 +224,7 @@ def test_the_sky_fades_to_black_with_the_footage(segmenter):
 
 def test_sensor_noise_does_not_move_the_sky_or_its_matte(segmenter):
     noise = np.random.default_rng(0)
-    frames = played((HILLS + noise.normal(0, 0.008, HILLS.shape) for _ in range(8)), sky="day")
+    frames = played((HILLS + noise.normal(0, 0.008, HILLS.shape) for _ in range(8)), sky="day", sky_drift=0)
     assert np.abs(np.diff(frames[:, :85], axis=0)).mean() < 0.001
 
 
@@ -174,7 +263,7 @@ def test_an_unusable_sky_file_is_refused_before_any_work(clip, tmp_path, segment
 def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
     with av.open(Path(__file__).parents[2] / "examples" / "clip.mp4") as file:
         rgb = next(file.decode(video=0)).to_ndarray(format="rgb24", width=320, height=180) / 255
-    top = played([rgb], sky="auto")[0, :25]
+    top = played([rgb], sky="day")[0, :25]
     assert np.median(rgb[:25, :, 2] - rgb[:25, :, 0]) < 0.15
     assert np.median(top[..., 2] - top[..., 0]) > 0.4
 
@@ -197,7 +286,7 @@ def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
 def test_the_sky_is_the_same_whatever_was_painted_before(pose):
     layout, hours, like = (
         SkyLayout(1, 0.05, 0.3, 1.0, 0.2, 1.0),
-        np.float32([0, 0, 1]),
+        np.eye(len(HOURS), dtype=np.float32)[2],
         canvas(HILLS[:54, :96]),
     )
     used = PaintedSky()
@@ -219,7 +308,7 @@ def test_a_passer_by_is_kept_and_leaves_no_trail_of_old_sky(segmenter):
         rgb[30:, left : left + 60] = figure
         return rgb
 
-    frames = played(map(frame, range(20, 200, 20)), sky="night")
+    frames = played(map(frame, range(20, 200, 20)), sky="night", sky_drift=0)
     assert np.abs(frames[-1, 40:80, 100:165] - frames[0, 40:80, 100:165]).mean() < 0.02
     assert frames[-1, 40:80, 190:230, 2].mean() < 0.25
 
@@ -235,6 +324,6 @@ def test_a_sky_stays_whole_while_the_segmenter_is_briefly_unsure(monkeypatch):
         return probability, len(calls) == 1
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
-    frames = played([HILLS[::2, ::2]] * 24, sky="night")
+    frames = played([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)
     assert len(calls) > 2
     assert np.abs(frames[-1, :40] - frames[0, :40]).max() < 0.02

@@ -114,5 +114,5 @@ def test_the_canvas_has_no_seam_and_repeats_after_a_full_turn(horizon):
     turn = poses[0].turn
     assert path[-1] == pytest.approx(path[0] + [[turn], [0]])
     layout = SkyLayout(1, horizon, 0.3, 1.0, 0.2, 1.0)
-    first, again = (list(clouds_in(layout, (x - 0.5, -0.4, x + 0.5, 0), turn)) for x in (0, turn))
+    first, again = (list(clouds_in(layout, (x - 0.5, -0.4, x + 0.5, 0), turn, False)) for x in (0, turn))
     assert [cloud.seed for cloud in first] == [cloud.seed for cloud in again] != []

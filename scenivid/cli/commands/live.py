@@ -30,7 +30,7 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 @shared_options(
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
     " engine inference-size interpolate max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
-    " sky glow faces face-strength only mask"
+    " sky sky-seed sky-drift sky-detect glow faces face-strength only mask"
 )
 @setting_option("quality", "draft")
 @click.option(

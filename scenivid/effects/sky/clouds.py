@@ -28,7 +28,7 @@ class Cloud:
     """One cloud on the sky's canvas, whose x points right and y down, with the horizon at y = 0."""
 
     kind: str
-    """'cumulus', 'stratus' or 'cirrus'."""
+    """'cumulus', 'stratus', 'cirrus' or 'mackerel'."""
     seed: int
     x: float
     """The x of the centre."""
@@ -38,6 +38,8 @@ class Cloud:
     height: float
     opacity: float = 1.0
     """Below 1 for distant clouds, which fade into the sky."""
+    lobes: tuple[tuple[float, float, float], ...] = ()
+    """For a cumulus of a given shape: the x, height and radius of each of its masses, in cloud widths."""
 
     @property
     def bounds(self) -> tuple[float, float, float, float]:
@@ -59,7 +61,7 @@ def paint_cloud(cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane,
         Tone, from 0 (deep shade) to 1 (full light), and opacity; both [h, w].
     """
     rng = np.random.default_rng(cloud.seed)
-    draw = {"cumulus": _cumulus, "stratus": _stratus, "cirrus": _cirrus}[cloud.kind]
+    draw = {"cumulus": _cumulus, "stratus": _stratus, "cirrus": _cirrus, "mackerel": _mackerel}[cloud.kind]
     tone, alpha = draw(rng, cloud, size, sun)
     return np.clip(tone, 0, 1), alpha * np.float32(cloud.opacity)
 
@@ -72,7 +74,12 @@ def _cumulus(
     left, top, right, bottom = (side / cloud.width for side in cloud.bounds)
     base, unit = cloud.y / cloud.width - top, size[1] / (right - left)
     extent = bottom - top, right - left
-    puffs, light = _puffs(rng.spawn(1)[0], _lobes(rng, tall), sun, unit)
+    if cloud.lobes:
+        lobes = np.insert(np.array(cloud.lobes), 2, rng.normal(0, 0.02, len(cloud.lobes)), 1)
+        lobes[:, 2] -= 0.3 * lobes[:, 1]
+    else:
+        lobes = _lobes(rng, tall)
+    puffs, light = _puffs(rng.spawn(1)[0], lobes, sun, unit)
 
     tone = np.zeros(size, np.uint8)
     scale = unit * 2**_SUBPIXEL
@@ -172,7 +179,7 @@ def _puffs(rng: np.random.Generator, lobes: Spheres, sun: float, unit: float) ->
     # Every cloud gets the same balance of light and shade, whatever its shape.
     front = spheres[1][:, 2] > np.quantile(spheres[1][:, 2], 0.3)
     low, middle, high = np.quantile(lit[1][front], (0.15, 0.5, 0.85))
-    return np.concatenate(spheres), 0.03 + 0.8 * (np.concatenate(lit) - middle) / (high - low)
+    return np.concatenate(spheres), 0.03 + 0.8 * (np.concatenate(lit) - middle) / (high - low + 1e-6)
 
 
 def _dot(spheres: Spheres, direction: Spheres) -> Spheres:
@@ -216,6 +223,31 @@ def _cirrus(rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: 
     body = np.clip(1 - x * x, 0, 1) * np.exp(-(((y + bend) / 0.5) ** 2)) * smoothstep(np.abs(y), 1, 0.75)
     alpha = smoothstep(0.42 * fibres + 1.5 * body, 0.75, 2.5) * smoothstep(body, 0, 0.3)
     return np.full(size, 0.9, np.float32), alpha
+
+
+def _mackerel(
+    rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: float
+) -> tuple[Plane, Plane]:
+    """A sheet of small cloudlets in waves. They shrink towards its lower edge, which is farther away."""
+    cell = min(0.011 / cloud.height, 0.05)
+    extent, side = (1.0, cloud.width / cloud.height), (384, round(384 * cloud.width / cloud.height))
+    cells = _noise(rng, side, extent, (cell, 1.3 * cell), 3, 0.4) + 0.55 * _noise(
+        rng, side, extent, (2 * cell, 0.6), 2
+    )
+    x = np.linspace(-0.5, 0.5, size[1], dtype=np.float32)
+    y = np.linspace(0, 1, size[0], dtype=np.float32)[:, None]
+    distance = 1 / (1 - 0.68 * y)
+    across, down = (
+        (0.5 + x * distance * 0.6) * side[1],
+        (distance * (0.62 + rng.uniform(-0.2, 0.2) * x) - 0.6) * side[0],
+    )
+    near, lower = (
+        cv.remap(cells, across + dx, down + dy, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT)
+        for dx, dy in ((0, 0), (2.5 * sun, -3))
+    )
+    density = near + 0.75 * _noise(rng, size, extent, (0.3, 0.7), 2) + 3.2 * np.sqrt(_dome(size)) - 2.9
+    alpha = smoothstep(density, 0, 0.4) * smoothstep(_dome(size), 0, 0.2)
+    return 0.76 + 0.22 * smoothstep(near - lower, -0.35, -0.05), alpha * (1 - 0.35 * y)
 
 
 def _dome(size: tuple[int, int]) -> Plane:

@@ -1,4 +1,4 @@
-"""The new sky's light on the ground: haze, reflections, and the colours of light and shade."""
+"""The new sky's light on the ground: haze, and the colours of light and shade."""
 
 from __future__ import annotations
 
@@ -31,8 +31,6 @@ class Skylight:
     """The colour of the nearest sky, RGB, [h, w, 3]."""
     haze: Plane
     """Share of that colour in what lies next to the sky, [h, w]."""
-    mirror: Plane
-    """How much each place looked like a reflection of the old sky (water, glass, wet roads), [h, w]."""
     sunshine: float
     """Gain added to the midtones of dull footage, so that it suits a clear sky."""
 
@@ -46,20 +44,7 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
     colour *= alpha[..., None]
     mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
     colour = (wide_blur(colour, side / 14) + 0.02 * mean) / (wide_blur(alpha, side / 14) + 0.02)[..., None]
-
-    # A reflection is a darker version of the sky's colour, and smoother vertically than walls or foliage.
-    source, old = resize(scene.small, size), resize(matte.colour, size)
-    light, old_light = luma_of(source) + 0.03, luma_of(old) + 0.03
-    hues = source / light[..., None] - old / old_light[..., None]
-    alike = smoothstep(cv.transform(hues * hues, np.ones((1, 3), np.float32)), 0.16, 0.0)
-    upright = wide_blur(np.abs(cv.Sobel(light, -1, 1, 0, scale=1 / 8)), side / 40)
-    mirror = alike * smoothstep(light / old_light, 0.15, 0.5) * smoothstep(upright, 0.022, 0.004)
-    return Skylight(
-        colour,
-        0.26 * wide_blur(alpha, side / 30),
-        wide_blur(mirror, side / 300),
-        0.52 * float(smoothstep(midtone, 0.58, 0.25)),
-    )
+    return Skylight(colour, 0.26 * wide_blur(alpha, side / 30), 0.52 * float(smoothstep(midtone, 0.58, 0.25)))
 
 
 def relight(
@@ -83,8 +68,6 @@ def relight(
     scattered = wide_blur(
         relit * (_SCATTER + amount * sky.sunshine * (1 - luma))[..., None], max(luma.shape) / 100
     )
-    # A reflection takes the sky's hue, and keeps its own brightness.
-    reflected = sky.colour * (luma_of(relit) / (luma_of(sky.colour) + 0.02))[..., None]
     haze = sky.haze[..., None]
-    offset = scattered * (1 - haze) + haze * sky.colour + 0.5 * sky.mirror[..., None] * (reflected - relit)
+    offset = scattered * (1 - haze) + haze * sky.colour
     regrade(canvas, rgb, gain * (1 - ground * (haze + _SCATTER * (1 - haze))), ground * offset)

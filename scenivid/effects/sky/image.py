@@ -58,11 +58,13 @@ class ImageSky:
             rgb += (1 - image[..., 3:]) * (rgb.mean(axis=(0, 1)) - rgb)
         self._image: Bitmap = cv.convertScaleAbs(rgb, alpha=255)
         self._fitted = self._image
-        self.hour = hour_of(resize(rgb, (32, 64)).reshape(-1, 3))
+        self.hour = hour_of(resize(rgb, (32, 64)).reshape(-1, 3), 0.5)
         """The time of day that the image shows, for the light on the ground."""
 
-    def render(self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas) -> Canvas:
-        """The image in the view's rows, in the format of `like`."""
+    def render(
+        self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas, drift_s: float = 0.0
+    ) -> Canvas:
+        """The image in the view's rows, in the format of `like`. It doesn't drift."""
         aspect = self._image.shape[1] / self._image.shape[0]
         above = layout.horizon + like.size[0] / view.unit / 2
         width = 1.1 * max(layout.width, above * aspect)  # with a margin for a hand-held camera
@@ -72,8 +74,8 @@ class ImageSky:
             if texels >= self._image.shape[1]
             else (max(1, round(texels / aspect)), texels)
         )
-        if self._fitted.shape[:2] != size:
-            self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
+        if (fitted := self._fitted).shape[:2] != size:
+            fitted = self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
         repeats = 2 * max(1, round(view.pose.turn / width / 2))  # whole pairs of mirror images in a turn
         turns = np.round(view.across / view.pose.turn)
         offset = view.across - turns * view.pose.turn
@@ -82,7 +84,7 @@ class ImageSky:
         across -= 2 * np.floor(across.mean() / 2)
         down = np.minimum(1 + (view.down - 0.02) * aspect / width, 1 - 0.5 / size[0])
         places = view.spread(across * size[1] - 0.5), view.spread(down * size[0] - 0.5)
-        rgb = cv.remap(self._fitted, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype("f4")
+        rgb = cv.remap(fitted, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype("f4")
         if (overhead := smoothstep(down, -0.1, -0.5)).any():  # above the image, fade to its top colour
             top = self._image[: len(self._image) // 10].mean(axis=(0, 1), dtype=np.float32)
             rgb += view.spread(overhead)[..., None] * (top - rgb)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -16,9 +15,10 @@ from scenivid.effects.sky.layout import SkyLayout, compose
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, hour_of, palette_at
-from scenivid.effects.sky.presence import Presence, Segmenter, observe
+from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
+from scenivid.effects.sky.water import reflect
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
@@ -30,7 +30,7 @@ _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
 _ADAPT_S = 3.0
 """Time constant with which the light adapts to the footage's exposure."""
-_LIT = np.array([0.5, 0.35, 0.1], np.float32)
+_LIT = np.array([0.5, 0.35, 0.1, 0.45, 0.45, 0.2, 0.45], np.float32)
 """For each of `HOURS`, the brightness of the source's highlights below which the sky fades to black."""
 
 
@@ -58,24 +58,33 @@ class SkyState:
 class Sky:
     """Replace the sky with a painted one that is fixed to the world."""
 
-    def __init__(self, sky: str | Path, segmenter: Segmenter) -> None:
+    def __init__(
+        self,
+        sky: str | Path,
+        segmenter: Segmenter,
+        variation: int = 0,
+        drift: float = 1.0,
+        is_eager: bool = False,
+    ) -> None:
         """Prepare the sky that `sky` names: 'auto', one of `HOURS`, or an image file.
+
+        The last three arguments are `--sky-seed`, `--sky-drift` and `--sky-detect eager`.
 
         Raises:
             InputError: the image can't be used.
         """
         self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
-        self._segmenter, self._optional = segmenter, sky == "auto"
+        self._segmenter, self._optional = eager(segmenter) if is_eager else segmenter, sky == "auto"
         self._shot: SkyState | None = None
-        self._rendering = threading.Lock()  # backdrops have caches
+        self._variation, self._drift = variation, drift
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
         if scene.motion is not None:
             _ = scene.motion.camera  # fitted here, where it holds up no other frame
         with scene.turn.in_order("sky"):
-            before = self._shot if _continues(self._shot, scene) else None
+            before = None if scene.cut else self._shot
             shot = self._shot = self._advance(before, scene, highlights)
         assert shot.hours is not None
         palette, opacity = palette_at(shot.hours), shot.presence.opacity
@@ -83,12 +92,12 @@ class Sky:
             scene.skipped("sky", NO_SKY)  # `_replace` overrules this
         # Footage that was filmed at dusk or at night has its light already.
         relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (
-            0.3 + 0.7 * float(shot.hours[0]) if self._hour == "auto" else 1.0
+            0.3 + 0.7 * float(shot.hours[[0, -1]].sum()) if self._hour == "auto" else 1.0
         )
         without = None
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
-            if self._hour in HOURS[1:]:  # so that shots with and without sky match
+            if self._hour in HOURS[1:-1]:  # so that shots with and without sky match
                 relight(without, scene.display_size, palette, relit)
         if opacity > 0:
             lit = max(float((shot.hours * _LIT).sum()), 0.6 * shot.exposure)
@@ -119,13 +128,16 @@ class Sky:
 
         grey, valid = _tracked_image(scene)
         colours = scene.small[::4, ::4][presence.probability[::4, ::4] > 0.8]
-        seen = hour_of(colours, highlights) if self._hour == "auto" and len(colours) else shot.hour
+        seen, lit = shot.hour, scene.small[::4, ::4][presence.probability[::4, ::4] < 0.2]
+        if self._hour == "auto" and len(colours):
+            seen = hour_of(colours, float(np.quantile(luma_of(lit[None]), 0.9)) if len(lit) else highlights)
         if shot.tracking is None or shot.hours is None:
-            layout = compose(
-                scene.small, presence.probability * _inside(scene, scene.small.shape), scene.time_s
-            )
+            inside = presence.probability * _inside(scene, scene.small.shape)
+            layout = compose(scene.small, inside, scene.time_s, seen, self._variation)
             tracking = start_tracking(grey, layout.horizon, valid)
             return replace(shot, layout=layout, tracking=tracking, hour=seen, hours=_only(seen))
+        if {seen, shot.hour} <= {"day", "overcast"}:
+            seen = shot.hour  # the clouds of a shot stay, and so do their colours
         doubt_s = 0.0 if seen == shot.hour else shot.doubt_s + elapsed_s
         hour = seen if doubt_s > _HOUR_S else shot.hour
         gap = _only(hour) - shot.hours
@@ -145,23 +157,18 @@ class Sky:
         scene.applied("sky")
         rows = len(matte.alphas[0])
         view = SkyView.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
-        with self._rendering:
-            sky = self._backdrop.render(shot.layout, shot.hours, view, result)
+        drift_s = self._drift * (shot.time_s - shot.layout.start_s)
+        sky = self._backdrop.render(shot.layout, shot.hours, view, result, drift_s)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         matte.unmix(scene.source, result)
         relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, shot.midtone))
+        if (water := shot.presence.water) is not None and water.max() > 0.4:
+            reflect(result, scene.source, scene.small, sky, (shot.presence.probability, water))
         planes = zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), (0, 1, 1), strict=True)
         for plane, new, resolution in planes:
             upper = plane[: len(new)]
             cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
-
-
-def _continues(shot: SkyState | None, scene: Scene) -> bool:
-    """Whether the frame belongs to the shot. Earlier releases stored it in pixels that weren't square."""
-    if shot is None or scene.cut or shot.presence.probability.shape != scene.small.shape[:2]:
-        return False
-    return shot.tracking is None or shot.tracking.grey.shape == working_size(*scene.display_size, SIDE)
 
 
 def _only(hour: str) -> Plane:

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.canvas import Canvas
+from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
@@ -27,6 +28,10 @@ _NOISE = 0.026
 """Colour distance that sensor noise and compression explain."""
 _WIRE = 0.035
 """Darkness, relative to its surroundings, from which a thin structure is kept."""
+_CLOUDY = 3.0
+"""By how much that rises with the variation of the sky's colour, since clouds have dark details too."""
+_HARD_EDGE = 16
+"""Difference from the mean of its neighbours, in 8-bit levels, from which a pixel is on a letter's edge."""
 _STEP = 0.5 / 255
 """Transparency below which a pixel is all sky."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
@@ -88,7 +93,14 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     (height, _), (total, _), side = source.size, probability.shape, max(probability.shape)
     found = np.flatnonzero(probability.max(axis=1) > 0.35)
     used = min(total, -(-(int(found[-1]) + side // 20) // 8) * 8) if len(found) else 0
-    fields = _fields(small[:used], probability[:used], side, source.from_rgb) if used else None
+    if not used:
+        return None
+    fields = _fields(
+        small[:used],
+        probability[:used] * (1 - _poles(small[:used], probability[:used], side)),
+        side,
+        source.from_rgb,
+    )
     if fields is None:
         return None
     last = int(np.flatnonzero(fields.most.max(axis=1) > 0)[-1])
@@ -102,10 +114,39 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     # Codecs smear chroma into the sky, which would leave a fringe.
     tint = cv.erode(_tint(source.chroma, np.stack(sky_chroma), rows // step), _CROSS)
     luma, slope = source.luma[:rows], 1 / (fields.other - fields.same)
-    around = cv.morphologyEx(to_uint8(luma), cv2.MORPH_CLOSE, _square(max(2, max(source.size) / 400)))
-    stack = np.stack([sky_luma, *map(whole, (fields.other, slope, fields.least, fields.most))])
+    levels = to_uint8(luma)
+    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, _square(max(2, max(source.size) / 400)))
+    stack = np.stack([sky_luma, *map(whole, (fields.other, slope, fields.least, fields.most, fields.same))])
     alpha = _alpha(luma, around, tint[None], stack, height)
+    _keep_titles(alpha, luma, levels, sky_luma[: -(-rows * total // height)], max(source.size))
     return Matte((alpha, resize(alpha, tint.shape)), colour)
+
+
+def _poles(small: Plane, sky: Plane, side: int) -> Plane:
+    """1 on narrow, upright things. The segmenter misses pale ones, and no cloud is that straight."""
+    luma, across = luma_of(small), np.ones((1, 2 * round(side / 70) + 1), np.uint8)
+    contrast = np.maximum(
+        *(cv.morphologyEx(luma, how, across) for how in (cv2.MORPH_TOPHAT, cv2.MORPH_BLACKHAT))
+    )
+    leaning = cv.dilate(contrast, np.ones((1, 3), np.uint8))
+    upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, np.ones((2 * round(side / 36) + 1, 1), np.uint8))
+    clutter = _normalized_convolution(np.minimum(contrast, 0.06), smoothstep(sky, 0.6, 0.9) + 1e-4, side / 25)
+    return smoothstep(np.minimum(upright, 2 * contrast), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
+
+
+def _keep_titles(alpha: Plane, luma: Plane, levels: NDArray[np.uint8], sky_luma: Plane, side: int) -> None:
+    """Make lettering opaque: it is white, lighter than the sky, and between edges too hard for a cloud."""
+    white = cv.inRange(levels, 243, 255) & cv.compare(alpha, 0.5, cv2.CMP_GT)
+    left, top, width, height = cv.boundingRect(white)
+    if not width:
+        return
+    box = np.s_[max(top - 4, 0) : top + height + 4, max(left - 4, 0) : left + width + 4]
+    edges = cv.absdiff(levels[box], cv.blur(levels[box], _square(side / 960).shape))
+    enclosed = cv.morphologyEx(cv.dilate(edges, None), cv2.MORPH_CLOSE, _square(side / 130))
+    if enclosed.max() > _HARD_EDGE:
+        lighter = luma[box] - resize(sky_luma, luma.shape)[box]
+        title = smoothstep(enclosed, _HARD_EDGE, 1.5 * _HARD_EDGE) * smoothstep(lighter, 0.0, 0.012)
+        alpha[box] *= 1 - title * smoothstep(luma[box], 0.88, 0.95)
 
 
 @kernel
@@ -126,7 +167,7 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
 
     Args:
         around: the luma without thin dark structures, by a morphological closing.
-        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least` and `most`, for the whole frame.
+        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most` and `same`, of all rows.
     """
     rows, width = luma.shape
     out, tints, resized = (
@@ -140,7 +181,9 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
             alike = (field[1, x] - chroma[0, x] - abs(luma[y, x] - field[0, x])) * field[2, x]
             level = np.float32(around[y, x])
             darkness = (level - 255.0 * luma[y, x]) / min(level + 20.0, 255.0)
-            plain = clamp(1.0 - 2.3 * (darkness - _WIRE), 0.0, 1.0)
+            plain = clamp(
+                1.0 - 2.3 * (darkness - _WIRE - _CLOUDY * max(field[5, x] - 2.0 * _NOISE, 0.0)), 0.0, 1.0
+            )
             out[y, x] = clamp(alike, plain * field[3, x], 1.0) * field[4, x]
     return out
 
@@ -164,7 +207,14 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
     decided = smoothstep(probability, 0.25, 0.6)
     near = smoothstep(wide_blur(decided, side / 45), 0.015, 0.12)
     most = np.maximum(_grow(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
-    likely = smoothstep(probability, 0.45, 0.7)
+    # The segmenter hesitates on clouds of high contrast, which would leave holes.
+    likely = smoothstep(
+        probability
+        + 0.45 * smoothstep(same, 0.055, 0.1) * smoothstep(wide_blur(decided, side / 40), 0.6, 0.85),
+        0.45,
+        0.7,
+    )
+    most = np.maximum(most, likely)
     inside = smoothstep(cv.blur(cv.erode(likely, _square(side / 80)), _square(side / 160).shape), 0.1, 0.9)
     faint = smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
     return _Fields(colour, same, other, np.maximum(inside, faint), most)

@@ -1,8 +1,9 @@
-"""The procedural sky: a plate of air, stars and clouds is painted once, and sampled for each frame."""
+"""The procedural sky. Stars and two layers of clouds are painted once, and sampled for each frame."""
 
 from __future__ import annotations
 
 import math
+import threading
 from dataclasses import dataclass, replace
 
 import cv2
@@ -12,11 +13,12 @@ from numpy.typing import NDArray
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
-from scenivid.effects.sky.palettes import MOON_HEIGHT, SkyPalette, palette_at, sample_ramp
+from scenivid.effects.sky.palettes import HOURS, MOON_HEIGHT, SkyPalette, palette_at, sample_ramp
 from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.resampling import halve, resize_linear
+from scenivid.imaging.resampling import resize
+from scenivid.machine.kernels import clamp, pixelwise
 
 Texture = NDArray[np.uint8]
 Window = tuple[int, int, int, int]
@@ -24,6 +26,8 @@ Window = tuple[int, int, int, int]
 _TILE = 32
 _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
+_SPEEDS = {"stars": 0.0, "high": 0.0012, "low": 0.0035}
+"""How far each layer drifts in a second, in canvas units. Low clouds cross the frame in five minutes."""
 
 
 @dataclass(frozen=True)
@@ -31,7 +35,8 @@ class _PlateKey:
     """Everything that decides the colour of a texel."""
 
     layout: SkyLayout
-    hours: tuple[float, ...]
+    layer: str
+    """'stars', 'high' or 'low'."""
     density: float
     turn: int
     grain: int
@@ -45,9 +50,7 @@ class _Plate:
     key: _PlateKey
     window: Window
     planes: list[Plane]
-    """Y at full size; Cb and Cr at the frame's chroma resolution."""
-    zenith: Plane
-    """Y, Cb and Cr of the sky overhead."""
+    """Of clouds, the tone times the opacity, and the opacity. Of stars, their brightness and the moon's."""
 
     def covers(self, window: Window) -> bool:
         left, top, right, bottom = self.window
@@ -58,88 +61,132 @@ class PaintedSky:
     """Renders the procedural sky. It caches plates, but its result depends only on its arguments."""
 
     def __init__(self) -> None:
-        self._sprites: dict[tuple[Cloud, float, float], tuple[Texture, Texture]] = {}
-        self._plate: _Plate | None = None
+        self._sprites: dict[str, dict[tuple[Cloud, float, float], tuple[Texture, Texture]]] = {}
+        self._plates: dict[str, _Plate] = {}
+        self._painting = threading.Lock()
 
-    def render(self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas) -> Canvas:
-        """The sky in the view's rows, in the format of `like`; `hours` as for `palette_at`."""
-        plate_key = _PlateKey(
-            layout,
-            tuple(hours.tolist()),
-            view.density,
-            view.pose.turn,
-            2 * max(1, round(view.density / view.unit)),
+    def render(
+        self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas, drift_s: float = 0.0
+    ) -> Canvas:
+        """The sky in the view's rows, in the format of `like`.
+
+        Args:
+            hours: as for `palette_at`.
+            drift_s: for how long the clouds have drifted at their usual speed.
+        """
+        palette, step = palette_at(hours), like.step
+        ramp = cv.transform(palette.cloud[None], like.from_rgb)[0]
+        # The air and the high clouds have no detail that needs the full resolution.
+        coarse = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1
+        air = cv.split(cv.transform(_air(layout, palette, view), like.from_rgb))
+        planes = [np.ascontiguousarray(view.spread(plane, coarse)) for plane in air]
+        high = self._sample(layout, "high", view, drift_s, coarse)
+        luma, *chroma = (_over(plane, *high, *stops) for plane, stops in zip(planes, ramp.T, strict=True))
+        luma, shape = resize(luma, view.size), (view.size[0] // step, view.size[1] // step)
+        if palette.stars > 0:
+            stars, moon = self._sample(layout, "stars", view, 0.0, 1)
+            stars *= view.spread(_twinkle(view, drift_s))
+            luma += (1 - luma) * np.minimum(stars * palette.stars + moon * hours[HOURS.index("night")], 1)
+        low = self._sample(layout, "low", view, drift_s, 1)
+        small = [resize(plane, shape) for plane in low]
+        chroma = [
+            _over(resize(plane, shape), *small, *stops)
+            for plane, stops in zip(chroma, ramp.T[1:], strict=True)
+        ]
+        return Canvas(_over(luma, *low, *ramp[:, 0]), np.stack(chroma), like.matrix)
+
+    def _sample(self, layout: SkyLayout, layer: str, view: SkyView, drift_s: float, step: int) -> list[Plane]:
+        """A layer's planes at every `step`-th pixel of the view."""
+        view = replace(view, across=view.across - np.float32(layout.wind * _SPEEDS[layer] * drift_s))
+        key = _PlateKey(
+            layout, layer, view.density / step, view.pose.turn, 2 * max(1, round(view.density / view.unit))
         )
-        left, top, right, bottom = window = _window(view)
-        plate = self._plate
-        if plate is None or plate.key != plate_key or not plate.covers(window):
-            more = (
-                0
-                if plate is None or plate.key != plate_key
-                else round(_MARGIN * plate_key.density / _TILE) * _TILE
-            )
-            wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
-            zenith = cv.transform(palette_at(hours).air[-1:, None], like.from_rgb)[0, 0]
-            plate = self._plate = _Plate(plate_key, wider, self._painted(plate_key, wider, like), zenith)
-
+        left, top, right, bottom = window = _window(view, key.density)
+        with self._painting:
+            plate = self._plates.get(layer)
+            if plate is None or plate.key != key or not plate.covers(window):
+                more = (
+                    0 if plate is None or plate.key != key else round(_MARGIN * key.density / _TILE) * _TILE
+                )
+                wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
+                planes = (
+                    _stars(layout, wider, key.density, key.turn)
+                    if layer == "stars"
+                    else self._clouds(key, wider)
+                )
+                plate = self._plates[layer] = _Plate(key, wider, planes)
         # Coordinates are relative to the view's own window, so that rounding doesn't depend on the cache.
         x, y = left - plate.window[0], top - plate.window[1]
-        planes: list[Plane] = []
-        for plane, step, overhead in zip(plate.planes, (1, like.step, like.step), plate.zenith, strict=True):
-            if not planes or planes[-1].shape[1] * step != view.size[1]:
-                across = view.spread((view.across * plate_key.density - left) / step - 0.5, step)
-                down = view.spread((view.down * plate_key.density - top) / step - 0.5, step)
-            part = plane[y // step : (y + bottom - top) // step, x // step : (x + right - left) // step]
-            planes.append(cv.remap(part, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE))
-            if view.detail.min() < 1:
-                planes[-1] += (overhead - planes[-1]) * view.spread(1 - view.detail, step)
-        return Canvas(planes[0], np.stack(planes[1:]), like.matrix)
-
-    def _painted(self, plate_key: _PlateKey, window: Window, like: Canvas) -> list[Plane]:
-        left, top, right, bottom = window
-        palette, density = palette_at(np.array(plate_key.hours, np.float32)), plate_key.density
-        planes = [np.ascontiguousarray(plane) for plane in _air(plate_key, window, palette, like)]
-        if palette.stars > 0:
-            planes[0] += (
-                (1 - planes[0])
-                * _stars(plate_key.layout, window, density, plate_key.turn)
-                * (palette.stars / 255)
+        across = view.spread(view.across * key.density - left - 0.5, step)
+        down = view.spread(view.down * key.density - top - 0.5, step)
+        planes = [
+            cv.remap(
+                plane[y : y + bottom - top, x : x + right - left],
+                across,
+                down,
+                cv2.INTER_LINEAR,
+                borderMode=cv2.BORDER_REPLICATE,
             )
-        colours = cv.transform(
-            sample_ramp(palette.cloud, np.linspace(0, 1, 256, dtype="f4"))[None], like.from_rgb
+            for plane in plate.planes
+        ]
+        return (
+            [plane * view.spread(view.detail, step) for plane in planes] if view.detail.min() < 1 else planes
         )
-        sprites = {}
-        bounds = left / density, top / density, right / density, bottom / density
-        for cloud in clouds_in(plate_key.layout, bounds, plate_key.turn):
-            x, y = (plate_key.grain * round(side * density / plate_key.grain) for side in cloud.bounds[:2])
-            key = replace(cloud, x=0.0), density, plate_key.layout.sun
-            sprites[key] = tone, opacity = self._sprites.get(key) or _sprite(*key, plate_key.grain)
+
+    def _clouds(self, key: _PlateKey, window: Window) -> list[Plane]:
+        left, top, right, bottom = window
+        planes, sprites = np.zeros((2, bottom - top, right - left), np.float32), {}
+        bounds = left / key.density, top / key.density, right / key.density, bottom / key.density
+        for cloud in clouds_in(key.layout, bounds, key.turn, key.layer == "high"):
+            x, y = (key.grain * round(side * key.density / key.grain) for side in cloud.bounds[:2])
+            name = replace(cloud, x=0.0), key.density, math.copysign(1, key.layout.sun)
+            tone, opacity = sprites[name] = self._sprites.get(key.layer, {}).get(name) or _sprite(
+                *name, key.grain
+            )
             x0, y0, x1, y1 = (
                 max(x, left),
                 max(y, top),
                 min(x + tone.shape[1], right),
                 min(y + len(tone), bottom),
             )
-            if x0 >= x1 or y0 >= y1:
-                continue
-            tone, opacity = (part[y0 - y : y1 - y, x0 - x : x1 - x] for part in (tone, opacity))
-            for plane, table, step in zip(planes, cv.split(colours), (1, like.step, like.step), strict=True):
-                part = plane[
-                    (y0 - top) // step : (y1 - top) // step, (x0 - left) // step : (x1 - left) // step
-                ]
-                if tone.shape != part.shape:
-                    tone, opacity = halve(tone), halve(opacity)
-                part += (cv.LUT(tone, table) - part) * (opacity * np.float32(1 / 255))
-        self._sprites = sprites
-        return planes
+            if x0 < x1 and y0 < y1:
+                tone, opacity = (
+                    part[y0 - y : y1 - y, x0 - x : x1 - x] / np.float32(255) for part in (tone, opacity)
+                )
+                for plane, value in zip(
+                    planes[:, y0 - top : y1 - top, x0 - left : x1 - left], (tone, 1), strict=True
+                ):
+                    plane += (value - plane) * opacity
+        self._sprites[key.layer] = sprites
+        return list(planes)
 
 
-def _window(view: SkyView) -> Window:
+@pixelwise
+def _over(plane: Plane, tone: Plane, alpha: Plane, a: float, b: float, c: float, d: float, e: float) -> Plane:
+    """Composite clouds, whose tone is premultiplied, in the colours of a ramp with the five stops a to e."""
+    out = np.empty_like(plane)
+    for i in range(len(out)):
+        position, share = 4.0 * tone[i], alpha[i]
+        colour = a * share + (b - a) * min(position, share) + (c - b) * clamp(position - share, 0.0, share)
+        colour += (d - c) * clamp(position - 2.0 * share, 0.0, share) + (e - d) * max(
+            position - 3.0 * share, 0.0
+        )
+        out[i] = plane[i] * (1.0 - share) + colour
+    return out
+
+
+def _twinkle(view: SkyView, time_s: float) -> Plane:
+    """The factor on the stars' brightness, on the view's grid."""
+    phase = 9 * np.sin(31 * view.across + 17 * view.down) + 40 * view.down
+    return np.asarray(1 + 0.4 * np.sin(phase + 2.3 * time_s) * np.sin(1.7 * phase - 0.9 * time_s), np.float32)
+
+
+def _window(view: SkyView, density: float) -> Window:
     """Whole tiles around the part of the canvas in which the view shows detail."""
     seen = cv.dilate(view.detail, np.ones((3, 3), np.uint8)) > 0
     if not seen.any():
         return 0, 0, _TILE, _TILE
-    tiles = view.density / _TILE
+    tiles = density / _TILE
     across, down = view.across[seen] * tiles, np.minimum(view.down[seen], 0.15) * tiles
     left, top = (math.floor(part.min()) * _TILE for part in (across, down))
     right, bottom = ((math.floor(part.max()) + 1) * _TILE for part in (across, down))
@@ -156,32 +203,25 @@ def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Textu
 
 def _sun_x(layout: SkyLayout) -> float:
     """Canvas x of the sun or the moon."""
-    return layout.sun * 0.36 * layout.width
+    return layout.sun * 0.45 * layout.width
 
 
-def _air(plate_key: _PlateKey, window: Window, palette: SkyPalette, like: Canvas) -> list[Plane]:
-    """The clear sky with the glow of the sun, computed on a coarse grid, as the planes of a plate."""
-    cell, layout = 8, plate_key.layout
-    left, top, right, bottom = (side // cell for side in window)
-    x, y = (
-        ((np.arange(first - 1, last + 1) + 0.5) * cell / plate_key.density).astype(np.float32)
-        for first, last in ((left, right), (top, bottom))
-    )
-    air = sample_ramp(palette.air, 1 - np.exp(np.minimum(y, 0) / (1.05 * layout.height)))[:, None]
-    beside = (x - _sun_x(layout) + plate_key.turn / 2) % plate_key.turn - plate_key.turn / 2
-    distance = np.hypot(0.6 * beside, y[:, None] + palette.sun_height * layout.height) / layout.height
-    rgb = air + np.exp(-2.6 * distance)[..., None] * palette.sun * (1 - air)
-    sizes = (cell, cell // like.step, cell // like.step)
-    return [
-        resize_linear(plane, (len(y) * size, len(x) * size))[size:-size, size:-size]
-        for plane, size in zip(cv.split(cv.transform(rgb, like.from_rgb)), sizes, strict=True)
-    ]
+def _air(layout: SkyLayout, palette: SkyPalette, view: SkyView) -> Plane:
+    """The clear sky with the glow of the sun, as RGB on the view's grid."""
+    height = layout.height * (1.75 - 1.25 * layout.blueness)
+    air = sample_ramp(palette.air, 1 - np.exp(np.minimum(view.down, 0) / height))
+    air[..., 1] *= 1 + 0.016 * (layout.seed % 9 - 4) * (air[..., 2] - air[..., 0])  # from ultramarine to cyan
+    turn = view.pose.turn
+    beside = (view.across - _sun_x(layout) + turn / 2) % turn - turn / 2
+    distance = np.hypot(0.6 * beside, view.down + palette.sun_height * layout.height) / layout.height
+    rgb = air + np.exp(-2.6 * np.hypot(distance, 0.04))[..., None] * palette.sun * (1 - air)
+    return np.asarray(palette.air[-1] + view.detail[..., None] * (rgb - palette.air[-1]), np.float32)
 
 
-def _stars(layout: SkyLayout, window: Window, density: float, turn: int) -> Texture:
-    """Brightness of the stars and the moon in a window."""
+def _stars(layout: SkyLayout, window: Window, density: float, turn: int) -> list[Plane]:
+    """The brightness of the stars, and that of the moon, in a window."""
     left, top, right, bottom = window
-    image = np.zeros((bottom - top, right - left), np.uint8)
+    image, moon = np.zeros((2, bottom - top, right - left), np.uint8)
     for column in range(math.floor(left / density - 1), math.ceil(right / density + 1)):
         place = (column + turn // 2) % turn - turn // 2
         for row in range(max(0, math.floor(-bottom / density)), math.ceil(-top / density)):
@@ -198,12 +238,12 @@ def _stars(layout: SkyLayout, window: Window, density: float, turn: int) -> Text
                 cv.circle(image, (across, down), size, level, -1)
         if place == 0:
             _moon(
-                image,
+                moon,
                 (column + _sun_x(layout)) * density - left,
                 -MOON_HEIGHT * layout.height * density - top,
                 0.019 * density,
             )
-    return np.asarray(cv.convertScaleAbs(cv.GaussianBlur(image, (0, 0), 0.5), alpha=1.3), np.uint8)
+    return [cv.GaussianBlur(plane, (0, 0), 0.5) * np.float32(1.3 / 255) for plane in (image, moon)]
 
 
 def _moon(image: Texture, x: float, y: float, radius: float) -> None:

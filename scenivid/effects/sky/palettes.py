@@ -10,7 +10,8 @@ from scenivid.imaging.planes import Plane
 
 MOON_HEIGHT = 0.72
 """Height of the moon and its glow, in heights of the visible sky."""
-HOURS = ("day", "dusk", "night")
+HOURS = ("day", "dusk", "night", "dawn", "golden hour", "blue hour", "overcast")
+"""The times of day, and a grey day. `--sky` can ask for the first three."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,11 +75,51 @@ _PALETTES = (
         shade=_values(0.18, 0.27, 0.52),
         skin=_values(0.5, 0.53, 0.7),
     ),
+    SkyPalette(
+        air=_ramp("ffe9c6 ffd0c0 eebcd2 bdb2e4 8ea6e2 6c92d6 5078c2"),
+        cloud=_ramp("8880bc a696cc dcb0cc ffd0c6 fff2dc"),
+        sun=_values(0.8, 0.62, 0.34),
+        sun_height=_values(0.03),
+        stars=_values(0),
+        light=_values(1.03, 0.93, 0.92),
+        shade=_values(0.82, 0.8, 0.98),
+        skin=_values(0.99, 0.94, 0.93),
+    ),
+    SkyPalette(
+        air=_ramp("ffe2a0 fbdcae d6d8c4 9cc4d8 68a6d6 4886c8 3468b0"),
+        cloud=_ramp("747cb0 9c94b8 dcb4a4 ffd49c fff4cc"),
+        sun=_values(0.95, 0.74, 0.3),
+        sun_height=_values(0.22),
+        stars=_values(0),
+        light=_values(1.08, 0.96, 0.78),
+        shade=_values(0.8, 0.78, 0.92),
+        skin=_values(1.02, 0.94, 0.86),
+    ),
+    SkyPalette(
+        air=_ramp("f0b8a0 94a4d0 4e86d2 2c62be 1e48a0 163480 102462"),
+        cloud=_ramp("1a2c70 24408c 3c5ca8 7880bc d8a8b4"),
+        sun=_values(0.5, 0.26, 0.1),
+        sun_height=_values(-0.05),
+        stars=_values(0.35),
+        light=_values(0.62, 0.68, 0.9),
+        shade=_values(0.4, 0.5, 0.8),
+        skin=_values(0.72, 0.72, 0.84),
+    ),
+    SkyPalette(
+        air=_ramp("e4eef2 c4dcee 9cc6ea 7cb0e2 689ed8 5a8ecc 5080c0"),
+        cloud=_ramp("70829e 8e9fba b6c3d6 dce2ea fbfaf4"),
+        sun=_values(0.3, 0.3, 0.24),
+        sun_height=_values(0.9),
+        stars=_values(0),
+        light=_values(1, 1, 1),
+        shade=_values(0.92, 0.97, 1.04),
+        skin=_values(1, 1, 1),
+    ),
 )
 
 
 def palette_at(weights: Plane) -> SkyPalette:
-    """A blend of the palettes of `HOURS`; the weights, [3], add up to 1."""
+    """A blend of the palettes of `HOURS`; the weights add up to 1."""
     return SkyPalette(
         *(
             np.einsum("h,h...->...", weights, np.stack([getattr(one, part.name) for one in _PALETTES]))
@@ -94,15 +135,21 @@ def sample_ramp(ramp: Plane, position: Plane) -> Plane:
 
 
 def hour_of(colours: Plane, highlights: float = 0.0) -> str:
-    """The time of day that the colours of a real sky suggest.
+    """The one of `HOURS` that the colours of a real sky suggest.
 
     Args:
         colours: RGB, [n, 3].
-        highlights: brightness of the brightest things in the frame; sunlit ones rule out twilight.
+        highlights: brightness of the brightest things on the ground; sunlit ones rule out twilight.
     """
-    brightness = float(np.quantile(colours.max(axis=1), 0.7))
-    warmth = float(np.quantile(colours[:, 0] - colours[:, 2], 0.8))
-    rosiness = float(np.quantile(colours[:, 0] - colours[:, 1], 0.8))
+    red, green, blue = colours.T
+    brightness, blueness = (float(np.quantile(part, 0.7)) for part in (colours.max(axis=1), blue - red))
+    warmth, rosiness = (float(np.quantile(red - other, 0.8)) for other in (blue, green))
     if brightness < 0.22:
         return "night"
-    return "dusk" if (brightness < 0.42 and highlights < 0.6) or warmth > 0.13 or rosiness > 0.09 else "day"
+    if warmth > 0.13:
+        return "golden hour" if brightness > 0.6 and rosiness < 0.2 else "dusk"
+    if rosiness > 0.06:
+        return "dawn" if brightness > 0.6 else "dusk"
+    if highlights < (0.4 if brightness < 0.42 else 0.3):
+        return "blue hour" if blueness > 0.08 else "dusk" if brightness < 0.42 else "overcast"
+    return "overcast" if blueness < 0.06 and brightness < 0.86 else "day"

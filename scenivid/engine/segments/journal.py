@@ -41,7 +41,7 @@ _PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
 _JOURNAL_FILE = "journal.json"
 _VERSION = 3
 """Version of the journal format; a run that began with another version can't be resumed."""
-_EFFECTS_VERSION = 2
+_EFFECTS_VERSION = 3
 """Version of the code that draws effects, stored as "drawing"; a journal without that key has version 1."""
 _LEGACY_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
 """The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
@@ -292,6 +292,8 @@ def _outdated_feature(target: Path, current: Fingerprint) -> str | None:
     effects = {name for name in ("faces", "only", "sky", "textures") if before.get(name) and now.get(name)}
     if effects & {"faces", "only"}:
         return "found and drew people"
+    if "sky" in effects:
+        return "painted skies"
     return "drew on non-square pixels" if effects and probe(current.source).sample_aspect != 1 else None
 
 

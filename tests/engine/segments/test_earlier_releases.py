@@ -61,9 +61,9 @@ def test_other_keyframes_or_none_are_refused_and_cost_no_work(tmp_path):
     assert _continues(tmp_path, begun)
 
 
-@pytest.mark.parametrize("effect", [{"faces": "anime"}, {"only": "people"}, {"glow": 0.5}])
+@pytest.mark.parametrize("effect", [{"faces": "anime"}, {"only": "people"}, {"sky": "day"}, {"glow": 0.5}])
 @pytest.mark.parametrize("earlier", [False, True])
-def test_people_that_an_earlier_release_drew_are_rendered_again(tmp_path, caplog, effect, earlier):
+def test_people_and_skies_that_an_earlier_release_drew_are_rendered_again(tmp_path, caplog, effect, earlier):
     settings = StylizeSettings(resume=True, **effect)
     _stop(tmp_path, settings)
     path = work_folder(tmp_path / "out.mp4") / "journal.json"
