@@ -7,6 +7,7 @@ from functools import cache
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
@@ -125,18 +126,18 @@ class Canvas:
             region *= keep
             region += sampled(plane * alpha)
 
-    def tint(self, left: int, top: int, cover: Plane, opacity: float, matrix: Plane) -> None:
+    def tint(self, left: int, top: int, cover: Plane, opacity: float, matrix: ArrayLike) -> None:
         """Blend a region of whole chroma pixels towards an affine function of its own colour.
 
         Args:
             cover: the weight of the new colour, 0..1, for the pixels from `left` and `top` on, [h, w].
             matrix: a row for each of Y, Cb and Cr: the factor of its own value, that of Y, and a constant.
         """
-        cover, matrix = (np.ascontiguousarray(part, np.float32) for part in (cover, matrix))
+        cover, rows = (np.ascontiguousarray(part, np.float32) for part in (cover, matrix))
         assert (
             min(left, top) >= 0 and top + len(cover) <= self.size[0] and left + cover.shape[1] <= self.size[1]
         )
-        _tint(self.luma, self.chroma, left, top, cover, float(opacity), matrix)
+        _tint(self.luma, self.chroma, left, top, cover, float(opacity), rows)
 
     def mix(self, other: Canvas, share: Plane | float) -> None:
         """Blend towards a canvas of the same format; `share` is 0..1, a number or [h, w] of any size."""

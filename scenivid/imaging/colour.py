@@ -94,7 +94,7 @@ def to_planes(rgb: Plane, matrix: Matrix, whole: bool = False) -> tuple[Plane, P
     Returns:
         Luma [H, W] and chroma, [2, H, W], or [2, ⌈H/2⌉, ⌈W/2⌉] of means of 2 × 2 pixels.
     """
-    luma, chroma = _to_planes(np.require(rgb, np.float32, "CW"), matrix.red, matrix.blue)
+    luma, chroma = _to_planes(np.require(rgb, np.float32, ["C", "W"]), matrix.red, matrix.blue)
     return luma, chroma if whole else np.stack([halve(plane) for plane in chroma])
 
 
@@ -125,7 +125,7 @@ def to_rgb(luma: Plane, chroma: Plane, matrix: Matrix, clamped: bool = False) ->
     # With an odd frame size, the last sample of subsampled chroma lies half outside the frame.
     is_half = chroma.shape[1:] == half_size(*luma.shape)
     height, width = (2 * chroma.shape[1], 2 * chroma.shape[2]) if is_half else luma.shape
-    luma, chroma = (np.require(plane, np.float32, "CW") for plane in (luma, chroma))
+    luma, chroma = (np.require(plane, np.float32, ["C", "W"]) for plane in (luma, chroma))
     return _to_rgb(
         luma, chroma, height, width, matrix.red, matrix.blue, *((0.0, 1.0) if clamped else (-1e9, 1e9))
     )

@@ -23,7 +23,7 @@ from typing import Any, TypeVar, cast
 import numpy as np
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
-_OPTIONS = {
+_OPTIONS: dict[str, Any] = {
     "error_model": "numpy",  # a check for division by zero would prevent vectorization
     # Approximate reciprocals are left out: they differ between vector and scalar code.
     "fastmath": {"nnan", "nsz", "contract", "reassoc"},
@@ -127,11 +127,11 @@ def _load_without_compiler(dispatcher: Any, signature: tuple[Any, ...]) -> bool:
     """
     try:
         from numba.core.compiler_lock import global_compiler_lock
-        from numba.core.runtime import rtsys
+        from numba.core.runtime.nrt import rtsys
 
         with global_compiler_lock:
             if signature not in dispatcher.overloads:
-                rtsys.initialize(dispatcher.targetctx)  # type: ignore[no-untyped-call]
+                rtsys.initialize(dispatcher.targetctx)
                 if (compiled := dispatcher._cache._load_overload(signature, dispatcher.targetctx)) is None:
                     return False
                 dispatcher.add_overload(compiled)
@@ -157,7 +157,7 @@ def pixelwise(function: _Function) -> _Function:
     def call(*arguments: Any) -> Any:
         (shape,) = {one.shape for one in arguments if isinstance(one, np.ndarray)}
         flat = (
-            np.require(one, np.float32, "CW").reshape(-1) if isinstance(one, np.ndarray) else float(one)
+            np.require(one, np.float32, ["C", "W"]).reshape(-1) if isinstance(one, np.ndarray) else float(one)
             for one in arguments
         )
         return compiled(*flat).reshape(shape)
@@ -196,6 +196,8 @@ class _Lerp4(_Helper):
 
         vector, lane, fused = ir.VectorType(ir.FloatType(), 4), ir.IntType(32), ("contract",)
 
+        pixel_type = types.UniTuple(types.float32, 4)  # type: ignore[no-untyped-call]
+
         def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
             def interpolate(pointer: Any, axes: int) -> Any:
                 if not axes:
@@ -218,7 +220,7 @@ class _Lerp4(_Helper):
             return context.make_tuple(builder, signature.return_type, lanes)
 
         def declare(context: Any, pixels: Any, start: Any, axes: Any) -> Any:
-            return types.UniTuple(types.float32, 4)(pixels, start, axes), generate
+            return pixel_type(pixels, start, axes), generate
 
         return intrinsic(declare)
 

@@ -104,8 +104,8 @@ def _warp_cubic(planes: Plane, more: Plane, flow: Plane, height: int, width: int
                 else:
                     for x in range(start, end):
                         u, v = shift[0, x] * scale_x, shift[1, x] * scale_y
-                        left, top = x + int(np.floor(u)), y + int(np.floor(v))
-                        row[x] = _sample_clamped(plane, left, top, shares[0, x], shares[1, x])
+                        column, line = x + int(np.floor(u)), y + int(np.floor(v))
+                        row[x] = _sample_clamped(plane, column, line, shares[0, x], shares[1, x])
                 start = end
             for x in range(width):
                 out[index, y, x] = row[x]

@@ -155,7 +155,7 @@ def _skin_shadow(
 
 def _facial_hair(parts: Parts, person: Person, tones: Array, unit: float) -> Array:
     """Where facial hair is solid. The parser includes stubble, so a moustache is told from it by colour."""
-    beard = 1.25 * person.full_beard * parts.probabilities[FACIAL_HAIR]
+    beard: Array = 1.25 * person.full_beard * parts.probabilities[FACIAL_HAIR]
     window = window_of(parts.probabilities[FACIAL_HAIR] > FAINT_BEARD[1], round(1.2 * unit))
     dense = ramp(person.beard_density, 0.25, 0.5) * (1 - person.full_beard)
     if window is None or not dense:

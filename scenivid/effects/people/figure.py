@@ -194,7 +194,7 @@ def _stubble_strokes(face: Face, half_width: float) -> Array:
     along = (centres - mesh[6]) * (0.7, 1)
     along /= np.linalg.norm(along, axis=1, keepdims=True) + 1e-6
     across, along = along[:, ::-1] * (half_width, -half_width), along * (0.052 + 0.014 * size)
-    return np.stack([centres - along, centres + across, centres + along, centres - across], 1)
+    return np.asarray(np.stack([centres - along, centres + across, centres + along, centres - across], 1))
 
 
 def shape_jaw(head: Cel, face: Face, amount: float) -> None:

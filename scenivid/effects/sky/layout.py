@@ -193,7 +193,7 @@ def _group(layout: SkyLayout, column: int, row: int) -> list[tuple[int, Cloud]]:
     elif kind == "fair":
         for level, count in ((0.14, 1.2), (0.3, 0.8), (0.52, 0.5), (0.78, 0.3)):
             for x in spread(count / size * vary(0.9, 1.6)):
-                width = size * (0.14 + 0.62 * level) * vary(0.6, 1.35)
+                width = size * (0.2 + 0.85 * level) * vary(0.6, 1.35)
                 add(
                     2,
                     "cumulus",

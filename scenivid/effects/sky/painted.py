@@ -24,6 +24,7 @@ Texture = NDArray[np.uint8]
 Window = tuple[int, int, int, int]
 """Left, top, right and bottom on the canvas, in texels; multiples of `_TILE`."""
 _TILE = 32
+_LEVEL = np.float32(1 / 255)
 _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
 _SPEEDS = {"stars": 0.0, "high": 0.0012, "low": 0.0035}
@@ -81,7 +82,9 @@ class PaintedSky:
         air = cv.split(cv.transform(_air(layout, palette, view), like.from_rgb))
         planes = [np.ascontiguousarray(view.spread(plane, coarse)) for plane in air]
         high = self._sample(layout, "high", view, drift_s, coarse)
-        luma, *chroma = (_over(plane, *high, *stops) for plane, stops in zip(planes, ramp.T, strict=True))
+        luma, *chroma = (
+            _over(plane, high[0], high[1], *stops) for plane, stops in zip(planes, ramp.T, strict=True)
+        )
         luma, shape = resize(luma, view.size), (view.size[0] // step, view.size[1] // step)
         if palette.stars > 0:
             stars, moon = self._sample(layout, "stars", view, 0.0, 1)
@@ -90,10 +93,10 @@ class PaintedSky:
         low = self._sample(layout, "low", view, drift_s, 1)
         small = [resize(plane, shape) for plane in low]
         chroma = [
-            _over(resize(plane, shape), *small, *stops)
+            _over(resize(plane, shape), small[0], small[1], *stops)
             for plane, stops in zip(chroma, ramp.T[1:], strict=True)
         ]
-        return Canvas(_over(luma, *low, *ramp[:, 0]), np.stack(chroma), like.matrix)
+        return Canvas(_over(luma, low[0], low[1], *ramp[:, 0]), np.stack(chroma), like.matrix)
 
     def _sample(self, layout: SkyLayout, layer: str, view: SkyView, drift_s: float, step: int) -> list[Plane]:
         """A layer's planes at every `step`-th pixel of the view."""
@@ -150,13 +153,10 @@ class PaintedSky:
                 min(y + len(tone), bottom),
             )
             if x0 < x1 and y0 < y1:
-                tone, opacity = (
-                    part[y0 - y : y1 - y, x0 - x : x1 - x] / np.float32(255) for part in (tone, opacity)
-                )
-                for plane, value in zip(
-                    planes[:, y0 - top : y1 - top, x0 - left : x1 - left], (tone, 1), strict=True
-                ):
-                    plane += (value - plane) * opacity
+                light, alpha = (part[y0 - y : y1 - y, x0 - x : x1 - x] * _LEVEL for part in (tone, opacity))
+                region = planes[:, y0 - top : y1 - top, x0 - left : x1 - left]
+                for plane, value in zip(region, (light, 1), strict=True):
+                    plane += (value - plane) * alpha
         self._sprites[key.layer] = sprites
         return list(planes)
 

@@ -62,9 +62,9 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     size = scene.small.shape[:2]
     if before is None:
         found, sure = _segment_within_bars(scene, segment)
-        water = _water(scene, segment, found) if sure else np.zeros_like(found)
         still = np.zeros_like(found)
-        return Presence(found, found, still, 0, sure, sure, 0.0, float(sure), water if water.any() else None)
+        calm = _water(scene, segment, found) if sure else still
+        return Presence(found, found, still, 0, sure, sure, 0.0, float(sure), calm if calm.any() else None)
     motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
     sampler = FlowSampler(cv.split(motion.flow), size)
     probability, latest = sampler.linear(before.probability), sampler.linear(before.latest)

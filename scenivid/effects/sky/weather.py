@@ -37,7 +37,7 @@ def read_weather(rgb: Plane, sky: Plane) -> Weather:
     if inside.sum() < 50:
         return Weather(np.zeros_like(sky), 0.0, 0.0, 0.0)
     rgb = cv.medianBlur(np.ascontiguousarray(rgb), 5)  # masts and twigs are no clouds
-    y, x = (part[inside] / max(sky.shape) for part in np.indices(sky.shape))
+    y, x = (part / max(sky.shape) for part in np.nonzero(inside))
     red, blue, luma = rgb[..., 0][inside], rgb[..., 2][inside], luma_of(rgb)[inside]
     # Clouds are redder than clear sky at any time of day. A smooth surface is fitted under them.
     terms, weights = np.stack([np.ones_like(x), x, y, x * x, y * y], 1), np.ones_like(x)
@@ -76,7 +76,8 @@ def trace_clouds(cloudiness: Plane, horizon: float, seed: int) -> tuple[Cloud, .
         left, top, width, height, area = boxes[index].tolist()
         if area < (0.016 * unit) ** 2:
             break
-        free, lobes = (depth * (labels == index))[top : top + height, left : left + width], []
+        free = (depth * (labels == index))[top : top + height, left : left + width]
+        lobes: list[tuple[float, float, float]] = []
         place = (
             seed + int(index),
             (left + width / 2 - cloudiness.shape[1] / 2) / unit,

@@ -100,7 +100,7 @@ class Composite(PooledStage):
         if part.skipped:
             return part
         assert part.result is not None
-        turn, waits = self._turns.pop(part.number, None) or (Turn(), False)
+        turn, waits = self._turns.pop(part.number, (Turn(), False))
         try:
             if waits:
                 turn.wait_for_earlier_frames()

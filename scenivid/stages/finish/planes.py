@@ -100,7 +100,12 @@ def finish_plane(
     gains = _gains(pad_to_even(stylized), pad_to_even(guide))
     fields = _fit(stylized, guide, gains, 1 / full_levels.scale, float(full_levels.offset))
     _write(
-        fields, np.require(full, None, "CW"), sharpening_radius(len(full) / len(guide)), out, out_levels, ink
+        fields,
+        np.require(full, None, ["C", "W"]),
+        sharpening_radius(len(full) / len(guide)),
+        out,
+        out_levels,
+        ink,
     )
 
 
@@ -117,8 +122,8 @@ def sharpening_radius(factor: float) -> int:
 def _write(fields: Plane, full: Plane, radius: int, out: Plane, levels: Levels, ink: Ink) -> None:
     line = _NO_PLANES if ink.line is None else np.ascontiguousarray(ink.line)[None]
     pen = line, _NO_PLANES if ink.halves is None else ink.halves, float(ink.amount), ink.tint, ink.shade
-    rounding, *limits = (0.5, 0.0, 255.0) if out.dtype == np.uint8 else (0.0, -1e9, 1e9)
-    _render(fields, full, *pen, radius, levels.scale, levels.offset + rounding, *limits, out)
+    rounding, low, high = (0.5, 0.0, 255.0) if out.dtype == np.uint8 else (0.0, -1e9, 1e9)
+    _render(fields, full, *pen, radius, levels.scale, levels.offset + rounding, low, high, out)
 
 
 @kernel

@@ -101,9 +101,9 @@ class TileSelector:
             warper.speed(resamplings.shape) * np.float32(BLOCK / MOVING_PX), 1
         )
         regions = self._grid.regions(*self._choose_tiles(lag, resamplings, current))
-        chosen = np.zeros(self._half, np.bool_)
+        chosen = np.zeros(self._half, np.float32)
         for region in self._grid.or_all(regions):
-            region.crop(chosen, 2)[:] = True
+            region.crop(chosen, 2)[:] = 1
         decay, weights = _inference_weights(warper.linear(self._decay), mix.keep, chosen)
         quarter = np.stack([resize(weight, keep.shape) for weight in weights])
         resamplings *= 1 - resize(quarter[0], resamplings.shape)
@@ -163,7 +163,7 @@ class TileSelector:
 
 
 @kernel
-def _inference_weights(decay: Plane, keep: Plane, chosen: NDArray[np.bool_]) -> tuple[Plane, Plane]:
+def _inference_weights(decay: Plane, keep: Plane, chosen: Plane) -> tuple[Plane, Plane]:
     """Return the new decay, and `TileUpdate.weights`, which are 0 where the model doesn't run."""
     height, width = keep.shape
     new_decay, weights = np.empty((height, width), np.float32), np.empty((2, height, width), np.float32)
