@@ -22,6 +22,7 @@ from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, hour_of
 from scenivid.effects.sky.pose import Pose
 from scenivid.effects.sky.view import SkyView
+from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import InputError
 
 HILLS = landscape(180, 320)
@@ -69,11 +70,17 @@ def blue_sky(height=360, width=640):
     return rgb, sky
 
 
-def test_a_cloud_is_painted_where_the_source_has_one():
+def test_a_cloud_is_painted_where_the_source_has_one_also_after_a_resume(tmp_path):
     rgb, _ = blue_sky()
     cloud = cv2.ellipse(np.zeros(rgb.shape[:2], np.float32), (160, 90), (90, 38), 0, 0, 360, 1, -1)
     rgb += cv2.GaussianBlur(cloud, (0, 0), 5)[..., None] * (0.92 - rgb)
-    red = drawn(Sky("day", by_colour), rgb)[0][..., 0]
+    first, resumed = Sky("day", by_colour), Sky("day", by_colour)
+    drawn(first, rgb)
+    save_states(first.state(), tmp_path / "states")
+    resumed.restore(load_states(tmp_path / "states"))
+    scene = Scene(canvas(rgb), canvas(rgb), cut=False)
+    resumed(scene)
+    red = scene.result.read()[..., 0]
     assert np.median(red[cloud > 0]) > np.median(red[:, ::-1][cloud > 0]) + 0.25
 
 

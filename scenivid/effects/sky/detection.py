@@ -33,10 +33,7 @@ def detect_sky(network: SkySegmenter, rgb: Plane) -> tuple[Plane, bool]:
     second *= cv.dilate(np.isin(regions, regions[0][regions[0] > 0]).view(np.uint8), None, iterations=2)
     scenery, luma = (1 - person) * (1 - second), luma_of(rgb)
     is_above = second[-len(second) // 3 :].mean() < 0.02 and scenery.mean() > 0.25 * second.mean()
-    if (
-        has_sky(second)
-        and is_above
-        and np.average(luma, weights=second) > 1.1 * np.average(luma, weights=scenery)
-    ):
-        return second, True
-    return probability, False
+    if not (has_sky(second) and is_above):
+        return probability, False
+    is_lighter = np.average(luma, weights=second) > 1.1 * np.average(luma, weights=scenery)
+    return (second, True) if is_lighter else (probability, False)

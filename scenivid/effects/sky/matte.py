@@ -1,6 +1,6 @@
 """The sky's matte at full resolution, from the segmenter's coarse probability and the source's colours.
 
-Deep inside the sky, everything is sky except thin dark structures such as wires. Near its border, a pixel is
+Deep inside the sky, everything is sky except wires, poles and lettering. Near its border, a pixel is
 sky to the extent that it has the local sky colour, which keeps twigs and hair and opens gaps in foliage.
 Where sky and foreground have the same colour, the segmenter decides.
 """
@@ -95,12 +95,8 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     used = min(total, -(-(int(found[-1]) + side // 20) // 8) * 8) if len(found) else 0
     if not used:
         return None
-    fields = _fields(
-        small[:used],
-        probability[:used] * (1 - _poles(small[:used], probability[:used], side)),
-        side,
-        source.from_rgb,
-    )
+    small, probability = small[:used], probability[:used]
+    fields = _fields(small, probability * (1 - _poles(small, probability, side)), side, source.from_rgb)
     if fields is None:
         return None
     last = int(np.flatnonzero(fields.most.max(axis=1) > 0)[-1])
@@ -170,20 +166,16 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
         fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most` and `same`, of all rows.
     """
     rows, width = luma.shape
-    out, tints, resized = (
-        np.empty((rows, width), np.float32),
-        resizer(tint, rows, width),
-        resizer(fields, height, width),
-    )
+    out = np.empty((rows, width), np.float32)
+    tints, resized = resizer(tint, rows, width), resizer(fields, height, width)
     for y in range(rows):
         field, chroma = resized_row(resized, y), resized_row(tints, y)
         for x in range(width):
             alike = (field[1, x] - chroma[0, x] - abs(luma[y, x] - field[0, x])) * field[2, x]
             level = np.float32(around[y, x])
             darkness = (level - 255.0 * luma[y, x]) / min(level + 20.0, 255.0)
-            plain = clamp(
-                1.0 - 2.3 * (darkness - _WIRE - _CLOUDY * max(field[5, x] - 2.0 * _NOISE, 0.0)), 0.0, 1.0
-            )
+            threshold = _WIRE + _CLOUDY * max(field[5, x] - 2.0 * _NOISE, 0.0)
+            plain = clamp(1.0 - 2.3 * (darkness - threshold), 0.0, 1.0)
             out[y, x] = clamp(alike, plain * field[3, x], 1.0) * field[4, x]
     return out
 

@@ -101,57 +101,42 @@ class PaintedSky:
     def _sample(self, layout: SkyLayout, layer: str, view: SkyView, drift_s: float, step: int) -> list[Plane]:
         """A layer's planes at every `step`-th pixel of the view."""
         view = replace(view, across=view.across - np.float32(layout.wind * _SPEEDS[layer] * drift_s))
-        key = _PlateKey(
-            layout, layer, view.density / step, view.pose.turn, 2 * max(1, round(view.density / view.unit))
-        )
+        grain = 2 * max(1, round(view.density / view.unit))
+        key = _PlateKey(layout, layer, view.density / step, view.pose.turn, grain)
         left, top, right, bottom = window = _window(view, key.density)
         with self._painting:
-            plate = self._plates.get(layer)
-            if plate is None or plate.key != key or not plate.covers(window):
-                more = (
-                    0 if plate is None or plate.key != key else round(_MARGIN * key.density / _TILE) * _TILE
-                )
-                wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
-                planes = (
-                    _stars(layout, wider, key.density, key.turn)
-                    if layer == "stars"
-                    else self._clouds(key, wider)
-                )
-                plate = self._plates[layer] = _Plate(key, wider, planes)
+            plate = self._plate(key, window)
         # Coordinates are relative to the view's own window, so that rounding doesn't depend on the cache.
         x, y = left - plate.window[0], top - plate.window[1]
         across = view.spread(view.across * key.density - left - 0.5, step)
         down = view.spread(view.down * key.density - top - 0.5, step)
+        parts = (plane[y : y + bottom - top, x : x + right - left] for plane in plate.planes)
         planes = [
-            cv.remap(
-                plane[y : y + bottom - top, x : x + right - left],
-                across,
-                down,
-                cv2.INTER_LINEAR,
-                borderMode=cv2.BORDER_REPLICATE,
-            )
-            for plane in plate.planes
+            cv.remap(one, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE) for one in parts
         ]
-        return (
-            [plane * view.spread(view.detail, step) for plane in planes] if view.detail.min() < 1 else planes
-        )
+        return planes if view.detail.min() == 1 else [one * view.spread(view.detail, step) for one in planes]
+
+    def _plate(self, key: _PlateKey, window: Window) -> _Plate:
+        """The cached plate of a layer, painted anew unless it covers the window."""
+        plate, (left, top, right, bottom) = self._plates.get(key.layer), window
+        if plate is None or plate.key != key or not plate.covers(window):
+            more = round(_MARGIN * key.density / _TILE) * _TILE if plate and plate.key == key else 0
+            wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
+            planes = _stars(key, wider) if key.layer == "stars" else self._clouds(key, wider)
+            plate = self._plates[key.layer] = _Plate(key, wider, planes)
+        return plate
 
     def _clouds(self, key: _PlateKey, window: Window) -> list[Plane]:
         left, top, right, bottom = window
         planes, sprites = np.zeros((2, bottom - top, right - left), np.float32), {}
+        cached = self._sprites.get(key.layer, {})
         bounds = left / key.density, top / key.density, right / key.density, bottom / key.density
         for cloud in clouds_in(key.layout, bounds, key.turn, key.layer == "high"):
             x, y = (key.grain * round(side * key.density / key.grain) for side in cloud.bounds[:2])
             name = replace(cloud, x=0.0), key.density, math.copysign(1, key.layout.sun)
-            tone, opacity = sprites[name] = self._sprites.get(key.layer, {}).get(name) or _sprite(
-                *name, key.grain
-            )
-            x0, y0, x1, y1 = (
-                max(x, left),
-                max(y, top),
-                min(x + tone.shape[1], right),
-                min(y + len(tone), bottom),
-            )
+            tone, opacity = sprites[name] = cached.get(name) or _sprite(*name, key.grain)
+            x0, x1 = max(x, left), min(x + tone.shape[1], right)
+            y0, y1 = max(y, top), min(y + len(tone), bottom)
             if x0 < x1 and y0 < y1:
                 light, alpha = (part[y0 - y : y1 - y, x0 - x : x1 - x] * _LEVEL for part in (tone, opacity))
                 region = planes[:, y0 - top : y1 - top, x0 - left : x1 - left]
@@ -168,9 +153,8 @@ def _over(plane: Plane, tone: Plane, alpha: Plane, a: float, b: float, c: float,
     for i in range(len(out)):
         position, share = 4.0 * tone[i], alpha[i]
         colour = a * share + (b - a) * min(position, share) + (c - b) * clamp(position - share, 0.0, share)
-        colour += (d - c) * clamp(position - 2.0 * share, 0.0, share) + (e - d) * max(
-            position - 3.0 * share, 0.0
-        )
+        colour += (d - c) * clamp(position - 2.0 * share, 0.0, share)
+        colour += (e - d) * max(position - 3.0 * share, 0.0)
         out[i] = plane[i] * (1.0 - share) + colour
     return out
 
@@ -218,9 +202,9 @@ def _air(layout: SkyLayout, palette: SkyPalette, view: SkyView) -> Plane:
     return np.asarray(palette.air[-1] + view.detail[..., None] * (rgb - palette.air[-1]), np.float32)
 
 
-def _stars(layout: SkyLayout, window: Window, density: float, turn: int) -> list[Plane]:
+def _stars(key: _PlateKey, window: Window) -> list[Plane]:
     """The brightness of the stars, and that of the moon, in a window."""
-    left, top, right, bottom = window
+    (left, top, right, bottom), layout, density, turn = window, key.layout, key.density, key.turn
     image, moon = np.zeros((2, bottom - top, right - left), np.uint8)
     for column in range(math.floor(left / density - 1), math.ceil(right / density + 1)):
         place = (column + turn // 2) % turn - turn // 2

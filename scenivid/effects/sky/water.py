@@ -28,11 +28,10 @@ def find_water(rgb: Plane, sky: Plane, segment: Callable[[Plane], Plane]) -> Pla
     water = resize(segment(np.ascontiguousarray(rgb[::-1]))[::-1], sky.shape) * (1 - sky)
     above, below = sky > 0.8, water > 0.8
     if above.any() and below.mean() > _LEAST_AREA and below.sum() > 0.6 * (water > 0.3).sum():
-        (light, hue), (sky_light, sky_hue) = (
-            (one.sum(), one / (one.sum() + 0.05)) for one in (rgb[below].mean(0), rgb[above].mean(0))
-        )
+        mirrored, direct = rgb[below].mean(0), rgb[above].mean(0)
+        hues = mirrored / (mirrored.sum() + 0.05) - direct / (direct.sum() + 0.05)
         is_lower = np.nonzero(below)[0].min() > np.quantile(np.nonzero(above)[0], 0.9)
-        if is_lower and light < 0.85 * sky_light and np.abs(hue - sky_hue).sum() < 0.18:
+        if is_lower and mirrored.sum() < 0.85 * direct.sum() and np.abs(hues).sum() < 0.18:
             return np.asarray(water, np.float32)
     return np.zeros_like(sky)
 
@@ -55,19 +54,13 @@ def reflect(
     if height - top < 4:
         return
     # The ripples are the source's fine detail, and so is whatever stands in the water or is mirrored in it.
-    luma, weight = source.luma[top:], smoothstep(water, 0.3, 0.8)
-    mean = wide_blur(luma_of(small) * weight, len(water) / 25) / (wide_blur(weight, len(water) / 25) + 1e-4)
+    luma, light, weight = source.luma[top:], luma_of(small), smoothstep(water, 0.3, 0.8)
+    mean = wide_blur(light * weight, len(water) / 25) / (wide_blur(weight, len(water) / 25) + 1e-4)
     mean, cover = (resize(plane, result.size)[top:] for plane in (mean, weight))
     ripples = gaussian_blur(luma, height / 1000 + 0.3) - wide_blur(luma, height / 120)
     cover = cover * smoothstep((luma + 0.03) / (mean + 0.03), 0.5, 0.8)
-    gain = 0.35 + 0.55 * min(
-        float(
-            (luma_of(small) * weight).sum()
-            / weight.sum()
-            / (luma_of(small)[above >= above.max() / 2].mean() + 0.01)
-        ),
-        1,
-    )
+    reflectance = np.average(light, weights=weight) / (light[above >= above.max() / 2].mean() + 0.01)
+    gain = np.float32(0.35 + 0.55 * min(reflectance, 1))
     down = (2 * axis - 1 - np.arange(top, height, dtype=np.float32))[:, None] + _RIPPLE * height * ripples
     across = np.arange(result.size[1], dtype=np.float32) + 0.6 * _RIPPLE * height * ripples
     for plane, painted, size in zip(
@@ -75,5 +68,5 @@ def reflect(
     ):
         part = plane[top // size :]
         x, y = (resize(np.asarray(place, np.float32), part.shape) / size for place in (across, down))
-        mirrored = cv.remap(painted, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT) * np.float32(gain)
+        mirrored = cv.remap(painted, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT) * gain
         part[:] = blend(part, mirrored + ripples if plane is result.luma else mirrored, cover, 0.85)

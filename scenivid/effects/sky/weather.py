@@ -51,16 +51,11 @@ def read_weather(rgb: Plane, sky: Plane) -> Weather:
     excess, field = np.minimum(excess, 2 * (red - terms @ fit)), np.zeros_like(sky)
     field[inside] = excess = excess * (red > np.quantile(red, 0.25))
     level = max(_DISTINCT, 0.4 * float(np.quantile(excess, 0.97)))
-    cloudiness = smoothstep(blur_within(field, inside.astype(np.float32), 2.0), 0.8 * level, 1.2 * level) * (
-        sky > 0.3
-    )
+    field = blur_within(field, inside.astype(np.float32), 2.0) * (sky > 0.3)
+    cloudiness = smoothstep(field, 0.8 * level, 1.2 * level)
 
     saturation = np.quantile((blue - red) / (blue + 0.02), 0.9)
-    slope = (
-        np.polyfit(x, luma - np.polyval(np.polyfit(y, luma, 1), y), 1)[0]
-        if np.ptp(x) * np.ptp(y) > 0
-        else 0.0
-    )
+    slope = np.linalg.lstsq(terms[:, :3], luma, rcond=1e-4)[0][1]
     brightest = x[luma >= np.quantile(luma, 0.97)].mean() * max(sky.shape) / sky.shape[1]
     sun = 0.0 if abs(slope) < 0.02 else np.sign(slope) * max(abs(2 * brightest - 1), 0.2)
     blueness = round(float(np.clip(saturation / 0.7, 0, 1)), 2)
@@ -78,11 +73,8 @@ def trace_clouds(cloudiness: Plane, horizon: float, seed: int) -> tuple[Cloud, .
             break
         free = (depth * (labels == index))[top : top + height, left : left + width]
         lobes: list[tuple[float, float, float]] = []
-        place = (
-            seed + int(index),
-            (left + width / 2 - cloudiness.shape[1] / 2) / unit,
-            (top + height - horizon) / unit,
-        )
+        x, y = (left + (width - mask.shape[1]) / 2) / unit, (top + height - horizon) / unit
+        place = seed + int(index), x, y
         if free.max() < max(0.012 * unit, 0.02 * width, 2.5):
             clouds.append(Cloud("stratus", *place, 1.7 * width / unit, max(1.8 * height, 0.2 * width) / unit))
             continue

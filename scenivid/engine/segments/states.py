@@ -43,6 +43,7 @@ _CLASSES = {
     "Track": "scenivid.effects.people.tracking.FaceTrack",
     "View": "scenivid.effects.people.geometry.View",
     "Warp": "scenivid.effects.people.history.Warp",
+    "Cloud": "scenivid.effects.sky.clouds.Cloud",
     "Layout": "scenivid.effects.sky.layout.SkyLayout",
     "Pose": "scenivid.effects.sky.pose.Pose",
     "Presence": "scenivid.effects.sky.presence.Presence",
