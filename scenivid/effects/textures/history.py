@@ -31,7 +31,7 @@ class TextureMotion:
     flow: Plane
     """(u, v), [h, w, 2]."""
     pan: tuple[float, float]
-    """The camera's share in it, as one translation."""
+    """The part of it that the camera causes, as one translation."""
 
     @classmethod
     def of(cls, motion: PlaneMotion | None, grey: Grey, previous: Grey) -> TextureMotion:
@@ -109,7 +109,7 @@ def _detail(grey: Grey) -> Plane:
 
 
 def _camera(motion: PlaneMotion, flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:
-    """The camera's share in a flow, on a coarse grid, [h, w, 2], and its mean where the image shows it."""
+    """The part of a flow that the camera causes, on a coarse grid, [h, w, 2], and its mean translation."""
     height, width = detail.shape
     if min(height, width) <= 24:
         return np.zeros((1, 1, 2), np.float32), [0.0, 0.0]

@@ -21,7 +21,7 @@ class FailurePolicy:
     notes: list[str]
 
     def report(self, part: Part, index: int, stylizer: Stylizer) -> None:
-        """Add a note on a failed frame of the part, or raise InputError if the run must stop."""
+        """Add a note on the failed frame at `index` of a batch, or raise InputError if the run must stop."""
         where = f"frame {part.number + index + 1} (at {float(part.source.pts[index]):.3f} s)"
         problem = f"{where}: the style {stylizer.card.name} produced NaN or infinite values"
         if self.on_error == "stop":

@@ -81,7 +81,9 @@ class StyleMetrics:
 def measure(
     photos: Path, anime: Path, styles: Mapping[str, Path], augment: Augment, count: int
 ) -> list[StyleMetrics]:
-    """Measure the photographs, each style's output for them, and a second set of crops of the target style.
+    """Measure how far each style's output is from the anime images.
+
+    The photographs themselves and other crops of the anime images are measured too, as baselines.
 
     Args:
         styles: name to style file.

@@ -81,7 +81,9 @@ class Distiller(nn.Module):
 
 
 def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list[Pixels]]) -> PostProcessing:
-    """Fit a colour grade and target texture to the teacher or examples; `pairs` may be recoloured in place.
+    """Fit the colour grade, the cel shading and the flattening of a style to its teacher or its examples.
+
+    With both, the targets in `pairs` are recoloured in place to the palette of the examples.
 
     Raises:
         DataError: `examples` has no usable image.

@@ -103,7 +103,7 @@ def make_views(values: Mapping[str, Any], meter: Meter) -> None:
 
 
 def reuse_originals(values: Mapping[str, Any], folder: Path) -> bool:
-    """Return whether a job's source and result are playable already, and if so ensure views.json exists."""
+    """Let the web UI play a job's source and result without transcoding, if a browser can; False if not."""
     if (folder / VIEWS).is_file():
         return True
     views = {}
