@@ -25,8 +25,6 @@ from torch import Tensor
 
 import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
-from scenivid.perception.distances import kernel_distance
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.perceptual import PairDistance, load_lpips
 from scenivid.styles.stylizer import stylize_images
 from scenivid.styles.zoo import load_style
@@ -34,7 +32,7 @@ from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
 from scenivid.training.run.log import grid
 from scenivid.training.stylegan.network import load_generator
-from scenivid.training.stylegan.realism import embed, sample
+from scenivid.training.stylegan.realism import sample
 
 Pixels = NDArray[np.uint8]
 SIDE = 64
@@ -53,7 +51,10 @@ _SHEET_COLUMNS, _SHEET_CELL_PX, _SHEET_LABEL_PX = 8, 2 * SIDE, 130
 
 
 def prepare(photos: Path, out: Path) -> None:
-    """Split the photos into four disjoint sets: photos/, paintings/, pairs/ and heldout/."""
+    """Split the photos into the disjoint photos/, paintings/, pairs/ and heldout/.
+
+    identity/ pairs each image of photos/ with itself.
+    """
     rng = np.random.default_rng(0)
     files = sorted(photos.glob("*.jpg"))
     if len(files) < 2 * (HELD_OUT + PAIRS):
@@ -124,7 +125,7 @@ def measure_translators(data: Path, runs: Path, lpips: PairDistance) -> dict[str
     return {"photo": photos, "truth": truth} | {arm: seeds[0] for arm, seeds in outputs.items()}
 
 
-def measure_finetunes(data: Path, runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
+def measure_finetunes(runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
     """Print the fine-tuned generators' table, and return their samples of the same latents by row."""
     files = {name: runs / name / "stylegan2.pt" for name in ("stylegan", *FINETUNES)}
     samples = {
@@ -137,16 +138,12 @@ def measure_finetunes(data: Path, runs: Path, lpips: PairDistance) -> dict[str, 
     source = samples["stylegan"]
     truth = _to_tensor(stylize(list((255 * source).round().byte().permute(0, 2, 3, 1).numpy())))
     rows = {"stylegan": source, "stylegan, stylized": truth} | samples
-    effnet, segmenter = load_efficientnet(), open_segmenter("clusters", _CPU)
-    paintings = embed(_read_folder(data / "paintings"), effnet, 2 * SIDE)
-    print(
-        "\n| | LPIPS within a pair | Agreement | KD-EffNet × 1000 | LPIPS to truth |\n|---|--:|--:|--:|--:|"
-    )
+    segmenter = open_segmenter("clusters", _CPU)
+    print("\n| | LPIPS within a pair | Agreement | LPIPS to truth |\n|---|--:|--:|--:|")
     for name, images in rows.items():
         agreement = mean(score.agreement for score in score_pairs(segmenter, source, images))
-        distance = 1000 * kernel_distance(embed(images, effnet, 2 * SIDE), paintings)
-        scores = (_mean_lpips(lpips, images, source), agreement, distance, _mean_lpips(lpips, images, truth))
-        print(format_row(name, [scores], (3, 2, 0, 3)))
+        scores = (_mean_lpips(lpips, images, source), agreement, _mean_lpips(lpips, images, truth))
+        print(format_row(name, [scores], (3, 2, 3)))
     return rows
 
 
@@ -158,13 +155,12 @@ def write_sheet(rows: dict[str, Tensor], path: Path) -> None:
     for index, name in enumerate(rows):
         position = (6, (index + 0.5) * (_SHEET_CELL_PX + 2))
         ImageDraw.Draw(sheet).text(position, name, "black", anchor="lm", font_size=14)
-    sheet.save(path, quality=88)
+    sheet.save(path, quality=75)
 
 
 def _mean_lpips(lpips: PairDistance, images: Tensor, reference: Tensor) -> float:
-    return float(
-        torch.cat([lpips(*pair) for pair in zip(images.split(8), reference.split(8), strict=True)]).mean()
-    )
+    batches = zip(torch.split(images, 8), torch.split(reference, 8), strict=True)
+    return float(torch.cat([lpips(*batch) for batch in batches]).mean())
 
 
 def _warp(image: Pixels, rng: np.random.Generator) -> Pixels:
@@ -215,7 +211,7 @@ def main() -> None:
     lpips = load_lpips("vgg")
     with torch.no_grad():
         rows = measure_translators(args.data, args.runs, lpips)
-        rows |= measure_finetunes(args.data, args.runs, lpips)
+        rows |= measure_finetunes(args.runs, lpips)
     if args.sheet:
         write_sheet(rows, args.sheet)
 
