@@ -36,19 +36,16 @@ RAFT_SMALL = _torchvision(
     "FlyingChairs, FlyingThings3D",
 )
 VGG19 = _torchvision("vgg19", "vgg19-dcbb9e9d.pth", "content loss of the paper's fine-tuning")
-VGG16 = replace(
-    _torchvision("vgg16", "vgg16-397923af.pth", "LPIPS as a training loss, and as a metric of images"),
-    alternative="vgg16-timm",
-)
+_VGG16 = _torchvision("vgg16", "vgg16-397923af.pth", "LPIPS as a training loss, and as a metric of images")
 VGG16_TIMM = PublishedWeights(
     "vgg16-timm",
     "https://huggingface.co/timm/vgg16.tv_in1k/resolve/main/model.safetensors",
     "vgg16.tv_in1k.safetensors",
     "57b026918159a6bf9faf8405c3a551903768e7138989d9c6224a14227203fad8",
-    VGG16.licence,
-    "timm's copy of vgg16; either of the two is enough",
-    alternative="vgg16",
+    _VGG16.licence,
+    "timm's copy of vgg16, used if that is unavailable",
 )
+VGG16 = replace(_VGG16, alternative=VGG16_TIMM)
 ALEXNET = _torchvision("alexnet", "alexnet-owt-7be5be79.pth", "LPIPS as a metric")
 DEEPLAB = _torchvision(
     "deeplab",
@@ -140,11 +137,6 @@ GROUPS = {
     "scenimefy": (SHINKAI,),
 }
 """Names that select several entries."""
-
-
-def sources(weights: PublishedWeights) -> tuple[PublishedWeights, ...]:
-    """The entries that can supply these weights, in order of preference."""
-    return (weights, entry(weights.alternative)) if weights.alternative else (weights,)
 
 
 def entries(name: str) -> tuple[PublishedWeights, ...]:

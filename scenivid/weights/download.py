@@ -23,7 +23,6 @@ from urllib.parse import urlsplit
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
-from scenivid.weights.catalogue import sources
 from scenivid.weights.connection import Urlopen, failure_reason, mirror_url, offline
 from scenivid.weights.entry import PublishedWeights
 
@@ -114,13 +113,13 @@ def download_lock(path: Path) -> Iterator[None]:
 
 def _fetch_any_source(weights: PublishedWeights, download: bool) -> PublishedWeights:
     """Return a source of these weights that is cached, or else the first one that can be downloaded."""
-    for source in sources(weights):
+    for source in weights.sources:
         if source.is_cached:
             return source
     if not download:
         raise CheckpointError(f"{weights.name} is not cached: {_advice(weights)}")
     errors = []
-    for source in sources(weights):
+    for source in weights.sources:
         try:
             with download_lock(source.path):
                 if not source.is_cached:  # another process may have fetched it meanwhile

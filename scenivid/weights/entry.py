@@ -25,8 +25,13 @@ class PublishedWeights:
     """For a folder, the names of its files, relative to `url` and to `file`. "a|b" means either a or b."""
     commercial: bool | None = None
     """Whether the licence allows commercial use; None if that is unclear."""
-    alternative: str = ""
-    """Name of an entry with the same tensors from another host, used if this one is unavailable."""
+    alternative: PublishedWeights | None = None
+    """An entry with the same tensors from another host, used if this one is unavailable."""
+
+    @property
+    def sources(self) -> tuple[PublishedWeights, ...]:
+        """The entries that can supply these weights, in order of preference."""
+        return (self, self.alternative) if self.alternative else (self,)
 
     @property
     def path(self) -> Path:

@@ -14,7 +14,7 @@ import torch
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
-from scenivid.weights import catalogue, download
+from scenivid.weights import download
 from scenivid.weights.connection import mirror_url
 from scenivid.weights.download import PublishedWeights, fetch_published, load_published, retrieve
 
@@ -227,17 +227,15 @@ def test_a_mirror_replaces_only_hub_urls(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.fixture
-def alternative(weights: PublishedWeights, monkeypatch: pytest.MonkeyPatch) -> PublishedWeights:
-    """A second source of `weights`, in the catalogue as "copy"."""
-    copy = replace(weights, name="copy", url=weights.url.replace("toy.bin", "copy.bin"), file="copy.bin")
-    monkeypatch.setattr(catalogue, "CATALOGUE", (copy,))
-    return copy
+def alternative(weights: PublishedWeights) -> PublishedWeights:
+    """A second source of `weights`."""
+    return replace(weights, name="copy", url=weights.url.replace("toy.bin", "copy.bin"), file="copy.bin")
 
 
 def test_the_alternative_is_downloaded_if_the_first_source_fails_and_is_then_enough(
     server: Server, weights: PublishedWeights, alternative: PublishedWeights
 ) -> None:
-    weights, server.refusals = replace(weights, alternative="copy"), {"toy.bin": 403}
+    weights, server.refusals = replace(weights, alternative=alternative), {"toy.bin": 403}
     assert fetch_published(weights) == alternative.path and server.asked == 2
     assert load_published(weights, _read, download=False) == (alternative.path, CONTENT)
     alternative.path.write_bytes(b"damaged")
@@ -247,7 +245,7 @@ def test_the_alternative_is_downloaded_if_the_first_source_fails_and_is_then_eno
 def test_the_first_source_is_preferred_and_an_error_names_both(
     server: Server, weights: PublishedWeights, alternative: PublishedWeights
 ) -> None:
-    weights, server.refusals = replace(weights, alternative="copy"), {"toy.bin": 403, "copy.bin": 404}
+    weights, server.refusals = replace(weights, alternative=alternative), {"toy.bin": 403, "copy.bin": 404}
     with pytest.raises(CheckpointError, match=r"toy\.bin; alternatively, .*copy\.bin"):
         fetch_published(weights)
     server.refusals = {}

@@ -11,7 +11,6 @@ from typing import TypeVar
 
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.training.stylegan.network import StyleGAN2Params
-from scenivid.weights.catalogue import sources
 from scenivid.weights.download import fetch_all
 from scenivid.weights.entry import PublishedWeights
 
@@ -61,7 +60,7 @@ def fetch_weights(required: Iterable[RequiredWeights]) -> None:
 def report_missing_weights(required: Iterable[RequiredWeights]) -> None:
     """For a dry run: report the weights that are missing."""
     for published, user_file in required:
-        is_cached = any(source.is_cached for source in sources(published))
+        is_cached = any(source.is_cached for source in published.sources)
         if not (user_file.exists() if user_file is not None else is_cached):
             location = (
                 user_file
