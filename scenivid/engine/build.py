@@ -199,7 +199,7 @@ def _list_stages(
             stages.append(Deflicker(backend, plan.consistency))
     if plan.motion and plan.motion.interval > 1:
         stages.append(Interpolate(plan.format.inference_size))
-    stages.append(Finish(backend, plan.blend, plan.ink))
+    stages.append(Finish(backend, plan.blend, plan.ink, workers))
     if composite is not None:
         stages.append(composite)
     if plan.motion and plan.motion.twos:

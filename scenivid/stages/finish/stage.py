@@ -21,6 +21,7 @@ class Finish(Stage):
     """Weight of the stylized frame in the result, 0 to 1; the rest is the source."""
     ink: float
     """Darkness of the outlines, 0 to 1."""
+    workers: int = 1
     name: str = "finish"
 
     def __call__(self, part: Part) -> Part:
