@@ -19,12 +19,6 @@ class Effects:
 
     sky: str | Path | None = None
     """'auto', 'day', 'dusk', 'night' or an image file; None keeps the source's sky."""
-    sky_seed: int = 0
-    """0 composes the sky from the source's weather, and any other number at random."""
-    sky_drift: float = 1.0
-    """The speed of the clouds, relative to the usual one."""
-    sky_eager: bool = False
-    """Whether a doubtful sky is replaced too."""
     glow: float = 0.0
     """Strength of bloom and diffusion, 0..1."""
     faces: float = 0.0
@@ -37,6 +31,12 @@ class Effects:
     """The medium that is imitated: screentone, watercolour, film and so on."""
     grade: Callable[[Any], Any] | None = None
     """The part of the style's colour grade that its model doesn't apply: sRGB to sRGB, float32 [3, h, w]."""
+    sky_seed: int = 0
+    """0 composes the sky from the source's weather, and any other number at random."""
+    sky_drift: float = 1.0
+    """The speed of the clouds, relative to the usual one."""
+    sky_eager: bool = False
+    """Whether a doubtful sky is replaced too."""
 
     @property
     def draws(self) -> bool:

@@ -41,6 +41,7 @@ def list_(check: bool, as_json: bool) -> None:
     if as_json:
         files = [
             {**vars(entry), "path": str(download_path(entry)), "here": is_downloaded(entry)}
+            | {"alternative": entry.alternative and entry.alternative.name}
             for entry in CATALOGUE
         ]
         wheels = [

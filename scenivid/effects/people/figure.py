@@ -184,7 +184,8 @@ def _stubble_strokes(face: Face, half_width: float) -> Array:
     mouth = curve(mesh[LIP_BOTTOM])
 
     def spaced(path: Array, count: int, margin: float) -> Array:
-        return path[np.linspace(margin * len(path), (1 - margin) * len(path) - 1, count).astype(int)]
+        points: Array = path[np.linspace(margin * len(path), (1 - margin) * len(path) - 1, count).astype(int)]
+        return points
 
     rows = [mix(spaced(mouth, count, 0), spaced(jaw, count, 0.08), share) for share, count in _STUBBLE_ROWS]
     rows.append(spaced(lip, 10, 0.02) + 0.42 * (mesh[2] - mesh[0]))

@@ -15,6 +15,7 @@ from synthetic_shots import add_bars, scene, shot, title_card, write_video
 
 from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
+from scenivid.machine import locks
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.images import decode, scan
 from scenivid.training.prepare import run as program
@@ -231,5 +232,5 @@ def test_the_command_line_takes_inputs(
 def test_two_runs_never_write_one_folder(inputs: Path, tmp_path: Path) -> None:
     from scenivid.errors import OutputError
 
-    with program._lock_folder(tmp_path / "out"), pytest.raises(OutputError, match="another run"):
+    with locks.hold(tmp_path / "out" / ".lock"), pytest.raises(OutputError, match="another run"):
         run(recipe_for(inputs), tmp_path / "out")
