@@ -68,7 +68,7 @@ class Sky:
     ) -> None:
         """Prepare the sky that `sky` names: 'auto', one of `HOURS`, or an image file.
 
-        The last three arguments are `--sky-seed`, `--sky-drift` and `--sky-detect eager`.
+        The last three arguments are the fields `sky_seed`, `sky_drift` and `sky_eager` of `Effects`.
 
         Raises:
             InputError: the image can't be used.
