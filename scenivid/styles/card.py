@@ -12,7 +12,7 @@ from typing import Any
 
 from safetensors import SafetensorError, safe_open
 
-from scenivid.errors import CheckpointError, ConfigError
+from scenivid.errors import CheckpointError, ConfigError, MissingCardError
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
 KEY = "scenivid"
@@ -85,7 +85,7 @@ def read_card(path: Path | str) -> ModelCard:
     with open_safetensors(path) as file:
         metadata = file.metadata() or {}
     if KEY not in metadata:
-        raise CheckpointError(
+        raise MissingCardError(
             f"{path} is a safetensors file without a scenivid model card; `scenivid styles import` can "
             "convert only Scenimefy generators"
         )

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from safetensors.numpy import save
 
-from scenivid.errors import CheckpointError
+from scenivid.errors import CheckpointError, MissingCardError
 from scenivid.machine.atomic import atomic_write
 from scenivid.styles.card import ModelCard, card_metadata, is_pickle, read_card
 from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
@@ -45,7 +45,7 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
     try:
         card = read_card(path)
     except CheckpointError as exc:
-        if not _is_pickled(path) and "without a scenivid model card" not in str(exc):
+        if not _is_pickled(path) and not isinstance(exc, MissingCardError):
             raise
         card = None
     if card is not None and find_spec("torch") is None and load_without_torch(path, "fp32", 1.0) is not None:
