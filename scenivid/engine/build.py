@@ -21,7 +21,7 @@ from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
-from scenivid.stages.analyse.stage import Analyse
+from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish, PassThrough
@@ -179,6 +179,8 @@ def _list_stages(
     stages: list[Stage] = [
         Analyse(backend, plan.motion, models.estimator, effort, is_prestylized, plan.step_motion)
     ]
+    if plan.motion and not plan.tensors:
+        stages.append(EstimateFlow(workers))
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))

@@ -53,6 +53,11 @@ class Chain:
         return self.backend.format.layout is not None
 
     @property
+    def stages_by_name(self) -> dict[str, Stage]:
+        """Of stages that share a name, this has the first, which holds their state."""
+        return {stage.name: stage for stage in reversed(self.stages)}
+
+    @property
     def boundary_scan(self) -> Chain:
         """A chain that finds the same shots and segments, but stylizes nothing."""
         return replace(self, stages=self.scan_stages)
@@ -81,8 +86,7 @@ class Chain:
 
     def restore(self, states: Iterable[tuple[str, object]]) -> None:
         """Continue from the states that a chain with the same plan reported at the end of a segment."""
-        by_name: dict[str, Any] = {stage.name: stage for stage in self.stages}
-        by_name[TRACKER_NAME] = self.backend.shots
+        by_name: dict[str, Any] = {**self.stages_by_name, TRACKER_NAME: self.backend.shots}
         for name, state in states:
             if (stage := by_name.get(CURRENT_NAMES.get(name, name))) is not None:
                 stage.restore(state)

@@ -147,7 +147,7 @@ class FrameStylizer:
         self._chain = build(self._request)
         cores = available_cores()
         self._threads = Threads(1, cores, max(1, cores // 2))  # there is one frame at a time
-        self._initial_states = tuple((stage.name, stage.state()) for stage in self._chain.stages)
+        self._initial_states = [(name, stage.state()) for name, stage in self._chain.stages_by_name.items()]
         self._lock, self._stack = threading.Lock(), ExitStack()
         self._next: Clip | None = None
         self._results: Iterator[Any] | None = None

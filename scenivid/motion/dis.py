@@ -41,19 +41,15 @@ class Effort(Enum):
 
 
 class Dis:
-    """The DIS optical flow estimator, for arrays and tensors."""
+    """The DIS optical flow estimator, for arrays and tensors. Calls may be concurrent."""
 
     name = "dis"
     long_side = 384
 
     def __init__(self, effort: Effort = Effort.MEDIUM) -> None:
         self._effort = effort
-        rough = effort is Effort.ROUGH
-        preset = cv2.DISOPTICAL_FLOW_PRESET_FAST if rough else cv2.DISOPTICAL_FLOW_PRESET_MEDIUM
-        self._search: Any = cv2.DISOpticalFlow.create(preset)
-        if effort in (Effort.BRISK, Effort.FINE):
-            self._search.setGradientDescentIterations(12)
-            self._search.setVariationalRefinementDelta(10.0)
+        self._idle: list[Any] = []
+        """OpenCV's estimators that are not in use. Each has buffers, so concurrent calls need their own."""
 
     def __call__(self, first: Tensor, second: Tensor) -> Tensor:
         """Flow from `first` to `second`, [N, 3, H, W] in [0, 1]: [N, 2, H, W] float32, same device."""
@@ -73,8 +69,22 @@ class Dis:
     def between(self, first: Grey, second: Grey) -> Field:
         """Flow from `first` to `second`, 8-bit greys [H, W]; returns [H, W, 2]."""
         height, width = first.shape
-        flow = self._search.calc(_pad_to_minimum(first), _pad_to_minimum(second), None)
+        try:
+            search = self._idle.pop()
+        except IndexError:
+            search = _create(self._effort)
+        flow = search.calc(_pad_to_minimum(first), _pad_to_minimum(second), None)
+        self._idle.append(search)
         return np.ascontiguousarray(flow[:height, :width])
+
+
+def _create(effort: Effort) -> Any:
+    preset = cv2.DISOPTICAL_FLOW_PRESET_FAST if effort is Effort.ROUGH else cv2.DISOPTICAL_FLOW_PRESET_MEDIUM
+    search = cv2.DISOpticalFlow.create(preset)
+    if effort in (Effort.BRISK, Effort.FINE):
+        search.setGradientDescentIterations(12)
+        search.setVariationalRefinementDelta(10.0)
+    return search
 
 
 def _in_parallel(searches: Sequence[tuple[Effort, Grey, Grey]]) -> list[Field]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -57,7 +58,7 @@ class FlowMatch:
 
 
 class Matcher:
-    """Estimates optical flow between frames of one size. It is not thread-safe."""
+    """Estimates optical flow between frames of one size. Calls may be concurrent."""
 
     def __init__(
         self, height: int, width: int, estimator: str = "dis", effort: Effort = Effort.BRISK
@@ -116,11 +117,13 @@ class MotionAnalyser:
 
     def step(self, source: Planes, cut: bool = False) -> PlaneMotion | None:
         """Motion from `source` to the previous one; None at the first frame and at a cut."""
-        now = self._matcher.frame(source)
-        before, self._last = self._last, now
-        if before is None or cut:
-            return None
-        return self._matcher.motion(now, before, self._matcher.match(now, before))
+        return self.defer(source, cut)()
+
+    def defer(self, source: Planes, cut: bool = False) -> Callable[[], PlaneMotion | None]:
+        """Like `step`, but the estimate is left to the returned function, which any thread may call."""
+        matcher, now = self._matcher, self._matcher.frame(source)
+        before, self._last = None if cut else self._last, now
+        return lambda: before and matcher.motion(now, before, matcher.match(now, before))
 
     def state(self) -> State:
         """The state, as named arrays; empty before the first frame."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TypeAlias, TypeVar
 
@@ -51,6 +52,8 @@ class Frame:
     """The model's output for the regions of `update`, or for the whole frame."""
     result: Clip | StoredClip | None = None
     """The output frame, from `Finish` on."""
+    pending_motion: Callable[[], PlaneMotion | None] | None = None
+    """Computes `motion`, between `Analyse` and `EstimateFlow`."""
 
     @property
     def cuts(self) -> tuple[bool]:

@@ -18,7 +18,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.planes import Planes
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, to_pixels
-from scenivid.stages.analyse.stage import Analyse, MotionPlan
+from scenivid.stages.analyse.stage import Analyse, EstimateFlow, MotionPlan
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish
@@ -73,7 +73,8 @@ class Run:
 
     def stylized(self, model: Stylizer | None = None) -> Run:
         stylize = Stylize(self.backend, model or Tint(), FailurePolicy("keep", self.notes))
-        return self.through(Analyse(self.backend, MotionPlan(), Dis(), Effort.BRISK), stylize)
+        flow = [EstimateFlow()] if isinstance(self.backend, PlaneBackend) else []
+        return self.through(Analyse(self.backend, MotionPlan(), Dis(), Effort.BRISK), *flow, stylize)
 
     def images(self, field: str) -> np.ndarray:
         """A field of all frames, [T, C, h, w]."""

@@ -9,9 +9,10 @@ from typing import Any
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.cast import Cast, find_heads, locate_people, measure_cast
+from scenivid.effects.people.cast import Cast, Person, find_heads, locate_people, measure_cast
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import draw_mouth_and_nose, draw_upper_face, observe
+from scenivid.effects.people.face import Face
 from scenivid.effects.people.fields import carry_fields, measure_shapes, plain_tones
 from scenivid.effects.people.figure import Figures, shape_jaw
 from scenivid.effects.people.geometry import Array, View, compose, invert, warp_affine
@@ -58,6 +59,16 @@ class PeopleState:
         )
 
 
+@dataclass(frozen=True, eq=False)
+class _Sighting:
+    """The parts and faces of a frame that has people."""
+
+    update: PartsUpdate
+    tracks: list[FaceTrack]
+    heads: list[Person]
+    """Empty if the frame was not observed."""
+
+
 class People:
     """Draws the people in a frame as anime characters."""
 
@@ -68,13 +79,17 @@ class People:
         """
         self._parser, self._models, self._strength = parser, models, strength
         self.drawing: PeopleState | None = None
+        self._sighting: _Sighting | None = None
         self._frames = 0
 
     def __call__(self, scene: Scene, /) -> None:
         source = scene.displayed
         frame = Cel(scene.result, invert(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
+        # Two steps, so that the next frame is parsed while this one's shapes are traced.
         with scene.turn.in_order("people"):
-            drawing = self._track(scene, source, frame)
+            sighting = self._track(scene, source)
+        with scene.turn.in_order("shapes"):
+            self.drawing = drawing = sighting and _advance(self.drawing, sighting, frame)
         scene.detections["people"] = drawing and drawing.parts
         if drawing is None:
             scene.skipped("faces", "No face was drawn: no person was found.")
@@ -86,51 +101,32 @@ class People:
         return self.drawing, self._frames
 
     def restore(self, state: Any, /) -> None:
-        self.drawing, self._frames = state
+        self.drawing, self._frames = drawing, _ = state
+        self._sighting = drawing and _Sighting(PartsUpdate(drawing.parts), drawing.tracks, [])
 
-    def _track(self, scene: Scene, source: Canvas, frame: Cel) -> PeopleState | None:
+    def _track(self, scene: Scene, source: Canvas) -> _Sighting | None:
         if scene.cut:
-            self.drawing, self._frames = None, 0
-        before = self.drawing
+            self._sighting, self._frames = None, 0
+        before = self._sighting
         for _ in range(2):
-            quarters = _quarters(self.drawing)
-            parser, parts = upright(self._parser, quarters), before.parts if before else None
+            quarters = _quarters(self._sighting)
+            parser, parts = upright(self._parser, quarters), before.update.parts if before else None
             update = parse(parser, source, scene.motion, parts, self._frames)
-            self.drawing = self._next(before, update, source, frame) if update else None
+            self._sighting = update and self._find_faces(before.tracks if before else [], update, source)
             # People who have just appeared lying or upside down are parsed once more, turned upright.
-            if before is not None or _quarters(self.drawing) == quarters:
+            if before is not None or _quarters(self._sighting) == quarters:
                 break
         self._frames += 1
-        return self.drawing
+        return self._sighting
 
-    def _next(
-        self, before: PeopleState | None, update: PartsUpdate, source: Canvas, frame: Cel
-    ) -> PeopleState | None:
-        parts = update.parts
-        if update.rgb is None or update.weight is None:
-            assert before is not None
-            return replace(before, parts=parts, tracks=self._tracks(before.tracks, update, source, []))
-        heads, tracks = find_heads(parts), before.tracks if before else []
-        faces = [track.face for track in tracks if not track.missed]
-        tiles = tiles_due(
-            [(one.centre, one.unit) for one in heads], faces, parts.grid, parts.observations - 1
-        )
+    def _find_faces(self, tracks: list[FaceTrack], update: PartsUpdate, source: Canvas) -> _Sighting | None:
+        if update.rgb is None:
+            return _Sighting(update, self._tracks(tracks, update, source, []), [])
+        parts, heads = update.parts, find_heads(update.parts)
+        places = [(one.centre, one.unit) for one in heads]
+        tiles = tiles_due(places, _faces(tracks), parts.grid, parts.observations - 1)
         tracks = self._tracks(tracks, update, source, tiles)
-        faces = [track.face for track in tracks if not track.missed]
-        if not (people := locate_people(update, faces, heads, before.cast.people if before else ())):
-            return None
-        raw = cv.split(tones_of(update.rgb))
-        tones = plain_tones(raw, people[0].unit / parts.grid.scale)
-        styled = frame.read(View.over(parts.grid.extent, (parts.grid.size[0] // 3, parts.grid.size[1] // 3)))
-        cast = measure_cast(before.cast if before else None, people, update, update.rgb, tones, styled)
-        fields = np.concatenate([tones, measure_shapes(parts, cast, raw[0], tones)])
-        if before is None or update.warp is None:
-            return PeopleState(parts, fields, cast, tracks, trace(parts, fields, cast))
-        fields, seen = carry_fields(before.fields, update), fields
-        filter_into(fields, seen, update.weight)
-        traced = trace(parts, fields, cast)
-        start = carry_shapes(before.shapes, update.warp, traced)
-        return PeopleState(parts, fields, cast, tracks, traced, start, before.parts.skipped + 1)
+        return _Sighting(update, tracks, heads) if heads or _faces(tracks) else None
 
     def _tracks(
         self, tracks: list[FaceTrack], update: PartsUpdate, source: Canvas, tiles: list[View]
@@ -197,7 +193,33 @@ class People:
             )
 
 
-def _quarters(drawing: PeopleState | None) -> int:
+def _advance(before: PeopleState | None, sighting: _Sighting, frame: Cel) -> PeopleState:
+    """Update the colours and the shapes that are drawn."""
+    update, parts, tracks = sighting.update, sighting.update.parts, sighting.tracks
+    before = before if update.before else None
+    if update.rgb is None or update.weight is None:
+        assert before is not None
+        return replace(before, parts=parts, tracks=tracks)
+    people = locate_people(update, _faces(tracks), sighting.heads, before.cast.people if before else ())
+    raw = cv.split(tones_of(update.rgb))
+    tones = plain_tones(raw, people[0].unit / parts.grid.scale)
+    styled = frame.read(View.over(parts.grid.extent, (parts.grid.size[0] // 3, parts.grid.size[1] // 3)))
+    cast = measure_cast(before.cast if before else None, people, update, update.rgb, tones, styled)
+    fields = np.concatenate([tones, measure_shapes(parts, cast, raw[0], tones)])
+    if before is None or update.warp is None:
+        return PeopleState(parts, fields, cast, tracks, trace(parts, fields, cast))
+    fields, seen = carry_fields(before.fields, update), fields
+    filter_into(fields, seen, update.weight)
+    traced = trace(parts, fields, cast)
+    start = carry_shapes(before.shapes, update.warp, traced)
+    return PeopleState(parts, fields, cast, tracks, traced, start, before.parts.skipped + 1)
+
+
+def _faces(tracks: list[FaceTrack]) -> list[Face]:
+    return [track.face for track in tracks if not track.missed]
+
+
+def _quarters(sighting: _Sighting | None) -> int:
     """The roll of the largest face in right angles, with a bias towards upright."""
-    roll = drawing.tracks[0].face.roll if drawing and drawing.tracks else 0.0
+    roll = sighting.tracks[0].face.roll if sighting and sighting.tracks else 0.0
     return round(roll / (np.pi / 2)) if abs(roll) > 1 else 0

@@ -60,7 +60,8 @@ class KeyframeRenderer:
         Raises:
             CheckpointError: the file is missing or damaged.
         """
-        self._lock, self._local = threading.Lock(), threading.local()  # the lock avoids duplicate reads
+        self._lock = threading.Lock()  # avoids duplicate reads
+        self._dis = Dis(Effort.BRISK)
         self._read_frame = lru_cache(6)(storage.read_tracked_frame)
         self._read_exemplar = lru_cache(8)(storage.read_exemplar)
         self._read_regressor = lru_cache(4)(storage.read_regressor)
@@ -152,10 +153,8 @@ class KeyframeRenderer:
         self, image: Bitmap, reference: Bitmap, confidence: Plane, redraws: bool
     ) -> tuple[Plane, Plane]:
         """Return the flow to a tracked frame, and the photometric error that remains after warping by it."""
-        if not hasattr(self._local, "dis"):
-            self._local.dis = Dis(Effort.BRISK)
         reference, figure = np.ascontiguousarray(reference[..., :3]), reference[..., 3:]
-        flow = fill_flat_areas(estimate_flow(self._local.dis, image, reference), confidence)
+        flow = fill_flat_areas(estimate_flow(self._dis, image, reference), confidence)
         if figure.size:
             flow = follow_figure(flow, image, reference, np.ascontiguousarray(figure[..., 0]), confidence)
         if redraws:  # files of earlier releases render as they did

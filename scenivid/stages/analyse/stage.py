@@ -1,4 +1,4 @@
-"""The first stage: scene cuts, black bars, downscaling and optical flow."""
+"""The first stages: scene cuts, black bars, downscaling and optical flow."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Any
 from scenivid.imaging.planes import copy_state
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator
+from scenivid.motion.planes import MotionAnalyser
 from scenivid.stages.analyse.key_frames import IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
@@ -27,7 +28,7 @@ class MotionPlan:
 
 
 class Analyse(Stage):
-    """Prepare frames for the model, and estimate their optical flow."""
+    """Prepare frames for the model, and pair them for optical flow. `EstimateFlow` must follow."""
 
     name = "analyse"
 
@@ -66,6 +67,9 @@ class Analyse(Stage):
             part = replace(part, choice=choice, motion=choice.motion)
             if part.skipped:
                 return replace(part, rgb=None, planes=None)
+        elif isinstance(self._motion, MotionAnalyser):
+            assert isinstance(part, Frame) and part.planes is not None
+            part = replace(part, pending_motion=self._motion.defer(part.planes, part.cut))
         elif self._motion is not None:
             part = replace(part, motion=self._backend.estimate_motion(part, self._motion))
         return with_state(part, self)
@@ -79,6 +83,19 @@ class Analyse(Stage):
             self._steps.restore(steps)
         if self._motion is not None:
             self._motion.restore(state)
+
+
+@dataclass(eq=False)
+class EstimateFlow(Stage):
+    """Run DIS on the pairs of frames that `Analyse` has formed. It has no state, so it can use many cores."""
+
+    workers: int = 1
+    name: str = "analyse"
+
+    def __call__(self, frame: Frame) -> Frame:
+        if frame.pending_motion is None:
+            return frame
+        return replace(frame, motion=frame.pending_motion(), pending_motion=None)
 
 
 def _state(analyser: Any) -> object:
