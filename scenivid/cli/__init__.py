@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import atexit
 import difflib
+import gc
 import os
 import sys
 from collections.abc import Sequence
@@ -106,6 +108,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     the signal, which a shell reports as 130 for Ctrl-C, 143 for SIGTERM and 129 for SIGHUP.
     """
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # spinning threads starve a shared machine
+    if arguments is None:  # The imports create many objects and no garbage; this saves a tenth of start-up.
+        gc.set_threshold(10_000)
+        atexit.register(gc.freeze)
     words = list(sys.argv[1:] if arguments is None else arguments)
     if "#" in words:
         del words[words.index("#") :]  # zsh passes a trailing comment on as arguments

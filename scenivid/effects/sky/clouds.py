@@ -14,11 +14,10 @@ from numpy.typing import NDArray
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
+from scenivid.machine.kernels import kernel
 
 Spheres = NDArray[np.float64]
 """Centre (x right, y up, z towards the viewer) and radius of each sphere, in cloud widths, [n, 4]."""
-_SUBPIXEL = 4
-"""Fractional bits of OpenCV's drawing coordinates."""
 _MARGIN = 0.2
 """Room around a cloud for the puffs that stick out of it, in cloud widths."""
 
@@ -81,14 +80,9 @@ def _cumulus(
         lobes = _lobes(rng, tall)
     puffs, light = _puffs(rng.spawn(1)[0], lobes, sun, unit)
 
-    tone = np.zeros(size, np.uint8)
-    scale = unit * 2**_SUBPIXEL
-    discs = np.stack([puffs[:, 0] + extent[1] / 2, base - puffs[:, 1], puffs[:, 3]], axis=1) * scale
+    discs = np.stack([puffs[:, 0] + extent[1] / 2, base - puffs[:, 1], puffs[:, 3]], axis=1) * unit
     order = np.argsort(puffs[:, 2] + 0.25 * puffs[:, 3], kind="stable")
-    values = np.clip(128 + 100 * light, 1, 255)
-    for (x, y, radius), value in zip(discs[order].astype(int).tolist(), values[order].tolist(), strict=True):
-        cv.circle(tone, (x, y), radius, value, -1, cv2.LINE_8, _SUBPIXEL)
-    cover = (tone > 0).astype(np.float32)
+    tone, cover = _draw_discs(np.column_stack([discs, light.clip(-1.27, 1.27)])[order].astype("f4"), *size)
 
     # Wind: displace everything by noise, most of all sideways near the base.
     rise = (base - (np.arange(size[0], dtype=np.float32)[:, None] + 0.5) / unit).astype(np.float32)
@@ -99,8 +93,7 @@ def _cumulus(
     soft = max(0.7, unit / 1500)
     flags = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
     weighted, cover = (
-        cv.remap(cv.GaussianBlur(plane, (0, 0), soft), across, down, flags)
-        for plane in ((tone - np.float32(128)) * np.float32(0.01) * cover, cover)
+        cv.remap(cv.GaussianBlur(plane, (0, 0), soft), across, down, flags) for plane in (tone, cover)
     )
     sharp = weighted / np.maximum(cover, 1e-3)
     near, broad = (wide_blur(weighted, unit * s) / (wide_blur(cover, unit * s) + 1e-3) for s in (0.006, 0.03))
@@ -114,6 +107,19 @@ def _cumulus(
     foot = smoothstep(rise + 0.011 * streaks, -0.005, 0.03 + 0.04 * tall)
     veil = 1 - 0.4 * low * smoothstep(shade, 0.8, 0.3)
     return np.asarray(shade, np.float32), smoothstep(cover, 0.1, 0.9) * foot * veil
+
+
+@kernel
+def _draw_discs(discs: Plane, height: int, width: int) -> Plane:
+    """Draw discs (x, y, radius, tone) over one another. Returns the tone and the coverage, [2, h, w]."""
+    out = np.zeros((2, height, width), np.float32)
+    for index in range(len(discs)):
+        x, y, radius = discs[index, 0], discs[index, 1], discs[index, 2] + 0.5
+        for row in range(max(int(np.ceil(y - radius)), 0), min(int(np.floor(y + radius)) + 1, height)):
+            half = np.sqrt(max(radius * radius - (np.float32(row) - y) ** 2, 0.0))
+            for column in range(max(int(np.ceil(x - half)), 0), min(int(np.floor(x + half)) + 1, width)):
+                out[0, row, column], out[1, row, column] = discs[index, 3], 1.0
+    return out
 
 
 def _lobes(rng: np.random.Generator, tall: float) -> Spheres:
