@@ -1,15 +1,19 @@
-"""Before/after comparison videos: side by side, stacked or with a wipe."""
+"""Before/after comparison videos: side by side, stacked or with a wipe, and cropped to a shape."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import cache
 from pathlib import Path
 
 import cv2
 import numpy as np
+from PIL import Image, ImageDraw, ImageFont
 
+from scenivid.errors import ConfigError
+from scenivid.imaging.planes import Plane, cv
 from scenivid.machine import atomic
 from scenivid.pixels import Clip, Pixels, convert_depth
 from scenivid.video.open import open_video
@@ -17,18 +21,24 @@ from scenivid.video.reading.reader import VideoReader
 from scenivid.video.rgb import over_black
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
+Point = tuple[float, float]
+"""x and y as fractions of the frame's width and height."""
+Focus = Callable[[float], Point]
+"""From seconds after the first frame to the point on which a crop is centred."""
+CENTRE: Point = 0.5, 0.5
+SHAPES = {"9:16": (9, 16), "4:5": (4, 5), "1:1": (1, 1), "source": None}
+"""Width to height. With 'source', nothing is cropped."""
 _BATCH = 4
 """Frames decoded at a time."""
 _TOLERANCE_S = Fraction(1, 500)
 """Seconds within which two frames count as simultaneous: containers round to milliseconds."""
-
-
 _WIPE_PERIOD_S = 4.0
 """Approximate time in which the wipe moves from one video to the other and back."""
 _REST, _SWEEP = 0.15, 0.3
 """Fractions of a period for which the wipe rests at the start, and which it takes to cross the frame."""
-_MAX_VERTICAL_WIDTH = 1080
+_MAX_WIDTH = 1080
 """In pixels; the usual width of phone videos."""
+_LABELS = "Before", "After"
 
 
 def compare(
@@ -44,6 +54,10 @@ def compare(
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
     strip_location: bool = False,
+    shape: str | None = None,
+    alone: bool = False,
+    labels: bool = False,
+    find_focus: Callable[[], Focus] | None = None,
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
@@ -61,14 +75,22 @@ def compare(
         overwrite: replace an output that exists.
         progress: called with frames done and expected.
         strip_location: leave out the GPS location of `first`.
+        shape: one of `SHAPES`, which replaces `upright`. A wipe then ends on `second`. Two videos are
+            arranged so that the least is cropped, unless they are `stacked`.
+        alone: show only `second`.
+        labels: write "Before" on `first`, and "After" on `second`.
+        find_focus: called if frames are cropped; by default they are cropped to their centre.
 
     Returns:
         Notes for the user about anything that could not be preserved.
 
     Raises:
+        ConfigError: the shape is unknown.
         InputError: one of the inputs is not a video.
         OutputError: the output exists, is one of the inputs, or can't be written.
     """
+    if shape is not None and shape not in SHAPES:
+        raise ConfigError(f"shape must be one of {', '.join(SHAPES)}, got {shape!r}")
     with (
         open_video(first, start=start, duration=duration) as reader_a,
         open_video(second, duration=duration) as reader_b,
@@ -79,7 +101,9 @@ def compare(
             length for length in (duration, info.duration, reader_b.info.duration) if length is not None
         ]
         length_s = float(min(lengths)) if lengths else _WIPE_PERIOD_S
-        layout = _Layout.of(info.height, info.width, stacked, wipe, upright, length_s)
+        aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in (reader_a, reader_b)]
+        size = info.height, round(info.width * aspects[0])
+        layout = _Layout.of(*size, stacked, wipe or alone, upright, shape)
         output_info = replace(
             info,
             width=layout.width,
@@ -89,12 +113,20 @@ def compare(
             frames=None,
             names=(),
             alpha=False,
+            sample_aspect=Fraction(1) if shape else info.sample_aspect,
         )
         settings = WriterSettings(overwrite=overwrite, strip_location=strip_location)
         with open_writer(output, output_info, settings, start=start, duration=duration) as writer:
-            pairs = _synchronize(_display_frames(reader_a), _display_frames(reader_b))
+            ratio = layout.part_width * size[0] / (layout.part_height * size[1])
+            focus = find_focus() if find_focus and abs(ratio - 1) > 0.02 else lambda _: CENTRE
+            pairs = _synchronize(display_frames(reader_a), display_frames(reader_b))
             for count, (time, length, images) in enumerate(pairs, 1):
-                pixels = layout.combine(images, float(time))[None]
+                shown = list(zip(images, aspects, strict=True))[alone:]
+                parts = [_crop_to_fill(*one, layout, focus(float(time))) for one in shown]
+                if labels:
+                    parts = [_label(*named) for named in zip(parts, _LABELS[alone:], strict=True)]
+                position = (_single_wipe if shape else _repeated_wipe)(float(time), length_s)
+                pixels = layout.combine(parts, position)[None]
                 writer.write(Clip(pixels, (info.start + time,), (length,)))
                 if progress is not None:
                     progress(count, reader_a.frames)
@@ -103,29 +135,34 @@ def compare(
 
 @dataclass(frozen=True)
 class _Layout:
-    """The arrangement of the two videos. Sizes are rounded down to even numbers, which players need."""
+    """The arrangement of the two videos. The whole has even sides, which players need."""
 
     part_height: int
     """Height of each video, in pixels."""
     part_width: int
     axis: int | None
-    """1: one above the other; 2: side by side; None: a wipe."""
-    period_s: float
-    """Duration of one wipe and its return."""
+    """1: one above the other; 2: side by side; None: a wipe, or one video."""
 
     @classmethod
     def of(
-        cls, height: int, width: int, stacked: bool, wipe: bool, upright: bool, length_s: float
+        cls, height: int, width: int, stacked: bool, single: bool, upright: bool, shape: str | None
     ) -> _Layout:
-        """Choose the layout for a first video of this size and an output of `length_s` seconds."""
-        axis = None if wipe else 1 if stacked else 2
-        if upright:
-            axis = None if wipe else 1 if width >= height else 2
-            total_width = min(_MAX_VERTICAL_WIDTH, width if axis != 2 else 2 * width)
+        """Choose the layout for a first video of this size; `single` is for one image instead of two."""
+        axis = None if single else 1 if stacked else 2
+        if shape and (sides := SHAPES[shape]):
+            across, down = sides
+            unit = 2 * max(1, min(_MAX_WIDTH, height, width) // (2 * across))
+            # Stacked parts are twice as wide as the shape, and those side by side half as wide.
+            axis = 1 if axis and width * down >= 0.98 * height * across else axis
+            return cls(unit * down // (2 if axis == 1 else 1), unit * across // (2 if axis == 2 else 1), axis)
+        if shape:
+            axis = 1 if axis and width > height else axis
+        elif upright:
+            axis = None if single else 1 if width >= height else 2
+            total_width = min(_MAX_WIDTH, width if axis != 2 else 2 * width)
             height = total_width * 5 // 4 // (2 if axis == 1 else 1)
             width = total_width // (2 if axis == 2 else 1)
-        periods = max(1, round(length_s / _WIPE_PERIOD_S))
-        return cls(height - height % 2, width - width % 2, axis, length_s / periods)
+        return cls(height - height % 2, width - width % 2, axis)
 
     @property
     def height(self) -> int:
@@ -135,12 +172,11 @@ class _Layout:
     def width(self) -> int:
         return self.part_width * (2 if self.axis == 2 else 1)
 
-    def combine(self, images: tuple[Pixels, Pixels], time_s: float) -> Pixels:
-        """Combine both images into the output frame at `time_s`."""
-        first, second = (_crop_to_fill(image, self.part_height, self.part_width) for image in images)
-        if self.axis is not None:
-            return np.concatenate((first, second), axis=self.axis)
-        edge = round(self.part_width * _wipe_position(time_s / self.period_s % 1))
+    def combine(self, parts: list[Pixels], position: float) -> Pixels:
+        """Combine the parts into a frame. A wipe shows the first up to `position`, a share of the width."""
+        if self.axis is not None or len(parts) == 1:
+            return np.concatenate(parts, axis=self.axis or 1)
+        (first, second), edge = parts, round(self.part_width * position)
         combined = np.concatenate((first[:, :, :edge], second[:, :, edge:]), axis=2)
         if 0 < edge < self.part_width:
             half = max(1, self.part_width // 400)
@@ -148,8 +184,15 @@ class _Layout:
         return combined
 
 
-def _wipe_position(phase: float) -> float:
-    """Position of the wipe at this phase of its period: 1 shows only the first video, 0 only the second."""
+def _single_wipe(time_s: float, length_s: float) -> float:
+    """Position of a wipe that reveals the second video once, at the start."""
+    unit_s = min(1.0, max(length_s, 0.1) / 4)
+    return 1 - _smoothstep((time_s / unit_s - 0.8) / 1.2)
+
+
+def _repeated_wipe(time_s: float, length_s: float) -> float:
+    """Position of a wipe that returns, so that the video loops: 1 shows the first video, 0 the second."""
+    phase = time_s * max(1, round(length_s / _WIPE_PERIOD_S)) / (length_s or 1) % 1
     return_phase = 1 - _REST / 2 - _SWEEP / 2  # from here on it returns, quicker
     if phase > return_phase:
         return _smoothstep((phase - return_phase) / (1 - return_phase))
@@ -162,7 +205,9 @@ def _smoothstep(phase: float) -> float:
 
 
 @dataclass(frozen=True, eq=False)
-class _Frame:
+class DisplayFrame:
+    """A frame as a player shows it."""
+
     time: Fraction
     """Seconds after the first frame."""
     end: Fraction
@@ -170,7 +215,7 @@ class _Frame:
     """uint8, [3, H, W], composited over black."""
 
 
-def _display_frames(reader: VideoReader) -> Iterator[_Frame]:
+def display_frames(reader: VideoReader) -> Iterator[DisplayFrame]:
     """Yield the frames of a video as opaque 8-bit SDR."""
     start: Fraction | None = None
     default_duration = 1 / reader.info.rate_hz if reader.info.rate_hz > 0 else Fraction(1, 25)
@@ -179,11 +224,11 @@ def _display_frames(reader: VideoReader) -> Iterator[_Frame]:
         lengths = clip.durations or (None,) * len(clip)
         for image, pts, length in zip(convert_depth(pixels, np.uint8), clip.pts, lengths, strict=True):
             start = pts if start is None else start
-            yield _Frame(pts - start, pts - start + (length or default_duration), image)
+            yield DisplayFrame(pts - start, pts - start + (length or default_duration), image)
 
 
 def _synchronize(
-    first: Iterator[_Frame], second: Iterator[_Frame]
+    first: Iterator[DisplayFrame], second: Iterator[DisplayFrame]
 ) -> Iterator[tuple[Fraction, Fraction, tuple[Pixels, Pixels]]]:
     """Yield time, minimum duration and both images whenever either video changes its frame."""
     sides = [first, second]
@@ -204,13 +249,45 @@ def _synchronize(
         time = following
 
 
-def _crop_to_fill(image: Pixels, height: int, width: int) -> Pixels:
-    """Scale an image to cover this size, and crop it to its centre."""
-    if 0 <= image.shape[1] - height <= 1 and 0 <= image.shape[2] - width <= 1:
-        return image[:, :height, :width]
-    scale = max(height / image.shape[1], width / image.shape[2])
-    rows, columns = min(image.shape[1], round(height / scale)), min(image.shape[2], round(width / scale))
-    top, left = (image.shape[1] - rows) // 2, (image.shape[2] - columns) // 2
-    cropped = image[:, top : top + rows, left : left + columns]
-    interpolation = cv2.INTER_AREA if rows > height else cv2.INTER_CUBIC
-    return np.stack([cv2.resize(plane, (width, height), interpolation=interpolation) for plane in cropped])
+def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Point) -> Pixels:
+    """Scale an image to cover a part of the layout, and crop it around `focus`."""
+    size = np.array([layout.part_width, layout.part_height])
+    sides = np.array(image.shape[:0:-1])
+    if pixel_aspect == 1 and np.isin(sides - size, (0, 1)).all():
+        return image[:, : size[1], : size[0]]
+    ratio = size[0] * sides[1] / (size[1] * sides[0] * pixel_aspect)
+    extent = sides * np.minimum((ratio, 1 / ratio), 1)
+    corner = np.clip(focus * sides - extent / 2, 0, sides - extent)
+    if (extent > 1.3 * size).any():
+        (left, top), (right, bottom) = np.int32(corner), np.int32(corner) + np.int32(np.ceil(extent - 0.01))
+        planes = image[:, top:bottom, left:right]
+        return np.stack([cv.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in planes])
+    # A crop that moves by whole pixels would judder once it is enlarged.
+    matrix = np.column_stack([np.diag(extent / size), corner + extent / size / 2 - 0.5])
+    how = {"flags": cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, "borderMode": cv2.BORDER_REPLICATE}
+    return np.stack([cv.warpAffine(plane, matrix, size, **how) for plane in image])
+
+
+def _label(image: Pixels, text: str) -> Pixels:
+    """A copy with a badge in an upper corner. "After" is on the right, where a wipe reveals it first."""
+    _, height, width = image.shape
+    badge, margin = _badge(text, max(8, round((height * width) ** 0.5 / 26))), min(height, width) // 24
+    _, rows, columns = badge.shape
+    if margin + rows > height or margin + columns > width:
+        return image
+    left = margin if text == _LABELS[0] else width - margin - columns
+    labelled = image.copy()
+    region = labelled[:, margin : margin + rows, left : left + columns]
+    region[:] = region * (1 - 0.65 * badge[0]) * (1 - badge[1]) + 255 * badge[1]
+    return labelled
+
+
+@cache
+def _badge(text: str, size: int) -> Plane:
+    """The coverage of a rounded box and of its text, from 0 to 1, [2, h, w]."""
+    font = ImageFont.load_default(2 * size)
+    sides = round(font.getlength(text)) + 3 * size, round(3.4 * size)
+    box, letters = Image.new("L", sides), Image.new("L", sides)
+    ImageDraw.Draw(box).rounded_rectangle((0, 0, sides[0] - 1, sides[1] - 1), sides[1] / 2, 255)
+    ImageDraw.Draw(letters).text((sides[0] / 2, sides[1] / 2), text, 255, font, "mm", stroke_width=size // 24)
+    return np.array([np.asarray(layer.reduce(2)) for layer in (box, letters)], np.float32) / 255

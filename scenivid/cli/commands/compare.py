@@ -11,6 +11,8 @@ from scenivid.cli import terminal
 from scenivid.cli.command import Command, spellings
 from scenivid.cli.options import setting_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath, Seconds
+from scenivid.cli.progress import progress_display
+from scenivid.progress import Meter
 
 
 @click.command(
@@ -19,6 +21,7 @@ from scenivid.cli.parameters import NonEmptyPath, Seconds
     examples=(
         "scenivid compare examples/clip.mp4 examples/clip.mp4 side.mp4",
         "scenivid compare examples/clip.mp4 examples/clip.mp4 wipe.mp4 --wipe --duration 2",
+        "scenivid compare examples/clip.mp4 examples/clip.mp4 post.mp4 --shape 9:16 --wipe --duration 0.2",
     ),
 )
 @click.argument("first", metavar="A", type=NonEmptyPath())
@@ -26,22 +29,50 @@ from scenivid.cli.parameters import NonEmptyPath, Seconds
 @click.argument("output", metavar="OUT", type=NonEmptyPath())
 @click.option("--stacked", is_flag=True, help="Place A above B.")
 @click.option("--wipe", is_flag=True, help="Show one image with a wipe that moves between A and B.")
+@click.option("--alone", is_flag=True, help="Show only B, with the audio of A.")
+@click.option(
+    "--shape",
+    type=click.Choice(["9:16", "4:5", "1:1", "source"]),
+    help="Export for sharing in this shape, with labels and without the GPS location. A wipe ends on B.",
+)
+@click.option(
+    "--crop",
+    type=click.Choice(["follow", "centre"]),
+    help="Whether the crop to --shape follows the main person (the default), or stays in the centre.",
+)
+@click.option("--labels/--no-labels", default=None, help='Write "Before" on A and "After" on B.')
 @click.option(
     *spellings("upright"),
     "upright",
     is_flag=True,
-    help="Crop to 4:5 for phones. Without --wipe, A is above B, or beside it if A is a portrait video.",
+    help="Crop to the centre in 4:5. Without --wipe, A is above B, or beside it if A is a portrait video.",
 )
 @click.option("--duration", type=Seconds(), help="Stop after this duration.")
 @setting_option("overwrite")
 @shared_options("strip-location")
-def command(first: Path, second: Path, output: Path, **options: Any) -> None:
+def command(
+    first: Path, second: Path, output: Path, shape: str | None, crop: str | None, **options: Any
+) -> None:
     """Write a before/after video that shows A and B side by side, with the height and audio of A."""
+    from scenivid.engine.export import Export, write_export
     from scenivid.video.compare import compare
 
-    if options["stacked"] and options["wipe"]:
-        raise click.UsageError("--stacked can't be combined with --wipe")
-    for note in compare(first, second, output, **options):
+    if len(chosen := [f"--{name}" for name in ("stacked", "wipe", "alone") if options[name]]) > 1:
+        raise click.UsageError(f"{chosen[0]} can't be combined with {chosen[1]}")
+    if shape and options["upright"]:
+        raise click.UsageError("--vertical can't be combined with --shape; use --shape 4:5")
+    if crop and not shape:
+        raise click.UsageError("--crop needs a --shape, such as --shape 9:16")
+    if options["labels"] is None:
+        del options["labels"]
+    if shape is None:
+        notes = compare(first, second, output, **options)
+    else:
+        wipe, alone = options.pop("wipe"), options.pop("alone")
+        export = Export(shape, "wipe" if wipe else "result" if alone else "both", crop or "follow")
+        with progress_display() as show:
+            notes = write_export(first, second, output, export, Meter(show), **options)
+    for note in notes:
         terminal.say(note)
     if str(output) != "-":  # otherwise stdout carries the video
         terminal.out(str(output))

@@ -1,0 +1,141 @@
+"""Videos for sharing: a result, alone or with its source, cropped to a shape around the main person."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from fractions import Fraction
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from scenivid.errors import ConfigError
+from scenivid.imaging.planes import Plane, cv
+from scenivid.perception.people_parser import BACKGROUND, CLOTHES, people_parser
+from scenivid.perception.sky import network_size
+from scenivid.progress import Meter
+from scenivid.stages.analyse.cuts import CutDetector, thumbnail
+from scenivid.video.compare import CENTRE, SHAPES, Focus, Point, compare, display_frames
+from scenivid.video.open import open_video
+
+CHOICES = {"shape": tuple(SHAPES), "layout": ("wipe", "both", "result"), "crop": ("follow", "centre")}
+"""The values that each field of `Export` can have."""
+_INTERVAL_S = 0.25
+"""Time between two searches for people."""
+_SMOOTHING = 2
+"""Standard deviation of the crop's smoothing, in searches."""
+_STILL = 0.06
+"""Range of a head's position in a shot, as a fraction of the frame, within which the crop doesn't move."""
+_MIN_AREA = 0.003
+"""Fraction of the frame that a person must cover."""
+_BELOW_HEAD = 0.08
+"""How far the crop's centre lies below the head, as a fraction of the frame's height."""
+
+
+@dataclass(frozen=True)
+class Export:
+    """What an export shows."""
+
+    shape: str = "9:16"
+    layout: str = "wipe"
+    """A wipe from the source to the result, both next to each other, or the result alone."""
+    crop: str = "follow"
+    """Whether the crop follows the main person or stays in the centre."""
+
+    def __post_init__(self) -> None:
+        for name, known in CHOICES.items():
+            if (value := getattr(self, name)) not in known:
+                raise ConfigError(f"{name} must be one of {', '.join(known)}, got {value!r}")
+
+    @property
+    def name(self) -> str:
+        """A part of a file name, such as 'wipe-9x16'."""
+        return f"{self.layout}-{self.shape.replace(':', 'x')}{'-centre' * (self.crop == 'centre')}"
+
+
+def write_export(
+    source: Path, result: Path, output: Path, export: Export, meter: Meter, **options: Any
+) -> list[str]:
+    """Write a video with the audio of `source` and without its GPS location.
+
+    `options`, the returned notes and the errors are those of `compare`.
+    """
+    follow = partial(follow_person, source, options.get("start"), options.get("duration"), meter)
+    is_pipe = str(source) == "-" or source.is_fifo()  # it can't be read twice
+    notes = compare(
+        source,
+        result,
+        output,
+        **{"labels": export.layout != "result", **options, "strip_location": True},
+        shape=export.shape,
+        wipe=export.layout == "wipe",
+        alone=export.layout == "result",
+        find_focus=follow if export.crop == "follow" and not is_pipe else None,
+        progress=meter.begin(output.name),
+    )
+    meter.end()
+    return notes + ["a pipe is cropped to its centre"] * (is_pipe and export.crop == "follow")
+
+
+def follow_person(source: Path, start: Fraction | None, duration: Fraction | None, meter: Meter) -> Focus:
+    """Find a smooth path that follows the main person of each shot. Shots without one are centred."""
+    shots: list[list[tuple[float, Point | None]]] = []
+    cuts, last, progress = CutDetector(), None, meter.begin("finding people")
+    with open_video(source, start=start, duration=duration) as reader:
+        for count, frame in enumerate(display_frames(reader), 1):
+            small, time_s = thumbnail(frame.image), float(frame.time)
+            if cuts.is_cut(small):
+                shots.append([])
+                last = None
+            if not shots[-1] or time_s >= shots[-1][-1][0] + _INTERVAL_S:
+                head = _main_head(frame.image, last)
+                shots[-1].append((time_s, head))
+                last = head or last
+            progress(count, reader.frames)
+    meter.end()
+    starts, paths = [shot[0][0] for shot in shots], [_smooth(shot) for shot in shots]
+
+    def focus(time_s: float) -> Point:
+        times, x, y = paths[max(int(np.searchsorted(starts, time_s + 1e-3)) - 1, 0)]
+        return float(np.interp(time_s, times, x)), float(np.interp(time_s, times, y))
+
+    return focus
+
+
+def _main_head(image: Any, last: Point | None) -> Point | None:
+    """The head of the largest person in uint8 RGB, [3, H, W]. One that is near `last` counts double."""
+    size = network_size(*image.shape[1:])[::-1]
+    rgb = np.dstack([cv.resize(plane, size, interpolation=cv.INTER_AREA) for plane in image])
+    parts = people_parser()(rgb / np.float32(255))
+    person = 1 - parts[BACKGROUND]
+    count, figures, boxes, _ = cv.connectedComponentsWithStats((person > 0.6).view(np.uint8))
+    best, found = _MIN_AREA * person.size, None
+    for index in range(1, count):
+        _, top, _, height, area = boxes[index]
+        rows, columns = np.nonzero(figures[: top + (height + 1) // 2] == index)
+        weights = (person - parts[CLOTHES])[rows, columns] + 1e-3
+        if weights.max() < 0.5:  # no skin or hair: furniture can pass for clothes
+            continue
+        x, y = (np.average(part + 0.5, weights=weights) for part in (columns, rows))
+        head = float(x / person.shape[1]), float(y / person.shape[0] + _BELOW_HEAD)
+        if (score := area * (2 if last and abs(head[0] - last[0]) < 0.12 else 1)) > best:
+            best, found = score, head
+    return found
+
+
+def _smooth(shot: list[tuple[float, Point | None]]) -> list[Plane]:
+    """The times of a shot's searches, and the x and y of the crop's centre at each."""
+    times = np.array([time_s for time_s, _ in shot])
+    seen = np.array([(time_s, *head) for time_s, head in shot if head])
+    if len(seen) < len(shot) / 4:
+        seen = np.array([(0.0, *CENTRE)])
+    path = [times]
+    for values in seen.T[1:]:
+        values = cv.medianBlur(np.float32(np.interp(times, seen[:, 0], values))[:, None], 3)
+        if np.ptp(values) < _STILL:
+            values[:] = values.mean()
+        # The padding continues the movement, or the crop would lag at both ends of the shot.
+        padded = np.pad(values[:, 0], margin := 4 * _SMOOTHING, "reflect", reflect_type="odd")
+        path.append(cv.GaussianBlur(padded[:, None], (0, 0), _SMOOTHING)[margin:-margin, 0])
+    return path
