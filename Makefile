@@ -31,8 +31,8 @@ docs: $(BASE)
 	$(INSTALL) ".[docs]"
 	NO_MKDOCS_2_WARNING=1 $(BIN)/python -m mkdocs build --strict
 
-# The page that paints in the browser, into build/web; `make docs` then places it into the site.
-web: $(READY)
+# The browser app, into build/web; `make docs` then places it into the site.
+web: $(BASE)
 	npm ci --prefix web --silent
 	$(BIN)/python web/export_styles.py build/web
 	node web/build.mjs build/web

@@ -1,8 +1,10 @@
-"""What the page takes from the engine: exported networks, its constants, and an example painted by it.
+"""Writes what the browser app takes from the engine: networks, colour LUTs, constants and an example.
 
 python web/export_styles.py build/web [STYLE...]
+python web/export_styles.py --trace
 
-The app offers the built-in styles that it can run, and the names or files given as STYLE.
+The app offers the built-in styles that it can run, and the names or files given as STYLE. The built-in
+networks are committed in web/networks, so only STYLE and --trace, which rewrites them, need PyTorch.
 """
 
 from __future__ import annotations
@@ -18,21 +20,21 @@ from pathlib import Path
 import numpy as np
 from markdown_it import MarkdownIt
 from PIL import Image
-from torch import Tensor, nn
 
 from scenivid import StylizeSettings, frames
 from scenivid.imaging import ink
 from scenivid.stages.deflicker.tensors import MAX_AGE, MOVING_PX, blend_rates
 from scenivid.stages.finish import planes as finish_planes
-from scenivid.styles.card import MIN_MODEL_STRENGTH, RESIZE_THRESHOLD
+from scenivid.styles.card import MIN_MODEL_STRENGTH, RESIZE_THRESHOLD, ModelCard
 from scenivid.styles.colour_lut import NODES, bake_lut
-from scenivid.styles.onnx.export import export_onnx, load_graded, trace, unexported_keys
-from scenivid.styles.presets import built_in
-from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
+from scenivid.styles.pyramid.params import MULTIPLE, PyramidParams
+from scenivid.styles.zoo import card_of
 
 STRENGTHS = MIN_MODEL_STRENGTH, 0.5, 0.7, 0.85, 1.0
-"""For which the page gets a table of a look's colours; between them it mixes two."""
+"""The strengths for which the app gets a colour LUT; it interpolates between them."""
+BUILT_IN = "aozora", "cel", "gouache"
 ROOT = Path(__file__).resolve().parents[1]
+NETWORKS = ROOT / "web" / "networks"
 CLIP = ROOT / "examples" / "clip.mp4"
 SHOWCASE = 960, 540
 """Size of each quarter of the landing page's image."""
@@ -73,50 +75,66 @@ def export_styles(styles: list[str], folder: Path) -> None:
 
 def export_style(style: str, folder: Path) -> dict[str, object]:
     """Write a style, and return its entry of styles.json."""
-    if keys := unexported_keys(style):
-        sys.exit(f"the browser app can't run {style}: remove {', '.join(keys)} from its style file")
-    network, card = load_graded(style)
-    name, look = re.sub(r"[^\w.-]", "-", Path(style).stem), None
-    if (folder / f"{name}.onnx.gz").exists():
+    name = re.sub(r"[^\w.-]", "-", Path(style).stem)
+    if (packed := folder / f"{name}.onnx.gz").exists():
         sys.exit(f"two styles are called {name}: rename {style}")
-    with tempfile.TemporaryDirectory() as scratch:
-        draft = Path(scratch) / "style.onnx"
-        if isinstance(network, Pyramid):
-            look = export_look(network, folder / f"{name}.look.gz")
-            trace(Flat(network).eval(), network.multiple, draft)
-        else:
-            export_onnx(style, draft)
-        pack(draft.read_bytes(), folder / f"{name}.onnx.gz")
+    if style in BUILT_IN:
+        card, multiple = card_of(style), MULTIPLE
+        params: PyramidParams | None = PyramidParams(**card.params)
+        shutil.copyfile(NETWORKS / packed.name, packed)
+    else:
+        card, multiple, params = trace_style(style, packed)
     return {
         "name": name,
         "description": card.description,
         "paint": card.paint,
         "ink": ink.DEFAULT_INK if card.ink is None else card.ink,
-        "multiple": int(getattr(network, "multiple", 1)),
-        "look": look,
+        "multiple": multiple,
+        "look": params and export_look(params, folder / f"{name}.look.gz"),
     }
 
 
-class Flat(nn.Module):
-    """What a Pyramid network draws, in the frame's own colours: the page colours it."""
+def trace_style(style: str, path: Path) -> tuple[ModelCard, int, PyramidParams | None]:
+    """Write a style's network. A Pyramid is written without its colour grade, which the app applies.
 
-    def __init__(self, network: Pyramid) -> None:
-        super().__init__()
-        self.network = network
+    Returns:
+        Its card, the number of which the input's sides must be multiples, and a Pyramid's parameters.
+    """
+    try:
+        from torch import Tensor
 
-    def forward(self, image: Tensor) -> Tensor:
-        """[N, 3, H, W] to flat RGB and the line field, [N, 4, H, W]."""
-        return UngradedPyramid.forward(self.network, image)[:, :4].clamp(0, 1)
+        from scenivid.styles.onnx.export import export_onnx, load_graded, trace, unexported_keys
+        from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
+    except ImportError:
+        sys.exit(f'exporting {style} needs PyTorch: pip install ".[onnx]"')
+
+    class Flat(UngradedPyramid):
+        def forward(self, x: Tensor) -> Tensor:
+            return super().forward(x)[:, :4].clamp(0, 1)
+
+    if keys := unexported_keys(style):
+        sys.exit(f"the browser app can't run {style}: remove {', '.join(keys)} from its style file")
+    network, card = load_graded(style)
+    params = network.params if isinstance(network, Pyramid) else None
+    with tempfile.TemporaryDirectory() as scratch:
+        draft = Path(scratch) / "style.onnx"
+        if params is None:
+            export_onnx(style, draft)
+        else:
+            (flat := Flat(params)).load_state_dict(network.state_dict())
+            trace(flat.eval(), MULTIPLE, draft)
+        pack(draft.read_bytes(), path)
+    return card, int(getattr(network, "multiple", 1)), params
 
 
-def export_look(network: Pyramid, path: Path) -> dict[str, object]:
-    """Write the tables of a look, one for each of `STRENGTHS`, and give what the page has to know of them."""
-    looks = [network.params.with_strength(strength).look for strength in STRENGTHS]
+def export_look(params: PyramidParams, path: Path) -> dict[str, object]:
+    """Write a colour LUT for each of `STRENGTHS`, and return their description for styles.json."""
+    looks = [params.with_strength(strength).look for strength in STRENGTHS]
     tables = np.stack([bake_lut(look) for look in looks])
     colours = np.rint(255 * tables.clip(0, 1)).astype(np.uint8).reshape(-1, 3)
     steps = np.diff(colours, axis=0, prepend=np.uint8(0))  # modulo 256; packed, a third of the colours' size
     pack(steps.tobytes(), path)
-    return {"nodes": NODES, "strengths": STRENGTHS, "kept": network.params.kept}
+    return {"nodes": NODES, "strengths": STRENGTHS, "kept": params.kept}
 
 
 def pack(data: bytes, path: Path) -> None:
@@ -143,13 +161,19 @@ def write_installation(path: Path) -> None:
     path.write_text(PAGE % MarkdownIt().enable("table").render(text), encoding="utf-8")
 
 
-if __name__ == "__main__":
-    site, offered = (
-        Path(sys.argv[1]),
-        [*(name for name in built_in() if not unexported_keys(name)), *sys.argv[2:]],
-    )
+def main(site: Path, more: list[str]) -> None:
+    """Write everything into the folder of the app."""
+    offered = [*BUILT_IN, *more]
     for earlier in site.glob("styles/*.gz"):
         earlier.unlink()
     export_styles(offered, site / "styles")
     write_example(offered, site / "sample")
     write_installation(site / "installation.html")
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] == ["--trace"]:
+        for built_in in BUILT_IN:
+            trace_style(built_in, NETWORKS / f"{built_in}.onnx.gz")
+    else:
+        main(Path(sys.argv[1]), sys.argv[2:])
